@@ -1,59 +1,25 @@
 #!/bin/sh
 # Makes a Debian package of what init/install.sh installs, after `cargo build --release`.
 #
-#   init/build-deb.sh                     into target/debian/heartbeat_2%3aVERSION-1_ARCH.deb
-#   init/build-deb.sh --from DIR          other programs than those of target/release
-#   init/build-deb.sh --revision 2        another number of this package of the same version
-#   init/build-deb.sh --to DIR            another directory
+#   init/build-deb.sh [OPTION...]    into target/debian/heartbeat_2%3aVERSION-1_ARCH.deb
 #
 # It takes the place of Debian's heartbeat 3.0.6, whose version is 1:3.0.6-13: hence the 2: before ours. Needs dpkg-dev and
-# binutils, and no root. DEBFULLNAME and DEBEMAIL name who maintains it. The last line it prints is the package's path.
+# binutils. DEBFULLNAME and DEBEMAIL name who maintains it.
 set -eu
 
-usage() {
-	sed -n '2,/^set/s/^# \{0,1\}//p' "$0"
-}
-
 source_dir=$(cd "$(dirname "$0")/.." && pwd)
-from=$source_dir/target/release
 to=$source_dir/target/debian
-revision=1
-while [ $# -gt 0 ]; do
-	case $1 in
-	-h | --help)
-		usage
-		exit 0
-		;;
-	esac
-	[ $# -ge 2 ] || { usage >&2; exit 2; }
-	case $1 in
-	--from) from=$2 ;;
-	--to) to=$2 ;;
-	--revision) revision=$2 ;;
-	*)
-		usage >&2
-		exit 2
-		;;
-	esac
-	shift 2
-done
-for tool in dpkg-deb dpkg-shlibdeps strip; do
-	if ! command -v "$tool" >/dev/null; then
-		echo "build-deb.sh: $tool is not installed: apt-get install dpkg-dev binutils" >&2
-		exit 1
-	fi
-done
-umask 022
+# shellcheck source=build-options.sh
+. "$source_dir/init/build-options.sh"
+needs "apt-get install dpkg-dev binutils" dpkg-deb dpkg-shlibdeps strip
+
 # The same tree gives the same package.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$source_dir" log -1 --format=%ct 2>/dev/null || date +%s)}
 export SOURCE_DATE_EPOCH
 
-version=2:$(sed -n 's/^version = "\(.*\)"/\1/p' "$source_dir/Cargo.toml" | head -n 1)-$revision
+version=2:$version_of_source-$revision
 arch=$(dpkg --print-architecture)
 mkdir -p "$to"
-to=$(cd "$to" && pwd)
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
 tree=$work/tree
 doc=$tree/usr/share/doc/heartbeat
 

@@ -33,7 +33,7 @@ same ha.cf, haresources and authkeys, has the same commands and speaks the
 same packets, so that a running cluster is changed over node by node.
 
 %install
-DESTDIR=%{buildroot} PREFIX=/usr sh %{source}/init/install.sh --from %{programs}
+DESTDIR=%{buildroot} PREFIX=/usr sh "%{source}/init/install.sh" --from "%{programs}"
 cd %{buildroot}
 # rpm has its own list of files; systemd starts the daemon, and /etc/init.d is a link of another package.
 rm -r usr/lib/heartbeat/installed etc/rc?.d etc/init.d
@@ -42,7 +42,7 @@ mkdir -p usr/lib64/heartbeat
 for name in heartbeat ipfail dopd drbd-peer-outdater send_arp; do
 	ln -s ../../lib/heartbeat/$name usr/lib64/heartbeat/$name
 done
-install -D -m 644 %{source}/init/rpm/firewalld.xml usr/lib/firewalld/services/heartbeat.xml
+install -D -m 644 "%{source}/init/rpm/firewalld.xml" usr/lib/firewalld/services/heartbeat.xml
 {
 	find etc -type f -printf '%%%%config(noreplace) /%%p\n'
 	find etc -type l -printf '/%%p\n'
