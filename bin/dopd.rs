@@ -6,7 +6,7 @@ use ha::ipc::relay;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-fn main() -> ExitCode {
+pub fn main() -> ExitCode {
     let matches = Command::new("dopd")
         .about("Has the peer's copy of a DRBD resource marked outdated")
         .long_about(

@@ -1,6 +1,6 @@
 //! The commands of heartbeat in one file, so that an installation is small; hb_tools(8). A link to it with the name of a command
-//! is that command. Daemons are files of their own, which cost less memory; so are resource scripts, whose links
-//! have any name, and cl_status, which has rights of its own.
+//! is that command. Daemons, but for the small ipfail and dopd, are files of their own, which cost less memory; so are resource
+//! scripts, whose links have any name, and cl_status, which has rights of its own.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -35,6 +35,7 @@ commands! {
     crm_ticket "crm_ticket" "crm_ticket.rs",
     crm_verify "crm_verify" "crm_verify.rs",
     crmadmin "crmadmin" "crmadmin.rs",
+    dopd "dopd" "dopd.rs",
     drbd_peer_outdater "drbd-peer-outdater" "drbd-peer-outdater.rs",
     drbdctl "drbdctl" "drbdctl.rs",
     hb_addnode "hb_addnode" "hb_addnode.rs",
@@ -47,6 +48,7 @@ commands! {
     hb_setweight "hb_setweight" "hb_setweight.rs",
     hb_standby "hb_standby" "hb_standby.rs",
     hb_takeover "hb_takeover" "hb_takeover.rs",
+    ipfail "ipfail" "ipfail.rs",
     mach_down "mach_down" "mach_down.rs",
     meatclient "meatclient" "meatclient.rs",
     req_resource "req_resource" "req_resource.rs",

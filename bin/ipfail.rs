@@ -8,7 +8,7 @@ use std::process::ExitCode;
 /// heartbeat does not start it again.
 const USELESS: u8 = 100;
 
-fn main() -> ExitCode {
+pub fn main() -> ExitCode {
     // Prints --help and refuses everything else.
     Command::new("ipfail")
         .about("Moves the resources to the node that hears more ping nodes")
