@@ -204,7 +204,9 @@ install_programs() {
 		esac
 		case $name in
 		cl_status | hb_lab) link_program "../lib/heartbeat/$name" "$PREFIX/bin/$name" ;;
-		heartbeat | meatclient | drbdctl | hb_* | crm | crm_* | crmadmin | cibadmin | attrd_updater) link_program "../lib/heartbeat/$name" "$PREFIX/sbin/$name" ;;
+		heartbeat | meatclient | drbdctl | hb_* | crm | crm_* | crmadmin | cibadmin | attrd_updater | stonith_admin)
+			link_program "../lib/heartbeat/$name" "$PREFIX/sbin/$name"
+			;;
 		esac
 	done
 }
@@ -347,7 +349,17 @@ remove_leftovers() {
 	done
 }
 
+# Its agents call crm_attribute and others, and would get ours.
+refuse_beside_pacemaker() {
+	if [ -n "$DESTDIR" ] || [ -f "$manifest" ] || [ ! -e /usr/sbin/crm_mon ]; then return 0; fi
+	if grep -qsx -e pacemakerd -e 'pacemaker.remot' /proc/[0-9]*/comm; then
+		say "Pacemaker runs, and our commands would take the place of its own: stop and disable it, then install again" >&2
+		exit 1
+	fi
+}
+
 install_all() {
+	refuse_beside_pacemaker
 	make_users
 	install_programs
 	install_texts

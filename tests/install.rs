@@ -159,6 +159,7 @@ fn s2_01_one_command_installs_everything_a_site_needs() {
         ("/etc/ha.d/resource.d/IPv6addr",        "/usr/lib/heartbeat/IPaddr"),
         ("/etc/ha.d/resource.d/drbddisk",        "/usr/lib/heartbeat/drbddisk"),
         ("/usr/sbin/drbdctl",                    "../lib/heartbeat/drbdctl"),
+        ("/usr/sbin/stonith_admin",              "../lib/heartbeat/stonith_admin"),
         ("/etc/rc2.d/S75heartbeat",              "../init.d/heartbeat"),
         ("/etc/rc3.d/S75heartbeat",              "../init.d/heartbeat"),
         ("/etc/rc4.d/S75heartbeat",              "../init.d/heartbeat"),
