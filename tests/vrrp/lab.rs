@@ -423,6 +423,21 @@ fn routes_move_with_the_address_and_cl_status_shows_who_is_master() {
     );
 }
 
+#[test]
+fn a_master_gets_its_first_route_by_a_reload() {
+    let Some(pair) = Pair::up("first-route", [Program::Ours; 2]) else {
+        return;
+    };
+    let _first = pair.start(0, &KINDS[6].file(0, ""));
+    pair.owner(0, "10.77.0.100");
+    let file = KINDS[6].file(0, "virtual_routes {\n10.79.0.0/24 gw 10.77.0.200\n}");
+    pair.lab.write(NODES[0], "ha.d/keepalived.conf", &file).expect("a file");
+    pair.signal(0, "HUP");
+    pair.wait("the route is set", || {
+        pair.shell(0, "ip route").contains("10.79.0.0/24")
+    });
+}
+
 /// As pairs of databases do it: the command of a dead service ends the program.
 #[test]
 fn a_dead_service_behind_the_address_moves_it() {

@@ -2,7 +2,9 @@
 
 use crate::base::wire::ipvs::{Change, Daemon, Role, Table, changes};
 use crate::sys::ipvs::Ipvs;
-use crate::vrrp::conf::Sync;
+use crate::vrrp::conf::{Global, Sync};
+use crate::vrrp::machine;
+use std::collections::BTreeMap;
 use std::io;
 use std::process::{Command, Stdio};
 
@@ -15,6 +17,8 @@ pub struct Balancer {
     /// What we have told it.
     table: Table,
     sync: Option<(Role, Daemon)>,
+    /// The last state of each instance.
+    roles: BTreeMap<String, machine::Role>,
 }
 
 /// Loads the module if the kernel does not have it by itself.
@@ -35,10 +39,45 @@ fn open() -> io::Result<Ipvs> {
 }
 
 impl Balancer {
+    pub fn balance(&mut self, table: Table, global: &Global) {
+        if !table.is_empty() && self.begin(&table, global.flush) && global.timeouts != [0; 3] {
+            self.order(&Change::Timeouts(global.timeouts));
+        }
+        self.follow(table);
+    }
+
+    pub fn entered(&mut self, instance: &str, role: machine::Role, global: &Global) {
+        self.roles.insert(instance.to_owned(), role);
+        self.follow_roles(global);
+    }
+
+    /// `lvs_sync_daemon` follows the state of one instance.
+    pub fn follow_roles(&mut self, global: &Global) {
+        let wanted = global
+            .sync
+            .as_ref()
+            .and_then(|sync| match self.roles.get(&sync.instance)? {
+                machine::Role::Master => Some((Role::Sends, sync)),
+                machine::Role::Backup | machine::Role::Fault => Some((Role::Receives, sync)),
+                machine::Role::Stop => None,
+            });
+        if wanted.is_some() {
+            self.begin(&Table::new(), global.flush);
+        }
+        self.synchronise(wanted);
+    }
+
+    pub fn end(&mut self, keep_servers: bool) {
+        self.synchronise(None);
+        if !keep_servers {
+            self.follow(Table::new());
+        }
+    }
+
     /// The first time it is needed. What is there already under our names is taken over: a restart breaks no connection.
     /// `flush`: everything else goes.
     /// Says whether it has begun now.
-    pub fn begin(&mut self, wanted: &Table, flush: bool) -> bool {
+    fn begin(&mut self, wanted: &Table, flush: bool) -> bool {
         if self.kernel.is_some() || self.missing {
             return false;
         }
@@ -80,7 +119,7 @@ impl Balancer {
         false
     }
 
-    pub fn follow(&mut self, wanted: Table) {
+    fn follow(&mut self, wanted: Table) {
         let mut all_done = true;
         for change in changes(&self.table, &wanted) {
             all_done &= self.order(&change);
@@ -98,12 +137,8 @@ impl Balancer {
         self.table = known.map(ours).unwrap_or(wanted);
     }
 
-    pub fn timeouts(&mut self, seconds: [u32; 3]) {
-        self.order(&Change::Timeouts(seconds));
-    }
-
     /// The master sends its connections, a backup receives them. `None`: neither.
-    pub fn synchronise(&mut self, sync: Option<(Role, &Sync)>) {
+    fn synchronise(&mut self, sync: Option<(Role, &Sync)>) {
         let wanted = sync.map(|(role, sync)| {
             let daemon = Daemon {
                 interface: sync.interface.clone(),

@@ -1,9 +1,11 @@
 //! The files, and what only this machine can say of them: which programs there are, and who may change them.
 
 use super::{Only, Options};
+use crate::base::time::Duration;
 use crate::conf::saved::decode;
 use crate::conf::{Complaint, Severity};
-use crate::scripts::environment::SAFE_PATH;
+use crate::scripts::environment::{SAFE_PATH, of_client};
+use crate::scripts::runner::Program;
 use crate::sys::files::{host_name, user_id};
 use crate::vrrp::conf::{self, Command, Config, Included, Look, Notify, Script, Site, Tracked};
 use std::collections::BTreeMap;
@@ -27,6 +29,19 @@ pub const OWN: &str = "/proc/self/exe";
 pub const AS_USER: &str = "--as-user";
 
 impl Call {
+    /// As the runner of scripts takes it; `title` stands in front of its lines in the log.
+    pub fn job(&self, title: String, more: &[String], limit: Duration) -> Program {
+        let (path, args) = self.program(more);
+        Program {
+            title,
+            path,
+            args,
+            env: of_client(),
+            limit,
+            ..Program::default()
+        }
+    }
+
     /// What is to be executed, with `more` arguments.
     pub fn program(&self, more: &[String]) -> (PathBuf, Vec<String>) {
         let mut args = self.args.clone();

@@ -10,13 +10,17 @@
 //! | `interfaces`, `ports`, `addresses` | the network |
 //! | `status` | what `cl_status status` shows |
 //! | `heir` | the process that takes the addresses off when this one dies |
-//! | `worker`, `processes`, `routes`, `mail` | scripts, tracked processes and files, FIFOs, routes, mails |
+//! | `worker` | the second thread: its orders, and a turn for each of the following |
+//! | `tracked`, `processes` | scripts, processes and files that instances track |
+//! | `commands`, `fifos`, `mail`, `routes` | what follows a change of state |
 //! | `real_servers`, `conversations`, `balancer` | checks of servers, and what the kernel does with their connections |
 
 mod addresses;
 mod balancer;
+mod commands;
 mod conversations;
 mod daemon;
+mod fifos;
 mod files;
 mod heir;
 mod interfaces;
@@ -26,6 +30,7 @@ mod processes;
 mod real_servers;
 mod routes;
 pub mod status;
+mod tracked;
 mod worker;
 
 use crate::base::time::Duration;

@@ -1,11 +1,115 @@
 //! Routes and rules, set and removed by ip(8).
 
-use super::files::program;
-use crate::vrrp::conf::Route;
+use super::files::{Call, program};
+use crate::base::ids::JobId;
+use crate::base::time::{Duration, Instant};
+use crate::scripts::runner::{Jobs, Program};
+use crate::vrrp::conf::{Config, Route};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::os::fd::BorrowedFd;
 use std::path::PathBuf;
 
+/// For one run of ip(8).
+const LIMIT: Duration = Duration::from_secs(60);
+/// The static routes are kept like those of a master, under a name that no instance has.
+const STATIC: &str = "";
+
+/// Changes are made one after the other, and wait for no command of the site.
+pub struct Routes {
+    jobs: Jobs,
+    last: u64,
+    queue: VecDeque<Program>,
+    running: bool,
+    /// Those of the file, by instance.
+    configured: BTreeMap<String, Vec<Route>>,
+    /// Those that the kernel has when the queue is empty.
+    set: BTreeMap<String, Vec<Route>>,
+    masters: BTreeSet<String>,
+}
+
+impl Routes {
+    pub fn new() -> Self {
+        Self {
+            jobs: Jobs::new(Vec::new(), Vec::new()),
+            last: 0,
+            queue: VecDeque::new(),
+            running: false,
+            configured: BTreeMap::new(),
+            set: BTreeMap::new(),
+            masters: [STATIC.to_owned()].into(),
+        }
+    }
+
+    pub fn fds(&self) -> Vec<BorrowedFd<'_>> {
+        self.jobs.fds()
+    }
+
+    pub fn deadline(&self) -> Instant {
+        self.jobs.deadline()
+    }
+
+    pub fn are_set(&self) -> bool {
+        self.queue.is_empty() && !self.running
+    }
+
+    pub fn adopt(&mut self, config: &Config) {
+        let of_instances = config.instances.iter().map(|i| (i.name.clone(), i.routes.clone()));
+        self.configured = of_instances.collect();
+        self.configured.insert(STATIC.to_owned(), config.static_routes.clone());
+        self.again();
+    }
+
+    /// Sets all that should be there.
+    pub fn again(&mut self) {
+        for name in self.masters.clone() {
+            self.follow(&name, true);
+        }
+    }
+
+    pub fn remove_static(&mut self) {
+        self.follow(STATIC, false);
+    }
+
+    /// Sets or removes those of an instance: the first time also what a process that was killed has left.
+    pub fn follow(&mut self, name: &str, master: bool) {
+        let configured = self.configured.get(name).cloned().unwrap_or_default();
+        let wanted = if master {
+            self.masters.insert(name.to_owned());
+            configured.clone()
+        } else {
+            self.masters.remove(name);
+            Vec::new()
+        };
+        let is_in = |all: &[Route], route: &Route| all.iter().any(|r| r.is_same(route));
+        let known = self.set.insert(name.to_owned(), wanted.clone());
+        // A rule may be there many times; and it does not go with an interface, as a route does.
+        let mut new = wanted.clone();
+        new.retain(|r| !(r.is_rule && known.as_ref().is_some_and(|k| is_in(k, r))));
+        let mut gone = known.unwrap_or(configured);
+        gone.retain(|r| !is_in(&wanted, r));
+        if !wanted.is_empty() && program("ip").is_none() {
+            log::warn!("routes: they cannot be set, because the program ip is not installed (Debian: iproute2)");
+        }
+        for (path, args) in [command(&gone, false), command(&new, true)].into_iter().flatten() {
+            let call = Call { path, args, user: None };
+            self.queue.push_back(call.job(format!("routes {name}"), &[], LIMIT));
+        }
+    }
+
+    pub fn turn(&mut self, now: Instant) {
+        self.running &= self.jobs.tick(now).is_empty();
+        if !self.running
+            && let Some(program) = self.queue.pop_front()
+        {
+            self.running = true;
+            self.last += 1;
+            self.jobs.start_program(now, JobId(self.last), program);
+        }
+    }
+}
+
 /// The command for all of them at once: program and arguments. `None` when there is nothing to do, or no ip(8).
-pub fn command(routes: &[Route], there: bool) -> Option<(PathBuf, Vec<String>)> {
+fn command(routes: &[Route], there: bool) -> Option<(PathBuf, Vec<String>)> {
     let ip = program("ip").filter(|_| !routes.is_empty())?;
     let mut args = vec!["-c".to_owned(), script(routes, there), "sh".to_owned()];
     args.push(ip.to_string_lossy().into_owned());

@@ -1,0 +1,57 @@
+//! The FIFOs that get a line for each change of state.
+
+use super::files::Loaded;
+use crate::sys::fifo::{self, Access};
+use crate::sys::files::user_id;
+use crate::vrrp::conf::Fifo;
+use std::collections::BTreeMap;
+use std::os::fd::{AsFd, OwnedFd};
+use std::path::Path;
+
+#[derive(Default)]
+pub struct Fifos {
+    all: Vec<Fifo>,
+    /// By their paths.
+    open: BTreeMap<String, OwnedFd>,
+}
+
+impl Fifos {
+    pub fn write(&self, wants: impl Fn(&Fifo) -> bool, line: &str) {
+        for fifo in self.all.iter().filter(|f| wants(f)) {
+            let open = self.open.get(&fifo.path);
+            if let Some(Err(e)) = open.map(|fd| fifo::write(fd.as_fd(), line.as_bytes())) {
+                log::warn!("FIFO {}: a line is lost: {e}", fifo.path);
+            }
+        }
+    }
+
+    /// Each stays open, so that a reader hears of no end, and lines wait for one that comes later. One with another reader than
+    /// before is made anew: the old reader ends with the old one.
+    pub fn adopt(&mut self, old: &Loaded, loaded: &Loaded) {
+        self.all.clone_from(&loaded.config.global.fifos);
+        let reader = |of: &Loaded, path: &str| of.readers.iter().find(|(p, _)| p == path).map(|(_, call)| call.clone());
+        let mut before = std::mem::take(&mut self.open);
+        for fifo in &loaded.config.global.fifos {
+            let (path, call) = (Path::new(&fifo.path), reader(loaded, &fifo.path));
+            if let Some(open) = before.remove(&fifo.path) {
+                if call == reader(old, &fifo.path) {
+                    self.open.insert(fifo.path.clone(), open);
+                    continue;
+                }
+                let _ = std::fs::remove_file(path);
+            }
+            let made = match fifo::open_fifo(path, Access::Both) {
+                Ok(open) => Ok(open),
+                Err(_) => fifo::make(path, 0o600).and_then(|()| fifo::open_fifo(path, Access::Both)),
+            };
+            match made {
+                Ok((open, _)) => drop(self.open.insert(fifo.path.clone(), open)),
+                Err(e) => log::warn!("FIFO {}: cannot be made: {e}", fifo.path),
+            }
+            let user = call.and_then(|c| user_id(&c.user?));
+            if let Some(Err(e)) = user.map(|user| std::os::unix::fs::chown(path, Some(user), None)) {
+                log::warn!("FIFO {}: its reader may not read it: {e}", fifo.path);
+            }
+        }
+    }
+}

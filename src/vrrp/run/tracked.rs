@@ -1,0 +1,147 @@
+//! What instances track: scripts, processes and files, each looked at when it is due.
+
+use super::files::Loaded;
+use super::processes::Processes;
+use crate::base::ids::JobId;
+use crate::base::time::{Duration, Instant};
+use crate::scripts::job::Exit;
+use crate::scripts::runner::{Ended, Jobs};
+use crate::sys::files::{put_note, read_note};
+use crate::vrrp::check::Check;
+use crate::vrrp::conf::Config;
+use crate::vrrp::machine::tracking::{Source, Status};
+use std::collections::BTreeMap;
+use std::os::fd::BorrowedFd;
+use std::path::Path;
+
+/// Processes and files are looked at this often.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+
+pub struct Tracked {
+    jobs: Jobs,
+    last: u64,
+    /// The names of the scripts that run.
+    running: BTreeMap<JobId, String>,
+    checks: BTreeMap<String, Check>,
+    processes: Processes,
+    /// What each file said last.
+    values: BTreeMap<String, i64>,
+    look_at: Instant,
+}
+
+fn of_script(name: &str, good: bool) -> (Source, Status) {
+    let status = if good { Status::Good } else { Status::Bad };
+    (Source::Script(name.to_owned()), status)
+}
+
+impl Tracked {
+    pub fn new() -> Self {
+        Self {
+            jobs: Jobs::new(Vec::new(), Vec::new()),
+            last: 0,
+            running: BTreeMap::new(),
+            checks: BTreeMap::new(),
+            processes: Processes::default(),
+            values: BTreeMap::new(),
+            look_at: Instant::NEVER,
+        }
+    }
+
+    pub fn fds(&self) -> Vec<BorrowedFd<'_>> {
+        self.jobs.fds()
+    }
+
+    pub fn deadline(&self) -> Instant {
+        let checks = self.checks.values().map(Check::deadline);
+        checks.fold(self.look_at.min(self.jobs.deadline()), Instant::min)
+    }
+
+    /// A script that is the same as in `old` keeps its state.
+    pub fn adopt(&mut self, now: Instant, old: &Loaded, loaded: &Loaded) {
+        let mut before = std::mem::take(&mut self.checks);
+        for both @ (script, _) in &loaded.scripts {
+            let kept = before.remove(&script.name).filter(|_| old.scripts.contains(both));
+            let first = script.init_fail.then_some(false);
+            let check = kept.unwrap_or_else(|| Check::new(now, script.interval, script.rise, script.fall, first));
+            self.checks.insert(script.name.clone(), check);
+        }
+        for file in &loaded.config.files {
+            if let Some((value, overwrite)) = file.initial
+                && (overwrite || !Path::new(&file.path).exists())
+                && let Err(e) = put_note(Path::new(&file.path), format!("{value}\n").as_bytes(), 0o644)
+            {
+                log::warn!("track_file {}: {} cannot be written: {e}", file.name, file.path);
+            }
+        }
+        self.values.clear();
+        self.processes = Processes::default();
+        let idle = loaded.config.processes.is_empty() && loaded.config.files.is_empty();
+        self.look_at = if idle { Instant::NEVER } else { now };
+    }
+
+    /// The state of each script that has one.
+    pub fn scripts(&self) -> Vec<(Source, Status)> {
+        let all = self.checks.iter();
+        all.filter_map(|(name, check)| Some(of_script(name, check.good()?)))
+            .collect()
+    }
+
+    /// Does what is due, and says what has changed.
+    pub fn turn(&mut self, now: Instant, loaded: &Loaded) -> Vec<(Source, Status)> {
+        for (script, call) in &loaded.scripts {
+            if self.checks.get_mut(&script.name).is_some_and(|check| check.begins(now)) {
+                let limit = script.timeout.unwrap_or(script.interval);
+                let mut program = call.job(format!("VRRP_Script({})", script.name), &[], limit);
+                program.quiet = true;
+                self.last += 1;
+                self.running.insert(JobId(self.last), script.name.clone());
+                self.jobs.start_program(now, JobId(self.last), program);
+            }
+        }
+        let mut news = Vec::new();
+        if now >= self.look_at {
+            self.look_at = now + LOOK_EVERY;
+            news = self.look(now, &loaded.config);
+        }
+        for ended in self.jobs.tick(now) {
+            news.extend(self.ended(now, &ended));
+        }
+        news
+    }
+
+    fn ended(&mut self, now: Instant, ended: &Ended) -> Option<(Source, Status)> {
+        let name = self.running.remove(&ended.job)?;
+        let (check, exit) = (self.checks.get_mut(&name)?, &ended.outcome.exit);
+        let how = match exit {
+            Exit::Code(0) => "succeeded".to_owned(),
+            Exit::Code(code) => format!("failed (exited with status {code})"),
+            Exit::Signal(signal) => format!("failed (due to signal {signal})"),
+            Exit::TimedOut => "timed out".to_owned(),
+            Exit::CannotRun(why) => format!("failed ({why})"),
+            Exit::NotStarted(_) => {
+                check.did_not_run(now);
+                return None;
+            }
+        };
+        let good = *exit == Exit::Code(0);
+        check.ended(now, good).then(|| {
+            log::info!("VRRP_Script({name}) {how}");
+            of_script(&name, good)
+        })
+    }
+
+    fn look(&mut self, now: Instant, config: &Config) -> Vec<(Source, Status)> {
+        let mut news = self.processes.look(now, &config.processes);
+        for file in &config.files {
+            // A file that is not there, or says nothing, counts as 0.
+            let value = read_note(Path::new(&file.path))
+                .ok()
+                .and_then(|t| t.trim().parse().ok())
+                .unwrap_or(0);
+            if self.values.insert(file.name.clone(), value) != Some(value) {
+                news.push((Source::File(file.name.clone()), Status::Value(value)));
+            }
+        }
+        news
+    }
+}
