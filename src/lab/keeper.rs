@@ -2,8 +2,9 @@
 
 use super::files::NodeFiles;
 use super::plan::{Node, Plan, Role};
-use super::{classic, control, netlink};
+use super::{classic, control};
 use crate::base::time::Instant;
+use crate::base::wire::links;
 use crate::sys::interrupt::Told;
 use crate::sys::namespace::{self, Everybody, RouteSocket};
 use crate::sys::poll::{Want, wait};
@@ -99,32 +100,28 @@ fn set_up(directory: &Path, name: &str) -> io::Result<Told> {
 
 fn make_links(plan: &Plan, node: &Node, outside: BorrowedFd<'_>) -> io::Result<()> {
     let kernel = RouteSocket::open()?;
-    ask(&kernel, "lo", &netlink::link_up(namespace::interface_index("lo")?))?;
+    ask(&kernel, "lo", &links::link_up(namespace::interface_index("lo")?))?;
     for link in &node.links {
         let port = plan.port(&node.name, &link.name);
         ask(
             &kernel,
             &link.name,
-            &netlink::new_cable(&link.name, link.mac, &port, namespace::number(outside)),
+            &links::new_cable(&link.name, link.mac, &port, namespace::number(outside)),
         )?;
         let index = namespace::interface_index(&link.name)?;
         for (address, prefix) in &link.addresses {
             let what = format!("{} {address}/{prefix}", link.name);
-            match ask(&kernel, &what, &netlink::new_address(index, *address, *prefix)) {
+            match ask(&kernel, &what, &links::new_address(index, *address, *prefix)) {
                 // A machine without IPv6 still makes a lab.
                 Err(_) if matches!(address, IpAddr::V6(_)) => {}
                 result => result?,
             }
         }
-        ask(&kernel, &link.name, &netlink::link_up(index))?;
+        ask(&kernel, &link.name, &links::link_up(index))?;
     }
     if node.role == Role::Cluster {
         let index = namespace::interface_index("eth0")?;
-        ask(
-            &kernel,
-            "default route",
-            &netlink::default_route(index, Plan::gateway()),
-        )?;
+        ask(&kernel, "default route", &links::default_route(index, Plan::gateway()))?;
     }
     Ok(())
 }
@@ -132,7 +129,7 @@ fn make_links(plan: &Plan, node: &Node, outside: BorrowedFd<'_>) -> io::Result<(
 /// Sends one request to the kernel; the error names what it was about.
 pub fn ask(kernel: &RouteSocket, what: &str, request: &[u8]) -> io::Result<()> {
     let answer = kernel.ask(request)?;
-    netlink::acknowledged(&answer).map_err(|number| {
+    links::acknowledged(&answer).map_err(|number| {
         let e = io::Error::from_raw_os_error(number);
         io::Error::new(e.kind(), format!("interface {what}: the kernel refused it: {e}"))
     })

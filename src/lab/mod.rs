@@ -13,7 +13,7 @@
 //!
 //! * [`handle`], [`options`], `verbs`, [`demo`]: for tests, for `hb_lab`, for newcomers;
 //! * [`plan`], [`site`], [`files`]: its shape, what a site's own files ask of it, its directories;
-//! * `control`, `fabric`, `netlink`: talking to the switch, what that does with a frame, how interfaces are made;
+//! * `control`, `fabric`: talking to the switch, what that does with a frame;
 //! * [`watch`], [`probe`], [`timeline`]: who answers, asked every millisecond;
 //! * [`classic`], [`flood`], [`talk`], `service`: heartbeat 3.0.6, junk, a client and a service as neighbours.
 //!
@@ -28,7 +28,6 @@ pub mod files;
 pub mod flood;
 pub mod handle;
 pub mod keeper;
-pub mod netlink;
 pub mod options;
 pub mod plan;
 pub mod probe;

@@ -3,8 +3,9 @@
 use super::fabric::{Fault, Faults, Learned, SERIAL};
 use super::files::NodeFiles;
 use super::plan::{Node, Plan};
-use super::{control, keeper, netlink};
+use super::{control, keeper};
 use crate::base::time::Instant;
+use crate::base::wire::links;
 use crate::sys::ethernet::{TAP_HEADER, Tap};
 use crate::sys::interrupt::Told;
 use crate::sys::namespace::{self, FirstProcess, Pty, RouteSocket};
@@ -132,7 +133,7 @@ impl Switch {
         for link in self.plan.nodes[node].links.clone() {
             let port = self.plan.port(&name, &link.name);
             let index = namespace::interface_index(&port)?;
-            keeper::ask(&self.kernel, &port, &netlink::link_up(index))?;
+            keeper::ask(&self.kernel, &port, &links::link_up(index))?;
             let tap = Tap::open(&port)?;
             self.ports.push(Port {
                 node,
@@ -152,7 +153,7 @@ impl Switch {
         for link in links {
             // The kernel takes a dead node's network away some time later; a node that boots needs the names now.
             if let Ok(index) = namespace::interface_index(&self.plan.port(name, &link.name)) {
-                let _ = keeper::ask(&self.kernel, &link.name, &netlink::delete_link(index));
+                let _ = keeper::ask(&self.kernel, &link.name, &links::delete_link(index));
             }
         }
         if let Some(running) = self.running[node].take() {

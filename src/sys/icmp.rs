@@ -85,3 +85,14 @@ pub fn exchange(fd: BorrowedFd<'_>, packet: &[u8], to: IpAddr, deadline: Instant
         }
     }
 }
+
+/// A connected UDP socket hears of a refused port by itself; with this also of a host or network that cannot be reached.
+pub fn report_errors(udp: BorrowedFd<'_>, v6: bool) -> io::Result<()> {
+    use nix::sys::socket::{setsockopt, sockopt};
+    if v6 {
+        setsockopt(&udp, sockopt::Ipv6RecvErr, &true)?;
+    } else {
+        setsockopt(&udp, sockopt::Ipv4RecvErr, &true)?;
+    }
+    Ok(())
+}

@@ -156,7 +156,7 @@ pub fn boot() -> String {
 }
 
 /// Becomes `user` with its groups, then the shell command `command`, whose program is `program`. Comes back only with the
-/// reason why not. To be called in a process of its own: user databases may hang.
+/// reason why not. To be called in a process of its own: user databases may hang. `USER:GROUP` has that group alone.
 pub fn become_program(user: &str, program: &Path, command: &str, env: &[(String, String)]) -> String {
     if let Err(why) = become_user(user) {
         return why;
@@ -171,18 +171,21 @@ pub fn become_program(user: &str, program: &Path, command: &str, env: &[(String,
     format!("/bin/sh: {}", shell.exec())
 }
 
-fn become_user(name: &str) -> Result<(), String> {
+fn become_user(account: &str) -> Result<(), String> {
+    let (name, group) = account.split_once(':').map_or((account, None), |(u, g)| (u, Some(g)));
     let user = match User::from_name(name) {
         Ok(Some(user)) => user,
         Ok(None) => return Err(format!("there is no user {name}")),
         Err(e) => return Err(format!("user {name} cannot be looked up: {e}")),
     };
-    let groups: Result<Vec<Gid>, _> = CString::new(name)
-        .map_err(io::Error::other)
-        .and_then(|c| Ok(getgrouplist(&c, user.gid)?));
+    let find = |name| super::files::group(name).ok_or_else(|| format!("there is no group {name}"));
+    let group = group.map(find).transpose()?.map(|(id, _)| Gid::from_raw(id));
     let changed = (|| -> io::Result<()> {
-        setgroups(&groups?)?;
-        setgid(user.gid)?;
+        match group {
+            Some(only) => setgroups(&[only])?,
+            None => setgroups(&getgrouplist(&CString::new(name)?, user.gid)?)?,
+        }
+        setgid(group.unwrap_or(user.gid))?;
         setuid(user.uid)?;
         Ok(())
     })();

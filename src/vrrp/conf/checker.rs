@@ -1,7 +1,7 @@
 //! The checks of a real server: what is looked at, when, and how often it may fail.
 
 use super::tree::Statement;
-use super::{Command, Complaints, SECOND};
+use super::{Command, Complaints, Datagram, Page, SECOND, page};
 use crate::base::time::Duration;
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -31,24 +31,14 @@ pub enum Look {
         kind: u16,
     },
     Ping(IpAddr),
+    Udp(SocketAddr, Datagram),
     /// `by_weight`: an exit code from 2 on is a weight, two more than that.
     Script {
         command: Command,
+        /// A user and a group.
+        user: Vec<String>,
         by_weight: bool,
     },
-}
-
-/// A page of a web server.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Page {
-    pub address: SocketAddr,
-    pub tls: bool,
-    pub host: String,
-    pub path: String,
-    /// Status codes between the two are good.
-    pub good: (u16, u16),
-    /// MD5 of what it is, in hexadecimal digits.
-    pub digest: Option<String>,
 }
 
 /// Settings that a virtual server hands down to its servers, and they to their checks.
@@ -87,7 +77,7 @@ impl Times {
 
     fn checker(&self, look: Look) -> Checker {
         let (retries, pause) = match look {
-            Look::Tcp(_) | Look::Smtp { .. } | Look::Ping(_) => (1, 1),
+            Look::Tcp(_) | Look::Smtp { .. } | Look::Ping(_) | Look::Udp(..) => (1, 1),
             Look::Page(_) => (1, 3),
             Look::Dns { .. } => (3, 1),
             Look::Script { .. } => (0, 1),
@@ -102,7 +92,8 @@ impl Times {
     }
 }
 
-pub(super) const BLOCKS: [&str; 7] = [
+pub(super) const BLOCKS: [&str; 8] = [
+    "UDP_CHECK",
     "TCP_CHECK",
     "HTTP_GET",
     "SSL_GET",
@@ -134,6 +125,9 @@ struct Draft<'s> {
     helo: String,
     name: String,
     record: u16,
+    user: Vec<String>,
+    host: Option<&'s str>,
+    datagram: Datagram,
 }
 
 pub(super) fn read(
@@ -152,6 +146,9 @@ pub(super) fn read(
         helo: "hb_vrrp".to_owned(),
         name: ".".to_owned(),
         record: 6,
+        user: Vec::new(),
+        host: None,
+        datagram: Datagram::default(),
     };
     // The port of a name server or a mail server is not that of what is balanced.
     match kind {
@@ -169,6 +166,7 @@ pub(super) fn read(
     let look = match (kind, draft.script) {
         ("MISC_CHECK", Some(command)) => Look::Script {
             command,
+            user: draft.user,
             by_weight: draft.by_weight,
         },
         ("MISC_CHECK", None) => {
@@ -180,6 +178,7 @@ pub(super) fn read(
             complaints.warn(&block.place, missing("the port"));
             return Vec::new();
         }
+        ("UDP_CHECK", _) => Look::Udp(address, draft.datagram),
         ("SMTP_CHECK", _) => Look::Smtp {
             address,
             helo: draft.helo,
@@ -194,7 +193,7 @@ pub(super) fn read(
             return Vec::new();
         }
         ("HTTP_GET" | "SSL_GET", _) => {
-            let page = |url: &&Statement| page(url, address, kind == "SSL_GET", host, complaints);
+            let page = |url: &&Statement| page::read(url, address, kind == "SSL_GET", draft.host.or(host), complaints);
             let pages: Vec<Page> = draft.urls.iter().map(page).collect();
             return pages.into_iter().map(|page| times.checker(Look::Page(page))).collect();
         }
@@ -212,6 +211,9 @@ impl<'s> Draft<'s> {
             }
             (_, "connect_ip") => self.address.set_ip(s.ip(complaints).unwrap_or(self.address.ip())),
             ("HTTP_GET" | "SSL_GET", "url") => self.urls.push(s),
+            ("HTTP_GET" | "SSL_GET", "virtualhost") => self.host = s.word(0),
+            ("UDP_CHECK", _) if self.datagram.word(s, complaints) => {}
+            ("MISC_CHECK", "user") => self.user = s.words[1..].to_vec(),
             ("MISC_CHECK", "misc_path") => self.script = s.command(true, complaints),
             ("MISC_CHECK", "misc_dynamic") => self.by_weight = true,
             ("MISC_CHECK", "misc_timeout") => {
@@ -238,61 +240,11 @@ impl<'s> Draft<'s> {
                 }
             }
             (_, "bindto" | "bind_port" | "bind_if" | "fwmark" | "warmup" | "alpha" | "log_all_failures")
-            | ("HTTP_GET" | "SSL_GET", "http_protocol" | "fast_recovery" | "enable_sni" | "tls_compliant")
-            | ("MISC_CHECK", "user") => complaints.not_done(&s.place, &s.words[0]),
+            | ("HTTP_GET" | "SSL_GET", "http_protocol" | "fast_recovery" | "enable_sni" | "tls_compliant") => {
+                complaints.not_done(&s.place, &s.words[0])
+            }
             (_, word) => complaints.unknown(&s.place, word, kind),
         }
-    }
-}
-
-fn page(url: &Statement, address: SocketAddr, tls: bool, host: Option<&str>, complaints: &mut Complaints) -> Page {
-    let mut page = Page {
-        address,
-        tls,
-        host: host.map_or_else(|| host_of(address.ip()), str::to_owned),
-        path: "/".to_owned(),
-        good: (200, 299),
-        digest: None,
-    };
-    for s in url.block.iter().flatten() {
-        match s.words[0].as_str() {
-            "path" => page.path = s.word(0).unwrap_or("/").to_owned(),
-            "virtualhost" => page.host = s.word(0).map_or(page.host, str::to_owned),
-            "digest" => {
-                let digest = s.word(0).unwrap_or("").to_lowercase();
-                if digest.len() == 32 && digest.bytes().all(|b| b.is_ascii_hexdigit()) {
-                    page.digest = Some(digest);
-                } else {
-                    complaints.warn(
-                        &s.place,
-                        "digest: write the 32 digits of the page's MD5; only its status counts",
-                    );
-                }
-            }
-            "status_code" => {
-                let word = s.word(0).unwrap_or("");
-                let (from, to) = word.split_once('-').unwrap_or((word, word));
-                match (from.parse(), to.parse()) {
-                    (Ok(from), Ok(to)) if s.words.len() == 2 => page.good = (from, to),
-                    _ => complaints.warn(&s.place, "status_code: write one number or one range; 200-299 is taken"),
-                }
-            }
-            word @ ("regex" | "regex_no_match" | "regex_options" | "regex_stack") => {
-                complaints.warn(
-                    &s.place,
-                    format!("{word}: not done by hb_vrrp; the status of the page and its digest count"),
-                );
-            }
-            word => complaints.unknown(&s.place, word, "url"),
-        }
-    }
-    page
-}
-
-fn host_of(ip: IpAddr) -> String {
-    match ip {
-        IpAddr::V4(ip) => ip.to_string(),
-        IpAddr::V6(ip) => format!("[{ip}]"),
     }
 }
 
@@ -306,6 +258,7 @@ impl fmt::Display for Look {
             }
             Self::Smtp { address, .. } => write!(f, "SMTP of {address}"),
             Self::Dns { address, name, .. } => write!(f, "DNS of {address} {name}"),
+            Self::Udp(address, _) => write!(f, "UDP to {address}"),
             Self::Ping(ip) => write!(f, "ping of {ip}"),
             Self::Script { command, .. } => write!(f, "{}", command.text),
         }

@@ -2,7 +2,7 @@
 
 use super::balance::Sync;
 use super::tree::Statement;
-use super::{Address, Complaints, Config, Notify, Place, Route, SECOND, Tracked, Weight, route, values};
+use super::{Address, Complaints, Config, Notify, Place, Route, SECOND, Tracked, Vmac, Weight, route, values, vmac};
 use crate::base::time::Duration;
 use std::fmt;
 use std::net::IpAddr;
@@ -83,6 +83,7 @@ pub struct Instance {
     pub place: Place,
     pub name: String,
     pub interface: String,
+    pub vmac: Option<Vmac>,
     /// `virtual_router_id`
     pub id: u8,
     pub priority: u8,
@@ -120,6 +121,14 @@ impl Instance {
         self.group.is_ipv6()
     }
 
+    /// The interface that adverts leave by.
+    pub fn speaks_on(&self) -> &str {
+        self.vmac
+            .as_ref()
+            .filter(|v| v.speaks)
+            .map_or(&self.interface, |v| &v.name)
+    }
+
     /// The addresses that packets name.
     pub fn advertised(&self) -> Vec<IpAddr> {
         self.addresses.iter().map(|a| a.ip).collect()
@@ -137,6 +146,8 @@ struct Draft {
     strict: bool,
     /// `lvs_sync_daemon_interface`
     sync: Option<String>,
+    use_vmac: Option<Statement>,
+    xmit_base: bool,
 }
 
 pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Complaints) {
@@ -154,6 +165,7 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
             place: block.place.clone(),
             name,
             interface: String::new(),
+            vmac: None,
             id: 0,
             priority: 100,
             wants_master: false,
@@ -186,13 +198,19 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
         native_v6: false,
         strict: global.strict,
         sync: None,
+        use_vmac: None,
+        xmit_base: false,
     };
     for s in block.block.iter().flatten() {
         draft.word(s, complaints);
     }
     let groups = (global.group4.into(), global.group6.into());
     let sync = draft.sync.take();
-    let instance = draft.finish(groups, complaints);
+    let (use_vmac, xmit_base) = (draft.use_vmac.take(), draft.xmit_base);
+    let mut instance = draft.finish(groups, complaints);
+    if let (Some(s), Some(i)) = (&use_vmac, &mut instance) {
+        vmac::read(s, xmit_base, i, &config.instances, complaints);
+    }
     if let (None, Some(i), Some(interface)) = (&config.global.sync, &instance, sync) {
         config.global.sync = Some(Sync {
             place: i.place.clone(),
@@ -205,7 +223,7 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
 }
 
 /// Words of keepalived that are about what hb_vrrp does not have.
-const NOT_DONE: [&str; 16] = [
+const NOT_DONE: [&str; 14] = [
     "garp_extra_if",
     "kernel_rx_buf_size",
     "linkbeat_use_polling",
@@ -217,9 +235,7 @@ const NOT_DONE: [&str; 16] = [
     "track_src_ip",
     "unicast_fault_no_peer",
     "use_ipvlan",
-    "use_vmac",
     "use_vmac_addr",
-    "vmac_xmit_base",
     "vrf",
     "debug",
 ];
@@ -276,6 +292,8 @@ impl Draft {
             "higher_prio_send_advert" => i.answer_higher = s.switch(complaints).unwrap_or(true),
             "down_timer_adverts" => i.down_adverts = s.number(1..=100, complaints).map_or(3, |n| n as u32),
             "strict_mode" => self.strict = s.switch(complaints).unwrap_or(true),
+            "use_vmac" => self.use_vmac = Some(s.clone()),
+            "vmac_xmit_base" => self.xmit_base = true,
             "native_ipv6" => self.native_v6 = true,
             // Both are what we do anyway.
             "accept" | "promote_secondaries" => {}

@@ -9,14 +9,17 @@
 //! | `tree` | words and blocks |
 //! | `values` | numbers, times, switches, addresses, commands |
 //! | `global`, `instance`, `track`, `group`, `server` | a kind of block each |
-//! | `route` | routes and rules |
+//! | `route`, `vmac` | routes and rules; `use_vmac` |
 //! | `balance`, `checker` | of a server: how its connections are spread, and how it is looked at |
+//! | `page`, `datagram` | what `HTTP_GET` and `UDP_CHECK` ask and expect |
 
 mod balance;
 mod checker;
+mod datagram;
 mod global;
 mod group;
 mod instance;
+mod page;
 mod route;
 mod server;
 #[cfg(test)]
@@ -25,6 +28,7 @@ mod text;
 mod track;
 mod tree;
 mod values;
+mod vmac;
 
 use crate::base::time::Duration;
 use crate::conf::{Complaint, Severity};
@@ -34,13 +38,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 pub use balance::{Balance, Sync, Target};
-pub use checker::{Checker, Look, Page};
+pub use checker::{Checker, Look};
+pub use datagram::Datagram;
 pub use global::{Fifo, Global};
 pub use group::Group;
 pub use instance::{Announcing, Authentication, Instance};
+pub use page::Page;
 pub use route::Route;
 pub use server::{RealServer, VirtualServer};
 pub use track::{Process, Script, Tracked, ValueFile, Weight};
+pub use vmac::Vmac;
 
 /// A line of a file.
 #[derive(Clone, Debug)]

@@ -4,8 +4,8 @@ use super::balance::{self, Balance};
 use super::checker::{self, Checker, Times};
 use super::tree::Statement;
 use super::{Command, Complaints, Config, Place};
-use crate::base::wire::ipvs::Forwarding;
-use std::net::SocketAddr;
+use crate::base::wire::ipvs::{Forwarding, Name};
+use std::net::{IpAddr, SocketAddr};
 
 /// What a virtual server serves.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -22,6 +22,8 @@ pub struct VirtualServer {
     pub alpha: bool,
     /// At the end all of them are told as down.
     pub omega: bool,
+    /// `ha_suspend`: checks run only while this machine has one of these addresses. Empty: always.
+    pub checked_with: Vec<IpAddr>,
     pub smtp_alert: Option<bool>,
     pub balance: Balance,
     pub servers: Vec<RealServer>,
@@ -49,10 +51,10 @@ const NOT_DONE: [&str; 8] = [
     "delay",
     "fast_recovery",
     "flag-3",
-    "ha_suspend",
+    "BFD_CHECK",
     "snmp_name",
     "warmup",
-    "UDP_CHECK",
+    "FILE_CHECK",
 ];
 
 pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Complaints) {
@@ -68,7 +70,7 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
     let (mut quorum, mut hysteresis) = (1, 0);
     let (mut quorum_up, mut quorum_down) = (None, None);
     let (mut alpha, mut omega, mut smtp_alert) = (false, false, None);
-    let (mut times, mut host) = (Times::default(), None);
+    let (mut times, mut host, mut suspend) = (Times::default(), None, None);
     for s in block.block.iter().flatten().filter(|s| s.words[0] != "real_server") {
         match s.words[0].as_str() {
             _ if times.read(s, complaints) || draft.word(s, complaints) => {}
@@ -77,6 +79,7 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
             "quorum_up" => quorum_up = s.command(false, complaints),
             "quorum_down" => quorum_down = s.command(false, complaints),
             "alpha" => alpha = true,
+            "ha_suspend" => suspend = Some(s),
             "omega" => omega = true,
             "smtp_alert" => smtp_alert = s.switch(complaints),
             "virtualhost" => host = s.word(0).map(str::to_owned),
@@ -94,6 +97,7 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
     let servers = block.block.iter().flatten().filter(|s| s.words[0] == "real_server");
     let servers: Vec<RealServer> = servers.filter_map(|s| real_server(s, &defaults, complaints)).collect();
     let v6 = servers.first().is_some_and(|s| s.address.is_ipv6());
+    let balance = draft.finish(v6);
     config.servers.push(VirtualServer {
         place: block.place.clone(),
         title,
@@ -104,9 +108,26 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
         alpha,
         omega,
         smtp_alert,
-        balance: draft.finish(v6),
+        checked_with: suspend.map_or_else(Vec::new, |s| addresses(s, &balance, complaints)),
+        balance,
         servers,
     });
+}
+
+/// Those that `ha_suspend` waits for.
+fn addresses(s: &Statement, balance: &Balance, complaints: &mut Complaints) -> Vec<IpAddr> {
+    let all = balance.names.iter().filter_map(|name| match name {
+        Name::At { address, .. } => Some(address.ip()),
+        Name::Mark { .. } => None,
+    });
+    let all: Vec<IpAddr> = all.collect();
+    if all.is_empty() {
+        complaints.warn(
+            &s.place,
+            "ha_suspend: this virtual server has no address; its checks always run",
+        );
+    }
+    all
 }
 
 /// What a virtual server hands down.

@@ -28,6 +28,32 @@ fn with(more: &str) -> String {
 }
 
 #[test]
+fn a_virtual_hardware_address_has_an_interface_with_the_addresses() {
+    let other = with("use_vmac").replace("V {", "W {").replace("eth0", "eth1");
+    let table = [
+        (with("use_vmac"), "vrrp.5 00:00:5e:00:01:05 vrrp.5"),
+        (
+            with("use_vmac").replace("10.0.0.9", "fe80::9 dev eth0"),
+            "vrrp6.5 00:00:5e:00:02:05 vrrp6.5",
+        ),
+        (
+            with("use_vmac pub 02:01:02:03:04\nvmac_xmit_base"),
+            "pub 02:01:02:03:04:05 eth0",
+        ),
+        (with("use_vmac\nunicast_peer 10.0.0.2"), "vrrp.5 00:00:5e:00:01:05 eth0"),
+        (other + &with("use_vmac"), "vrrp1.5 00:00:5e:00:01:05 vrrp1.5"),
+    ];
+    for (text, expected) in table {
+        let (config, complaints) = read(&text);
+        assert!(complaints.is_empty(), "{complaints:?}");
+        let i = config.instances.last().unwrap();
+        let vmac = i.vmac.as_ref().unwrap();
+        assert_eq!(format!("{} {} {}", vmac.name, vmac.mac, i.speaks_on()), expected);
+        assert_eq!(i.addresses[0].interface.as_ref(), Some(&vmac.name));
+    }
+}
+
+#[test]
 fn a_whole_file() {
     let text = r#"! Configuration File for keepalived
 global_defs {
@@ -116,9 +142,9 @@ fn instances_as_people_write_them() {
         (with("nopreempt 1"),                    |i| i.preempt.to_string(),    "false", &[]),
         (with("state MASTER\nnopreempt"),        |i| i.preempt.to_string(),    "true", &["1: warning: (V) nopreempt works with state BACKUP only; left out"]),
         (with("nonsense 5"),                     id, "5", &["7: warning: nonsense: no word of vrrp_instance; left out"]),
-        (with("use_vmac"),                       id, "5", &["7: warning: use_vmac: not done by hb_vrrp; left out, the rest counts"]),
+        (with("use_ipvlan"),                     id, "5", &["7: warning: use_ipvlan: not done by hb_vrrp; left out, the rest counts"]),
         (with("virtual_routes {\ndefault gw 10.0.0.1\n}"), |i| i.routes[0].words.join(" "), "default via 10.0.0.1", &[]),
-        (with("use_vmac vrrp.51"),               id, "5", &["7: warning: use_vmac: not done by hb_vrrp; left out, the rest counts"]),
+        (with("use_vmac eth0"),                  id, "5", &["7: warning: use_vmac: \"eth0\" is neither a free name for an interface nor a hardware address; left out"]),
         (with("unicast_peer { 10.0.0.2 }"),      |i| i.peers.len().to_string(), "1", &[]),
         (with("unicast_peer\n{\n10.0.0.2\n10.0.0.3 }"), |i| i.peers.len().to_string(), "2", &[]),
         (with("authentication{\nauth_pass 123456789\n}"), |i| format!("{:?}", i.authentication == Authentication::Pass(*b"12345678")), "true", &["8: warning: auth_pass: only the first 8 characters count"]),

@@ -147,6 +147,11 @@ impl Machine {
         &self.config
     }
 
+    pub fn masters(&self) -> impl Iterator<Item = &Instance> {
+        let all = self.config.instances.iter().zip(&self.running);
+        all.filter(|(_, r)| r.role() == Some(Role::Master)).map(|(i, _)| i)
+    }
+
     pub fn handle(&mut self, now: Instant, event: Event<'_>) -> Vec<Action> {
         let mut out = Vec::new();
         // Others may wait behind it, and say that nothing is due.
@@ -210,7 +215,7 @@ impl Machine {
     /// The files were read again. Instances that are the same go on as they are.
     pub fn reload(&mut self, now: Instant, config: Config) -> Vec<Action> {
         let mut out = Vec::new();
-        let road = |i: &Instance| (i.name.clone(), i.interface.clone(), i.id, i.group);
+        let road = |i: &Instance| (i.name.clone(), i.interface.clone(), i.id, i.group, i.vmac.clone());
         let mut kept: BTreeMap<String, Running> = BTreeMap::new();
         for n in 0..self.running.len() {
             let old = &self.config.instances[n];
@@ -272,7 +277,9 @@ impl Machine {
             let from = self.source(n).filter(|_| can);
             all.extend(from.into_iter().flat_map(|from| {
                 let packet = move |to: &IpAddr| packet::advert(i, 0, from, *to, self.running[n].numbers);
-                targets(i).iter().map(move |to| (i.interface.clone(), *to, packet(to)))
+                targets(i)
+                    .iter()
+                    .map(move |to| (i.speaks_on().to_owned(), *to, packet(to)))
             }));
         }
         all
@@ -453,6 +460,9 @@ impl Machine {
                 }
                 Some(_) => {}
             }
+            if let Some(vmac) = i.vmac.as_ref().filter(|v| !self.interfaces.contains_key(&v.name)) {
+                verdict.faults.push(format!("interface {} cannot be made", vmac.name));
+            }
             open.push(verdict.open);
             let priority = tracking::priority(i, verdict.adjustment);
             let running = &mut self.running[n];
@@ -625,7 +635,7 @@ impl Machine {
         for to in targets(i) {
             numbers.ip = numbers.ip.checked_add(1).unwrap_or(1);
             out.push(Action::Send {
-                interface: i.interface.clone(),
+                interface: i.speaks_on().to_owned(),
                 to: *to,
                 packet: packet::advert(i, priority, from, *to, *numbers),
             });

@@ -60,6 +60,9 @@ impl Machine {
                 line("Adverts not followed", &format!("{count}: {why}"));
             }
             line("Interface", &i.interface);
+            if let Some(vmac) = &i.vmac {
+                line("Virtual MAC", &format!("{} on {}", vmac.mac, vmac.name));
+            }
             line("Virtual Router ID", &i.id.to_string());
             line("Priority", &i.priority.to_string());
             line("Effective priority", &running.priority.to_string());
@@ -80,6 +83,32 @@ impl Machine {
             }
             if !i.excluded.is_empty() {
                 line("Virtual IP Excluded", &list(&i.excluded));
+            }
+        }
+        out + &self.show_servers()
+    }
+
+    /// Virtual servers as the file has them.
+    fn show_servers(&self) -> String {
+        let mut out = String::new();
+        for v in &self.config.servers {
+            let _ = writeln!(out, " Virtual server = {}, {}", v.title, v.balance.service.scheduler);
+            if let Some((address, _)) = v.balance.sorry {
+                let _ = writeln!(out, "   Sorry server = {address}");
+            }
+            for s in &v.servers {
+                let _ = writeln!(
+                    out,
+                    "   Real server = {}, {:?}, weight {}",
+                    s.title, s.forwarding, s.weight
+                );
+                for c in &s.checkers {
+                    let times = format!(
+                        "every {:?}, timeout {:?}, retry {} after {:?}",
+                        c.every, c.timeout, c.retries, c.pause
+                    );
+                    let _ = writeln!(out, "     Check = {}, {times}", c.look);
+                }
             }
         }
         out

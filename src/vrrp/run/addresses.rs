@@ -49,13 +49,14 @@ fn ethertype(v6: bool) -> u16 {
 }
 
 impl Addresses {
-    pub fn new(detail: bool) -> io::Result<Self> {
+    /// `fixed` are the static addresses that a process has set which was killed.
+    pub fn new(detail: bool, fixed: BTreeSet<IpAddr>) -> io::Result<Self> {
         Ok(Self {
             netlink: Netlink::open()?,
             speakers: BTreeMap::new(),
             listeners: BTreeMap::new(),
             served: BTreeMap::new(),
-            fixed: BTreeSet::new(),
+            fixed,
             refused: BTreeSet::new(),
             detail,
         })
@@ -127,6 +128,10 @@ impl Addresses {
                 Err(_) => {}
             }
         }
+    }
+
+    pub fn fixed(&self) -> &BTreeSet<IpAddr> {
+        &self.fixed
     }
 
     /// Somebody has removed it.

@@ -7,8 +7,9 @@ use crate::monitor::checks::http;
 use crate::scripts::environment::SAFE_PATH;
 use crate::sys::mailbox::Mailbox;
 use crate::sys::{self, icmp};
-use crate::vrrp::conf::{Look, Page};
+use crate::vrrp::conf::{Datagram, Look, Page};
 use md5::{Digest, Md5};
+use regex_lite::Regex;
 use std::io::{self, BufReader, Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpStream, UdpSocket};
 use std::os::fd::{AsFd, BorrowedFd};
@@ -68,8 +69,8 @@ impl Conversations {
 /// Whether it is looked at here.
 pub fn is_conversation(look: &Look) -> bool {
     match look {
-        Look::Page(page) => page.tls || page.digest.is_some(),
-        Look::Smtp { .. } | Look::Dns { .. } | Look::Ping(_) => true,
+        Look::Page(page) => page.tls || page.digest.is_some() || page.regex.is_some() || page.good.len() > 1,
+        Look::Smtp { .. } | Look::Dns { .. } | Look::Ping(_) | Look::Udp(..) => true,
         Look::Tcp(_) | Look::Script { .. } => false,
     }
 }
@@ -80,6 +81,7 @@ fn hold(look: &Look, until: Instant) -> io::Result<()> {
         Look::Page(page) => judge(page, &by_http(page, until)?),
         Look::Smtp { address, helo } => greet(*address, helo, until),
         Look::Dns { address, name, kind } => resolve(*address, name, *kind, until),
+        Look::Udp(address, datagram) => exchange(*address, datagram, until),
         Look::Ping(ip) => ping(*ip, until),
         Look::Tcp(address) => connect(*address, until).map(drop),
         Look::Script { .. } => Err(io::ErrorKind::Unsupported.into()),
@@ -182,8 +184,17 @@ fn by_curl(page: &Page, limit: Duration) -> io::Result<(u16, Vec<u8>)> {
 }
 
 fn judge(page: &Page, (status, text): &(u16, Vec<u8>)) -> io::Result<()> {
-    if !(page.good.0..=page.good.1).contains(status) {
+    if !page.good.iter().any(|(from, to)| (from..=to).contains(&status)) {
         return Err(io::Error::other(format!("status {status}")));
+    }
+    if let Some(regex) = &page.regex {
+        let found = Regex::new(regex)
+            .map_err(io::Error::other)?
+            .is_match(&String::from_utf8_lossy(text));
+        if found == page.no_match {
+            let verb = if found { "matches" } else { "does not match" };
+            return Err(io::Error::other(format!("its page {verb} {regex}")));
+        }
     }
     let Some(wanted) = &page.digest else { return Ok(()) };
     let digest: String = Md5::digest(text).iter().map(|b| format!("{b:02x}")).collect();
@@ -218,7 +229,7 @@ fn question(id: u16, name: &str, kind: u16) -> Vec<u8> {
     bytes
 }
 
-fn resolve(address: SocketAddr, name: &str, kind: u16, until: Instant) -> io::Result<()> {
+fn udp_to(address: SocketAddr) -> io::Result<UdpSocket> {
     let any: IpAddr = if address.is_ipv4() {
         [0u8; 4].into()
     } else {
@@ -226,6 +237,26 @@ fn resolve(address: SocketAddr, name: &str, kind: u16, until: Instant) -> io::Re
     };
     let socket = UdpSocket::bind((any, 0))?;
     socket.connect(address)?;
+    Ok(socket)
+}
+
+fn exchange(address: SocketAddr, datagram: &Datagram, until: Instant) -> io::Result<()> {
+    let socket = udp_to(address)?;
+    icmp::report_errors(socket.as_fd(), address.is_ipv6())?;
+    socket.set_read_timeout(Some(left(until)?))?;
+    socket.send(&datagram.payload)?;
+    let mut reply = vec![0; 1 << 16];
+    match socket.recv(&mut reply) {
+        Ok(length) => datagram
+            .fault(&reply[..length])
+            .map_or(Ok(()), |why| Err(io::Error::other(why))),
+        Err(e) if e.kind() == io::ErrorKind::WouldBlock && datagram.reply.is_none() => Ok(()),
+        Err(e) => Err(e),
+    }
+}
+
+fn resolve(address: SocketAddr, name: &str, kind: u16, until: Instant) -> io::Result<()> {
+    let socket = udp_to(address)?;
     let id = until.as_millis() as u16;
     socket.send(&question(id, name, kind))?;
     let mut bytes = [0; 512];
@@ -260,6 +291,7 @@ fn ping(ip: IpAddr, until: Instant) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::vrrp::conf;
     use std::net::TcpListener;
 
     /// A server that says each part after a line was read; the first at once.
@@ -284,20 +316,86 @@ mod tests {
         hold(look, sys::now() + Duration::from_secs(5)).map_err(|e| e.to_string())
     }
 
+    /// The check of a file for this server.
+    fn check(address: SocketAddr, block: &str) -> Look {
+        let text = format!(
+            "virtual_server 10.0.0.9 80 {{\nreal_server {} {} {{\n{block}\n}}\n}}",
+            address.ip(),
+            address.port()
+        );
+        let site = conf::Site {
+            id: "",
+            include: &mut |_, _| Vec::new(),
+        };
+        let (config, complaints) = conf::parse("k".as_ref(), &text, site);
+        assert_eq!(complaints, []);
+        let look = config.servers[0].servers[0].checkers[0].look.clone();
+        assert!(is_conversation(&look), "{block}");
+        look
+    }
+
     #[test]
-    fn pages_count_by_status_and_digest() {
-        // MD5 of "hello\n".
-        let digest = "b1946ac92492d2347c6235b4d2611184";
+    fn replies_by_udp_count_by_length_and_bytes() {
         let table = [
-            ("HTTP/1.0 200 OK\r\n\r\nhello\n", digest, Ok(())),
-            ("HTTP/1.0 404 No\r\n\r\nhello\n", digest, Err("status 404")),
+            ("", Ok(())),
+            ("require_reply aX 0c01", Ok(())),
+            ("require_reply ab0d", Err("byte 2 of its reply is 0c")),
+            ("require_reply\nmin_reply_length 3\nmax_reply_length 3", Ok(())),
+            (
+                "require_reply\nmin_reply_length 4",
+                Err("its reply has 3 bytes, not 4 to 255"),
+            ),
+            (
+                "require_reply\nmax_reply_length 2",
+                Err("its reply has 3 bytes, not 0 to 2"),
+            ),
+        ];
+        for (words, expected) in table {
+            let echo = UdpSocket::bind("127.0.0.1:0").unwrap();
+            let udp = check(
+                echo.local_addr().unwrap(),
+                &format!("UDP_CHECK {{\npayload Abc 1\n{words}\n}}"),
+            );
+            std::thread::spawn(move || {
+                let mut bytes = [0; 16];
+                let (length, from) = echo.recv_from(&mut bytes).unwrap();
+                echo.send_to(&bytes[..length], from).unwrap();
+            });
+            assert_eq!(look(&udp), expected.map_err(str::to_owned), "{words}");
+        }
+    }
+
+    #[test]
+    fn silence_by_udp_is_good_unless_a_reply_is_required() {
+        let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
+        for (words, good) in [("", true), ("require_reply", false)] {
+            let udp = check(silent.local_addr().unwrap(), &format!("UDP_CHECK {{\n{words}\n}}"));
+            assert_eq!(hold(&udp, sys::now() + Duration::from_secs(1)).is_ok(), good, "{words}");
+        }
+    }
+
+    #[test]
+    fn pages_count_by_status_digest_and_regex() {
+        // MD5 of "hello\n".
+        let digest = "digest b1946ac92492d2347c6235b4d2611184";
+        let (hello, missing) = ("HTTP/1.0 200 OK\r\n\r\nhello\n", "HTTP/1.0 404 No\r\n\r\nhello\n");
+        let table = [
+            (hello, digest, Ok(())),
+            (missing, digest, Err("status 404")),
             (
                 "HTTP/1.0 200 OK\r\nA: b\r\n\r\n",
                 digest,
                 Err("its digest is d41d8cd98f00b204e9800998ecf8427e"),
             ),
+            (missing, "status_code 200-299 404", Ok(())),
+            (missing, "status_code 200-403 405", Err("status 404")),
+            (hello, "regex \"^hel{2}o\"", Ok(())),
+            (hello, "regex OK", Err("its page does not match OK")),
+            (hello, "regex HELLO\nregex_options caseless dotall", Ok(())),
+            (hello, "regex_no_match\nregex ell", Err("its page matches ell")),
+            (hello, "regex_no_match\nregex error", Ok(())),
         ];
-        for (text, digest, expected) in table {
+        for (text, words, expected) in table {
             let listener = TcpListener::bind("127.0.0.1:0").unwrap();
             let address = listener.local_addr().unwrap();
             std::thread::spawn(move || {
@@ -309,15 +407,8 @@ mod tests {
                 }
                 (&stream).write_all(text.as_bytes()).unwrap();
             });
-            let page = Page {
-                address,
-                tls: false,
-                host: "h".to_owned(),
-                path: "/".to_owned(),
-                good: (200, 299),
-                digest: Some(digest.to_owned()),
-            };
-            assert_eq!(look(&Look::Page(page)), expected.map_err(str::to_owned), "{text}");
+            let page = check(address, &format!("HTTP_GET {{\nurl {{\n{words}\n}}\n}}"));
+            assert_eq!(look(&page), expected.map_err(str::to_owned), "{text} {words}");
         }
     }
 

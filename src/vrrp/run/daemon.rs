@@ -6,6 +6,7 @@ use super::heir::Heir;
 use super::interfaces::Interfaces;
 use super::ports::Ports;
 use super::status;
+use super::vmacs::Vmacs;
 use super::worker::{News, Order, Worker};
 use super::{LOOK_EVERY, Options};
 use crate::base::time::{Duration, Instant};
@@ -35,6 +36,7 @@ pub struct Daemon {
     signals: Signals,
     machine: Machine,
     interfaces: Interfaces,
+    vmacs: Vmacs,
     ports: Ports,
     addresses: Addresses,
     worker: Worker,
@@ -108,12 +110,13 @@ impl Daemon {
         let own = own_addresses(&mut interfaces, &config)?;
         interfaces.set_ours(&service_addresses(&config) - &own);
         // Before the routes that need them.
-        let mut addresses = Addresses::new(options.detail)?;
+        let mut addresses = Addresses::new(options.detail, status::fixed_before())?;
         addresses.fix(&[], &config.static_addresses);
         let mut daemon = Self {
             signals,
             machine: Machine::new(sys::now(), config),
             interfaces,
+            vmacs: Vmacs::default(),
             ports: Ports::default(),
             addresses,
             worker: Worker::start(options.clone(), loaded)?,
@@ -142,16 +145,17 @@ impl Daemon {
 
     /// All interfaces anew.
     fn look(&mut self) -> io::Result<()> {
-        let all = self.interfaces.look()?;
-        self.follow_interfaces();
-        self.event(Event::Interfaces(all));
-        Ok(())
-    }
-
-    fn follow_interfaces(&mut self) {
+        let mut all = self.interfaces.look()?;
+        if self.vmacs.follow(self.machine.config(), &self.interfaces) {
+            all = self.interfaces.look()?;
+        }
+        all.retain(|name, _| !self.vmacs.is_refused(name));
+        self.vmacs.raise(&self.machine, &self.interfaces);
         self.ports.follow(self.machine.config(), &self.interfaces);
         self.addresses.follow(self.machine.config(), &self.interfaces);
         self.watch = None;
+        self.event(Event::Interfaces(all));
+        Ok(())
     }
 
     pub fn serve(&mut self) -> u8 {
@@ -180,8 +184,10 @@ impl Daemon {
                     self.event(Event::Claimed(ip));
                 }
             }
-            if ready.interfaces {
-                self.changes();
+            if ready.interfaces
+                && let Err(e) = self.changes()
+            {
+                log::error!("interfaces cannot be looked at: {e}");
             }
             if ready.worker {
                 self.hear_worker();
@@ -197,7 +203,7 @@ impl Daemon {
                 self.event(Event::Timer);
             }
             if self.machine.has_changed() {
-                self.worker.order(Order::Status(status::text(self.machine.status())));
+                self.write_status();
             }
             if ready.signals && self.follow_signals() {
                 return self.stop();
@@ -331,26 +337,25 @@ impl Daemon {
         )
     }
 
-    fn changes(&mut self) {
-        match self.interfaces.changes() {
-            Ok(changes) => {
-                if !changes.gone.is_empty() || changes.interfaces.is_some() {
-                    // The kernel has dropped them with the interface or the address.
-                    let fixed = self.machine.config().static_addresses.clone();
-                    self.addresses.fix(&[], &fixed);
-                    self.worker.order(Order::Routes);
-                }
-                for ip in changes.gone {
-                    self.addresses.forget(ip);
-                    self.event(Event::AddressGone(ip));
-                }
-                if let Some(all) = changes.interfaces {
-                    self.follow_interfaces();
-                    self.event(Event::Interfaces(all));
-                }
-            }
-            Err(e) => log::error!("interfaces cannot be looked at: {e}"),
+    fn changes(&mut self) -> io::Result<()> {
+        let changes = self.interfaces.changes()?;
+        changes.gone.iter().for_each(|ip| self.addresses.forget(*ip));
+        let looked = if changes.interfaces { self.look() } else { Ok(()) };
+        for ip in &changes.gone {
+            self.event(Event::AddressGone(*ip));
         }
+        if !changes.gone.is_empty() || changes.interfaces {
+            // The kernel has dropped them with the interface or the address.
+            self.addresses.fix(&[], &self.machine.config().static_addresses);
+            self.worker.order(Order::Routes);
+            self.write_status();
+        }
+        looked
+    }
+
+    fn write_status(&self) {
+        let text = status::text(self.machine.status(), self.addresses.fixed());
+        self.worker.order(Order::Status(text));
     }
 
     fn event(&mut self, event: Event<'_>) {
@@ -360,6 +365,9 @@ impl Daemon {
 
     fn perform(&mut self, actions: Vec<Action>) {
         let mut told = actions.iter().any(|a| matches!(a, Action::Tell { .. }));
+        if told {
+            self.vmacs.raise(&self.machine, &self.interfaces);
+        }
         for action in actions {
             match action {
                 Action::Send { interface, to, packet } => self.ports.send(&interface, to, &packet),
@@ -390,6 +398,7 @@ impl Daemon {
         }
         // Another state, and with it other addresses.
         if told {
+            self.vmacs.lower(&self.machine);
             self.tell_heir();
         }
     }
@@ -426,6 +435,7 @@ impl Daemon {
             log::error!("interfaces cannot be looked at: {e}");
         }
         self.tell_heir();
+        self.write_status();
     }
 
     fn stop(&mut self) -> u8 {
@@ -434,16 +444,20 @@ impl Daemon {
             let fixed = self.machine.config().static_addresses.clone();
             self.addresses.fix(&fixed, &[]);
         }
-        for action in self.machine.stop() {
-            match action {
-                Action::Withdraw { addresses } if self.options.keep_addresses => {
-                    self.addresses.keep(&addresses);
+        let mut actions = self.machine.stop();
+        if self.options.keep_addresses {
+            // Their interfaces stay, and stay up.
+            self.vmacs = Vmacs::default();
+            for action in &actions {
+                if let Action::Withdraw { addresses } = action {
+                    self.addresses.keep(addresses);
                 }
-                // Nobody is to take them over.
-                Action::Send { .. } if self.options.keep_addresses => {}
-                other => self.perform(vec![other]),
             }
+            // Nobody is to take them over.
+            actions.retain(|a| !matches!(a, Action::Withdraw { .. } | Action::Send { .. }));
         }
+        self.perform(actions);
+        self.vmacs.remove_all();
         self.heir.take().into_iter().for_each(Heir::dismiss);
         self.worker.order(Order::End);
         let until = sys::now() + END_WITHIN;

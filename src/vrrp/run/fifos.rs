@@ -48,7 +48,7 @@ impl Fifos {
                 Ok((open, _)) => drop(self.open.insert(fifo.path.clone(), open)),
                 Err(e) => log::warn!("FIFO {}: cannot be made: {e}", fifo.path),
             }
-            let user = call.and_then(|c| user_id(&c.user?));
+            let user = call.and_then(|c| user_id(c.user?.split(':').next()?));
             if let Some(Err(e)) = user.map(|user| std::os::unix::fs::chown(path, Some(user), None)) {
                 log::warn!("FIFO {}: its reader may not read it: {e}", fifo.path);
             }

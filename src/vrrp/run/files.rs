@@ -6,7 +6,7 @@ use crate::conf::saved::decode;
 use crate::conf::{Complaint, Severity};
 use crate::scripts::environment::{SAFE_PATH, of_client};
 use crate::scripts::runner::Program;
-use crate::sys::files::{host_name, user_id};
+use crate::sys::files::{group, host_name, user_id};
 use crate::vrrp::conf::{self, Command, Config, Included, Look, Notify, Script, Site, Tracked};
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 pub struct Call {
     pub path: PathBuf,
     pub args: Vec<String>,
-    /// `None`: as this program.
+    /// `USER` or `USER:GROUP`; `None`: as this program.
     pub user: Option<String>,
 }
 
@@ -152,14 +152,17 @@ pub fn load(options: &Options) -> io::Result<Loaded> {
             .iter()
             .flat_map(|s| &s.checkers)
             .filter_map(|c| match &c.look {
-                Look::Script { command, .. } => Some(command),
-                Look::Tcp(_) | Look::Page(_) | Look::Smtp { .. } | Look::Dns { .. } | Look::Ping(_) => None,
+                Look::Script { command, user, .. } => Some((command, &user[..])),
+                Look::Tcp(_) | Look::Page(_) | Look::Smtp { .. } | Look::Dns { .. } | Look::Ping(_) | Look::Udp(..) => {
+                    None
+                }
             });
         let real = v.servers.iter().flat_map(|s| [&s.notify_up, &s.notify_down]);
-        real.chain([&v.quorum_up, &v.quorum_down]).flatten().chain(checks)
+        let told = real.chain([&v.quorum_up, &v.quorum_down]).flatten();
+        told.map(|command| (command, &[][..])).chain(checks)
     });
-    for command in servers {
-        if let Some(call) = programs.find(command, &[]) {
+    for (command, user) in servers {
+        if let Some(call) = programs.find(command, user) {
             loaded.servers.insert(place_of(command), call);
         }
     }
@@ -307,13 +310,13 @@ impl Programs<'_> {
     /// How the command is run here; `None`, and said, when it cannot be.
     fn find(&mut self, command: &Command, user: &[String]) -> Option<Call> {
         let mut words = command.words.clone();
-        let mut user = if user.is_empty() {
-            self.default.first().cloned()
+        let mut account = if user.is_empty() {
+            self.default.clone()
         } else {
-            user.first().cloned()
+            user.to_vec()
         };
         match command.behind.first() {
-            Some(name) if user_id(name).is_some() => user = Some(name.clone()),
+            Some(name) if user_id(name).is_some() => account.clone_from(&command.behind),
             Some(word) => {
                 let text =
                     format!("{word} is no user: taken as an argument; write the command in quotes with all its words");
@@ -322,17 +325,17 @@ impl Programs<'_> {
             }
             None => {}
         }
-        if let Some(group) = command
-            .behind
-            .get(1)
-            .filter(|_| user.as_ref() == command.behind.first())
+        account.truncate(2);
+        if let Some(name) = account.get(1)
+            && group(name).is_none()
         {
             self.warn(
                 command,
-                format!("group {group}: left out; it runs with all groups of its user"),
+                format!("there is no group {name}: it runs with the groups of its user"),
             );
+            account.pop();
         }
-        if let Some(name) = &user
+        if let Some(name) = account.first()
             && user_id(name).is_none()
         {
             self.warn(
@@ -341,7 +344,8 @@ impl Programs<'_> {
             );
             return None;
         }
-        let user = user.filter(|name| user_id(name) != Some(0));
+        let as_root = account.first().is_none_or(|name| user_id(name) == Some(0));
+        let user = (!as_root || account.len() == 2).then(|| account.join(":"));
         let first = words.first()?.clone();
         let itself = program(&first);
         // A program gets its words as they are, whatever is in them.
@@ -371,7 +375,7 @@ impl Programs<'_> {
                 user,
             },
         };
-        if call.user.is_none() {
+        if as_root {
             self.as_root = true;
             let weak = changeable(&call.path).or_else(|| changeable(&itself?));
             if let Some(weak) = weak.filter(|_| self.security) {

@@ -6,7 +6,7 @@ use crate::sys::netlink::{Netlink, News, Told};
 use crate::vrrp::machine::Interface;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::os::fd::BorrowedFd;
 
 #[derive(Debug)]
@@ -23,8 +23,8 @@ pub struct Interfaces {
 #[derive(Debug, Default)]
 pub struct Changes {
     pub gone: Vec<IpAddr>,
-    /// All of them, if one has changed.
-    pub interfaces: Option<BTreeMap<String, Interface>>,
+    /// One of them has changed.
+    pub interfaces: bool,
 }
 
 impl Interfaces {
@@ -46,6 +46,10 @@ impl Interfaces {
 
     pub fn link(&self, name: &str) -> Option<&Link> {
         self.links.iter().find(|l| l.name == name)
+    }
+
+    pub fn link_local(&self, name: &str) -> Option<Ipv6Addr> {
+        self.known.get(name)?.v6.filter(Ipv6Addr::is_unicast_link_local)
     }
 
     pub fn is_own(&self, mac: Mac) -> bool {
@@ -118,7 +122,7 @@ impl Interfaces {
         }
         if look {
             let before = self.known.clone();
-            changes.interfaces = Some(self.look()?).filter(|now| *now != before);
+            changes.interfaces = self.look()? != before;
         }
         Ok(changes)
     }

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `daemon` | the first thread: what it waits for, and what follows |
 //! | `files` | the configuration, and the programs that it names |
-//! | `interfaces`, `ports`, `addresses` | the network |
+//! | `interfaces`, `vmacs`, `ports`, `addresses` | the network |
 //! | `status` | what `cl_status status` shows |
 //! | `heir` | the process that takes the addresses off when this one dies |
 //! | `worker` | the second thread: its orders, and a turn for each of the following |
@@ -31,6 +31,7 @@ mod real_servers;
 mod routes;
 pub mod status;
 mod tracked;
+mod vmacs;
 mod worker;
 
 use crate::base::time::Duration;

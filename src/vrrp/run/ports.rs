@@ -1,4 +1,4 @@
-//! The sockets for adverts: one to hear and one to speak for each interface, family and protocol.
+//! The sockets for adverts: one to hear for each interface, family and protocol, and one to speak for each interface and family.
 
 use super::interfaces::Interfaces;
 use crate::sys::raw_ip::{RawIp, RawListener};
@@ -24,15 +24,23 @@ struct Place {
 #[derive(Debug)]
 struct Port {
     listener: RawListener,
-    sender: RawIp,
     groups: BTreeSet<IpAddr>,
+}
+
+#[derive(Debug)]
+struct Speaker {
+    interface: String,
+    v6: bool,
+    /// Opened for the next packet: the interface may be another one under the same name.
+    socket: Option<RawIp>,
+    /// The last packet could not be sent, which the log knows.
+    silent: bool,
 }
 
 #[derive(Debug, Default)]
 pub struct Ports {
     open: BTreeMap<Place, Port>,
-    /// Interfaces whose last packet could not be sent, which the log knows.
-    silent: BTreeSet<String>,
+    speakers: Vec<Speaker>,
 }
 
 fn protocol(i: &Instance) -> u8 {
@@ -61,6 +69,7 @@ impl Ports {
                 groups.insert(i.group);
             }
         }
+        self.speakers.iter_mut().for_each(|speaker| speaker.socket = None);
         self.open.retain(|place, port| wanted.get(place) == Some(&port.groups));
         for (place, groups) in wanted {
             if self.open.contains_key(&place) {
@@ -98,22 +107,27 @@ impl Ports {
     }
 
     pub fn send(&mut self, interface: &str, to: IpAddr, packet: &[u8]) {
-        let port = self
-            .open
+        let v6 = to.is_ipv6();
+        let known = self
+            .speakers
             .iter()
-            .find(|(p, _)| p.interface == interface && p.v6 == to.is_ipv6());
-        let sent = match port {
-            Some((_, port)) => port.sender.send(packet, to),
-            None => Err(io::ErrorKind::NotConnected.into()),
-        };
-        match sent {
-            Ok(()) => drop(self.silent.remove(interface)),
-            Err(e) => {
-                if self.silent.insert(interface.to_owned()) {
-                    log::warn!("interface {interface}: adverts cannot be sent: {e}");
-                }
-            }
+            .position(|s| s.interface == interface && s.v6 == v6);
+        let at = known.unwrap_or_else(|| {
+            self.speakers.push(Speaker {
+                interface: interface.to_owned(),
+                v6,
+                socket: None,
+                silent: false,
+            });
+            self.speakers.len() - 1
+        });
+        let speaker = &mut self.speakers[at];
+        let socket = speaker.socket.take().map_or_else(|| RawIp::on(interface, v6), Ok);
+        let sent = socket.and_then(|socket| speaker.socket.insert(socket).send(packet, to));
+        if let (Err(e), false) = (&sent, speaker.silent) {
+            log::warn!("interface {interface}: adverts cannot be sent: {e}");
         }
+        speaker.silent = sent.is_err();
     }
 }
 
@@ -122,9 +136,5 @@ fn open(place: &Place, groups: BTreeSet<IpAddr>) -> io::Result<Port> {
     for group in &groups {
         listener.join(*group, place.index)?;
     }
-    Ok(Port {
-        listener,
-        sender: RawIp::on(&place.interface, place.v6)?,
-        groups,
-    })
+    Ok(Port { listener, groups })
 }

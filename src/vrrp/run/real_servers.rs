@@ -4,14 +4,18 @@ use super::conversations::{Conversations, is_conversation};
 use super::files::{Call, ServerCalls, place_of};
 use crate::base::time::Instant;
 use crate::base::wire::ipvs::Table;
+use crate::base::wire::route::Family;
 use crate::conf::{CheckKind, CheckSpec};
 use crate::monitor::probes::Probes;
 use crate::sys::child::is_shortage;
+use crate::sys::netlink::Netlink;
 use crate::sys::poll::Want;
 use crate::vrrp::conf::{Checker, Command, Look, VirtualServer};
 use crate::vrrp::servers::{Change, Servers};
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::io;
+use std::net::IpAddr;
 
 /// What is to be told.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -81,7 +85,17 @@ impl RealServers {
     }
 
     pub fn turn(&mut self, now: Instant) -> Vec<Told> {
+        let here = LazyCell::new(addresses_here);
         for (number, place) in self.servers.begin(now) {
+            let needed = &self.servers.all()[place.0].checked_with;
+            if !needed.is_empty()
+                && here
+                    .as_ref()
+                    .is_ok_and(|here| !needed.iter().any(|ip| here.contains(ip)))
+            {
+                self.servers.unseen(now, number);
+                continue;
+            }
             self.run += 1;
             let checker = self.servers.checker(place);
             if is_conversation(&checker.look) {
@@ -199,6 +213,12 @@ impl RealServers {
     }
 }
 
+fn addresses_here() -> io::Result<Vec<IpAddr>> {
+    let mut netlink = Netlink::open()?;
+    let both = [netlink.addresses(Family::V4)?, netlink.addresses(Family::V6)?];
+    Ok(both.iter().flatten().map(|a| a.ip).collect())
+}
+
 /// As the log has it.
 fn in_words(e: &io::Error) -> String {
     match e.kind() {
@@ -219,9 +239,9 @@ fn spec(checker: &Checker, calls: &ServerCalls) -> Option<CheckSpec> {
             address: page.address,
             host: page.host.clone(),
             path: page.path.clone(),
-            expect: page.good,
+            expect: *page.good.first()?,
         },
-        Look::Smtp { .. } | Look::Dns { .. } | Look::Ping(_) => return None,
+        Look::Smtp { .. } | Look::Dns { .. } | Look::Ping(_) | Look::Udp(..) => return None,
         Look::Script { command, .. } => {
             let (program, args) = calls.get(&place_of(command))?.program(&[]);
             CheckKind::Script { program, args }

@@ -1,4 +1,4 @@
-//! The few netlink requests that make and set up the lab's interfaces. Pure: fields in, bytes out.
+//! The few netlink requests that make and set up interfaces: the lab's, and those of `use_vmac`. Pure: fields in, bytes out.
 //!
 //! Numbers are those of linux/rtnetlink.h, linux/if_link.h and linux/veth.h.
 
@@ -16,7 +16,7 @@ const EXCLUSIVE: u16 = 0x200;
 const CREATE: u16 = 0x400;
 
 const INTERFACE_UP: u32 = 1;
-/// No duplicate address detection: the lab's own addresses are there at once.
+/// No duplicate address detection: the address is there at once.
 const ADDRESS_NODAD: u8 = 0x02;
 
 fn request(kind: u16, flags: u16, body: &[u8]) -> Vec<u8> {
@@ -64,6 +64,30 @@ pub fn new_cable(here: &str, mac: [u8; 6], there: &str, network: u32) -> Vec<u8>
     attribute(&mut body, 1, &mac);
     attribute(&mut body, 18, &info);
     request(NEW_LINK, CREATE | EXCLUSIVE, &body)
+}
+
+/// A second hardware address of the interface `base`, as an interface of its own.
+pub fn new_macvlan(called: &str, mac: [u8; 6], base: u32) -> Vec<u8> {
+    /// In the mode "private" `base` would not hear the multicast of another machine with this hardware address.
+    const VEPA: u32 = 2;
+    let mut data = Vec::new();
+    attribute(&mut data, 1, &VEPA.to_ne_bytes());
+    let mut info = Vec::new();
+    name(&mut info, 1, "macvlan");
+    attribute(&mut info, 2, &data);
+    let mut body = interface_header(0, 0);
+    name(&mut body, 3, called);
+    attribute(&mut body, 1, &mac);
+    attribute(&mut body, 5, &base.to_ne_bytes());
+    attribute(&mut body, 18, &info);
+    request(NEW_LINK, CREATE | EXCLUSIVE, &body)
+}
+
+/// Switches an interface off.
+pub fn link_down(index: u32) -> Vec<u8> {
+    let mut header = interface_header(index, INTERFACE_UP);
+    header[8..12].fill(0);
+    request(NEW_LINK, 0, &header)
 }
 
 /// Switches an interface on.

@@ -1,0 +1,58 @@
+//! `use_vmac`: a hardware address that moves with the master.
+
+use super::tree::Statement;
+use super::values::is_interface;
+use super::{Complaints, Instance};
+use crate::base::wire::Mac;
+
+/// The interface that is made for it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Vmac {
+    pub name: String,
+    pub mac: Mac,
+    /// Adverts leave by it, so that switches know where the hardware address is.
+    pub speaks: bool,
+}
+
+/// `use_vmac [NAME] [MAC]`, for an instance that is whole otherwise; `before` are those in front of it.
+pub(super) fn read(s: &Statement, xmit_base: bool, i: &mut Instance, before: &[Instance], complaints: &mut Complaints) {
+    let taken = || before.iter().filter_map(|other| other.vmac.as_ref());
+    let is_free = |name: &str| name != i.interface && taken().all(|v| v.name != name);
+    let first = format!("vrrp{}.{}", if i.is_v6() { "6" } else { "" }, i.id);
+    let mut names = [first].into_iter().chain((1..).map(|n| format!("vrrp{n}.{}", i.id)));
+    let mut vmac = Vmac {
+        name: names.find(|name| is_free(name)).expect("the names have no end"),
+        // RFC 5798, 7.3
+        mac: Mac([0, 0, 0x5e, 0, 1 + u8::from(i.is_v6()), i.id]),
+        speaks: !xmit_base && i.peers.is_empty(),
+    };
+    for word in &s.words[1..] {
+        if let Some(mac) = mac(word, i.id) {
+            vmac.mac = mac;
+        } else if is_interface(word) && !word.contains([':', '%']) && is_free(word) {
+            vmac.name.clone_from(word);
+        } else {
+            let what = "is neither a free name for an interface nor a hardware address; left out";
+            complaints.warn(&s.place, format!("use_vmac: \"{word}\" {what}"));
+        }
+    }
+    for a in i.addresses.iter_mut().chain(&mut i.excluded) {
+        if a.interface.as_ref().is_none_or(|name| *name == i.interface) {
+            a.interface = Some(vmac.name.clone());
+        }
+    }
+    i.vmac = Some(vmac);
+}
+
+/// Six bytes, or five and the number of the virtual router; not those of a group.
+fn mac(word: &str, id: u8) -> Option<Mac> {
+    let bytes = word
+        .trim_end_matches(':')
+        .split(':')
+        .map(|b| u8::from_str_radix(b, 16).ok());
+    let mut bytes: Vec<u8> = bytes.collect::<Option<_>>()?;
+    if bytes.len() == 5 {
+        bytes.push(id);
+    }
+    bytes.try_into().ok().map(Mac).filter(|mac| mac.0[0] & 1 == 0)
+}
