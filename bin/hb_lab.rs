@@ -1,7 +1,7 @@
 //! A cluster on one machine, to try and to rehearse.
 
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
-use ha::lab::{Config, Lab, Options, control, demo, files, flood, handle, keeper, service, switch, talk, verbs};
+use ha::lab::{Config, Lab, Options, control, demo, files, flood, handle, keeper, service, switch, talk, verbs, vrrp};
 use std::io::{self, Write};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
@@ -40,7 +40,15 @@ fn arguments() -> Command {
                         .short('c')
                         .value_name("HA_DIR")
                         .value_parser(value_parser!(PathBuf))
-                        .help("rehearse this configuration (ha.cf, haresources, authkeys), as /etc/ha.d"),
+                        .action(ArgAction::Append)
+                        .help("rehearse this directory, as /etc/ha.d; with --vrrp [NODE=]FILE, once for each node"),
+                )
+                .arg(
+                    Arg::new("vrrp")
+                        .long("vrrp")
+                        .action(ArgAction::SetTrue)
+                        .conflicts_with_all(["crm", "classic", "serial"])
+                        .help("the nodes run hb_vrrp with a keepalived.conf instead of heartbeat"),
                 )
                 .arg(
                     Arg::new("nodes")
@@ -100,11 +108,15 @@ fn arguments() -> Command {
                     .help("the command and its arguments"),
             ),
         )
+        .subcommand(
+            on_node("gui", "runs hb_gui for a node, and prints the link for a browser")
+                .arg(Arg::new("OPTION").num_args(1..).last(true).help("options of hb_gui")),
+        )
         .subcommand(on_node(
             "start",
-            "starts heartbeat in a node; switches the node on if it is off",
+            "starts heartbeat or hb_vrrp in a node; switches the node on if it is off",
         ))
-        .subcommand(on_node("stop", "stops heartbeat in a node"))
+        .subcommand(on_node("stop", "stops heartbeat or hb_vrrp in a node"))
         .subcommand(on_node(
             "kill",
             "kills every process of a node; its kernel and its addresses live on",
@@ -171,7 +183,7 @@ fn arguments() -> Command {
                 .arg(
                     Arg::new("ADDR")
                         .value_parser(value_parser!(Ipv4Addr))
-                        .help("the address [default: the first of haresources]"),
+                        .help("the address [default: the first of haresources or keepalived.conf]"),
                 ),
         )
         .subcommand(
@@ -232,6 +244,10 @@ fn run(matches: &ArgMatches) -> io::Result<u8> {
         "exec" => {
             let words: Vec<String> = args.get_many("CMD").into_iter().flatten().cloned().collect();
             return handle::run_inside(&lab.plan, &node(), &words).map(verbs::exit_code);
+        }
+        "gui" => {
+            let options: Vec<String> = args.get_many("OPTION").into_iter().flatten().cloned().collect();
+            return handle::run_gui(&lab.plan, &node(), &options).map(verbs::exit_code);
         }
         "start" => return verbs::passed_on(&lab.start(&node())?),
         "stop" => return verbs::passed_on(&lab.stop(&node())?),
@@ -301,8 +317,16 @@ fn up(args: &ArgMatches) -> io::Result<()> {
         .cloned()
         .collect();
     options.packages = args.get_one::<PathBuf>("packages").cloned();
-    if let Some(dir) = args.get_one::<PathBuf>("config") {
-        options.config = Config::Site(dir.clone());
+    let given: Vec<PathBuf> = args.get_many("config").into_iter().flatten().cloned().collect();
+    match &given[..] {
+        files if args.get_flag("vrrp") => options.config = Config::Vrrp(vrrp::routers(files, count.into())?),
+        [] => {}
+        [dir] if !dir.is_file() => options.config = Config::Site(dir.clone()),
+        _ => {
+            return Err(io::Error::other(
+                "-c: name one directory, as /etc/ha.d; for a keepalived.conf add --vrrp",
+            ));
+        }
     }
     verbs::up(&options)
 }

@@ -338,3 +338,28 @@ fn the_demo_holds() {
     }
     assert!(!text.contains('\x1b'), "colours only at a terminal");
 }
+
+#[test]
+fn the_page_of_a_node_is_reached_from_this_machine() {
+    use std::io::{BufRead, BufReader, Write};
+    let Some(lab) = up(&options("gui")) else { return };
+    let mut command = Command::new(hb_lab());
+    command.args(["gui", "-l", &lab.plan.name, "node2", "--", "--port", "0"]);
+    let child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("hb_lab runs");
+    let mut gui = Inside { child };
+    let mut lines = BufReader::new(gui.child.stdout.take().expect("a pipe"))
+        .lines()
+        .map_while(Result::ok);
+    let link = lines.find(|line| line.contains("http://")).expect("a link");
+    let host = link.split('/').nth(2).expect("a host");
+    let mut stream = std::net::TcpStream::connect(host).expect("it listens here");
+    write!(stream, "GET / HTTP/1.1\r\nHost: {host}\r\n\r\n").expect("it reads");
+    let mut answer = String::new();
+    BufReader::new(stream).read_line(&mut answer).expect("it answers");
+    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    assert!(run(&lab, "node2", &["sh", "-c", "cat /proc/[0-9]*/comm"]).contains("hb_gui"));
+}

@@ -144,7 +144,9 @@ pub fn make(plan: &Plan, contents: &Contents) -> io::Result<()> {
         if plan.is_classic(node) {
             classic::make(&files)?;
         }
-        make_ha_d(plan, &files, contents)?;
+        if !contents.ha_cf.is_empty() {
+            make_ha_d(plan, &files, contents)?;
+        }
         // The machine's own init scripts stay usable; a test may put its own beside them.
         link_all(Path::new("/etc/init.d"), &files.init_d())?;
     }

@@ -2,11 +2,11 @@
 
 use super::files::{self, NodeFiles};
 use super::flood::Flood;
-use super::options::{Options, contents};
+use super::options::{Config, Options, contents};
 use super::plan::Plan;
 use super::site::Site;
 use super::watch::Watcher;
-use super::{CLIENT, classic, control, keeper};
+use super::{CLIENT, classic, control, keeper, vrrp};
 use crate::base::paths;
 use crate::sys::namespace;
 use std::fs;
@@ -47,7 +47,12 @@ impl Lab {
             None => this_program()?,
         };
         let contents = contents(options, &programs(&program))?;
-        let mut site = Site::read(&contents.ha_cf, &contents.haresources);
+        let (mut site, routers) = match &options.config {
+            Config::Vrrp(routers) => (vrrp::site(routers)?, &routers[..]),
+            Config::Plain { .. } | Config::Texts { .. } | Config::Site(_) => {
+                (Site::read(&contents.ha_cf, &contents.haresources), &[][..])
+            }
+        };
         site.serial |= options.serial;
         site.hosts = options.ping.clone();
         if site.nodes.is_empty() {
@@ -80,6 +85,7 @@ impl Lab {
         files::make_base()?;
         fs::create_dir_all(&directory)
             .and_then(|()| files::make(&plan, &contents))
+            .and_then(|()| vrrp::give_files(&mut plan, routers))
             .and_then(|()| fs::write(directory.join("plan"), plan.to_text()))
             .map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", directory.display())))?;
         let switch = start_switch(&plan, options.owned).inspect_err(|_| {
@@ -166,9 +172,13 @@ impl Lab {
         Ok(Inside { child })
     }
 
-    /// Switches the node on if it is off, and starts heartbeat in it. The answer is heartbeat's own.
+    /// Switches the node on if it is off, and starts heartbeat or hb_vrrp in it. The answer is that program's own.
     pub fn start(&self, node: &str) -> io::Result<Output> {
         self.ask(&format!("on {node}"))?;
+        if let Some(file) = self.plan.vrrp_file(node) {
+            let (program, file) = (self.program("hb_vrrp"), file.to_string_lossy());
+            return self.exec(node, &[&program, "-f", &file, "-G", "-g", "/var/log/hb_vrrp"]);
+        }
         if self.plan.is_classic(node) {
             // Its init script makes the directories it needs in the empty /run.
             return self.exec(node, &["/etc/init.d/heartbeat", "start"]);
@@ -178,6 +188,9 @@ impl Lab {
 
     /// `heartbeat -k`: returns when heartbeat has given everything up.
     pub fn stop(&self, node: &str) -> io::Result<Output> {
+        if self.plan.vrrp_file(node).is_some() {
+            return self.exec(node, &["sh", "-c", vrrp::STOP]);
+        }
         if self.plan.is_classic(node) {
             return self.exec(node, &["heartbeat", "-k"]);
         }
@@ -392,10 +405,18 @@ fn check_name(what: &str, name: &str) -> io::Result<()> {
 
 /// Runs a command inside a node, in the place of this process, and returns how it ended.
 pub fn run_inside(plan: &Plan, node: &str, words: &[String]) -> io::Result<ExitStatus> {
-    let pid = keeper_of(plan, node)?;
+    run_at(&namespace::Place::of(keeper_of(plan, node)?)?, plan, node, words)
+}
+
+/// Runs hb_gui in a node, but in this machine's network: no browser reaches that of the node.
+pub fn run_gui(plan: &Plan, node: &str, options: &[String]) -> io::Result<ExitStatus> {
+    let place = namespace::Place::of(keeper_of(plan, node)?)?.without_network();
+    run_at(&place, plan, node, &[&["hb_gui".to_owned()], options].concat())
+}
+
+fn run_at(place: &namespace::Place, plan: &Plan, node: &str, words: &[String]) -> io::Result<ExitStatus> {
     let files = NodeFiles::of(plan, node);
     let environment = files.environment(plan);
-    let place = namespace::Place::of(pid)?;
     place.enter()?;
     let (program, arguments) = words
         .split_first()

@@ -13,6 +13,7 @@
 //!
 //! * [`handle`], [`options`], `verbs`, [`demo`]: for tests, for `hb_lab`, for newcomers;
 //! * [`plan`], [`site`], [`files`]: its shape, what a site's own files ask of it, its directories;
+//! * [`vrrp`]: nodes that run a keepalived.conf;
 //! * `control`, `fabric`: talking to the switch, what that does with a frame;
 //! * [`watch`], [`probe`], [`timeline`]: who answers, asked every millisecond;
 //! * [`classic`], [`flood`], [`talk`], `service`: heartbeat 3.0.6, junk, a client and a service as neighbours.
@@ -37,6 +38,7 @@ pub mod switch;
 pub mod talk;
 pub mod timeline;
 pub mod verbs;
+pub mod vrrp;
 pub mod watch;
 
 pub use flood::Flood;

@@ -1,6 +1,7 @@
 //! What a lab is made from.
 
 use super::files::Contents;
+use super::vrrp::Router;
 use crate::base::paths;
 use std::fs;
 use std::io;
@@ -24,6 +25,8 @@ pub enum Config {
     },
     /// A site's ha.d, whole.
     Site(PathBuf),
+    /// None: the nodes run hb_vrrp.
+    Vrrp(Vec<Router>),
 }
 
 impl Default for Config {
@@ -122,6 +125,7 @@ pub(super) fn contents(options: &Options, programs: &Path) -> io::Result<Content
             copy: None,
             left_out: Vec::new(),
         }),
+        Config::Vrrp(_) => Ok(Contents::default()),
         Config::Site(dir) => {
             let read = |name: &str| {
                 let path = dir.join(name);

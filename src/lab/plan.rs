@@ -23,6 +23,8 @@ pub struct Node {
     pub name: String,
     /// Its programs are those of heartbeat 3.0.6.
     pub classic: bool,
+    /// It runs hb_vrrp with this file, and no heartbeat.
+    pub vrrp: Option<PathBuf>,
     pub role: Role,
     pub links: Vec<Link>,
 }
@@ -77,6 +79,7 @@ impl Plan {
             .map(|(i, name)| Node {
                 name: name.to_owned(),
                 classic: false,
+                vrrp: None,
                 role: if name == CLIENT { Role::Client } else { Role::Cluster },
                 links: links
                     .iter()
@@ -107,6 +110,9 @@ impl Plan {
                 self.add_address(node, link, (*address).into(), 24);
             }
         }
+        for (node, link, address) in &site.own {
+            self.add_address(*node, link, *address, if address.is_ipv4() { 24 } else { 64 });
+        }
         let services = || {
             site.services.iter().filter_map(|s| match s.address {
                 IpAddr::V4(v4) => Some((s, v4)),
@@ -117,6 +123,11 @@ impl Plan {
         let mut taken: BTreeSet<Ipv4Addr> = services().map(|(_, address)| address).collect();
         taken.extend(&site.ping);
         taken.extend(site.unicast.iter().map(|(_, a)| *a));
+        for (_, _, address) in &site.own {
+            if let IpAddr::V4(v4) = address {
+                taken.insert(*v4);
+            }
+        }
         for (service, address) in services() {
             let link = service.link.as_deref().unwrap_or("eth0");
             // Too small for an address a node: a wider one serves as well in a private network.
@@ -160,6 +171,7 @@ impl Plan {
         self.nodes.push(Node {
             name: host.to_string(),
             classic: false,
+            vrrp: None,
             role: Role::Ping,
             links: vec![Link {
                 name: "eth0".to_owned(),
@@ -200,6 +212,17 @@ impl Plan {
         node.map(|n| n.classic = true).is_some()
     }
 
+    pub fn vrrp_file(&self, name: &str) -> Option<&Path> {
+        self.node(name)?.vrrp.as_deref()
+    }
+
+    /// Where the client asks for an address. With `use_vmac` a node answers only on the segment of that address.
+    pub fn link_to(&self, address: Ipv4Addr) -> &str {
+        let mut links = self.nodes.iter().filter(|n| n.vrrp.is_some()).flat_map(|n| &n.links);
+        let near = links.find(|l| l.addresses.iter().any(|(a, p)| same_network(*a, address.into(), *p)));
+        near.map_or("eth0", |l| &l.name)
+    }
+
     pub fn is_classic(&self, name: &str) -> bool {
         self.node(name).is_some_and(|n| n.classic)
     }
@@ -238,6 +261,9 @@ impl Plan {
             if node.classic {
                 out.push_str("classic yes\n");
             }
+            if let Some(file) = &node.vrrp {
+                let _ = writeln!(out, "vrrp {}", file.display());
+            }
             for link in &node.links {
                 let mac = link.mac.map(|b| format!("{b:02x}")).join(":");
                 let _ = write!(out, "link {} {mac}", link.name);
@@ -270,6 +296,7 @@ impl Plan {
                 "packages" => plan.packages = Some(rest.into()),
                 "serial" => plan.serial = true,
                 "classic" => plan.nodes.last_mut().ok_or_else(bad)?.classic = rest == "yes",
+                "vrrp" => plan.nodes.last_mut().ok_or_else(bad)?.vrrp = Some(rest.into()),
                 "link" => {
                     let link = parse_link(rest).ok_or_else(bad)?;
                     plan.nodes.last_mut().ok_or_else(bad)?.links.push(link);
@@ -279,6 +306,7 @@ impl Plan {
                     plan.nodes.push(Node {
                         name: rest.to_owned(),
                         classic: false,
+                        vrrp: None,
                         role: roles.into_iter().find(|r| r.word() == word).ok_or_else(bad)?,
                         links: Vec::new(),
                     });

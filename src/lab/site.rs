@@ -19,6 +19,8 @@ pub struct Site {
     pub links: Vec<String>,
     /// Addresses of `ucast` lines: the nodes' own, unless haresources has them.
     pub unicast: Vec<(String, Ipv4Addr)>,
+    /// Addresses that a keepalived.conf needs on an interface of the n-th node; the client follows the last node.
+    pub own: Vec<(usize, String, IpAddr)>,
     /// Ping nodes that the client answers for.
     pub ping: Vec<Ipv4Addr>,
     /// Ping nodes that are hosts of their own.
@@ -27,7 +29,7 @@ pub struct Site {
     pub services: Vec<Service>,
 }
 
-fn push_new<T: PartialEq>(list: &mut Vec<T>, item: T) {
+pub(super) fn push_new<T: PartialEq>(list: &mut Vec<T>, item: T) {
     if !list.contains(&item) {
         list.push(item);
     }

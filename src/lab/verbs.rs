@@ -6,7 +6,7 @@ use super::plan::{Plan, Role};
 use super::probe;
 use super::site::Site;
 use super::timeline::{Micros, Timeline, millis};
-use super::{control, watch};
+use super::{control, vrrp, watch};
 use crate::sys::ethernet::ArpSocket;
 use crate::sys::interrupt::Told;
 use crate::sys::namespace::{self, now_micros};
@@ -40,6 +40,9 @@ pub fn up(options: &Options) -> io::Result<()> {
             let list: Vec<String> = v4.map(|(a, p)| format!("{a}/{p}")).collect();
             write!(out, " {} {}", link.name, list.join(" "))?;
         }
+        if let Some(file) = &node.vrrp {
+            write!(out, ", runs {}", file.display())?;
+        }
         writeln!(out)?;
     }
     for line in &lab.left_out {
@@ -54,6 +57,9 @@ pub fn up(options: &Options) -> io::Result<()> {
         "lab" => (String::new(), String::new()),
         name => (format!(" -l {name}"), format!(" {name}")),
     };
+    if let Some(ours) = lab.plan.cluster().find(|node| !lab.plan.is_classic(node)) {
+        writeln!(out, "to see it in a browser, with hb_gui: hb_lab gui{option} {ours}")?;
+    }
     writeln!(
         out,
         "next: hb_lab start{option} {first}; hb_lab watch{option}; hb_lab down{name}"
@@ -74,10 +80,14 @@ pub fn status(lab: &Lab) -> io::Result<()> {
     for line in lab.ask("status")?.lines() {
         match line.split_ascii_whitespace().collect::<Vec<_>>()[..] {
             ["node", node, "on"] if lab.plan.cluster().any(|n| n == node) => {
-                let runs = heartbeat_runs(lab, node);
+                let (program, pid_file) = match lab.plan.vrrp_file(node) {
+                    Some(_) => ("hb_vrrp", "keepalived.pid"),
+                    None => ("heartbeat", "heartbeat.pid"),
+                };
+                let runs = runs(lab, node, pid_file);
                 writeln!(
                     out,
-                    "{node:<12} on, heartbeat {}",
+                    "{node:<12} on, {program} {}",
                     if runs { "runs" } else { "does not run" }
                 )?;
                 for client in client_processes(lab, node) {
@@ -102,8 +112,8 @@ pub fn status(lab: &Lab) -> io::Result<()> {
 }
 
 /// The pid file names a process that the node has.
-fn heartbeat_runs(lab: &Lab, node: &str) -> bool {
-    let pid = fs::read_to_string(lab.files(node).run().join("heartbeat.pid")).unwrap_or_default();
+fn runs(lab: &Lab, node: &str, pid_file: &str) -> bool {
+    let pid = fs::read_to_string(lab.files(node).run().join(pid_file)).unwrap_or_default();
     let Ok(pid) = pid.trim().parse::<u32>() else {
         return false;
     };
@@ -142,13 +152,21 @@ pub fn exit_code(status: std::process::ExitStatus) -> u8 {
     u8::try_from(number).unwrap_or(1)
 }
 
-/// The first address of the lab's haresources.
+/// The first address of the lab's haresources or keepalived.conf.
 pub fn first_address(lab: &Lab) -> io::Result<Ipv4Addr> {
     let node = lab.plan.cluster().next().unwrap_or_default().to_owned();
-    let file = lab.files(&node).ha_d().join("haresources");
-    let text = fs::read_to_string(&file)?;
-    let services = Site::read("", &text).services;
-    let address = services.iter().find_map(|s| match s.address {
+    let haresources = lab.files(&node).ha_d().join("haresources");
+    let (file, all): (_, Vec<IpAddr>) = match lab.plan.vrrp_file(&node) {
+        Some(file) => {
+            let instances = vrrp::read(file, &node)?.instances;
+            (file, instances.iter().flat_map(|i| i.advertised()).collect())
+        }
+        None => {
+            let services = Site::read("", &fs::read_to_string(&haresources)?).services;
+            (&*haresources, services.iter().map(|s| s.address).collect())
+        }
+    };
+    let address = all.into_iter().find_map(|address| match address {
         IpAddr::V4(v4) => Some(v4),
         IpAddr::V6(_) => None,
     });
@@ -163,7 +181,7 @@ pub fn first_address(lab: &Lab) -> io::Result<Ipv4Addr> {
 /// Prints each change of owner as it is seen, and the sum at the end (`seconds` over, or Ctrl-C).
 pub fn watch(lab: &Lab, address: Ipv4Addr, seconds: Option<f64>, json: bool) -> io::Result<()> {
     let stop = Told::of_interruption_or_hangup()?;
-    let socket = client_socket(&lab.plan)?;
+    let socket = client_socket(&lab.plan, address)?;
     let start = now_micros();
     let until = seconds.map_or(Micros::MAX, |s| start.saturating_add((s * 1e6) as Micros));
     let mut timeline = Timeline::default();
@@ -232,7 +250,7 @@ pub fn probe(directory: &Path, address: Ipv4Addr) -> io::Result<()> {
     /// How old the reader's knowledge may become.
     const AT_LEAST_EVERY: Micros = 10_000;
     let plan = control::read_plan(directory)?;
-    let socket = client_socket(&plan)?;
+    let socket = client_socket(&plan, address)?;
     let (mut last, mut told) = (None, 0);
     let stdin = io::stdin();
     let mut out = io::stdout().lock();
@@ -255,10 +273,10 @@ pub fn probe(directory: &Path, address: Ipv4Addr) -> io::Result<()> {
 }
 
 /// A socket in the client's network; the caller stays there.
-fn client_socket(plan: &Plan) -> io::Result<ArpSocket> {
+fn client_socket(plan: &Plan, address: Ipv4Addr) -> io::Result<ArpSocket> {
     // As for the switch: the asking shall not depend on what else the machine does.
     let _ = process::realtime(1);
     let pid = keeper_of(plan, super::CLIENT)?;
     namespace::Place::of(pid)?.enter_network()?;
-    ArpSocket::open("eth0")
+    ArpSocket::open(plan.link_to(address))
 }

@@ -159,6 +159,12 @@ impl Place {
         })
     }
 
+    /// Who enters it stays in the network where they are.
+    pub fn without_network(mut self) -> Self {
+        self.others.retain(|(_, kind)| *kind != CloneFlags::CLONE_NEWNET);
+        self
+    }
+
     /// Goes there; children started afterwards are in its process namespace. Only a process with one thread can.
     pub fn enter(&self) -> io::Result<()> {
         if let Some(user) = &self.user {

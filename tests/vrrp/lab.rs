@@ -1,174 +1,12 @@
 //! The real program with real sockets: two nodes of a lab, each with ours or with Debian's keepalived.
 
-use ha::lab::{Inside, Lab, Options};
-use std::net::Ipv4Addr;
-use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::time::Duration;
-
-const BOUND: Duration = Duration::from_secs(40);
-const VIP: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 100);
-const NODES: [&str; 2] = ["node1", "node2"];
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Program {
-    Ours,
-    Keepalived,
-}
-
-struct Pair {
-    lab: Lab,
-    programs: [Program; 2],
-}
-
-/// What makes an instance of a kind: lines, and its addresses.
-#[derive(Clone, Copy, Debug)]
-struct Kind {
-    name: &'static str,
-    lines: &'static str,
-    addresses: &'static str,
-    unicast: bool,
-}
-
-const fn kind(name: &'static str, lines: &'static str) -> Kind {
-    Kind {
-        name,
-        lines,
-        addresses: "10.77.0.100/24",
-        unicast: false,
-    }
-}
-
-const KINDS: [Kind; 7] = [
-    kind("pass", "authentication {\nauth_type PASS\nauth_pass secret>12\n}"),
-    kind("ah", "authentication {\nauth_type AH\nauth_pass secret\n}"),
-    kind("v3", "version 3"),
-    Kind {
-        addresses: "fe80::100\n2001:db8::100/64",
-        ..kind("v6", "")
-    },
-    Kind {
-        unicast: true,
-        ..kind("unicast", "authentication {\nauth_type PASS\nauth_pass x\n}")
-    },
-    Kind {
-        unicast: true,
-        ..kind("unicast-ah", "authentication {\nauth_type AH\nauth_pass x\n}")
-    },
-    Kind {
-        unicast: true,
-        ..kind("quarter", "version 3\nadvert_int 0.25")
-    },
-];
-
-impl Kind {
-    /// The file of a node: the first has the higher priority.
-    fn file(&self, node: usize, more: &str) -> String {
-        let (priority, own, peer) = (150 - 50 * node, 1 + node, 2 - node);
-        let unicast = format!("unicast_src_ip 10.77.0.{own}\nunicast_peer {{\n10.77.0.{peer}\n}}\n");
-        let unicast = if self.unicast { unicast } else { String::new() };
-        let (lines, addresses) = (self.lines, self.addresses);
-        format!(
-            "vrrp_instance V {{\nstate BACKUP\ninterface eth0\nvirtual_router_id 51\npriority {priority}\n{lines}\n{unicast}\
-             virtual_ipaddress {{\n{addresses}\n}}\n{more}\n}}\n"
-        )
-    }
-}
-
-fn built(program: &str) -> PathBuf {
-    Path::new(env!("CARGO_BIN_EXE_hb_vrrp")).with_file_name(program)
-}
-
-/// Where Debian's packages are unpacked, if they can be had and run here.
-fn keepalived() -> Result<PathBuf, String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let said = Command::new(root.join("tests/interop/keepalived"))
-        .output()
-        .map_err(|e| e.to_string())?;
-    let packages = root.join("target/keepalived/root");
-    let version = Command::new(packages.join("usr/sbin/keepalived"))
-        .arg("--version")
-        .env("LD_LIBRARY_PATH", libraries(&packages))
-        .output();
-    match version {
-        Ok(output) if output.status.success() => Ok(packages),
-        Ok(output) => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
-        Err(e) => Err(format!("{e}: {}", String::from_utf8_lossy(&said.stderr))),
-    }
-}
-
-fn libraries(packages: &Path) -> String {
-    let both = ["usr/lib/x86_64-linux-gnu", "lib/x86_64-linux-gnu"];
-    both.map(|dir| packages.join(dir).display().to_string()).join(":")
-}
-
-impl Pair {
-    /// `None`, and said, where there are no namespaces.
-    fn up(name: &str, programs: [Program; 2]) -> Option<Self> {
-        let mut options = Options::new(&format!("vrrp-{name}-{}", std::process::id()));
-        options.program = Some(built("hb_lab"));
-        match Lab::up(&options) {
-            Ok(lab) => Some(Self { lab, programs }),
-            Err(e) if e.to_string().contains("namespace") => {
-                println!("SKIPPED: VRRP on real nodes: {e}");
-                None
-            }
-            Err(e) => panic!("{e}"),
-        }
-    }
-
-    fn start(&self, node: usize, text: &str) -> Inside {
-        let name = NODES[node];
-        self.lab.write(name, "ha.d/keepalived.conf", text).expect("a file");
-        let common = "-n -f /etc/ha.d/keepalived.conf -p /etc/ha.d/k.pid -r /etc/ha.d/v.pid";
-        let command = match self.programs[node] {
-            Program::Ours => format!("exec {} {common} -G -g /var/log/k.log", built("hb_vrrp").display()),
-            Program::Keepalived => {
-                let packages = keepalived().expect("it was there");
-                let (program, libraries) = (packages.join("usr/sbin/keepalived"), libraries(&packages));
-                format!(
-                    "LD_LIBRARY_PATH={libraries} exec {} -P {common} -l >>/var/log/k.log 2>&1",
-                    program.display()
-                )
-            }
-        };
-        self.lab.spawn(name, &["sh", "-c", &command]).expect("hb_lab runs")
-    }
-
-    fn shell(&self, node: usize, script: &str) -> String {
-        let output = self.lab.exec(NODES[node], &["sh", "-c", script]).expect("hb_lab runs");
-        String::from_utf8_lossy(&output.stdout).into_owned()
-    }
-
-    /// Sends a signal to the program, by its pid file.
-    fn signal(&self, node: usize, signal: &str) {
-        self.shell(node, &format!("kill -{signal} $(cat /etc/ha.d/k.pid)"));
-    }
-
-    fn has(&self, node: usize, address: &str) -> bool {
-        self.shell(node, "ip -o address show dev eth0")
-            .contains(&format!(" {address}/"))
-    }
-
-    #[track_caller]
-    fn wait(&self, what: &str, holds: impl FnMut() -> bool) {
-        if let Err(why) = self.lab.wait_for(what, BOUND, holds) {
-            panic!("{why}");
-        }
-    }
-
-    #[track_caller]
-    fn owner(&self, node: usize, address: &str) {
-        let what = format!("{address} is on {} alone", NODES[node]);
-        self.wait(&what, || self.has(node, address) && !self.has(1 - node, address));
-    }
-}
+use crate::pair::{KINDS, Kind, NODES, Pair, Program, VIP, built, keepalived};
 
 /// Start, orderly stop, return and crash of the stronger one.
 fn moves(kind: Kind, programs: [Program; 2]) {
     let name = format!("{}-{:?}-{:?}", kind.name, programs[0], programs[1]);
     let Some(pair) = Pair::up(&name, programs) else { return };
-    let address = if kind.name == "v6" {
+    let address = if kind.name.ends_with("v6") {
         "2001:db8::100"
     } else {
         "10.77.0.100"
@@ -494,4 +332,120 @@ fn a_file_with_mistakes_runs_as_far_as_it_can() {
     ] {
         assert!(log.contains(line), "{line}\n{log}");
     }
+}
+
+/// V and W are a sync group that fails with a file; X loses weight by another one.
+fn groups_and_weights(programs: [Program; 2]) {
+    let Some(pair) = Pair::up(&format!("group-{:?}", programs[0]), programs) else {
+        return;
+    };
+    let file = |node| {
+        let mut text = "vrrp_sync_group G {\ngroup {\nV\nW\n}\n}\n".to_owned();
+        for (n, name, weight) in [(0, "V", 0), (1, "W", 0), (2, "X", -60)] {
+            text += &format!(
+                "vrrp_script {name} {{\nscript \"/usr/bin/test ! -e /run/{name}\"\ntimeout 30\nweight {weight}\n}}\n"
+            );
+            text += &KINDS[2]
+                .file(node, &format!("track_script {{\n{name}\n}}"))
+                .replace("instance V", &format!("instance {name}"))
+                .replace("_id 51", &format!("_id 6{n}"))
+                .replace("0.100", &format!("0.10{n}"));
+        }
+        text
+    };
+    let _programs = [pair.start(0, &file(0)), pair.start(1, &file(1))];
+    for (step, owners) in [
+        (":", [0, 0, 0]),
+        ("touch /run/W", [1, 1, 0]),
+        ("mv /run/W /run/X", [0, 0, 1]),
+        ("rm /run/X", [0, 0, 0]),
+    ] {
+        pair.shell(0, step);
+        for (n, owner) in owners.into_iter().enumerate() {
+            pair.owner(owner, &format!("10.77.0.10{n}"));
+        }
+    }
+}
+
+#[test]
+fn groups_and_weights_work_beside_keepalived() {
+    if let Err(why) = keepalived() {
+        println!("SKIPPED: VRRP beside keepalived: {why}");
+        return;
+    }
+    std::thread::scope(|s| {
+        s.spawn(|| groups_and_weights([Program::Ours, Program::Keepalived]));
+        s.spawn(|| groups_and_weights([Program::Keepalived, Program::Ours]));
+    });
+}
+
+#[test]
+fn a_static_address_of_a_killed_process_goes_with_the_next_one() {
+    let Some(pair) = Pair::up("static", [Program::Ours; 2]) else {
+        return;
+    };
+    let file = format!(
+        "static_ipaddress {{\n10.78.0.1/24 dev eth0\n}}\n{}",
+        KINDS[6].file(0, "")
+    );
+    for signal in ["KILL", "TERM"] {
+        let mut program = pair.start(0, &file);
+        pair.wait("it runs", || pair.shell(0, "cl_status status").contains("V  MASTER"));
+        pair.signal(0, signal);
+        program.wait().expect("it ends");
+        assert_eq!(pair.has(0, "10.78.0.1"), signal == "KILL");
+    }
+}
+
+#[test]
+fn scripts_run_with_the_group_that_the_file_names() {
+    if !ha::sys::process::is_root() {
+        return println!("SKIPPED: only a lab of root has other users");
+    }
+    let Some(pair) = Pair::up("user", [Program::Ours; 2]) else {
+        return;
+    };
+    pair.shell(0, "mkdir -m 777 /run/who");
+    let who = |name: &str| format!("\"/bin/sh -c 'echo {name} $(id -un) $(id -Gn) >/run/who/{name}'\"");
+    let instance = KINDS[6].file(
+        0,
+        &format!("notify_backup {}\nnotify_master {} root bin", who("a"), who("b")),
+    );
+    let check = format!(
+        "real_server 10.77.0.1 80 {{\nMISC_CHECK {{\nmisc_path {}\nuser bin sys\n}}\n}}",
+        who("c")
+    );
+    let _first = pair.start(
+        0,
+        &format!(
+            "global_defs {{\nscript_user nobody daemon\n}}\n{instance}virtual_server 10.77.0.100 80 {{\n{check}\n}}\n"
+        ),
+    );
+    pair.wait("each has said who it is", || {
+        pair.shell(0, "cat /run/who/*") == "a nobody daemon\nb root bin\nc bin sys\n"
+    });
+}
+
+#[test]
+fn suspended_checks_begin_when_the_address_comes() {
+    let Some(pair) = Pair::up("suspend", [Program::Ours; 2]) else {
+        return;
+    };
+    let server = |port: u16, word: &str, real: &str| {
+        format!(
+            "virtual_server 10.77.0.100 {port} {{\n{word}\nreal_server {real} {port} {{\nUDP_CHECK {{\nretry 0\nconnect_timeout 30\n}}\n}}\n}}\n"
+        )
+    };
+    // The second node refuses at once; that the lab has no ninth takes the kernel 3 s.
+    let _first = pair.start(
+        0,
+        &(server(81, "ha_suspend", "10.77.0.2") + &server(82, "", "10.77.0.9")),
+    );
+    let says = |words: &str| pair.lab.log(NODES[0]).contains(words);
+    pair.wait("the other check has run", || says(":82 is DOWN: No route to host"));
+    assert!(!says(":81 is DOWN"));
+    pair.shell(0, "ip address add 10.77.0.100/24 dev eth0");
+    pair.wait("the suspended check has run", || {
+        says(":81 is DOWN: Connection refused")
+    });
 }

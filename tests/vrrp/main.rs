@@ -3,4 +3,7 @@
 
 mod lab;
 mod original;
+mod pair;
+mod rehearsal;
 mod simulator;
+mod vmac;

@@ -234,8 +234,8 @@ impl Daemon {
                 Err(e) => log::warn!("there is no heir: after a crash the addresses stay until their lease ends: {e}"),
             }
         }
-        let will = (self.addresses.held(), self.machine.farewells());
-        if let Some(Err(e)) = self.heir.as_mut().map(|heir| heir.keep(&will.0, &will.1)) {
+        let will = (self.addresses.held(), self.machine.farewells(), self.vmacs.indexes());
+        if let Some(Err(e)) = self.heir.as_mut().map(|heir| heir.keep(&will.0, &will.1, &will.2)) {
             log::debug!("the heir does not read: {e}");
             self.heir.take().into_iter().for_each(Heir::dismiss);
             self.watch = None;

@@ -100,18 +100,22 @@ pub struct Loaded {
 /// The user that keepalived takes for scripts when there is one.
 const SCRIPT_USER: &str = "keepalived_script";
 
+/// A file and those that it includes, as the machine `id` understands them.
+pub fn read(file: &Path, id: &str) -> io::Result<(Config, Vec<Complaint>)> {
+    let site = Site {
+        id,
+        include: &mut included,
+    };
+    Ok(conf::parse(file, &decode(&fs::read(file)?), site))
+}
+
 pub fn load(options: &Options) -> io::Result<Loaded> {
-    let text = decode(&fs::read(&options.file)?);
     let host = host_name().unwrap_or_default();
     let id = match &options.id {
         Some(id) => id.as_str(),
         None => host.split('.').next().unwrap_or(""),
     };
-    let site = Site {
-        id,
-        include: &mut included,
-    };
-    let (mut config, complaints) = conf::parse(&options.file, &text, site);
+    let (mut config, complaints) = read(&options.file, id)?;
     match options.only {
         Some(Only::Vrrp) => config.servers.clear(),
         Some(Only::Checks) => (config.instances, config.groups) = (Vec::new(), Vec::new()),

@@ -3,6 +3,7 @@
 //!
 //! What it has to do then is its will: lines of text that end with an empty one, each time anew.
 
+use super::vmacs;
 use crate::base::wire::route::Address;
 use crate::sys::netlink::Netlink;
 use crate::sys::raw_ip::RawIp;
@@ -59,8 +60,8 @@ impl Heir {
     }
 
     /// An error: it does not read, or is dead.
-    pub fn keep(&mut self, addresses: &[Address], farewells: &[Farewell]) -> io::Result<()> {
-        let text = will(addresses, farewells);
+    pub fn keep(&mut self, addresses: &[Address], farewells: &[Farewell], vmacs: &[u32]) -> io::Result<()> {
+        let text = will(addresses, farewells, vmacs);
         if text != self.told {
             self.link.write_all(text.as_bytes())?;
             self.told = text;
@@ -75,7 +76,7 @@ impl Heir {
     }
 }
 
-fn will(addresses: &[Address], farewells: &[Farewell]) -> String {
+fn will(addresses: &[Address], farewells: &[Farewell], vmacs: &[u32]) -> String {
     let addresses = addresses
         .iter()
         .map(|a| format!("address {} {} {}\n", a.index, a.ip, a.prefix));
@@ -83,13 +84,24 @@ fn will(addresses: &[Address], farewells: &[Farewell]) -> String {
         let bytes: String = packet.iter().map(|b| format!("{b:02x}")).collect();
         format!("advert {interface} {to} {bytes}\n")
     });
-    addresses.chain(farewells).chain(["\n".to_owned()]).collect()
+    let vmacs = vmacs.iter().map(|index| format!("vmac {index}\n"));
+    addresses
+        .chain(farewells)
+        .chain(vmacs)
+        .chain(["\n".to_owned()])
+        .collect()
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Line {
-    Address { index: u32, ip: IpAddr, prefix: u8 },
+    Address {
+        index: u32,
+        ip: IpAddr,
+        prefix: u8,
+    },
     Advert(Farewell),
+    /// The number of an interface to switch off.
+    Vmac(u32),
 }
 
 fn line(text: &str) -> Option<Line> {
@@ -105,6 +117,7 @@ fn line(text: &str) -> Option<Line> {
             let bytes: Option<Vec<u8>> = bytes.collect();
             Some(Line::Advert((interface.to_owned(), to.parse().ok()?, bytes?)))
         }
+        ["vmac", index] => index.parse().ok().map(Line::Vmac),
         _ => None,
     }
 }
@@ -168,6 +181,7 @@ fn follow(will: &[Line]) {
                 };
                 let _ = netlink.as_mut().map(|netlink| netlink.delete(&address));
             }
+            Line::Vmac(index) => vmacs::switch_off(*index),
             Line::Advert((interface, to, packet)) => {
                 let _ = RawIp::on(interface, to.is_ipv6()).and_then(|socket| socket.send(packet, *to));
             }
@@ -194,10 +208,11 @@ mod tests {
             created: 7,
         };
         let farewell = ("eth0".to_owned(), "224.0.0.18".parse().unwrap(), vec![0x45, 0, 0xff]);
-        let first = will(&[address("10.0.0.1")], &[]);
+        let first = will(&[address("10.0.0.1")], &[], &[]);
         let second = will(
             &[address("10.0.0.2"), address("fe80::1")],
             std::slice::from_ref(&farewell),
+            &[3],
         );
         let of = |ip: &str| Line::Address {
             index: 3,
@@ -209,7 +224,7 @@ mod tests {
             (first.clone(), vec![of("10.0.0.1")]),
             (
                 format!("{first}{second}"),
-                vec![of("10.0.0.2"), of("fe80::1"), Line::Advert(farewell)],
+                vec![of("10.0.0.2"), of("fe80::1"), Line::Advert(farewell), Line::Vmac(3)],
             ),
             (format!("{first}{}", &second[..second.len() - 1]), vec![of("10.0.0.1")]),
             (format!("{first}{second}\n"), vec![]),

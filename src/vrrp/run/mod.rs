@@ -46,7 +46,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-pub use files::AS_USER;
+pub use files::{AS_USER, read};
 
 /// As keepalived ends when the files are only checked.
 pub const CANNOT_RUN: u8 = 3;

@@ -36,6 +36,11 @@ fn order(request: &[u8]) -> io::Result<()> {
     links::acknowledged(&RouteSocket::open()?.ask(request)?).map_err(io::Error::from_raw_os_error)
 }
 
+pub fn switch_off(index: u32) {
+    // It fails only when the interface is gone.
+    let _ = order(&links::link_down(index));
+}
+
 fn setting(family: &str, interface: &str, name: &str) -> String {
     format!("/proc/sys/net/{family}/conf/{interface}/{name}")
 }
@@ -125,6 +130,10 @@ impl Vmacs {
         self.made.len() < before
     }
 
+    pub fn indexes(&self) -> Vec<u32> {
+        self.made.values().map(|made| made.index).collect()
+    }
+
     pub fn remove_all(&mut self) {
         self.keep_only(|_, _| false);
     }
@@ -154,8 +163,7 @@ impl Vmacs {
     pub fn lower(&self, machine: &Machine) {
         for (name, made) in &self.made {
             if !machine.masters().flat_map(|i| &i.vmac).any(|v| v.name == *name) {
-                // It fails only when the interface is gone.
-                let _ = order(&links::link_down(made.index));
+                switch_off(made.index);
             }
         }
     }

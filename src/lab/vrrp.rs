@@ -1,0 +1,160 @@
+//! A lab whose nodes run hb_vrrp: the file of each node, and the network that these files ask for.
+
+use super::files::NodeFiles;
+use super::plan::Plan;
+use super::site::{Service, Site, push_new};
+use crate::vrrp::conf::{Config, Instance, Tracked};
+use crate::vrrp::run;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+/// For the shell of a node: returns when hb_vrrp has ended, as `heartbeat -k` does.
+pub(super) const STOP: &str = r#"pid=$(cat /run/keepalived.pid 2>/dev/null) && kill "$pid" 2>/dev/null || exit 0
+for _ in $(seq 600); do kill -0 "$pid" 2>/dev/null || exit 0; sleep 0.05; done
+echo "hb_vrrp: has not ended within 30 s; if the node is frozen, thaw it" >&2; exit 1"#;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Router {
+    pub name: String,
+    /// Read where it is, with what it includes. `None`: the lab writes one.
+    pub file: Option<PathBuf>,
+}
+
+/// The nodes for the words `[NODE=]FILE` of `-c`: one for each, and at least `least`. The last file serves the rest.
+pub fn routers(words: &[PathBuf], least: usize) -> io::Result<Vec<Router>> {
+    let mut all: Vec<Router> = Vec::new();
+    for n in 0..words.len().max(least) {
+        let word = words.get(n);
+        let named = word.filter(|w| !w.exists()).and_then(|w| w.to_str()?.split_once('='));
+        let (name, file) = match named {
+            Some((name, file)) => (name.to_owned(), Some(PathBuf::from(file))),
+            None => (
+                format!("node{}", n + 1),
+                word.or_else(|| all.last()?.file.as_ref()).cloned(),
+            ),
+        };
+        if all.iter().any(|r| r.name == name) {
+            return Err(io::Error::other(format!(
+                "node {name}: is named twice; give each node its own name"
+            )));
+        }
+        let file = file.map(std::path::absolute).transpose()?;
+        all.push(Router { name, file });
+    }
+    Ok(all)
+}
+
+/// The file as this node understands it.
+pub(super) fn read(file: &Path, node: &str) -> io::Result<Config> {
+    let named = |why: String| io::Error::other(format!("{}: {why}", file.display()));
+    let (config, _) = run::read(file, node.split('.').next().unwrap_or(node)).map_err(|e| named(e.to_string()))?;
+    if config.instances.is_empty() {
+        return Err(named(format!(
+            "has no instance that can run on {node}; \"hb_vrrp -t -i {node} -f FILE\" says why"
+        )));
+    }
+    Ok(config)
+}
+
+pub(super) fn site(routers: &[Router]) -> io::Result<Site> {
+    let configs = routers.iter().filter_map(|r| Some(read(r.file.as_ref()?, &r.name)));
+    let configs: Vec<Config> = configs.collect::<io::Result<_>>()?;
+    let mut site = Site {
+        nodes: routers.iter().map(|r| r.name.clone()).collect(),
+        ..Site::default()
+    };
+    configs.iter().for_each(|config| add_networks(&mut site, config));
+    for (node, config) in configs.iter().enumerate() {
+        for i in &config.instances {
+            let Some(ip) = source(i, &configs) else { continue };
+            if let Some((other, ..)) = site.own.iter().find(|(n, _, a)| *a == ip && *n != node) {
+                let (file, line) = (i.place.file.display(), i.place.line);
+                return Err(io::Error::other(format!(
+                    "{file}:{line}: {} and {} would both have {ip}; give each node its own file: -c FILE -c FILE",
+                    routers[*other].name, routers[node].name
+                )));
+            }
+            site.own.push((node, i.interface.clone(), ip));
+        }
+    }
+    add_servers(&mut site, &configs);
+    Ok(site)
+}
+
+fn add_networks(site: &mut Site, config: &Config) {
+    let mut links: Vec<&String> = config.static_addresses.iter().flat_map(|a| &a.interface).collect();
+    let mut tracked: Vec<&Tracked> = config.groups.iter().flat_map(|g| &g.tracked).collect();
+    // hb_vrrp makes those of use_vmac.
+    let is_cable =
+        |name: &&String| *name != "lo" && config.instances.iter().flat_map(|i| &i.vmac).all(|v| v.name != **name);
+    for i in &config.instances {
+        links.push(&i.interface);
+        tracked.extend(&i.tracked);
+        for a in i.addresses.iter().chain(&i.excluded) {
+            let link = a.interface.as_ref().filter(is_cable).unwrap_or(&i.interface);
+            links.push(link);
+            push_new(
+                &mut site.services,
+                Service {
+                    address: a.ip,
+                    prefix: Some(a.prefix),
+                    link: Some(link.clone()),
+                },
+            );
+        }
+    }
+    for t in tracked {
+        if let Tracked::Interface(name, _) = t {
+            links.push(name);
+        }
+    }
+    for link in links.into_iter().filter(is_cable) {
+        push_new(&mut site.links, link.clone());
+    }
+}
+
+/// The address that a node must have for an instance: its source, else the peer that only other nodes name.
+fn source(i: &Instance, configs: &[Config]) -> Option<IpAddr> {
+    let same = configs.iter().flat_map(|c| &c.instances);
+    let same = same.filter(|other| (other.id, other.is_v6(), &other.interface) == (i.id, i.is_v6(), &i.interface));
+    i.source.or(same
+        .flat_map(|other| &other.peers)
+        .find(|ip| !i.peers.contains(ip))
+        .copied())
+}
+
+/// A real server of one file alone is that node itself, as in a pair of databases. The client stands for the others.
+fn add_servers(site: &mut Site, configs: &[Config]) {
+    let of = |config: &Config| -> Vec<IpAddr> {
+        let all = config.servers.iter().flat_map(|v| &v.servers).map(|s| s.address.ip());
+        all.filter(|ip| !ip.is_loopback()).collect()
+    };
+    for (node, config) in configs.iter().enumerate() {
+        for ip in of(config) {
+            if site.own.iter().any(|(_, _, a)| *a == ip) || site.services.iter().any(|s| s.address == ip) {
+                continue;
+            }
+            let alone = configs.iter().filter(|c| of(c).contains(&ip)).count() == 1;
+            let owner = if alone { node } else { site.nodes.len() };
+            site.own.push((owner, config.instances[0].interface.clone(), ip));
+        }
+    }
+}
+
+/// Notes each node's file in the plan, and writes those of the lab's own.
+pub(super) fn give_files(plan: &mut Plan, routers: &[Router]) -> io::Result<()> {
+    for (n, router) in routers.iter().enumerate() {
+        let own = NodeFiles::of(plan, &router.name).ha_d().join("keepalived.conf");
+        if router.file.is_none() {
+            let priority = 150usize.saturating_sub(n);
+            let text = format!(
+                "vrrp_instance lab {{\n    interface eth0\n    virtual_router_id 51\n    priority {priority}\n    \
+                 virtual_ipaddress {{\n        10.77.0.100/24\n    }}\n}}\n"
+            );
+            fs::write(&own, text)?;
+        }
+        plan.nodes[n].vrrp = Some(router.file.clone().unwrap_or(own));
+    }
+    Ok(())
+}

@@ -1,0 +1,79 @@
+//! `use_vmac`, as a client and the machine's administrator see it.
+
+use crate::pair::{KINDS, Kind, NODES, Pair, Program};
+use ha::lab::CLIENT;
+
+const STATE: &str = "ip -br link; cd /proc/sys/net/ipv4/conf/eth0; cat arp_ignore arp_announce";
+
+fn story(kind: Kind, address: &str, name: &str, mac: &str) {
+    let Some(pair) = Pair::up(&format!("client-{}", kind.name), [Program::Ours; 2]) else {
+        return;
+    };
+    let client = |script: &str| {
+        let output = pair.lab.exec(CLIENT, &["sh", "-c", script]).expect("hb_lab runs");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    let served_by = |node: usize| {
+        pair.owner(node, address);
+        pair.wait("the owner's kernel answers the client", || {
+            client(&format!("hb_lab __ask {address} 80 2>&1")).contains("refused")
+        });
+        let known = client(&format!("ip neighbour show {address}"));
+        assert!(known.contains(mac), "{known}");
+        pair.wait("the other node's interface is not up", || {
+            !pair.shell(1 - node, "ip link show up").contains(mac)
+        });
+    };
+    client("ip address add 2001:db8::200/64 dev eth0");
+    pair.shell(0, "echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter");
+    let file = |node| kind.file(node, "version 3\nadvert_int 0.5");
+    let mut first = pair.start(0, &file(0));
+    served_by(0);
+    let before = pair.shell(1, STATE);
+    let mut second = pair.start(1, &file(1));
+    pair.shell(0, &format!("ip link delete {name}"));
+    served_by(0);
+    pair.signal(0, "KILL");
+    first.wait().expect("it ends");
+    served_by(1);
+    // It finds its old interface, and the master hears an advert from its own hardware address.
+    let _first = pair.start(0, &file(0));
+    served_by(0);
+    pair.signal(1, "TERM");
+    second.wait().expect("it ends");
+    assert_eq!(pair.shell(1, STATE), before);
+    let log = pair.lab.log(NODES[1]);
+    assert!(!log.contains("cannot"), "{log}");
+}
+
+#[test]
+fn a_client_knows_one_hardware_address_whoever_is_master() {
+    std::thread::scope(|s| {
+        s.spawn(|| story(KINDS[7], "10.77.0.100", "vrrp.51", "00:00:5e:00:01:33"));
+        s.spawn(|| story(KINDS[8], "2001:db8::100", "vrrp6.51", "00:00:5e:00:02:33"));
+    });
+}
+
+#[test]
+fn another_interface_of_that_name_is_left_alone() {
+    let Some(pair) = Pair::up("taken", [Program::Ours; 2]) else {
+        return;
+    };
+    pair.shell(0, "ip link add link eth0 name taken type macvlan");
+    let _first = pair.start(0, &KINDS[6].file(0, "use_vmac taken"));
+    pair.wait("the status says why", || {
+        pair.shell(0, "cl_status status")
+            .contains("interface taken cannot be made")
+    });
+    pair.shell(0, "ip link set taken name other");
+    pair.owner(0, "10.77.0.100");
+    pair.lab
+        .write(NODES[0], "ha.d/keepalived.conf", &KINDS[6].file(0, ""))
+        .expect("a file");
+    pair.signal(0, "HUP");
+    pair.wait("the address is on eth0", || {
+        pair.shell(0, "ip address show dev eth0").contains("10.77.0.100/")
+    });
+    let links = pair.shell(0, "ip link");
+    assert!(links.contains("other@") && !links.contains("taken@"), "{links}");
+}
