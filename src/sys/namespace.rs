@@ -5,6 +5,7 @@ use nix::fcntl::{OFlag, open};
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::signal::{Signal, kill};
+use nix::sys::socket::{MsgFlags, recv, send};
 use nix::sys::stat::{Mode, fstat};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{Pid, getegid, geteuid};
@@ -318,6 +319,21 @@ impl RouteSocket {
             )
         })?;
         Ok(Self(fd))
+    }
+
+    pub fn fd(&self) -> BorrowedFd<'_> {
+        self.0.as_fd()
+    }
+
+    /// Sends one request that asks for no acknowledgement. If the kernel refuses it, [`Self::fd`] becomes readable.
+    pub fn tell(&self, request: &[u8]) -> io::Result<()> {
+        send(self.0.as_raw_fd(), request, MsgFlags::empty())?;
+        Ok(())
+    }
+
+    /// Takes one refusal out, if there is one.
+    pub fn was_refused(&self) -> bool {
+        recv(self.0.as_raw_fd(), &mut [0], MsgFlags::MSG_DONTWAIT) != Err(nix::Error::EAGAIN)
     }
 
     /// Sends one request that asks for an acknowledgement and returns the kernel's answer to it.

@@ -24,6 +24,7 @@ impl Watch {
     }
 
     /// The places of descriptors that have something to read or are hung up. None: the deadline has come, or a signal.
+    #[inline(always)]
     pub fn wait(&self, deadline: Instant) -> io::Result<Vec<usize>> {
         let timeout = if deadline == Instant::NEVER {
             EpollTimeout::NONE
@@ -33,8 +34,8 @@ impl Watch {
         };
         let mut events = [EpollEvent::empty(); AT_ONCE];
         match self.0.wait(&mut events, timeout) {
+            Ok(0) | Err(Errno::EINTR) => Ok(Vec::new()),
             Ok(count) => Ok(events[..count].iter().map(|e| e.data() as usize).collect()),
-            Err(Errno::EINTR) => Ok(Vec::new()),
             Err(e) => Err(e.into()),
         }
     }

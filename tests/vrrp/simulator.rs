@@ -3,7 +3,7 @@
 use crate::original::Original;
 use ha::time::{Duration, Instant};
 use ha::vrrp::conf::{self, Config, Site};
-use ha::vrrp::machine::{Action, Event, Interface, Machine, Role};
+use ha::vrrp::machine::{Action, Again, Event, Interface, Machine, Role};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
@@ -87,6 +87,19 @@ fn sends(actions: Vec<Action>, is_master: &mut bool) -> Vec<Vec<u8>> {
     packets
 }
 
+/// Adverts that a master has repeated.
+struct Repeated(Vec<Vec<u8>>);
+
+impl Again for Repeated {
+    fn send(&mut self, _: &str, _: IpAddr, packet: &[u8]) {
+        self.0.push(packet.to_vec());
+    }
+
+    fn renew(&mut self, _: Instant, _: IpAddr) -> bool {
+        true
+    }
+}
+
 impl Node {
     fn start(&mut self, now: Instant) -> Vec<Vec<u8>> {
         let Config { instances, .. } = &self.config;
@@ -131,7 +144,11 @@ impl Node {
             Some(Program::Ours { machine, is_master }) => {
                 let interface = "eth0";
                 let event = bytes.map_or(Event::Timer, |bytes| Event::Packet { interface, bytes });
-                sends(machine.handle(now, event), is_master)
+                let mut repeated = Repeated(Vec::new());
+                if bytes.is_none() {
+                    machine.repeat(now, &mut repeated);
+                }
+                [repeated.0, sends(machine.handle(now, event), is_master)].concat()
             }
             Some(Program::Theirs(original)) => match bytes {
                 Some(bytes) => original.packet(now, bytes).into_iter().collect(),

@@ -6,9 +6,11 @@
 //! | file | is for |
 //! |---|---|
 //! | `running` | one instance: its state and its times |
+//! | `routine` | what a master repeats while nothing happens |
 //! | `tracking` | scripts and others as priority or fault |
 //! | `show` | the state for people and programs |
 
+mod routine;
 mod running;
 pub mod show;
 #[cfg(test)]
@@ -18,7 +20,9 @@ pub mod tracking;
 use super::conf::{Address, Authentication, Config, Instance};
 use super::packet::{self, Heard, Packet};
 use crate::base::time::{Duration, Instant};
-use running::{Running, Series, State, lease};
+pub use routine::Again;
+use routine::Routine;
+use running::{Running, Series, State, lease, renew_every};
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use tracking::{Source, Status, Statuses, judge};
@@ -347,6 +351,7 @@ impl Machine {
                         running.sequences.insert(packet.from, sequence);
                         running.numbers.ah = running.numbers.ah.max(sequence);
                     }
+                    running.routine = None;
                     running.numbers.old_checksum = heard.old_checksum;
                     running.counts.received += 1;
                     running.counts.zero_received += u64::from(heard.priority == 0);
@@ -438,6 +443,7 @@ impl Machine {
 
     /// Priorities and faults, after something has changed that they depend on.
     fn judge_all(&mut self, now: Instant, out: &mut Vec<Action>) {
+        self.running.iter_mut().for_each(|running| running.routine = None);
         if now < self.begins {
             return;
         }
@@ -547,7 +553,7 @@ impl Machine {
         running.master = None;
         running.state = State::Master {
             advert: now + i.interval,
-            renew: now + lease(i) / 3,
+            renew: now + renew_every(i),
             announce: Series::begin(now, &i.announcing),
             answered: Instant::default(),
         };
@@ -594,7 +600,7 @@ impl Machine {
         };
         let times = announce.due(now, &i.announcing);
         if now >= *renew {
-            *renew = now + lease(i) / 3;
+            *renew = now + renew_every(i);
             out.push(Action::Serve {
                 addresses: all(i).collect(),
                 lease: lease(i),
@@ -606,7 +612,8 @@ impl Machine {
         }
         if now >= *advert {
             *advert = now + i.interval;
-            let priority = running.priority;
+            let (priority, numbers) = (running.priority, running.numbers);
+            self.running[n].routine = self.source(n).and_then(|from| Routine::new(i, priority, from, numbers));
             self.advertise(n, priority, out);
         }
     }

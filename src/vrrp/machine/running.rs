@@ -1,6 +1,6 @@
 //! One instance as it runs: its state and its times.
 
-use super::Role;
+use super::{Role, Routine};
 use crate::base::time::{Duration, Instant};
 use crate::vrrp::conf::{Announcing, Instance};
 use crate::vrrp::packet::{Heard, Numbers, Refusal};
@@ -65,6 +65,9 @@ impl Series {
     }
 }
 
+/// A renewal waits this long for the next advert: waking costs more than both.
+const WITH_ADVERT: Duration = Duration::from_millis(250);
+
 /// The same cause is logged again after this time.
 const SAY_AGAIN: Duration = Duration::from_secs(60);
 
@@ -96,6 +99,8 @@ pub(super) struct Running {
     pub refused: Option<(Refusal, Instant, u64)>,
     pub faults: Vec<String>,
     pub counts: Counts,
+    /// `None` after everything that may change an advert.
+    pub routine: Option<Routine>,
 }
 
 impl Running {
@@ -110,6 +115,7 @@ impl Running {
             refused: None,
             faults: Vec::new(),
             counts: Counts::default(),
+            routine: None,
         }
     }
 
@@ -182,7 +188,7 @@ impl Running {
                 renew,
                 announce,
                 ..
-            } => advert.min(renew).min(announce.deadline()),
+            } => advert.min(renew + WITH_ADVERT).min(announce.deadline()),
         }
     }
 }
@@ -191,4 +197,11 @@ impl Running {
 /// seconds, and one is too short to renew.
 pub(super) fn lease(i: &Instance) -> Duration {
     Duration::from_secs((i.interval * i.down_adverts).as_secs().max(2))
+}
+
+/// A renewal costs the kernel half as much as all else that a master does. So it goes with every second advert where a whole
+/// interval of the lease, and at least a second, is left then.
+pub(super) fn renew_every(i: &Instance) -> Duration {
+    let roomy = i.interval >= Duration::from_secs(1) && lease(i) >= i.interval * 3;
+    if roomy { i.interval * 2 } else { lease(i) / 3 }
 }

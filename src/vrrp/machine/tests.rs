@@ -241,3 +241,59 @@ fn claims_are_answered_once_a_second() {
     }
     play.expect(&["4000 announce 1"]);
 }
+
+/// What was repeated, and whether the kernel takes renewals.
+impl Again for (Vec<String>, bool) {
+    fn send(&mut self, _: &str, _: IpAddr, packet: &[u8]) {
+        self.0.push(format!("advert {}", packet[22]));
+    }
+
+    fn renew(&mut self, _: Instant, _: IpAddr) -> bool {
+        self.0.push("renew".to_owned());
+        self.1
+    }
+}
+
+#[test]
+fn only_what_is_the_same_is_repeated() {
+    // One interval: what was repeated | what was left to the timer.
+    let next = |play: &mut Play, renews: bool| {
+        let mut driver = (Vec::new(), renews);
+        let now = play.machine.deadline();
+        play.now = now.as_millis();
+        play.told.clear();
+        play.machine.repeat(now, &mut driver);
+        play.event(Event::Timer);
+        format!("{} | {}", driver.0.join(", "), play.told.join(", "))
+    };
+    let mut play = Play::new(config("", ""));
+    play.until(10_000, None);
+    assert_eq!(next(&mut play, true), "advert 128 | ");
+    assert_eq!(next(&mut play, false), "renew, advert 128 | 11500 serve");
+    let mut lower = config("", "");
+    lower.instances[0].priority = 90;
+    play.machine.reload(Instant::from_millis(play.now), lower);
+    assert_eq!(next(&mut play, true), " | 12500 advert 90");
+    assert_eq!(next(&mut play, true), "renew, advert 90 | ");
+}
+
+#[test]
+fn a_lease_is_renewed_while_a_second_of_it_is_left() {
+    for interval in ["0.1", "0.25", "0.5", "0.9", "1", "1.2", "2", "5"] {
+        for adverts in [1, 2, 3, 10] {
+            let words = format!("version 3\nadvert_int {interval}\ndown_timer_adverts {adverts}");
+            let mut machine = Play::new(config(&words, "")).machine;
+            let mut ends = None;
+            for _ in 0..100 {
+                let now = machine.deadline();
+                assert!(ends.is_none_or(|end| now + Duration::from_secs(1) <= end), "{words}");
+                for action in machine.handle(now, Event::Timer) {
+                    if let Action::Serve { lease, .. } = action {
+                        ends = Some(now + lease);
+                    }
+                }
+            }
+            assert!(ends.is_some(), "{words}");
+        }
+    }
+}

@@ -7,6 +7,7 @@ use crate::base::time::{Duration, Instant};
 use crate::base::wire::ethernet::{ETHERTYPE_ARP, ETHERTYPE_IPV6};
 use crate::base::wire::route;
 use crate::base::wire::sight::{Sight, filter};
+use crate::sys::namespace::RouteSocket;
 use crate::sys::netlink::Netlink;
 use crate::sys::packet::PacketSocket;
 use crate::vrrp::conf::{Address, Config};
@@ -18,14 +19,25 @@ use std::os::fd::BorrowedFd;
 /// Frames that are read at a time.
 const AT_ONCE: usize = 64;
 
+/// An address with our lease.
+#[derive(Debug)]
+struct Served {
+    address: route::Address,
+    lease: Duration,
+    until: Instant,
+    /// The request that renews it.
+    renewal: Vec<u8>,
+}
+
 #[derive(Debug)]
 pub struct Addresses {
     netlink: Netlink,
     /// By interface and family. The kernel takes milliseconds to close one.
     speakers: BTreeMap<(u32, bool), PacketSocket>,
     listeners: BTreeMap<(u32, bool), PacketSocket>,
-    /// Addresses with our lease as the kernel has them, and when it ends.
-    served: BTreeMap<IpAddr, (route::Address, Instant)>,
+    /// Gets no answer unless the kernel refuses.
+    renewals: RouteSocket,
+    served: BTreeMap<IpAddr, Served>,
     /// Static ones that were not there before.
     fixed: BTreeSet<IpAddr>,
     /// Addresses that could not be set, which the log knows.
@@ -53,6 +65,7 @@ impl Addresses {
     pub fn new(detail: bool, fixed: BTreeSet<IpAddr>) -> io::Result<Self> {
         Ok(Self {
             netlink: Netlink::open()?,
+            renewals: RouteSocket::open()?,
             speakers: BTreeMap::new(),
             listeners: BTreeMap::new(),
             served: BTreeMap::new(),
@@ -77,13 +90,24 @@ impl Addresses {
     pub fn serve(&mut self, now: Instant, addresses: &[Address], lease: Duration) -> Vec<Address> {
         let mut set = Vec::new();
         for a in addresses {
-            if self.renew(now, a.ip, lease) {
+            if self.served.get(&a.ip).is_some_and(|s| s.lease == lease) && self.renew(now, a.ip) {
                 continue;
             }
+            self.served.remove(&a.ip);
             match self.ask(|netlink| address::add(netlink, &spec(a), Some(lease))) {
                 Ok(added) => {
                     self.refused.remove(&a.ip);
-                    self.served.insert(a.ip, (added.held.address, now + lease));
+                    let address = added.held.address;
+                    let renewal = route::without_answer(route::new_address(0, &address, route::Existing::Renew));
+                    self.served.insert(
+                        a.ip,
+                        Served {
+                            address,
+                            lease,
+                            until: now + lease,
+                            renewal,
+                        },
+                    );
                     if added.fresh {
                         log::info!("address {} set on {}", a.ip, a.interface.as_deref().unwrap_or(""));
                         set.push(a.clone());
@@ -99,17 +123,23 @@ impl Addresses {
         set
     }
 
-    /// One question to the kernel, if the address is there as it was. False: look closer.
-    fn renew(&mut self, now: Instant, ip: IpAddr, lease: Duration) -> bool {
-        let Some((mut address, _)) = self.served.remove(&ip).filter(|(_, until)| now < *until) else {
-            return false;
-        };
-        address.valid = u32::try_from(lease.as_secs()).ok();
-        let done = self.ask(|netlink| Ok(netlink.renew(&address)?)).is_ok();
-        if done {
-            self.served.insert(ip, (address, now + lease));
+    /// One call of the kernel, if the address is there as it was. False: look closer.
+    #[inline(always)]
+    pub fn renew(&mut self, now: Instant, ip: IpAddr) -> bool {
+        match self.served.get_mut(&ip) {
+            Some(served) if now < served.until && self.renewals.tell(&served.renewal).is_ok() => {
+                served.until = now + served.lease;
+                true
+            }
+            Some(_) | None => false,
         }
-        done
+    }
+
+    /// After a renewal that was refused the next one looks closer, and says why.
+    pub fn hear_refusals(&mut self) {
+        if self.renewals.was_refused() {
+            self.served.values_mut().for_each(|s| s.until = Instant::default());
+        }
     }
 
     /// Addresses that do not move: they have no lease.
@@ -215,12 +245,15 @@ impl Addresses {
     }
 
     pub fn fds(&self) -> impl Iterator<Item = BorrowedFd<'_>> {
-        self.listeners.values().map(PacketSocket::fd)
+        self.listeners
+            .values()
+            .map(PacketSocket::fd)
+            .chain([self.renewals.fd()])
     }
 
     /// Those that are here because of us.
     pub fn held(&self) -> Vec<route::Address> {
-        self.served.values().map(|(address, _)| address.clone()).collect()
+        self.served.values().map(|s| s.address.clone()).collect()
     }
 
     /// Addresses of ours that other machines say to have.

@@ -17,7 +17,7 @@ use crate::sys::watch::Watch;
 use crate::sys::{self, files::put, process};
 use crate::vrrp::conf::{Address, Config};
 use crate::vrrp::machine::tracking::{Source, Status};
-use crate::vrrp::machine::{Action, Event, Machine};
+use crate::vrrp::machine::{Action, Again, Event, Machine};
 use std::collections::BTreeSet;
 use std::fs;
 use std::io;
@@ -61,6 +61,18 @@ struct Ready {
     /// By their places.
     ports: Vec<usize>,
     claims: bool,
+}
+
+impl Again for (&mut Ports, &mut Addresses) {
+    #[inline(always)]
+    fn send(&mut self, interface: &str, to: IpAddr, packet: &[u8]) {
+        self.0.send(interface, to, packet);
+    }
+
+    #[inline(always)]
+    fn renew(&mut self, now: Instant, ip: IpAddr) -> bool {
+        self.1.renew(now, ip)
+    }
 }
 
 fn service_addresses(config: &Config) -> BTreeSet<IpAddr> {
@@ -169,17 +181,18 @@ impl Daemon {
                 None if !self.machine.config().instances.is_empty() => self.next_heir,
                 Some(_) | None => Instant::NEVER,
             };
-            let until = self.machine.deadline().min(looks).min(heir);
             // Only what has something to say is read: a question to the kernel costs more than all that is decided here.
-            let ready = self.wait(until);
+            let ready = self.wait(looks.min(heir));
+            let due = sys::now() >= self.machine.deadline();
             // What was heard counts before what is due: this process may have stood still.
-            for (interface, bytes) in self.ports.receive(&ready.ports, sys::now() >= until) {
+            for (interface, bytes) in self.ports.receive(&ready.ports, due) {
                 self.event(Event::Packet {
                     interface: &interface,
                     bytes: &bytes,
                 });
             }
             if ready.claims {
+                self.addresses.hear_refusals();
                 for ip in self.addresses.claimed(&self.interfaces) {
                     self.event(Event::Claimed(ip));
                 }
@@ -299,13 +312,28 @@ impl Daemon {
         }
     }
 
+    /// Masters do their routine until there is something to read, something else is due, or `until` has come.
+    fn repeat_until(&mut self, until: Instant) -> io::Result<Vec<usize>> {
+        let watch = self.watch.take().map_or_else(|| self.watch(), Ok)?;
+        let watch = self.watch.insert(watch);
+        let mut next = self.machine.deadline().min(until);
+        loop {
+            let ready = watch.wait(next)?;
+            if !ready.is_empty() {
+                return Ok(ready);
+            }
+            let now = sys::now();
+            self.machine.repeat(now, &mut (&mut self.ports, &mut self.addresses));
+            next = self.machine.deadline().min(until);
+            if now >= next {
+                return Ok(ready);
+            }
+        }
+    }
+
     fn wait(&mut self, until: Instant) -> Ready {
         let heir = usize::from(self.heir.is_some());
-        let waited = match self.watch.take().map_or_else(|| self.watch(), Ok) {
-            Ok(watch) => self.watch.insert(watch).wait(until),
-            Err(e) => Err(e),
-        };
-        let waited = waited.unwrap_or_else(|e| {
+        let waited = self.repeat_until(until).unwrap_or_else(|e| {
             log::error!("the kernel cannot wait for packets: {e}");
             std::thread::sleep(Duration::from_millis(100));
             Vec::new()

@@ -106,6 +106,7 @@ impl Ports {
         got
     }
 
+    #[inline(always)]
     pub fn send(&mut self, interface: &str, to: IpAddr, packet: &[u8]) {
         let v6 = to.is_ipv6();
         let known = self
