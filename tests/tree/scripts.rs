@@ -75,3 +75,32 @@ fn every_resource_script_is_read_by_other_shells() {
         }
     }
 }
+
+#[test]
+fn wrong_arguments_fail_the_start_with_their_cause_and_do_not_block_the_stop() {
+    #[rustfmt::skip]
+    let table = [
+        "Delay 1s", "Delay 1 2 3", "Filesystem /dev/none", "Filesystem /dev/none none", "Filesystem -x /none", "IPsrcaddr x",
+        "LVM", "LVM a/b", "LinuxSCSI 1:x", "MailTo", "Raid1 none md0", "SendArp x", "Xinetd ../x", "apache a b",
+        "portblock tpc 80 block", "portblock tcp http block", "systemd a/b", "db2", "ICP a", "ids a", "ServeRAID a",
+        "WAS a b", "WinPopup a b",
+    ];
+    for line in table {
+        let words: Vec<&str> = line.split(' ').collect();
+        for (verb, code) in [("start", 1), ("monitor", 1), ("stop", 0), ("status", 7)] {
+            let mut script = Command::new(root().join("ha.d/resource.d").join(words[0]));
+            let ran = script
+                .args(&words[1..])
+                .arg(verb)
+                .env("HA_DIR", root().join("ha.d"))
+                .output()
+                .unwrap();
+            let said = String::from_utf8_lossy(&ran.stderr);
+            let complains = said
+                .lines()
+                .last()
+                .is_some_and(|l| l.starts_with(&format!("{}: ", words[0])));
+            assert!(ran.status.code() == Some(code) && complains, "{line} {verb}: {ran:?}");
+        }
+    }
+}
