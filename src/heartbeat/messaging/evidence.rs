@@ -35,7 +35,7 @@ impl Messaging {
             .collect();
         found.extend(self.silent_media(now));
         found.extend(self.own_ucast_only());
-        found.extend(self.deaf_nodes(now, lately));
+        found.extend(self.deaf_nodes(now));
         found
     }
 
@@ -100,7 +100,9 @@ impl Messaging {
     }
 
     /// A node that asks whether we hear it has given us up; one of 3.0.6 no longer acknowledges what we say.
-    fn deaf_nodes(&self, now: Instant, lately: Duration) -> Vec<Notice> {
+    fn deaf_nodes(&self, now: Instant) -> Vec<Notice> {
+        // It asks several times a beat, and stops as soon as it hears us.
+        let lately = self.cf.keepalive.max(Duration::from_millis(500));
         let is_deaf = |n: &&Node| {
             let asked = n.knocked.is_some_and(|(_, last)| now - last < lately);
             n.name != self.me && !n.is_ping() && !n.is_dead() && (asked || self.hears_nothing(n, now))

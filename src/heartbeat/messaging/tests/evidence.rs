@@ -124,12 +124,12 @@ fn a_node_that_knocks_does_not_hear_us() {
         got.len() == 1 && got[0].starts_with("! node b: does not hear this node: is UDP port 694 open there"),
         "{got:?}"
     );
-    for n in 21..=130 {
+    for n in 21..=30 {
         let now = at(n * 100);
         a.timer(now);
         b.timer(now);
         exchange(now, &mut a, &mut b);
     }
-    let got = says(&a, 13_000);
+    let got = says(&a, 3000);
     assert!(!got.iter().any(|t| t.contains("does not hear")), "{got:?}");
 }
