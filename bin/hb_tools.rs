@@ -44,6 +44,7 @@ commands! {
     hb_keygen "hb_keygen" "hb_keygen.rs",
     hb_lab "hb_lab" "hb_lab.rs",
     hb_msg "hb_msg" "hb_msg.rs",
+    hb_report "hb_report" "hb_report.rs",
     hb_setsite "hb_setsite" "hb_setsite.rs",
     hb_setweight "hb_setweight" "hb_setweight.rs",
     hb_standby "hb_standby" "hb_standby.rs",

@@ -48,7 +48,7 @@
 //! | [`monitor::checks`] | yes | whether a service still works: when to look, when to believe it, when to have it repaired |
 //! | [`vrrp`] | yes | keepalived.conf and VRRP: the file, the packets, who is master |
 //! | [`vrrp::run`] | no | the program hb_vrrp |
-//! | [`tools`] | no | the commands: cl_status, hb_standby, hb_msg, hb_addnode, meatclient, ResourceManager |
+//! | [`tools`] | no | the commands: cl_status, hb_standby, hb_report, hb_msg, hb_addnode, meatclient, ResourceManager |
 //! | [`tools::prometheus`] | yes | the state for a monitoring system |
 //! | [`tools::screen`] | yes | the state on a whole terminal |
 //! | [`tools::table`] | yes | the state as a table |
@@ -65,6 +65,7 @@
 //! |---|---|---|
 //! | what waits for a process of ours that does not read ([`sys::pair`]) | 1 MiB, 4096 messages, 128 descriptors | superseded messages have given way before; the reader counts as hung: the master ends it and starts another one; core and lookout end themselves when it is the master |
 //! | log lines | a pipe, 64 KiB | lost, counted |
+//! | the journal; what waits for it; rows of the log in the list of problems | 2 MiB; 128 KiB; 16 | the older half is forgotten; lost, counted; the oldest is forgotten |
 //! | state files to be written, where to log to | one of each | the newest takes the place |
 //! | what waits for a medium ([`heartbeat::media`]) | 16 KiB | the oldest is dropped |
 //! | messages kept for repetition ([`heartbeat::messaging`]) | 500, 4 MiB | the oldest is forgotten |

@@ -120,6 +120,11 @@ pub fn generation() -> PathBuf {
     state().join("hb_generation")
 }
 
+/// The newest log lines, for hb_report.
+pub fn journal() -> PathBuf {
+    state().join("hb_journal")
+}
+
 pub fn uuid() -> PathBuf {
     state().join("hb_uuid")
 }

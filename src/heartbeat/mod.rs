@@ -34,6 +34,8 @@ use crate::heartbeat::groups::lease::Found;
 use crate::heartbeat::groups::lookout::AddressEvent;
 use crate::heartbeat::groups::{Groups, Order, Task};
 use crate::heartbeat::messaging::{ClusterEvent, Messaging, NodeStatus, Packet, PacketVerdict, Table, ping};
+use crate::heartbeat::report::findings::Findings;
+use crate::heartbeat::report::logged::Row;
 use crate::heartbeat::report::transitions::{Kind, Transition, Transitions};
 use crate::heartbeat::report::view::{ClientReport, View};
 use crate::scripts::job::Outcome;
@@ -104,6 +106,10 @@ pub enum Event {
     FileFaults {
         faults: Vec<String>,
     },
+    /// The problems that only the log tells.
+    Logged {
+        rows: Vec<Row>,
+    },
     /// The types of message that rc.d has a script for.
     Scripts {
         types: Vec<String>,
@@ -157,6 +163,7 @@ pub struct Daemon {
     transitions: Transitions,
     programs: Vec<ClientReport>,
     file_faults: Vec<String>,
+    findings: Findings,
     notices: Notices,
     /// The number of beats that the leases have heard of.
     beats: u64,
@@ -186,6 +193,7 @@ impl Daemon {
             transitions: Transitions::default(),
             programs: Vec::new(),
             file_faults: Vec::new(),
+            findings: Findings::default(),
             notices: Notices::default(),
             beats: 0,
             news: 1,
@@ -288,6 +296,7 @@ impl Daemon {
             }
             Event::Programs { clients } => self.programs = clients,
             Event::FileFaults { faults } => self.file_faults = faults,
+            Event::Logged { rows } => self.findings.logged = rows,
             Event::Scripts { types } => self.notices.listen_to(types),
             Event::Stop => self.groups.stop(now),
             Event::CaughtUp => self.groups.caught_up(now),
@@ -325,6 +334,7 @@ impl Daemon {
         while let Some(up) = self.messaging.next_event() {
             self.news += u64::from(!is_a_beat(&up));
             self.note(now, &up);
+            self.findings.note(&up);
             self.groups.up(now, &up);
             if let Some(message) = self.notices.of(&up, &self.messaging) {
                 self.out.push(Action::Notice { message });
@@ -578,6 +588,7 @@ impl Daemon {
             now,
         );
         view.reported = self.clients.reported();
+        self.findings.add_to(&mut view, now);
         let answers = self.clients.request(now, client, who, message, &view, room);
         self.answer(now, seen);
         self.answer(now, answers);
@@ -625,17 +636,16 @@ impl Daemon {
 
     /// The state as it may be shown.
     pub fn view(&self, now: Now) -> View<'_> {
-        let view = self.messaging.view(
+        let mut view = self.messaging.view(
             &self.groups,
             &self.programs,
             &self.file_faults,
             self.transitions.list(),
             now,
         );
-        View {
-            reported: self.clients.reported(),
-            ..view
-        }
+        view.reported = self.clients.reported();
+        self.findings.add_to(&mut view, now);
+        view
     }
 
     /// A number that changes whenever the shown state may have changed. Beats do not change it.
@@ -664,6 +674,7 @@ fn is_news(event: &Event) -> bool {
         | Event::Reload { .. }
         | Event::Programs { .. }
         | Event::FileFaults { .. }
+        | Event::Logged { .. }
         | Event::Scripts { .. }
         | Event::Stop => true,
     }

@@ -15,6 +15,12 @@ pub fn wall() -> Wall {
     Wall(u64::try_from(t.tv_sec()).unwrap_or(0))
 }
 
+/// Milliseconds since 1970.
+pub fn wall_millis() -> u64 {
+    let t = clock_gettime(ClockId::CLOCK_REALTIME).expect("CLOCK_REALTIME is always there");
+    u64::try_from(t.tv_sec()).unwrap_or(0) * 1000 + t.tv_nsec() as u64 / 1_000_000
+}
+
 pub fn clock() -> Now {
     Now {
         mono: now(),
@@ -51,6 +57,22 @@ pub fn zone(seconds: u64) -> String {
     let minutes = broken_down(seconds).0.tm_gmtoff / 60;
     let sign = if minutes < 0 { '-' } else { '+' };
     format!("{sign}{:02}{:02}", minutes.abs() / 60, minutes.abs() % 60)
+}
+
+/// Seconds since 1970 of a local hour, minute and second: on a year, month and day, else on the day of the moment `on`. `None`
+/// when there is no such time.
+pub fn local_seconds(on: u64, date: Option<[u16; 3]>, time: [u16; 3]) -> Option<u64> {
+    let (mut tm, _) = broken_down(on);
+    if let Some([year, month, day]) = date.map(|date| date.map(i32::from)) {
+        (tm.tm_year, tm.tm_mon, tm.tm_mday) = (year - 1900, month - 1, day);
+    }
+    [tm.tm_hour, tm.tm_min, tm.tm_sec] = time.map(i32::from);
+    tm.tm_isdst = -1;
+    let fields = |tm: &libc::tm| [tm.tm_mon, tm.tm_mday, tm.tm_hour, tm.tm_min];
+    let asked = fields(&tm);
+    // SAFETY: `tm` is a whole value that lives across the call.
+    let seconds = unsafe { libc::mktime(&mut tm) };
+    u64::try_from(seconds).ok().filter(|_| fields(&tm) == asked)
 }
 
 /// The fields of a local time, and the name of its month.

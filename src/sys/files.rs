@@ -206,15 +206,19 @@ pub fn put_note(path: &Path, content: &[u8], mode: u32) -> io::Result<bool> {
 /// What a note says, wherever it is. Only a regular file is read, no link is followed, and the kernel never waits: a FIFO
 /// of that name would hang the reader for ever. `InvalidData` when it is no short text.
 pub fn read_note(path: &Path) -> io::Result<String> {
-    const LONGEST: u64 = 4096;
+    read_plain(path, 4096)
+}
+
+/// The same for a file of at most `longest` bytes.
+pub fn read_plain(path: &Path, longest: u64) -> io::Result<String> {
     let flags = (OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_NOCTTY).bits();
     let file = OpenOptions::new().read(true).custom_flags(flags).open(path)?;
     let about = file.metadata()?;
-    if !about.is_file() || about.len() > LONGEST {
+    if !about.is_file() || about.len() > longest {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "it is not a short file"));
     }
     let mut text = String::new();
-    file.take(LONGEST).read_to_string(&mut text)?;
+    file.take(longest).read_to_string(&mut text)?;
     Ok(text)
 }
 

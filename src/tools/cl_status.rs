@@ -1,7 +1,7 @@
 //! cl_status: questions to the daemon of this node, in the words and with the exit codes of heartbeat 3.0.6.
 
 use super::last_state::LastState;
-use super::watch;
+use super::{verdict, watch};
 use crate::base::json::Json;
 use crate::base::msg::request::{self, field};
 use crate::base::msg::{Message, fields};
@@ -32,6 +32,7 @@ usage: cl_status SUBCOMMAND [OPTIONS] [PARAMETERS]
 
   hbstatus [-v]                      does heartbeat run on this machine?
   status [--json|--prometheus]       everything at once
+  check                              the problems, with the exit codes of a monitoring plugin
   watch [-n SECONDS] [--once]        the same on the whole terminal, as it changes
   listnodes [-n|-p] [-v]             all nodes, normal nodes, ping nodes
   nodestatus NODE                    active, up, init, dead, ping
@@ -182,6 +183,10 @@ fn answer(args: &[String], state: &Path, out: &mut String) -> Result<u8, Failure
     if line.verb == "watch" {
         return watching(&line, state, out);
     }
+    if line.verb == "check" {
+        line.parameters([])?;
+        return Ok(verdict::check(state, TIMEOUT, out));
+    }
     let question: fn(&mut Asking, &Line) -> Result<u8, Failure> = match line.verb.as_str() {
         "hbstatus" => Asking::hbstatus,
         "status" => Asking::status,
@@ -221,6 +226,12 @@ fn answer(args: &[String], state: &Path, out: &mut String) -> Result<u8, Failure
         Err(ClientError::NotRunning) if line.verb == "hbstatus" => {
             out.push_str("Heartbeat is stopped on this machine.\n");
             return Ok(NO);
+        }
+        Err(e @ ClientError::NotRunning) if line.verb == "status" && !line.json && !line.prometheus => {
+            return last_state(&line, e.into(), out).map_err(|failure| Failure {
+                text: failure.text + &verdict::why_not_running(state),
+                ..failure
+            });
         }
         Err(e) if line.verb == "status" => return last_state(&line, e.into(), out),
         other => other?,

@@ -2,8 +2,10 @@
 //!
 //! * [`cl_status`], [`mover`], [`message_command`], [`node_command`], [`meatclient`]: the programs cl_status, hb_standby and
 //!   hb_takeover, hb_msg, hb_addnode and its like, meatclient;
+//! * [`report`]: the program hb_report;
 //! * [`manager`]: the verbs of ResourceManager, for work by hand;
 //! * [`screen`], [`table`]: the state for people; [`prometheus`]: for a monitoring system;
+//! * `verdict`: `cl_status check`, and why heartbeat does not run;
 //! * `watch`: cl_status on the whole terminal; [`last_state`]: the status file it falls back to.
 
 pub mod cl_status;
@@ -14,6 +16,8 @@ pub mod message_command;
 pub mod mover;
 pub mod node_command;
 pub mod prometheus;
+pub mod report;
 pub mod screen;
 pub mod table;
+mod verdict;
 mod watch;

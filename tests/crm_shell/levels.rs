@@ -138,7 +138,7 @@ fn what_is_done_in_another_way_is_refused_with_that_way() {
         (&["corosync", "status"],              "ERROR: corosync: heartbeat needs none: nodes and links stand in ha.cf(5)\n"),
         (&["configure", "user", "joe"],        "ERROR: configure.user: write acl_target USER ROLE\n"),
         (&["cluster", "join"],                 "hb_addnode(8)"),
-        (&["history", "log"],                  "the log of each node tells it"),
+        (&["history", "limit"],                "hb_report(8) takes times and nodes"),
         (&["options", "sort-elements", "no"],  "is no setting of this shell"),
     ];
     for (words, expected) in table {

@@ -1,5 +1,5 @@
 //! Mistakes that people make, on real nodes: the first three lines of `cl_status status` name the cause, on the node where it is
-//! typed. What a file alone shows is told by `heartbeat -t` (`bad_input`).
+//! typed. Those of one node's files are in `mistakes_in_files`; a wrong clock and misspelt words of the crm in `report`.
 
 use crate::cluster::{Cluster, Setup, VIP};
 use ha::lab::CLIENT;
@@ -31,9 +31,17 @@ fn change(c: &Cluster, node: &str, old: &str, new: &str) {
         .expect("written");
 }
 
-fn first_lines(c: &Cluster, node: &str) -> String {
-    let text = c.run(node, &["cl_status", "status"]).out;
-    text.lines().take(3).map(|l| format!("{l}\n")).collect()
+pub fn must_say(c: &Cluster, what: &str, node: &str, words: &str) {
+    let mut seen = String::new();
+    let found = c.lab.wait_for("the cause", crate::cluster::BOUND, || {
+        seen = c.shell(node, "cl_status status 2>&1 | head -n 3").out;
+        seen.contains(words)
+    });
+    assert!(
+        found.is_ok(),
+        "{what}: {node} does not say \"{words}\":\n{seen}\n{}",
+        c.log(node)
+    );
 }
 
 fn play(test: &str, mistakes: &[Mistake]) {
@@ -52,17 +60,7 @@ fn play(test: &str, mistakes: &[Mistake]) {
         }
         (mistake.later)(&c);
         for (node, words) in mistake.says {
-            let mut seen = String::new();
-            let found = c.lab.wait_for("the cause", crate::cluster::BOUND, || {
-                seen = first_lines(&c, node);
-                seen.contains(words)
-            });
-            assert!(
-                found.is_ok(),
-                "{}: {node} does not say \"{words}\":\n{seen}\n{}",
-                mistake.what,
-                c.log(node)
-            );
+            must_say(&c, mistake.what, node, words);
         }
     }
 }
@@ -115,8 +113,14 @@ fn why_two_nodes_do_not_hear_each_other_stands_in_the_first_lines() {
                 make: |c| change(c, "web", "udpport 694", "udpport 695"),
                 later: NOTHING,
                 says: &[
-                    ("web", "are the UDP ports the same and open?"),
-                    ("hello", "are the UDP ports the same and open?"),
+                    (
+                        "web",
+                        "10.77.0.1 sends under this name to UDP port 694, this node uses 695",
+                    ),
+                    (
+                        "hello",
+                        "10.77.0.2 sends under this name to UDP port 695, this node uses 694",
+                    ),
                 ],
             },
             Mistake {
@@ -155,6 +159,32 @@ fn what_is_there_twice_stands_in_the_first_lines() {
                     "hello",
                     "address 10.77.0.100 is also on another machine, with hardware address",
                 )],
+            },
+            Mistake {
+                what: "the service address is the own one of a node",
+                make: |c| {
+                    NODES
+                        .iter()
+                        .for_each(|node| shell(c, node, "echo hello 10.77.0.1 >$HA_DIR/haresources"))
+                },
+                later: NOTHING,
+                // To web it is an address that its owner has.
+                says: &[("hello", "eth0 of this machine has it for ever")],
+            },
+            Mistake {
+                what: "the key of the sample file",
+                make: |c| {
+                    for node in NODES {
+                        c.lab
+                            .write(node, "ha.d/authkeys", include_str!("../../ha.d/authkeys"))
+                            .expect("written");
+                    }
+                },
+                later: NOTHING,
+                says: &[
+                    ("hello", "the one of the sample file"),
+                    ("web", "the one of the sample file"),
+                ],
             },
             Mistake {
                 what: "a copied machine with the same uuid",
@@ -271,4 +301,93 @@ fn why_a_service_does_not_run_stands_in_the_first_lines() {
             },
         ],
     );
+}
+
+/// Makes web the only node of a second cluster, and hello that of the first.
+fn two_clusters(c: &Cluster) {
+    change(c, "hello", "node web\n", "");
+    change(c, "web", "node hello\n", "");
+    c.lab
+        .write("web", "ha.d/haresources", "web 10.77.0.101\n")
+        .expect("written");
+}
+
+#[test]
+fn nodes_that_are_not_one_cluster_say_why_in_the_first_lines() {
+    play(
+        "apart",
+        &[
+            Mistake {
+                what: "the same host name on both",
+                make: |c| {
+                    shell(
+                        c,
+                        "web",
+                        "hostname hello; echo $(($(date +%s) + 1000)) >$HA_VARLIB/hb_generation",
+                    )
+                },
+                // The one with the higher generation takes the other's packets for recordings of its own earlier start.
+                later: NOTHING,
+                says: &[
+                    ("hello", "another machine sends as node hello"),
+                    ("web", "address 10.77.0.100 is also on another machine"),
+                ],
+            },
+            Mistake {
+                what: "two clusters with one key",
+                make: two_clusters,
+                later: NOTHING,
+                says: &[("hello", "bad node [web]"), ("web", "bad node [hello]")],
+            },
+            Mistake {
+                what: "two clusters with two keys",
+                make: |c| {
+                    two_clusters(c);
+                    shell(c, "web", "hb_keygen --force");
+                },
+                later: NOTHING,
+                // It does no harm.
+                says: &[("hello", "ALL IS WELL"), ("web", "ALL IS WELL")],
+            },
+            Mistake {
+                what: "crm on, on one node only",
+                make: |c| change(c, "web", "node web\n", "node web\ncrm on\n"),
+                later: NOTHING,
+                says: &[
+                    ("hello", "node web: has `crm on`"),
+                    ("web", "node hello: uses haresources, and this node has `crm on`"),
+                ],
+            },
+            Mistake {
+                what: "an interface that is taken down later",
+                make: NOTHING,
+                later: |c| shell(c, "web", "ip link set eth0 down"),
+                // To hello it is the same as a power cut.
+                says: &[("web", "eth0 is down"), ("hello", "node web is DEAD")],
+            },
+        ],
+    );
+}
+
+#[test]
+fn a_user_without_the_right_to_ask_is_told_so() {
+    if !ha::sys::process::is_root() {
+        return crate::cluster::skipped("another user: only root can become one");
+    }
+    let Some(c) = Setup::default().make("mistake-user") else {
+        return;
+    };
+    c.start("hello");
+    for (program, words) in [("cl_status", "status"), ("hb_report", "--timeline")] {
+        // The directory of the programs may be closed to others.
+        let copy = format!("cp {} /var/log/{program}", c.program(program));
+        let said = c.shell(
+            "hello",
+            &format!("{copy}; setpriv --reuid 5001 --regid 5001 --clear-groups /var/log/{program} {words}"),
+        );
+        assert!(
+            said.err.contains("not permitted") && said.err.contains("root"),
+            "{said:?}"
+        );
+    }
 }

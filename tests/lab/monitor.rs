@@ -369,3 +369,26 @@ fn the_file_of_checks_is_tested_read_again_and_kept_when_it_is_wrong() {
     std::fs::remove_file(c.lab.files("hello").run().join("svc.started")).expect("it ran");
     c.wait("it was restarted in place", || c.counter("hello", "restarts") == 1);
 }
+
+#[test]
+fn a_broken_nginx_on_the_standby_is_not_given_the_page_until_it_is_mended() {
+    if !has("nginx") || !has("curl") {
+        return;
+    }
+    let line =
+        "10.77.0.100 script every=500ms timeout=10s on=standby /usr/sbin/nginx -t -e DIR/nginx.log -c DIR/nginx.conf\n";
+    let Some(c) = make("broken-standby", Setup::haresources("hello 10.77.0.100 nginx\n"), line) else {
+        return;
+    };
+    nginx(&c);
+    break_nginx(&c, "hello", true);
+    c.start("web");
+    c.wait("web serves the page", || page(&c) == "web");
+    c.start("hello");
+    c.wait_log("hello", "this node is not ready: script /usr/sbin/nginx");
+    c.wait("web knows it", || failed(&c, "web") == ["hello"]);
+    assert_eq!(c.run("web", &["hb_standby"]).code, Some(1));
+    assert_eq!((page(&c), c.calls("hello")), ("web".to_owned(), vec![]));
+    break_nginx(&c, "hello", false);
+    c.wait("the page is at home", || page(&c) == "hello");
+}

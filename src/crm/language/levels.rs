@@ -97,6 +97,7 @@ pub const EVERYWHERE: &[Command] = &[
 #[rustfmt::skip]
 const ROOT: &[Command] = &[
     c("status", &[], "[OPTION ...]", "nodes, resources and failures, as crm_mon -1r", &[STATUS_WORDS, STATUS_WORDS, STATUS_WORDS]),
+    c("report", &[], "[OPTION ...] [NAME]", "logs, states and files of all nodes in one archive, as hb_report", &[Any]),
     c("verify", &[], "", "whether the cluster's configuration is in order", &[]),
 ];
 
@@ -218,6 +219,9 @@ const CLUSTER: &[Command] = &[
 
 #[rustfmt::skip]
 const HISTORY: &[Command] = &[
+    c("log", &["events"], "[NODE ...]", "the last hour of all nodes, or of these, as one time line", &[Node]),
+    c("resource", &[], "RSC ...", "the lines of it that name these resources", &[Any]),
+    c("node", &[], "NODE ...", "the lines of it that name these nodes", &[Node]),
     c("peinputs", &["transitions"], "", "the states from which this node has planned as DC", &[]),
     c("transition", &[], "[NUMBER]", "what was planned from one of them, or from the last", &[Any]),
     c("show", &[], "NUMBER", "the configuration of that time", &[Any]),
@@ -242,7 +246,6 @@ const ELSEWHERE: &[(Level, &[&str], &str)] = &[
     (Level::Root, &["corosync"], "heartbeat needs none: nodes and links stand in ha.cf(5)"),
     (Level::Root, &["site"], "crm_ticket(8) grants and revokes tickets"),
     (Level::Root, &["script"], "crm -f FILE runs a file of commands"),
-    (Level::Root, &["report"], "collect the logs, ha.cf, and the output of cl_status status and crm configure save of each node"),
     (Level::Root, &["maintenance"], "write resource maintenance, node maintenance, or configure property maintenance-mode=true"),
     (Level::Root, &["cibstatus"], "crm_simulate(8) plays what may happen"),
     (Level::Configure, &["cibstatus"], "crm_simulate(8) plays what may happen"),
@@ -256,8 +259,8 @@ const ELSEWHERE: &[(Level, &[&str], &str)] = &[
     (Level::Cluster, &["init", "join", "add", "remove", "rename"], OUTSIDE),
     (Level::Cluster, &["enable", "disable"], "the services of this machine are the system's: systemctl enable heartbeat"),
     (Level::Cluster, &["run", "copy", "diff", "health"], "this shell reaches no other machine: use ssh"),
-    (Level::History, &["source", "limit", "detail", "setnodes", "timeframe", "refresh", "session", "exclude"], "what is here is what this node has planned"),
-    (Level::History, &["log", "events", "resource", "node", "info", "latest", "graph"], "the log of each node tells it: ha.cf(5) says where"),
+    (Level::History, &["source", "limit", "detail", "setnodes", "timeframe", "refresh", "session", "exclude"], "hb_report(8) takes times and nodes"),
+    (Level::History, &["info", "latest", "graph"], "history log and history transition tell it"),
     (Level::Options, &["user", "skill-level", "skill_level", "colorscheme", "sort-elements", "sort_elements"], KEPT),
     (Level::Options, &["check-frequency", "check_frequency", "check-mode", "check_mode", "add-quotes", "add_quotes"], KEPT),
     (Level::Options, &["manage-children", "manage_children"], "crm -F answers every question with yes, crm -n with no"),
@@ -367,6 +370,8 @@ pub fn find(level: Level, word: &str) -> Result<Found, String> {
         return Err(format!("{}: {how}", qualified(level, word)));
     }
     let mut candidates: Vec<&(&str, Found)> = all.iter().filter(|(name, _)| name.starts_with(word)).collect();
+    // Scripts write `re` for `resource`.
+    candidates.retain(|(name, _)| *name != "report" || word.len() > 2);
     candidates.dedup_by_key(|(_, found)| found.name());
     match candidates[..] {
         [] => Err(format!("{}: No such command", qualified(level, word))),
@@ -433,6 +438,7 @@ mod tests {
         let table: &[(Level, &str, Result<&str, &str>)] = &[
             (Level::Root,      "conf",       Ok("configure")),
             (Level::Root,      "res",        Ok("resource")),
+            (Level::Root,      "re",         Ok("resource")),
             (Level::Root,      "r",          Err("r: may be each of resource, ra")),
             (Level::Root,      "primitive",  Err("primitive: No such command")),
             (Level::Configure, "prim",       Ok("primitive")),

@@ -1,14 +1,37 @@
-//! The level `history`: the states from which this node has planned while it was the DC, `pe-input-N.xml`.
+//! The level `history`: the time line of hb_report, and the states from which this node has planned while it was the DC,
+//! `pe-input-N.xml`.
 
 use super::configure::told;
 use super::session::{Call, Done, Failure, Session};
 use crate::base::paths;
 use crate::crm::cib::Cib;
 use crate::crm::language::draft::Draft;
+use std::process::{Command, Stdio};
 
 impl Session {
+    pub fn hb_report(&mut self, args: &[&str]) -> Done {
+        let program = paths::lib().join("hb_report");
+        let ran = Command::new(&program).args(args).stderr(Stdio::inherit()).output();
+        let ran = ran.map_err(|e| format!("{}: {e}", program.display()))?;
+        self.page(&String::from_utf8_lossy(&ran.stdout));
+        if ran.status.success() {
+            Ok(())
+        } else {
+            Err(Failure::Said)
+        }
+    }
+
     pub fn history(&mut self, call: Call<'_>) -> Done {
         match call.name {
+            "log" | "resource" | "node" => {
+                let option = match call.name {
+                    "log" => "--node",
+                    _ => call.need(0, "a name").map(|_| "--match")?,
+                };
+                let mut args = vec!["--timeline"];
+                args.extend(call.texts().into_iter().flat_map(|word| [option, word]));
+                self.hb_report(&args)?;
+            }
             "peinputs" => {
                 call.at_most(0)?;
                 let mut lines = String::new();

@@ -484,6 +484,7 @@ impl Session {
 
     fn root(&mut self, call: Call<'_>) -> Done {
         match call.name {
+            "report" => self.hb_report(&call.texts()),
             "status" => {
                 match crate::crm::tools::mon::in_words(&mut self.access(), &call.texts()) {
                     Ok((text, code)) => {

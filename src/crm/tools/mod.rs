@@ -19,6 +19,7 @@ pub mod difference;
 pub mod file;
 pub mod local;
 pub mod mon;
+mod mon_problems;
 pub mod node;
 pub mod resource;
 mod resource_options;

@@ -324,6 +324,9 @@ impl Live<'_> {
             self.watched = self.access.watch().is_ok();
         }
         match once(&mut self.access, self.options) {
+            Ok(text) if self.terminal.is_some() && self.access.path().is_none() => {
+                (super::mon_problems::lines().unwrap_or_default() + &text, self.every)
+            }
             Ok(text) => (text, self.every),
             Err(e) => {
                 self.watched = false;

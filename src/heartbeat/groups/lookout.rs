@@ -17,6 +17,7 @@ use super::inquiry::Inquiries;
 use super::manager::{Groups, Order, Phase};
 use super::task::Task;
 use super::tickle::Connections;
+use crate::base::ids::NodeName;
 use crate::base::time::{Duration, Instant, Now};
 use crate::base::wire::Mac;
 use crate::heartbeat::report::transitions::Kind;
@@ -43,6 +44,11 @@ pub enum AddressRequest {
     },
     Announce {
         addresses: Vec<String>,
+    },
+    /// Log it when one of these nodes sends to a UDP port that is not among `ports`.
+    Search {
+        nodes: Vec<NodeName>,
+        ports: Vec<u32>,
     },
     /// Make the clients of these connections find out that their connection is gone.
     Tickle {

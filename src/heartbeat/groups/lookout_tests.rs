@@ -121,6 +121,7 @@ impl Node {
                 Some(format!("ask {number} {}", addresses.join(" ")))
             }
             AddressRequest::Announce { addresses } => Some(format!("announce {}", addresses.join(" "))),
+            AddressRequest::Search { .. } => unreachable!("the status asks for it, not the groups"),
             AddressRequest::Tickle { connections } => {
                 let ends = connections.iter().map(|(ours, theirs)| format!("{ours}={theirs}"));
                 Some(format!("tickle {}", ends.collect::<Vec<_>>().join(" ")))

@@ -515,6 +515,7 @@ impl Driver {
             }
             ToCore::Clients { clients } => self.feed(Event::Programs { clients }),
             ToCore::FileFaults { faults } => self.feed(Event::FileFaults { faults }),
+            ToCore::Logged { rows } => self.feed(Event::Logged { rows }),
             ToCore::Doubted { groups } => {
                 for key in groups {
                     let why = Some(("the checks for a standby have not been made yet", DOUBTED_FOR));

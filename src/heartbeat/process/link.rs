@@ -8,6 +8,7 @@ pub use crate::heartbeat::check::Texts;
 use crate::heartbeat::groups::lease::Found;
 use crate::heartbeat::groups::lookout::AddressEvent;
 use crate::heartbeat::groups::task::Task;
+use crate::heartbeat::report::logged::Row;
 use crate::heartbeat::report::view::ClientReport;
 use crate::scripts::job::{Command, Exit, FenceCommand, FenceVerb, Outcome, Verb};
 use std::net::SocketAddr;
@@ -46,6 +47,8 @@ record! {
         Clients { clients: Vec<ClientReport> },
         /// Files that cannot be written and disks without room: a sentence each.
         FileFaults { faults: Vec<String> },
+        /// The problems that only the log tells.
+        Logged { rows: Vec<Row> },
         /// The types of message that rc.d has a script for.
         Scripts { types: Vec<String> },
         /// Groups whose checks for a standby have not been made yet.

@@ -1,9 +1,11 @@
 //! Logging: every process writes whole lines into one pipe, one thread of the master writes them to disk and syslog.
 //!
 //! No process waits for the pipe: when a disk hangs and the pipe is full, lines are dropped and counted, and the beat goes
-//! on. The core needs no right to the log files. One thread notices that a file was rotated.
+//! on. The core needs no right to the log files. One thread notices that a file was rotated. It also hands each line to
+//! [`journal`] and `log_problems`, where the master has started them.
 
 use super::file_faults::FileFaults;
+use super::{journal, log_problems};
 use crate::base::ids::NodeName;
 use crate::base::secret;
 use crate::conf::HaCf;
@@ -24,8 +26,12 @@ use std::time::{Duration, Instant};
 static DROPPED: AtomicU64 = AtomicU64::new(0);
 /// 65536, the size of a pipe; a line above PIPE_BUF (4096) could be torn, so lines are cut below it.
 const MAX_LINE: usize = 4000;
-/// Begins a mark, which tells how far the writer has come. Log lines begin with a date.
+/// Begins a mark, which tells how far the writer has come.
 const MARK: u8 = 0;
+/// Ends the milliseconds since 1970 that a line begins with in the pipe.
+const STAMP: char = '\x01';
+/// Follows them in a line that is only for the journal.
+const ASIDE: char = '\x02';
 const MARK_PAUSE: Duration = Duration::from_millis(5);
 
 /// The end that log lines go into.
@@ -45,7 +51,8 @@ impl Write for Sink {
         } else {
             (line, b"")
         };
-        let whole = [text, end].concat();
+        let stamp = format!("{}{STAMP}", sys::clock::wall_millis());
+        let whole = [stamp.as_bytes(), text, end].concat();
         if (&self.pipe).write(&whole).is_err() {
             DROPPED.fetch_add(1, Ordering::Relaxed);
         }
@@ -104,6 +111,9 @@ pub fn init_as(
             // The log may be read by all, haresources with the passwords of resources may not.
             let text = secret::hide(&text);
             let text = text.replace(|c: char| c.is_control() && c != '\t', "?");
+            if record.target() == journal::ONLY {
+                return writeln!(out, "{ASIDE}{text}");
+            }
             let now = sys::clock::local_time(sys::wall().0);
             let head = head(record.level(), &text);
             let lost = match DROPPED.swap(0, Ordering::Relaxed) {
@@ -189,6 +199,7 @@ pub fn settle(limit: Duration) {
     }
     let left = until.saturating_duration_since(Instant::now());
     progress.wait_while(left, |reached| *reached < mark);
+    journal::settle(until.saturating_duration_since(Instant::now()));
 }
 
 /// The master's side: makes the pipe and starts the thread that reads it.
@@ -235,16 +246,48 @@ fn write_lines(pipe: OwnedFd, places: Places, news: &NewPlaces, progress: &Progr
             reached(progress, mark);
             continue;
         }
-        let is_debug = find(&line, b"]: debug: ");
+        let text = String::from_utf8_lossy(&line);
+        let Some(line) = hand_on(&text).map(str::as_bytes) else {
+            continue;
+        };
+        let is_debug = find(line, b"]: debug: ");
         if let Some(path) = places.logfile.as_deref().filter(|_| !is_debug) {
-            faults.note(path, &log.append(path, &line));
+            faults.note(path, &log.append(path, line));
         }
         if let Some(path) = &places.debugfile {
-            faults.note(path, &debug.append(path, &line));
+            faults.note(path, &debug.append(path, line));
         }
         if let Some(facility) = places.facility.as_deref().filter(|_| !is_debug) {
-            syslog.send(facility, &line);
+            syslog.send(facility, line);
         }
+    }
+}
+
+/// Gives a line of the pipe to the journal and the list of problems. Returns what the log gets of it.
+fn hand_on(line: &str) -> Option<&str> {
+    let Some((millis, line)) = line.split_once(STAMP) else {
+        return Some(line);
+    };
+    let millis = millis.parse().unwrap_or(0);
+    if let Some(text) = line.strip_prefix(ASIDE) {
+        journal::take(millis, text.trim_end());
+        return None;
+    }
+    if let Some((_, text)) = line
+        .trim_end()
+        .split_once("]: ")
+        .filter(|(_, text)| !text.starts_with("debug: "))
+    {
+        journal::take(millis, text);
+        log_problems::take(text);
+    }
+    Some(line)
+}
+
+/// From now on the lines also go to the journal and the list of problems. For the master, which works without them, too.
+pub fn start_readers() {
+    if let Err(e) = log_problems::start().and_then(|()| journal::start()) {
+        log::error!("no journal is kept ({e}): hb_report has no lines of this node");
     }
 }
 

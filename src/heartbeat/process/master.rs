@@ -17,7 +17,7 @@ use super::respawn::Programs;
 use super::state_writer::StateWriter;
 use super::status_file::StatusFile;
 use super::watchdog::Watchdog;
-use super::{access, respawn_file, say, state, systemd};
+use super::{access, log_problems, respawn_file, say, state, systemd};
 use crate::base::ids::{Generation, JobId, NodeName, ResourceName};
 use crate::base::paths;
 use crate::base::time::{Duration, Instant};
@@ -208,6 +208,7 @@ impl Master {
         wants.extend(self.rc.fds().into_iter().map(Want::read));
         wants.extend(self.fences.fds().into_iter().map(Want::read));
         wants.extend(self.lookout.want());
+        wants.extend(log_problems::fd().map(Want::read));
         wants
     }
 
@@ -256,6 +257,9 @@ impl Master {
             systemd::lives();
             let logs = self.cf.logfile.iter().chain(&self.cf.debugfile).cloned().collect();
             self.state_writer.look_at(vec![paths::state(), paths::run()], logs);
+        }
+        if let Some(rows) = log_problems::news(self.core.as_ref().map(|c| c.process.id())) {
+            self.tell_core(&ToCore::Logged { rows });
         }
         let faults = self.file_faults.list();
         if self.core.is_some() && faults != self.faults_told {
@@ -338,6 +342,7 @@ impl Master {
 
     /// SIGHUP: read, check, compare. A bad file leaves the running configuration in force.
     fn reload(&mut self) {
+        log::info!("reload: reading the files");
         let loaded = check::load(&self.me);
         for complaint in &loaded.complaints {
             log::warn!("reload: {complaint}");

@@ -16,6 +16,8 @@
 //! * `node_files`: hostcache, delhostcache and hb_peers on disk
 //! * `role`: which process this one is
 //! * `logger`: one pipe that every process writes log lines into, one thread that writes them to disk
+//! * `journal`, `log_problems`: the same lines for hb_report, and for the list of problems
+//! * `status_causes`: problems that begin and end; the search for dead nodes
 //! * `status_report`, `status_file`: from the core's state to the file that cl_status reads when the daemon hangs
 //! * `systemd`: signs of life for the unit that heartbeat runs in
 //! * `state_writer`: the thread that writes the state files, because a disk may hang
@@ -29,8 +31,10 @@ pub mod client;
 pub mod core;
 pub mod file_faults;
 mod heir;
+pub mod journal;
 mod lease;
 pub mod link;
+mod log_problems;
 pub mod logger;
 pub mod lookout;
 pub mod master;
@@ -43,6 +47,7 @@ mod say;
 pub mod start;
 pub mod state;
 mod state_writer;
+mod status_causes;
 pub mod status_file;
 mod status_report;
 mod systemd;

@@ -27,6 +27,7 @@ fn for_core(said: &ToCore) -> Waits {
         ToCore::Scripts { .. } => Waits::Newest("scripts"),
         ToCore::Doubted { .. } => Waits::Newest("doubted"),
         ToCore::FileFaults { .. } => Waits::Newest("file faults"),
+        ToCore::Logged { .. } => Waits::Newest("logged"),
         ToCore::Reload { .. } => Waits::Newest("reload"),
         ToCore::Debug { .. } => Waits::Newest("debug"),
         ToCore::Renewed { .. } => Waits::Newest("renewed"),

@@ -105,7 +105,8 @@ pub fn start(foreground: bool) -> ExitCode {
         return ExitCode::from(FAILED);
     }
     let loaded = check::load(&me);
-    complain(&check::report(&loaded.warnings()));
+    let found = loaded.warnings();
+    complain(&check::report(&found));
     if !loaded.is_usable() {
         complain("heartbeat: not started: mend the errors above and start it again (heartbeat -t checks the files)\n");
         return ExitCode::from(NOT_CONFIGURED);
@@ -116,10 +117,11 @@ pub fn start(foreground: bool) -> ExitCode {
         complain(&format!("heartbeat: cannot start: {e}\n"));
         return ExitCode::from(FAILED);
     }
-    let priority = loaded.cf.filter(|cf| cf.realtime).map(|cf| cf.rtprio);
+    let priority = loaded.cf.as_ref().filter(|cf| cf.realtime).map(|cf| cf.rtprio);
     match launch(priority) {
         Ok(warnings) => {
             complain(&warnings);
+            check::refusals::tell_of_start(&loaded, &found);
             ExitCode::from(OK)
         }
         Err(why) => {
@@ -242,6 +244,7 @@ pub fn reload() -> ExitCode {
     loaded.complaints.extend(check::stops_all(runs_groups(), &loaded));
     complain(&check::report(&loaded.warnings()));
     if !loaded.is_usable() {
+        check::refusals::tell_of_reload(&loaded);
         complain(&format!("Config errors: Heartbeat pid {pid} NOT restarted\n"));
         return ExitCode::from(FAILED);
     }

@@ -2,10 +2,12 @@
 
 use super::link::ToMaster;
 use super::say;
+use super::status_causes::{self, Noted};
 use crate::base::json::Json;
 use crate::base::time::{Duration, Instant};
 use crate::heartbeat::Daemon;
 use crate::heartbeat::api::answers::VERSION;
+use crate::heartbeat::groups::Task;
 use crate::heartbeat::report::status::{lasting, to_json};
 use crate::sys;
 use crate::sys::pair::End;
@@ -26,6 +28,7 @@ pub struct StatusReport {
     beats: u64,
     again: Instant,
     too_long: bool,
+    noted: Noted,
 }
 
 impl StatusReport {
@@ -49,7 +52,9 @@ impl StatusReport {
             return;
         }
         self.news = daemon.news();
-        let json = to_json(&daemon.view(sys::clock()), VERSION);
+        let view = daemon.view(sys::clock());
+        let json = to_json(&view, VERSION);
+        self.noted.follow(&json);
         let state = lasting(&json);
         if self.told.as_ref() == Some(&state) && now < self.again {
             return;
@@ -63,6 +68,10 @@ impl StatusReport {
             return;
         }
         say::to_master(master, &ToMaster::Status { text });
+        if let Some(ask) = status_causes::search(&view) {
+            let task = Task::Lookout { ask };
+            say::to_master(master, &ToMaster::Do { task });
+        }
         self.told = Some(state);
         self.again = now + TELL_EVERY;
     }

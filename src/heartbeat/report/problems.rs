@@ -63,7 +63,7 @@ impl Problem {
 const LONG_START: u64 = 4;
 
 /// The worst first, else in the order of the sections: causes, resources, nodes, fencing, links, media, programs, disks,
-/// files.
+/// files, and what programs and the log report.
 pub fn problems(status: &Json) -> Vec<Problem> {
     let mut found = Vec::new();
     noticed(status, &mut found);
@@ -73,9 +73,9 @@ pub fn problems(status: &Json) -> Vec<Problem> {
     links(status, &mut found);
     media(status, &mut found);
     programs(status, &mut found);
-    reported(status, &mut found);
     disks(status, &mut found);
     files(status, &mut found);
+    reported(status, &mut found);
     found.sort_by_key(|p| p.severity);
     found
 }
@@ -219,6 +219,8 @@ fn nodes(status: &Json, found: &mut Vec<Problem>) {
                 since(node),
             ),
             (_, "dead") => Problem::bad(format!("node {name} is DEAD"), since(node)),
+            // The first line says that it is waited for.
+            (_, _) if *node.get("ever_heard") == Json::Bool(false) && !status.get("active").is_true() => continue,
             // Every node starts some day, this one now.
             (_, _) if name == me || since(node).is_none_or(|ms| ms < patience) => continue,
             (_, other) => Problem::warning(format!("node {name} is starting ({other})"), since(node)),
@@ -390,6 +392,7 @@ mod tests {
                    the same and open?"]),
             (|v| v.nodes[1].status = "up", &["warning: node n2 is starting (up)"]),
             (|v| { v.nodes[1].status = "up"; v.nodes[1].since = Duration::from_secs(19); }, &[]),
+            (|v| { v.nodes[1].status = "init"; v.nodes[1].ever_heard = false; v.active = false; }, &[]),
             (|v| v.noticed.push(Notice { text: "link eth0: no carrier".into(), bad: true, since: None }),
                 &["bad: link eth0: no carrier"]),
             (|v| v.nodes[2].status = "dead", &["bad: ping node 10.0.0.254 does not answer"]),

@@ -167,6 +167,7 @@ impl Classic {
             | Event::Reload { .. }
             | Event::Programs { .. }
             | Event::FileFaults { .. }
+            | Event::Logged { .. }
             | Event::Scripts { .. }
             | Event::CaughtUp => {}
         }

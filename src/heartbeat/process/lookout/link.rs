@@ -18,6 +18,7 @@ record!(for enum AddressRequest {
     Watch { held, all, connections },
     Whether { number, addresses },
     Announce { addresses },
+    Search { nodes, ports },
     Tickle { connections },
 });
 record!(for enum AddressEvent {

@@ -8,6 +8,7 @@
 //! * `interfaces`: interfaces and addresses as they are, and what has changed
 //! * `arp_listener`: who says on the wire that an address is his; questions and their answers
 //! * `announcer`: announcements, and segments that wake clients
+//! * `other_ports`: beats that go to a wrong UDP port
 //! * `supervisor`: the master's care for it
 //! * `connections`: the established connections of held addresses
 
@@ -16,6 +17,7 @@ mod arp_listener;
 mod connections;
 mod interfaces;
 pub mod link;
+mod other_ports;
 pub mod supervisor;
 
 use self::announcer::Announcer;
@@ -23,6 +25,7 @@ use self::arp_listener::ArpListener;
 use self::connections::Watch;
 use self::interfaces::Interfaces;
 use self::link::Begin;
+use self::other_ports::OtherPorts;
 use super::logger;
 use crate::base::record::Record;
 use crate::base::time::{Duration, Instant};
@@ -71,6 +74,7 @@ pub fn run() -> io::Result<()> {
         arp: ArpListener::default(),
         announcer: Announcer::default(),
         watch: Watch::default(),
+        other_ports: OtherPorts::default(),
         look_at: Instant::NEVER,
     };
     lookout.tell(&AddressEvent::Began);
@@ -101,6 +105,7 @@ struct Lookout {
     arp: ArpListener,
     announcer: Announcer,
     watch: Watch,
+    other_ports: OtherPorts,
     look_at: Instant,
 }
 
@@ -223,6 +228,7 @@ impl Lookout {
             }
             AddressRequest::Whether { number, addresses } => self.arp.ask(now, number, &addresses, &self.interfaces),
             AddressRequest::Announce { addresses } => self.announcer.announce(now, &addresses, &self.interfaces),
+            AddressRequest::Search { nodes, ports } => self.other_ports.search(nodes, ports),
             AddressRequest::Tickle { connections } => self.announcer.tickle(now, connections),
         }
     }

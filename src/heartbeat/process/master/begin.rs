@@ -156,6 +156,7 @@ fn prepare(legacy: Option<Legacy>, foreground: bool) -> io::Result<Master> {
     let file_faults = Arc::<FileFaults>::default();
     let (log_pipe, log_places) = logger::start_writer(Places::of(&cf), Arc::clone(&file_faults))?;
     logger::init(&me, log_pipe.try_clone()?, cf.debug, foreground);
+    logger::start_readers();
     for complaint in &complaints {
         log::warn!("{complaint}");
     }

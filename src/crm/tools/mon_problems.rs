@@ -1,0 +1,26 @@
+//! The first lines of crm_mon on a terminal: heartbeat's list of problems. What scripts read has none.
+
+use crate::base::json::Json;
+use crate::base::msg::request::{self, field};
+use crate::base::time::Duration;
+use crate::ipc::client::Client;
+
+const ANSWER_WITHIN: Duration = Duration::from_secs(1);
+/// The rest of the screen is for the resources.
+const MOST: usize = 3;
+
+/// `None` when heartbeat cannot be asked.
+pub fn lines() -> Option<String> {
+    let answer = Client::connect(ANSWER_WITHIN)
+        .ok()?
+        .ask_one(&request::of(request::GETSTATUS))
+        .ok()?;
+    let status = Json::parse(answer.get(field::JSON)?).ok()?;
+    let problems = status.get("problems").items();
+    let line = |problem: &Json| format!("! {}\n", problem.get("text").text().replace(char::is_control, "?"));
+    let mut text: String = problems.iter().take(MOST).map(line).collect();
+    if problems.len() > MOST {
+        text += &format!("! .. and {} more: cl_status status\n", problems.len() - MOST);
+    }
+    Some(text)
+}

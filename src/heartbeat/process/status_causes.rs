@@ -1,0 +1,58 @@
+//! What follows from a look at the status: problems that begin and end go into the journal, and dead nodes are looked for.
+
+use super::journal;
+use crate::base::json::Json;
+use crate::base::time::Duration;
+use crate::conf::MediumKind;
+use crate::conf::ha_cf::NodeKind;
+use crate::heartbeat::groups::lookout::AddressRequest;
+use crate::heartbeat::report::findings::LOG;
+use crate::heartbeat::report::logged::are_alike;
+use crate::heartbeat::report::view::{NodeView, View};
+
+/// A node that was heard before is looked for when the takeover is long over.
+const SEARCH_AFTER: Duration = Duration::from_secs(10);
+/// The worst so many: hundreds of groups that move must not fill the pipe of the log.
+const MOST_NOTED: usize = 32;
+
+/// The problems that stand in the journal as begun.
+#[derive(Debug, Default)]
+pub struct Noted(Vec<String>);
+
+impl Noted {
+    pub fn follow(&mut self, status: &Json) {
+        let texts = status.get("problems").items().iter().map(|p| p.get("text").text());
+        let texts: Vec<&str> = texts.filter(|text| text.split(':').next() != Some(LOG)).collect();
+        for over in self
+            .0
+            .extract_if(.., |old| !texts.iter().any(|text| are_alike(old, text)))
+        {
+            log::info!(target: journal::ONLY, "over: {over}");
+        }
+        for text in texts {
+            if self.0.len() < MOST_NOTED && !self.0.iter().any(|old| are_alike(old, text)) {
+                log::info!(target: journal::ONLY, "PROBLEM: {text}");
+                self.0.push(text.to_owned());
+            }
+        }
+    }
+}
+
+/// For the lookout, when a node may send to another port.
+pub fn search(view: &View<'_>) -> Option<AddressRequest> {
+    let is_missed = |n: &&NodeView| {
+        let is_due = match n.ever_heard {
+            true => n.status == "dead" && n.since >= SEARCH_AFTER,
+            false => n.status == "dead" || n.since >= view.cf.deadtime,
+        };
+        is_due && n.kind == NodeKind::Normal && n.name != *view.me
+    };
+    let nodes: Vec<_> = view.nodes.iter().filter(is_missed).map(|n| n.name.clone()).collect();
+    let udp = view
+        .cf
+        .media
+        .iter()
+        .filter(|m| !matches!(m.kind, MediumKind::Serial { .. } | MediumKind::Ping { .. }));
+    let ports = udp.map(|m| m.port.into()).collect();
+    (!nodes.is_empty()).then_some(AddressRequest::Search { nodes, ports })
+}

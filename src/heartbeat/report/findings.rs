@@ -1,0 +1,72 @@
+//! Problems that the daemon needs for no decision, and only shows: rows of the log, and nodes with another resource manager.
+
+use super::logged::{OTHER_PORT, Row, are_alike};
+use super::view::{Notice, Reported, View};
+use crate::base::ids::NodeName;
+use crate::base::time::{Now, Wall};
+use crate::heartbeat::messaging::ClusterEvent;
+use std::collections::BTreeMap;
+
+/// Stands before a row of the log.
+pub const LOG: &str = "log";
+
+#[derive(Debug, Default)]
+pub struct Findings {
+    pub logged: Vec<Row>,
+    /// Whether a node uses lines of haresources, as it said last.
+    has_groups: BTreeMap<NodeName, bool>,
+}
+
+impl Findings {
+    pub fn note(&mut self, event: &ClusterEvent) {
+        if let ClusterEvent::Message { from, message, .. } = event
+            && message.kind() != "status"
+            && let Some(lines) = message.get("hb_lines")
+        {
+            self.has_groups.insert(from.clone(), !lines.trim().is_empty());
+        }
+    }
+
+    pub fn add_to(&self, view: &mut View<'_>, now: Now) {
+        self.other_managers(view);
+        for row in self.logged.iter().filter(|row| now.mono < row.until) {
+            let (text, since) = (row.text.clone(), now.mono - row.since);
+            if view.noticed.iter().any(|n| are_alike(&n.text, &text)) {
+                continue;
+            }
+            match text.contains(OTHER_PORT) {
+                true => view.noticed.insert(
+                    0,
+                    Notice {
+                        text,
+                        bad: false,
+                        since: Some(since),
+                    },
+                ),
+                false => view.reported.push(Reported {
+                    client: LOG.to_owned(),
+                    text,
+                    bad: false,
+                    since: Some(Wall(now.wall.0.saturating_sub(since.as_secs()))),
+                }),
+            }
+        }
+    }
+
+    fn other_managers(&self, view: &mut View<'_>) {
+        for node in view.nodes.iter().filter(|n| n.status != "dead" && n.name != *view.me) {
+            let what = match self.has_groups.get(&node.name) {
+                Some(true) if view.cf.crm => "uses haresources, and this node has `crm on`",
+                Some(false) if !view.groups.is_empty() => {
+                    "has `crm on` or an empty haresources, and this node has groups"
+                }
+                Some(_) | None => continue,
+            };
+            view.noticed.push(Notice {
+                text: format!("node {}: {what}: make the files the same on all nodes", node.name),
+                bad: true,
+                since: None,
+            });
+        }
+    }
+}
