@@ -3,10 +3,11 @@
 //! Classic: `IPaddr SPEC ACTION`, from haresources. OCF: `IPaddr ACTION` with the parameters in the environment. What an
 //! action does is the same in both; a text tells the classic form's caller what the exit status tells the other.
 
+use super::gate::Gate;
+use super::hold::{add_in, remove_in};
 use super::place::find_place;
 use super::spec::BadSpec;
-use super::{Error, Held, Spec, add, announce, as_listed, find, remove, sockets};
-use crate::base::wire::route::Family;
+use super::{Error, Held, Spec, Survey, announce, as_listed, sockets};
 use crate::sys::netlink::Netlink;
 use std::io::{self, Write};
 use std::time::Duration;
@@ -34,7 +35,7 @@ OCF parameters: ip (or ipv6addr), cidr_netmask, nic, broadcast, iflabel
 ";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Action {
+pub enum Action {
     Start,
     Stop,
     Status,
@@ -54,6 +55,9 @@ impl Action {
         })
     }
 }
+
+/// Tells the network of an address. False where there is nobody to tell.
+type Announce<'a> = &'a mut dyn FnMut(&Held) -> io::Result<bool>;
 
 /// One run of the program.
 pub struct Agent<'a> {
@@ -127,15 +131,32 @@ impl Agent<'_> {
     }
 
     fn act(&mut self, spec: &Spec, action: Action) -> u8 {
-        let result = Netlink::open()
-            .map_err(Error::from)
-            .and_then(|mut netlink| match action {
-                Action::Start => self.start(&mut netlink, spec),
-                Action::Stop => self.stop(&mut netlink, spec),
-                Action::Status => self.status(&mut netlink, spec),
-                Action::Monitor => self.monitor(&mut netlink, spec),
-                Action::Validate => validate(&mut netlink, spec),
-            });
+        let mut netlink = match Netlink::open() {
+            Ok(netlink) => netlink,
+            Err(e) => return self.fail(&Error::from(e).to_string(), FAILED),
+        };
+        let mut tell = |held: &Held| announce::start(held.link.index, spec.ip);
+        let code = self.act_with(&mut Survey::new(&mut netlink), spec, action, &mut tell);
+        if code == DONE
+            && matches!(action, Action::Start | Action::Stop)
+            && let Some(Err(e)) = Gate::found().map(|gate| gate.forget(&[spec.ip]))
+        {
+            self.complain(&format!(
+                "{}: may stay shut by nf_tables for a few seconds: {e}",
+                spec.ip
+            ));
+        }
+        code
+    }
+
+    pub(super) fn act_with(&mut self, survey: &mut Survey<'_>, spec: &Spec, action: Action, tell: Announce<'_>) -> u8 {
+        let result = match action {
+            Action::Start => self.start(survey, spec, tell),
+            Action::Stop => self.stop(survey, spec),
+            Action::Status => self.status(survey, spec),
+            Action::Monitor => self.monitor(survey, spec),
+            Action::Validate => validate(survey, spec),
+        };
         match result {
             Ok(code) => code,
             Err(e) if e.is_permission() => self.fail(&format!("{e}; only root may do that"), NOT_PERMITTED),
@@ -143,14 +164,15 @@ impl Agent<'_> {
         }
     }
 
-    fn start(&mut self, netlink: &mut Netlink, spec: &Spec) -> Result<u8, Error> {
-        let lease = self.lease(netlink, spec)?;
-        let added = add(netlink, spec, lease)?;
+    fn start(&mut self, survey: &mut Survey<'_>, spec: &Spec, tell: Announce<'_>) -> Result<u8, Error> {
+        survey.lock();
+        let lease = self.lease(survey, spec)?;
+        let added = add_in(survey, spec, lease)?;
         for warning in &added.warnings {
             self.complain(warning);
         }
         // The address is set and works; neighbours that missed the news learn it when their tables age.
-        let announced = match announce::start(added.held.link.index, spec.ip) {
+        let announced = match tell(&added.held) {
             Ok(false) => "",
             Ok(true) if spec.ip.is_ipv4() => ", announced by gratuitous ARP",
             Ok(true) => ", announced by neighbour advertisements",
@@ -173,12 +195,12 @@ impl Agent<'_> {
 
     /// The lease that heartbeat asks for; there is none by hand. A permanent address that is there already stays permanent:
     /// somebody else has set it.
-    fn lease(&mut self, netlink: &mut Netlink, spec: &Spec) -> Result<Option<Duration>, Error> {
+    fn lease(&mut self, survey: &mut Survey<'_>, spec: &Spec) -> Result<Option<Duration>, Error> {
         let seconds = (self.env)(LEASE_SECONDS).and_then(|text| text.parse().ok());
         let Some(lease) = seconds.filter(|s| *s > 0).map(Duration::from_secs) else {
             return Ok(None);
         };
-        match find(netlink, spec)? {
+        match survey.find(spec)? {
             Some(held) if held.address.valid.is_none() => {
                 let sentence = format!(
                     "{}: was there already, for ever: it gets no lease, and stays when heartbeat is killed",
@@ -191,9 +213,9 @@ impl Agent<'_> {
         }
     }
 
-    fn stop(&mut self, netlink: &mut Netlink, spec: &Spec) -> Result<u8, Error> {
+    fn stop(&mut self, survey: &mut Survey<'_>, spec: &Spec) -> Result<u8, Error> {
         let mut text = String::new();
-        if find(netlink, spec)?.is_some() {
+        if survey.find(spec)?.is_some() {
             match sockets::reset(spec.ip) {
                 Ok(0) => {}
                 Ok(n) => text = format!("INFO:  Reset {n} TCP connection(s) of {}\n", spec.ip),
@@ -201,14 +223,14 @@ impl Agent<'_> {
                 Err(e) => self.complain(&format!("{}: its TCP connections cannot be reset: {e}", spec.ip)),
             }
         }
-        let removed = remove(netlink, spec)?;
+        let removed = remove_in(survey, spec)?;
         text.extend(removed.iter().map(|h| format!("INFO:  Removed {}\n", describe(h))));
         Ok(self.print(&text))
     }
 
     /// The caller of old judges by the text: "running" (not "not running") or "OK" anywhere in it means yes.
-    fn status(&mut self, netlink: &mut Netlink, spec: &Spec) -> Result<u8, Error> {
-        Ok(match find(netlink, spec)? {
+    fn status(&mut self, survey: &mut Survey<'_>, spec: &Spec) -> Result<u8, Error> {
+        Ok(match survey.find(spec)? {
             Some(held) => self.print(&format!("INFO:  Running OK: {}\n", describe(&held))),
             None => {
                 self.print("INFO:  Resource is stopped\n");
@@ -218,13 +240,13 @@ impl Agent<'_> {
     }
 
     /// As status; and the interface must not have been set down.
-    fn monitor(&mut self, netlink: &mut Netlink, spec: &Spec) -> Result<u8, Error> {
-        match find(netlink, spec)? {
+    fn monitor(&mut self, survey: &mut Survey<'_>, spec: &Spec) -> Result<u8, Error> {
+        match survey.find(spec)? {
             Some(held) if !held.link.is_up() => {
                 let sentence = format!("{}: is on {}, which is down", spec.ip, held.link.name);
                 Ok(self.fail(&sentence, FAILED))
             }
-            Some(_) => self.status(netlink, spec),
+            Some(_) => self.status(survey, spec),
             None => Ok(NOT_RUNNING),
         }
     }
@@ -246,9 +268,9 @@ impl Agent<'_> {
 }
 
 /// Parses and finds a place, changes nothing.
-fn validate(netlink: &mut Netlink, spec: &Spec) -> Result<u8, Error> {
-    let (links, routes) = (netlink.links()?, netlink.routes(Family::of(spec.ip))?);
-    find_place(&as_listed(spec), &links, &routes).map_err(Error::NoPlace)?;
+fn validate(survey: &mut Survey<'_>, spec: &Spec) -> Result<u8, Error> {
+    let (links, routes) = survey.links_and_routes(spec.ip)?;
+    find_place(&as_listed(spec), links, routes).map_err(Error::NoPlace)?;
     Ok(DONE)
 }
 

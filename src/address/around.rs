@@ -45,8 +45,9 @@ impl Around {
         let there = netlink.stored_addresses()?;
         // Another interface may have the same address.
         let place = |stored: &Stored| stored.address().map(|a| (a.index, a.ip));
+        let there: Vec<_> = there.iter().map(place).collect();
         for lost in &self.addresses {
-            if !there.iter().any(|a| place(a) == place(lost)) {
+            if !there.contains(&place(lost)) {
                 netlink.put(lost)?;
             }
         }

@@ -7,16 +7,14 @@ use super::around::{Around, keep_others};
 use super::own_routes;
 use super::place::{NoPlace, choose_label, find_place, same_network};
 use super::spec::Spec;
-use crate::base::wire::route::{Address, DUPLICATE, Existing, Family, Link, NO_DUPLICATE_CHECK};
+use super::survey::Survey;
+use crate::base::wire::route::{Address, DUPLICATE, Existing, Link, NO_DUPLICATE_CHECK, SECONDARY};
 use crate::sys::files::interface_name;
-use crate::sys::netlink::{NamespaceLock, Netlink};
+use crate::sys::netlink::Netlink;
 use std::fmt;
 use std::io;
 use std::net::IpAddr;
 use std::time::Duration;
-
-/// Two that start at the same time must not choose the same label. It is only a label: nobody waits longer for it.
-const LABEL_PATIENCE: Duration = Duration::from_millis(200);
 
 /// An address and the interface that has it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -113,43 +111,13 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
-/// All places where `ip` is, except on the loopback interface unless it is `wanted`: real servers behind a load balancer
-/// have the service address there and do not serve it to the segment. Addresses which the kernel does not use because it
-/// saw another machine with them are listed too.
-fn all(netlink: &mut Netlink, ip: IpAddr, wanted: Option<&str>) -> io::Result<Vec<Held>> {
-    let addresses = netlink.addresses(Family::of(ip))?;
-    if addresses.iter().all(|a| a.ip != ip) {
-        return Ok(Vec::new());
-    }
-    let links = netlink.links()?;
-    let held = addresses.into_iter().filter(|a| a.ip == ip).filter_map(|address| {
-        let link = links.iter().find(|l| l.index == address.index)?.clone();
-        Some(Held { address, link })
-    });
-    Ok(held.filter(|h| serves(h, wanted)).collect())
-}
-
-fn serves(held: &Held, wanted: Option<&str>) -> bool {
-    !held.link.is_loopback() || wanted == Some(&held.link.name)
-}
-
-fn usable(held: &Held) -> bool {
-    held.address.flags & DUPLICATE == 0
-}
-
-/// Where the address is, if this machine has it and uses it.
+/// [`Survey::find`] of one address.
 pub fn find(netlink: &mut Netlink, spec: &Spec) -> Result<Option<Held>, Error> {
-    let everywhere = all(netlink, spec.ip, spec.interface.as_deref())?;
-    // The interface it should be on comes first.
-    let best = everywhere
-        .into_iter()
-        .filter(usable)
-        .min_by_key(|h| spec.interface.as_ref() != Some(&h.link.name));
-    Ok(best)
+    Ok(Survey::new(netlink).find(spec)?)
 }
 
 /// Whole seconds, rounded down: an address must not stay longer than was asked for.
-fn seconds(ip: IpAddr, lease: Option<Duration>) -> Result<Option<u32>, Error> {
+pub(super) fn seconds(ip: IpAddr, lease: Option<Duration>) -> Result<Option<u32>, Error> {
     lease
         .map(|lease| match u32::try_from(lease.as_secs()) {
             Ok(0) => Err(Error::LeaseTooShort { ip, lease }),
@@ -171,16 +139,18 @@ pub fn as_listed(spec: &Spec) -> Spec {
 
 /// Sets the address, for ever or for `lease`. If it is there already, it only gets that lifetime.
 pub fn add(netlink: &mut Netlink, spec: &Spec, lease: Option<Duration>) -> Result<Added, Error> {
+    add_in(&mut Survey::new(netlink), spec, lease)
+}
+
+pub(super) fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duration>) -> Result<Added, Error> {
     let spec = &as_listed(spec);
     let valid = seconds(spec.ip, lease)?;
-    let _alone = NamespaceLock::take(LABEL_PATIENCE);
-    for unusable in all(netlink, spec.ip, spec.interface.as_deref())?
-        .iter()
-        .filter(|h| !usable(h))
-    {
-        netlink.delete(&unusable.address)?;
+    survey.lock();
+    for unusable in survey.all(spec)?.iter().filter(|h| h.address.flags & DUPLICATE != 0) {
+        survey.netlink.delete(&unusable.address)?;
+        survey.forget();
     }
-    if let Some(mut held) = find(netlink, spec)? {
+    if let Some(mut held) = survey.find(spec)? {
         if let Some(wanted) = spec.interface.as_ref().filter(|w| **w != held.link.name) {
             return Err(Error::Elsewhere {
                 ip: spec.ip,
@@ -191,7 +161,7 @@ pub fn add(netlink: &mut Netlink, spec: &Spec, lease: Option<Duration>) -> Resul
         // A permanent address that shall be permanent needs no change, and no right to change.
         if held.address.valid != valid {
             held.address.valid = valid;
-            set(netlink, &held, Existing::Renew)?;
+            set(survey.netlink, &held, Existing::Renew)?;
         }
         return Ok(Added {
             held,
@@ -199,14 +169,14 @@ pub fn add(netlink: &mut Netlink, spec: &Spec, lease: Option<Duration>) -> Resul
             warnings: Vec::new(),
         });
     }
-    let links = netlink.links()?;
-    let routes = netlink.routes(Family::of(spec.ip))?;
-    let place = find_place(spec, &links, &routes).map_err(Error::NoPlace)?;
-    let there: Vec<Address> = netlink.addresses(Family::of(spec.ip))?;
-    let there: Vec<Address> = there.into_iter().filter(|a| a.index == place.link.index).collect();
+    let (links, routes) = survey.links_and_routes(spec.ip)?;
+    let place = find_place(spec, links, routes).map_err(Error::NoPlace)?;
+    let all = survey.addresses(spec.ip)?;
+    let there = || all.iter().filter(|a| a.index == place.link.index);
+    let is_first = there().next().is_none();
     let mut warnings = Vec::new();
     let label = if spec.ip.is_ipv4() {
-        let label = choose_label(&place.link.name, spec.label.as_deref(), &there);
+        let label = choose_label(&place.link.name, spec.label.as_deref(), all);
         label
             .map_err(|long| {
                 warnings.push(format!(
@@ -218,9 +188,8 @@ pub fn add(netlink: &mut Netlink, spec: &Spec, lease: Option<Duration>) -> Resul
     } else {
         None
     };
-    let sibling = there
-        .iter()
-        .find(|a| a.prefix == place.prefix && same_network(a.ip, spec.ip, a.prefix));
+    let sibling = there().find(|a| a.prefix == place.prefix && same_network(a.ip, spec.ip, a.prefix));
+    let has_sibling = sibling.is_some();
     let held = Held {
         address: Address {
             index: place.link.index,
@@ -240,19 +209,22 @@ pub fn add(netlink: &mut Netlink, spec: &Spec, lease: Option<Duration>) -> Resul
     };
     if spec.ip.is_ipv4() {
         warnings.extend(keep_others(&held.link.name).err());
-        if there.is_empty()
-            && let Err(e) = own_routes::note(netlink, &held.link)
-        {
+        if is_first && let Err(e) = own_routes::note(survey.netlink, &held.link) {
             warnings.push(format!(
                 "{}: the routes over it cannot be noted ({e}): they go with {} when heartbeat is killed",
                 held.link.name, spec.ip
             ));
         }
     }
-    set(netlink, &held, Existing::Refuse)?;
+    set(survey.netlink, &held, Existing::Refuse)?;
+    match has_sibling && held.link.is_up() {
+        true => survey.addresses(spec.ip)?.push(held.address.clone()),
+        // It brings a route.
+        false => survey.forget(),
+    }
     if !held.link.is_up() {
         warnings.push(format!("{}: {} was down; set up", spec.ip, held.link.name));
-        netlink.set_up(held.link.index)?;
+        survey.netlink.set_up(held.link.index)?;
     }
     Ok(Added {
         held,
@@ -272,8 +244,13 @@ fn set(netlink: &mut Netlink, held: &Held, existing: Existing) -> Result<(), Err
 
 /// Removes the address from wherever it is and says where it was; removing one that is not there is no error.
 pub fn remove(netlink: &mut Netlink, spec: &Spec) -> Result<Vec<Held>, Error> {
-    let everywhere = all(netlink, spec.ip, spec.interface.as_deref())?;
+    remove_in(&mut Survey::new(netlink), spec)
+}
+
+pub(super) fn remove_in(survey: &mut Survey<'_>, spec: &Spec) -> Result<Vec<Held>, Error> {
+    let everywhere = survey.all(spec)?;
     for held in &everywhere {
+        let netlink = &mut *survey.netlink;
         let around = Around::of(netlink, &held.address)?;
         match netlink.delete(&held.address) {
             // Its lease ran out in between.
@@ -286,7 +263,14 @@ pub fn remove(netlink: &mut Netlink, spec: &Spec) -> Result<Vec<Held>, Error> {
             })?,
         }
         around.put_back(netlink)?;
-        own_routes::forget(netlink, &held.link)?;
+        if spec.ip.is_ipv6() || held.address.flags & SECONDARY != 0 {
+            survey
+                .addresses(spec.ip)?
+                .retain(|a| (a.ip, a.index) != (spec.ip, held.link.index));
+        } else {
+            own_routes::forget(netlink, &held.link)?;
+            survey.forget();
+        }
     }
     if everywhere.is_empty() {
         // Its lease ended while this machine stood still. Mostly there is nothing to set again.
@@ -370,26 +354,9 @@ fn unrenewed(held: Option<&Held>) -> Renewal {
 }
 
 /// [`find`] for many: two or three lists of the kernel, however many are asked for.
-fn find_all(netlink: &mut Netlink, specs: &[Spec]) -> Result<Vec<Option<Held>>, Error> {
-    let mut there = Vec::new();
-    for family in [Family::V4, Family::V6] {
-        if specs.iter().any(|s| Family::of(s.ip) == family) {
-            there.extend(netlink.addresses(family)?);
-        }
-    }
-    let links = netlink.links()?;
-    let find = |spec: &Spec| {
-        let held = there.iter().filter(|a| a.ip == spec.ip).filter_map(|address| {
-            let link = links.iter().find(|l| l.index == address.index)?.clone();
-            Some(Held {
-                address: address.clone(),
-                link,
-            })
-        });
-        held.filter(|h| serves(h, spec.interface.as_deref()) && usable(h))
-            .min_by_key(|h| spec.interface.as_ref() != Some(&h.link.name))
-    };
-    Ok(specs.iter().map(find).collect())
+pub(super) fn find_all(netlink: &mut Netlink, specs: &[Spec]) -> io::Result<Vec<Option<Held>>> {
+    let mut survey = Survey::new(netlink);
+    specs.iter().map(|spec| survey.find(spec)).collect()
 }
 
 /// Gives an address that is there for ever a lease; says whether it was.

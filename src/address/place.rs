@@ -103,10 +103,21 @@ pub fn find_place(spec: &Spec, links: &[Link], routes: &[Route]) -> Result<Place
 pub fn choose_label(interface: &str, wanted: Option<&str>, taken: &[Address]) -> Result<String, String> {
     let label = match wanted {
         Some(suffix) => format!("{interface}:{suffix}"),
-        None => (0..)
-            .map(|n: u32| format!("{interface}:{n}"))
-            .find(|label| !taken.iter().any(|a| a.label.as_ref() == Some(label)))
-            .expect("fewer than 2^32 addresses"),
+        None => {
+            let number = |a: &Address| {
+                a.label
+                    .as_ref()?
+                    .strip_prefix(interface)?
+                    .strip_prefix(':')?
+                    .parse::<usize>()
+                    .ok()
+            };
+            let mut used = vec![false; taken.len()];
+            for n in taken.iter().filter_map(number).filter(|n| *n < taken.len()) {
+                used[n] = true;
+            }
+            format!("{interface}:{}", used.iter().take_while(|used| **used).count())
+        }
     };
     if label.len() <= NAME_MAX { Ok(label) } else { Err(label) }
 }

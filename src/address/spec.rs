@@ -67,6 +67,18 @@ impl fmt::Display for BadSpec {
 /// The longest name of an interface or a label: IFNAMSIZ less the final zero.
 pub const NAME_MAX: usize = 15;
 
+impl From<IpAddr> for Spec {
+    fn from(ip: IpAddr) -> Self {
+        Self {
+            ip,
+            prefix: None,
+            interface: None,
+            broadcast: None,
+            label: None,
+        }
+    }
+}
+
 impl Spec {
     /// Takes the parts as texts; an empty part counts as left away. The OCF form gets them one by one.
     pub fn from_parts(ip: &str, mask: &str, interface: &str, broadcast: &str) -> Result<Self, BadSpec> {

@@ -237,6 +237,8 @@ pub struct HaCf {
     pub vip_lease: bool,
     /// Ours: `takeover_if_vip_answers`
     pub if_answered: IfAnswered,
+    /// Not of the file: the master has made the tables for short leases.
+    pub has_gate: bool,
     /// Ours: may this node start what nobody has while it hears neither another node nor a ping node?
     pub isolated_takeover: bool,
     /// Ours: the connections of service addresses are told to the other nodes, so that they can wake their clients.
@@ -256,9 +258,6 @@ pub struct HaCf {
     pub parameters: Vec<(String, String)>,
 }
 
-/// The kernel drops an address up to 806 ms late (measured on Linux 6.18), and the renewal follows the beat.
-const LEASE_MARGIN: Duration = Duration::from_secs(1);
-
 impl HaCf {
     /// Why `autojoin` cannot be used with these groups, as in heartbeat 3.0.6: a machine that joins by itself has no
     /// haresources that anybody compared with ours.
@@ -267,13 +266,6 @@ impl HaCf {
             "R1 style resource management conflicts with autojoin set: write `autojoin none` and a node line for each \
              node, or remove all groups from haresources",
         )
-    }
-
-    /// How long the kernel keeps a service address that nobody renews: whole seconds, as the kernel counts, and over
-    /// before a peer's deadtime is, although the kernel may be 806 ms late. `None`: off, or there is no room for it.
-    pub fn lease(&self) -> Option<Duration> {
-        let lease = Duration::from_secs(self.deadtime.saturating_sub(LEASE_MARGIN).as_secs());
-        (self.vip_lease && !lease.is_zero() && lease >= self.keepalive * 2).then_some(lease)
     }
 
     pub fn normal_nodes(&self) -> impl Iterator<Item = &NodeName> {

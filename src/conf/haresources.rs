@@ -79,8 +79,33 @@ pub fn parse(file: &Path, text: &str, nodes: &[NodeName]) -> Parsed<Haresources>
             "no resource group: this cluster guards nothing; write a line such as `NODE 192.168.1.10 httpd`",
         );
     }
-    compare(&found, &mut bad);
+    if fits_a_packet(&found, nodes, &mut bad) {
+        compare(&found, &mut bad);
+    }
     bad.finish(|| Some(found))
+}
+
+/// A node tells what it has in one datagram.
+fn fits_a_packet(all: &Haresources, nodes: &[NodeName], bad: &mut Complaints) -> bool {
+    /// The largest one has 65507 bytes; the rest is for the other fields.
+    const ROOM: usize = 64_000;
+    /// ` moving=`, the time of the claim, the digest of the line, and blanks.
+    const BESIDE_NAMES: usize = 27;
+    let node = nodes.iter().map(|n| n.as_str().len()).max().unwrap_or(0);
+    let mut bytes = 0;
+    for (before, group) in all.groups.iter().enumerate() {
+        bytes += group.key().as_str().len() + node + BESIDE_NAMES;
+        if bytes > ROOM {
+            let why = format!(
+                "too many groups: with names of this length {before} of the {} fit into a packet; write several \
+                 addresses into one line",
+                all.groups.len()
+            );
+            bad.error(group.line, why);
+            return false;
+        }
+    }
+    true
 }
 
 /// Whether a file without groups says that this is meant: `# no groups`.

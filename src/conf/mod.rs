@@ -16,6 +16,7 @@ mod complaints;
 pub mod ha_cf;
 pub mod haresources;
 pub mod hostcache;
+pub mod lease;
 pub mod limits;
 pub mod lives;
 pub mod monitors;

@@ -324,6 +324,11 @@ impl Daemon {
         std::mem::take(&mut self.out)
     }
 
+    /// True after a pause, until this node knows what the others have.
+    pub fn stands_back(&self) -> bool {
+        self.groups.stands_back()
+    }
+
     /// True after a pause, until [`Event::CaughtUp`]: everything that waited in the sockets must be read first.
     pub fn must_catch_up(&self) -> bool {
         self.groups.must_catch_up()
@@ -349,6 +354,7 @@ impl Daemon {
             self.beats = self.messaging.beats();
             let of_clients: Vec<IpAddr> = self.clients.addresses().collect();
             self.groups.beat(now, &of_clients);
+            self.messaging.follow_beats(self.groups.renews());
         }
         loop {
             self.lift(now);
@@ -356,7 +362,8 @@ impl Daemon {
             let messaging = &self.messaging;
             let isolated = messaging.is_isolated(now.mono, |ip| self.groups.serves(ip));
             self.groups.set_isolated(isolated);
-            self.groups.settle(now, &|node| !messaging.has_gaps(node));
+            let with_gaps: Vec<&NodeName> = messaging.with_gaps().collect();
+            self.groups.settle(now, &|node| !with_gaps.contains(&node));
             for transition in self.groups.take_transitions() {
                 self.transitions.add(transition);
             }
@@ -416,7 +423,7 @@ impl Daemon {
             |kind, subject: &dyn ToString, text: &str| Transition::good(now.wall, kind, subject.to_string(), text);
         let bad = |kind, subject: &dyn ToString, text: &str| Transition::bad(now.wall, kind, subject.to_string(), text);
         let transition = match up {
-            ClusterEvent::Message { .. } | ClusterEvent::Aside { .. } => return,
+            ClusterEvent::Message { .. } | ClusterEvent::Aside { .. } | ClusterEvent::Overdue { .. } => return,
             // A ping node has one link, which says the same as its status.
             ClusterEvent::Link { node, .. } if self.messaging.ping_info(node).is_some() => return,
             ClusterEvent::Status { node, status } => match status {
@@ -521,7 +528,8 @@ impl Daemon {
             | ClusterEvent::Returned { .. }
             | ClusterEvent::Restarted { .. }
             | ClusterEvent::Woke { .. }
-            | ClusterEvent::Aside { .. } => {}
+            | ClusterEvent::Aside { .. }
+            | ClusterEvent::Overdue { .. } => {}
         }
     }
 
@@ -684,7 +692,7 @@ fn is_news(event: &Event) -> bool {
 fn is_a_beat(up: &ClusterEvent) -> bool {
     match up {
         ClusterEvent::Message { message, .. } => message.kind() == "status",
-        ClusterEvent::Aside { .. } => true,
+        ClusterEvent::Aside { .. } | ClusterEvent::Overdue { .. } => true,
         ClusterEvent::Status { .. }
         | ClusterEvent::Returned { .. }
         | ClusterEvent::Restarted { .. }

@@ -51,7 +51,8 @@ impl Notices {
             | ClusterEvent::Returned { .. }
             | ClusterEvent::Restarted { .. }
             | ClusterEvent::Joined { .. }
-            | ClusterEvent::Woke { .. } => return None,
+            | ClusterEvent::Woke { .. }
+            | ClusterEvent::Overdue { .. } => return None,
         };
         Some(message.with(OWN_STATUS, messaging.status().as_str()))
     }

@@ -315,7 +315,7 @@ impl Client {
             Err(e) if e.kind() == io::ErrorKind::WouldBlock => return Err(ClientError::Busy),
             Err(e) => return Err(ClientError::Os(register, e)),
         }
-        let (mut reader, mut answers, mut events) = (StreamReader::default(), VecDeque::new(), VecDeque::new());
+        let (mut reader, mut answers, mut events) = (StreamReader::of_answers(), VecDeque::new(), VecDeque::new());
         let signon = loop {
             take(&rsp, &mut reader, &mut answers, &mut events, MAX_EVENTS)?;
             if let Some(answer) = answers.pop_front() {

@@ -83,7 +83,7 @@ pub fn resource_env(cf: &HaCf, me: &NodeName) -> Vec<(String, String)> {
     let mut env = script_env(cf, me);
     env.push((IN_SCRIPT.to_owned(), "yes".to_owned()));
     if let Some(lease) = cf.lease() {
-        env.push((LEASE_SECONDS.to_owned(), lease.as_secs().to_string()));
+        env.push((LEASE_SECONDS.to_owned(), lease.lifetime.as_secs().to_string()));
     }
     env
 }

@@ -1,12 +1,22 @@
 //! The clocks, and moments as people read them. The only place where real moments come from.
 
-use crate::base::time::{Instant, Now, Wall};
+use crate::base::time::{Duration, Instant, Now, Wall};
 use nix::time::{ClockId, clock_gettime};
 
 /// Milliseconds on CLOCK_BOOTTIME: it counts the time a machine sleeps, the monotonic clock of std does not.
 pub fn now() -> Instant {
-    let t = clock_gettime(ClockId::CLOCK_BOOTTIME).expect("CLOCK_BOOTTIME is there since Linux 2.6.39");
-    Instant::from_millis(t.tv_sec() as u64 * 1000 + t.tv_nsec() as u64 / 1_000_000)
+    Instant::from_millis(since_boot().as_millis() as u64)
+}
+
+/// The time until [`now`] says `moment`, to the nanosecond.
+pub(super) fn until(moment: Instant) -> Duration {
+    Duration::from_millis(moment.as_millis()).saturating_sub(since_boot())
+}
+
+fn since_boot() -> Duration {
+    clock_gettime(ClockId::CLOCK_BOOTTIME)
+        .expect("CLOCK_BOOTTIME is there since Linux 2.6.39")
+        .into()
 }
 
 /// Seconds since 1970.

@@ -1,19 +1,13 @@
 //! The kernel's list of TCP connections: reading it, and ending what stands in it.
 
-use super::netlink::next_datagram;
+use super::netlink::{next_datagram, open};
 use crate::base::wire::inet_diag::{self, Connection, State, families};
 use crate::base::wire::netlink::{DONE, ERROR, messages};
 use nix::errno::Errno;
-use nix::sys::socket::{
-    AddressFamily, MsgFlags, NetlinkAddr, SockFlag, SockProtocol, SockType, bind, send, setsockopt, socket, sockopt,
-};
-use nix::sys::time::TimeVal;
+use nix::sys::socket::{MsgFlags, SockProtocol, send};
 use std::io;
 use std::net::IpAddr;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
-
-/// The kernel answers before `send` returns; this is for the case that it never does.
-const PATIENCE_SECONDS: i64 = 5;
 
 /// A question and answer socket, in the network namespace of the thread that opened it.
 #[derive(Debug)]
@@ -24,14 +18,7 @@ pub struct Connections {
 
 impl Connections {
     pub fn open() -> io::Result<Self> {
-        let fd = socket(
-            AddressFamily::Netlink,
-            SockType::Raw,
-            SockFlag::SOCK_CLOEXEC,
-            SockProtocol::NetlinkSockDiag,
-        )?;
-        bind(fd.as_raw_fd(), &NetlinkAddr::new(0, 0))?;
-        setsockopt(&fd, sockopt::ReceiveTimeout, &TimeVal::new(PATIENCE_SECONDS, 0))?;
+        let fd = open(SockProtocol::NetlinkSockDiag)?;
         Ok(Self { fd, sequence: 0 })
     }
 

@@ -1,8 +1,8 @@
 //! The rtnetlink socket: one question, the kernel's whole answer.
 
 use super::icmp::attach_filter;
-use crate::base::wire::netlink::{DUMP_INTERRUPTED, Malformed, Message, messages};
-use crate::base::wire::news::without;
+use crate::base::wire::netlink::{DUMP_INTERRUPTED, ERROR, Malformed, Message, messages};
+use crate::base::wire::news::{RENEWAL, without, without_renewals};
 use crate::base::wire::route::{self, Address, Existing, Family, Link, Reply, Route, Stored};
 use nix::errno::Errno;
 use nix::fcntl::{Flock, FlockArg};
@@ -23,6 +23,14 @@ const PATIENCE_SECONDS: i64 = 5;
 /// How often a list that changed while it was read is asked for again.
 const TRIES: u32 = 5;
 
+/// A socket for questions to a part of the kernel.
+pub(super) fn open(protocol: SockProtocol) -> io::Result<OwnedFd> {
+    let fd = socket(AddressFamily::Netlink, SockType::Raw, SockFlag::SOCK_CLOEXEC, protocol)?;
+    bind(fd.as_raw_fd(), &NetlinkAddr::new(0, 0))?;
+    setsockopt(&fd, sockopt::ReceiveTimeout, &TimeVal::new(PATIENCE_SECONDS, 0))?;
+    Ok(fd)
+}
+
 /// A question and answer socket to the kernel's interfaces, addresses and routes in the network namespace of the thread
 /// that opened it.
 #[derive(Debug)]
@@ -33,14 +41,7 @@ pub struct Netlink {
 
 impl Netlink {
     pub fn open() -> io::Result<Self> {
-        let fd = socket(
-            AddressFamily::Netlink,
-            SockType::Raw,
-            SockFlag::SOCK_CLOEXEC,
-            SockProtocol::NetlinkRoute,
-        )?;
-        bind(fd.as_raw_fd(), &NetlinkAddr::new(0, 0))?;
-        setsockopt(&fd, sockopt::ReceiveTimeout, &TimeVal::new(PATIENCE_SECONDS, 0))?;
+        let fd = open(SockProtocol::NetlinkRoute)?;
         Ok(Self { fd, sequence: 0 })
     }
 
@@ -92,18 +93,19 @@ impl Netlink {
         self.order(|sequence| route::new_address(sequence, address, existing))
     }
 
-    /// Gives an address that is there another lifetime, with as few calls as can be: it happens every second. The kernel has
-    /// done it when `send` returns.
+    /// [`Self::renew_many`] of one.
     pub fn renew(&mut self, address: &Address) -> io::Result<()> {
-        self.sequence = self.sequence.wrapping_add(1);
-        let request = route::without_answer(route::new_address(self.sequence, address, Existing::Renew));
-        send(self.fd.as_raw_fd(), &request, MsgFlags::empty())?;
-        let mut refusal = [0; 512];
-        match recv(self.fd.as_raw_fd(), &mut refusal, MsgFlags::MSG_DONTWAIT) {
-            Err(Errno::EAGAIN) => Ok(()),
-            Err(e) => Err(e.into()),
-            Ok(_) => Err(io::ErrorKind::Other.into()),
-        }
+        self.renew_many(std::slice::from_ref(address))
+    }
+
+    /// Gives addresses another lifetime, with as few calls as can be. One that is not there is set.
+    pub fn renew_many(&mut self, addresses: &[Address]) -> io::Result<()> {
+        /// So many requests, and as many refusals, fit the buffers of a socket.
+        const AT_ONCE: usize = 128;
+        let request = |address| route::without_answer(route::new_address(RENEWAL, address, Existing::Renew));
+        addresses
+            .chunks(AT_ONCE)
+            .try_for_each(|some| unanswered(&self.fd, &some.iter().map(request).collect::<Vec<_>>().concat()))
     }
 
     pub fn delete(&mut self, address: &Address) -> io::Result<()> {
@@ -174,6 +176,39 @@ impl Netlink {
     }
 }
 
+/// Sends requests that ask for no acknowledgement. The kernel has done them when `send` returns, or said why not.
+fn unanswered(fd: &OwnedFd, requests: &[u8]) -> io::Result<()> {
+    send(fd.as_raw_fd(), requests, MsgFlags::empty())?;
+    let mut result = Ok(());
+    loop {
+        // The header of a message and the number of its error.
+        let mut head = [0; 20];
+        match (recv(fd.as_raw_fd(), &mut head, MsgFlags::MSG_DONTWAIT), head) {
+            (Err(Errno::EAGAIN), _) => return result,
+            (Err(e), _) => return Err(e.into()),
+            (Ok(_), [.., a, b, c, d]) if head[4..6] == ERROR.to_ne_bytes() => {
+                let number = i32::from_ne_bytes([a, b, c, d]).saturating_neg();
+                result = result.and(Err(io::Error::from_raw_os_error(number)));
+            }
+            (Ok(_), _) => {}
+        }
+    }
+}
+
+/// The socket to nf_tables.
+#[derive(Debug)]
+pub struct Netfilter(OwnedFd);
+
+impl Netfilter {
+    pub fn open() -> io::Result<Self> {
+        open(SockProtocol::NetlinkNetFilter).map(Self)
+    }
+
+    pub fn order(&self, requests: &[u8]) -> io::Result<()> {
+        unanswered(&self.0, requests)
+    }
+}
+
 /// What the kernel says next, in a buffer as large as that: most of it is short, and a buffer for the longest list would
 /// be kept in memory.
 pub(super) fn next_datagram(fd: BorrowedFd<'_>) -> nix::Result<(Vec<u8>, Option<NetlinkAddr>)> {
@@ -211,6 +246,13 @@ impl News {
         let groups = libc::RTMGRP_LINK | libc::RTMGRP_IPV4_IFADDR | libc::RTMGRP_IPV6_IFADDR;
         bind(fd.as_raw_fd(), &NetlinkAddr::new(0, groups as u32))?;
         Ok(Self { fd })
+    }
+
+    /// Not told of what [`Netlink::renew_many`] does to IPv4 addresses, in whatever process.
+    pub fn without_renewals() -> io::Result<Self> {
+        let news = Self::open()?;
+        attach_filter(news.fd(), &without_renewals())?;
+        Ok(news)
     }
 
     pub fn fd(&self) -> BorrowedFd<'_> {

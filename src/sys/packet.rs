@@ -92,6 +92,11 @@ impl PacketSocket {
         Ok(socket)
     }
 
+    /// A sender sends out of this interface from now on.
+    pub fn turn_to(&mut self, index: u32) {
+        self.address.sll_ifindex = index.cast_signed();
+    }
+
     pub fn send(&self, frame: &[u8]) -> io::Result<()> {
         // SAFETY: both pointers and lengths are those of live values; the kernel only reads them.
         Errno::result(unsafe {

@@ -9,8 +9,8 @@ use std::collections::VecDeque;
 use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
 
-/// Largest message: three configuration files fit with room to spare.
-const MAX: usize = 256 * 1024;
+/// Largest message: the status of the most groups. The kernel allows 416 KiB unless it is told otherwise.
+pub const MAX: usize = 400 * 1024;
 
 /// What waits for an end that does not read, at most, beside what the kernel holds for it. A master that has to open some
 /// media or to read a big haresources is behind by a few KiB.
@@ -59,7 +59,7 @@ pub fn pair() -> io::Result<(OwnedFd, OwnedFd)> {
     let ends = socketpair(AddressFamily::Unix, SockType::SeqPacket, None, flags)?;
     for end in [&ends.0, &ends.1] {
         // The default of about 200 KiB is below MAX; without the right to force it messages may just be smaller.
-        let _ = setsockopt(end, sockopt::SndBuf, &(2 * MAX));
+        let _ = setsockopt(end, sockopt::SndBuf, &(512 * 1024));
     }
     Ok(ends)
 }

@@ -1,9 +1,9 @@
 //! Waiting for descriptors and for a deadline, in one place.
 
-use super::now;
+use super::clock::until;
 use crate::base::time::Instant;
 use nix::errno::Errno;
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll, ppoll};
 use std::io;
 use std::os::fd::BorrowedFd;
 
@@ -44,14 +44,8 @@ pub fn wait(wants: &[Want<'_>], deadline: Instant) -> io::Result<Vec<Ready>> {
             )
         })
         .collect();
-    // `now` rounds down to a millisecond, so the wait is up to 1 ms long rather than ever short.
-    let timeout = if deadline == Instant::NEVER {
-        PollTimeout::NONE
-    } else {
-        let ms = (deadline - now()).as_millis();
-        PollTimeout::try_from(i32::try_from(ms).unwrap_or(i32::MAX)).unwrap_or(PollTimeout::MAX)
-    };
-    match poll(&mut fds, timeout) {
+    let timeout = (deadline != Instant::NEVER).then(|| until(deadline).into());
+    match ppoll(&mut fds, timeout, None) {
         Ok(_) | Err(Errno::EINTR) => {}
         Err(e) => return Err(e.into()),
     }

@@ -137,6 +137,29 @@ pub fn set_name(name: &str) {
     }
 }
 
+/// Starts a thread that has a real-time priority from its beginning, if it can: it does not inherit ours.
+pub fn urgent_thread(
+    name: &str,
+    stack: usize,
+    priority: Option<u8>,
+    work: impl FnOnce() + Send + 'static,
+) -> io::Result<()> {
+    use std::os::unix::thread::JoinHandleExt;
+    let thread = std::thread::Builder::new()
+        .name(name.to_owned())
+        .stack_size(stack)
+        .spawn(work)?;
+    if let Some(priority) = priority {
+        // SAFETY: the parameters are plain numbers, for which zero is a value; the thread is neither joined nor detached yet.
+        unsafe {
+            let mut parameters: libc::sched_param = std::mem::zeroed();
+            parameters.sched_priority = priority.into();
+            libc::pthread_setschedparam(thread.as_pthread_t() as libc::pthread_t, libc::SCHED_RR, &parameters);
+        }
+    }
+    Ok(())
+}
+
 /// Back to normal scheduling, for threads that need no priority.
 pub fn normal_priority() {
     let _ = schedule(libc::SCHED_OTHER, 0);

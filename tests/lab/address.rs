@@ -172,7 +172,7 @@ fn addresses_are_announced_again_when_the_cable_is_in_again() {
 /// All of hello's processes are killed, its kernel answers on; a deadtime of 1500 ms leaves no room for a lease.
 fn killed(test: &str, more: &str) -> Option<(Cluster, Watcher)> {
     let setup = Setup {
-        more: more.into(),
+        more: format!("vip_lease off\n{more}"),
         ..Setup::default()
     };
     let c = setup.started(test)?;
@@ -196,7 +196,10 @@ fn an_address_that_still_answers_is_taken_over_loudly() {
 
 #[test]
 fn an_ipv6_address_is_defended_against_a_lie_and_asked_for_before_it_is_taken() {
-    let setup = Setup::haresources("hello IPv6addr::fd00:0:0:0:0:0:0:64/64/eth0\n");
+    let setup = Setup {
+        more: "vip_lease off\n".into(),
+        ..Setup::haresources("hello IPv6addr::fd00:0:0:0:0:0:0:64/64/eth0\n")
+    };
     let Some(c) = setup.make("addr-v6") else { return };
     for node in NODES {
         c.start(node);

@@ -127,7 +127,7 @@ fn status(crm: &Crm, node: &str) -> String {
     crm.c.run(node, &["crm", "status"]).good("crm status")
 }
 
-/// The node freezes: it answers no heartbeat, and its kernel still has the address. While the device does not work it is
+/// The node freezes: it answers no heartbeat, and the lease of its address ends. While the device does not work it is
 /// waited for; then it is asked again, and the node is off before the address is elsewhere.
 fn only_after_success(test: &str, device: &str, call: &str) {
     let Some(crm) = with_device(test, device) else { return };
@@ -149,7 +149,7 @@ fn only_after_success(test: &str, device: &str, call: &str) {
     stays("it is not taken over", Duration::from_secs(3), || {
         !is_off(&crm, victim) && left.iter().all(|n| !crm.has_vip(n))
     });
-    assert_eq!(watcher.owners(), [victim]);
+    assert_eq!(watcher.timeline().owners(since), [victim]);
     break_devices(&crm, false);
     crm.c.wait("another node has the address", || {
         left.iter().filter(|n| crm.has_vip(n)).count() == 1

@@ -229,6 +229,9 @@ fn machines_with_capitals_in_their_names_have_one_owner_through_standby_deletion
         shown.contains("online: [ db01 db02 ]")
     };
     crm.c.wait("both are online", || NODES.iter().all(|n| online(n)));
+    crm.c.wait("the DC has written its version", || {
+        crm.c.run("DB01", &["cibadmin", "-Q"]).out.contains("dc-version")
+    });
     let saved = file(&crm, "DB01", "saved");
     std::fs::write(&saved, FROM_PACEMAKER).expect("written");
     crm.c

@@ -55,6 +55,7 @@ mod resources;
 mod respawn;
 mod restored;
 mod scripts;
+mod short_leases;
 mod shortage;
 mod storage;
 #[path = "../bench/storm.rs"]

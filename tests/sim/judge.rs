@@ -31,6 +31,11 @@ fn schedules_that_once_failed_pass() {
         ("29580 7 anything: 1 5/1", "a node that woke up asked once a packet for what it had missed, and could not be heard: a storm"),
         ("77034 2 classic: 6 8/2", "that a classic begins to release was said late, after newer news, and not believed"),
         ("45834 2 classic: 2 3/6 4 6/1 7/6", "a classic that was asked twice released twice, and then said that it had what it had not"),
+        ("16474 2 classic: 3 4 5/6 6 7 8/6", "a classic that asked to give while we did was kept waiting, and said for ever that it had all"),
+        ("27944 2 classic: 0 3/6 4/6 5 7 8/1 9 11 12", "failed at the first release"),
+        ("51974 2 classic: 0/1 2/1 3 6 7 8/2 9/6", "failed at the first release"),
+        ("43864 2 classic: 0/6 1/6 3 4/1 5/1 6 8/6", "a classic did not say what it had as long as a script of ours hung"),
+        ("50414 2 classic: 3 4/6 6/6", "both clocks were set back during a partition: each took the other for a recording"),
         ("23339 4 planned: 9/6 10", "the judge: a node that came back after the repair had no time to get its groups"),
     ];
     for (text, what) in table {

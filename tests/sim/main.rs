@@ -7,3 +7,4 @@ mod model;
 mod replay;
 mod scenarios;
 mod seeds;
+mod unheard;

@@ -16,6 +16,8 @@ pub struct StreamReader {
     /// The unfinished line; outside a message only as much of it as shows whether it is a `>>>` line.
     line: Vec<u8>,
     partial: Option<Partial>,
+    /// Bytes that a message may have beyond `MAX_MESSAGE`.
+    more: usize,
 }
 
 /// A message whose `<<<` has not come yet.
@@ -28,6 +30,14 @@ struct Partial {
 }
 
 impl StreamReader {
+    /// For the answers of heartbeat, which never go over a medium: the status of a thousand groups is longer.
+    pub fn of_answers() -> Self {
+        Self {
+            more: MAX_MESSAGE,
+            ..Self::default()
+        }
+    }
+
     /// Takes the next bytes; gives every message that ended in them, and an error for each one that was spoilt.
     pub fn push(&mut self, bytes: &[u8]) -> Vec<Result<Message, MsgError>> {
         let mut out = Vec::new();
@@ -36,7 +46,7 @@ impl StreamReader {
                 .partial
                 .as_ref()
                 .map_or(0, |p| p.size + self.line.len() + piece.len());
-            if size > MAX_MESSAGE {
+            if size > MAX_MESSAGE + self.more {
                 out.push(Err(MsgError::TooLong));
                 self.partial = None;
             }

@@ -12,6 +12,7 @@
 pub mod advert;
 pub mod arp;
 pub mod ethernet;
+pub mod gate;
 pub mod guard;
 pub mod icmp;
 pub mod inet_diag;

@@ -41,11 +41,7 @@ impl Request {
     }
 
     pub fn attribute(mut self, kind: u16, value: &[u8]) -> Self {
-        let length = u16::try_from(4 + value.len()).expect("our attributes are a few bytes long");
-        self.bytes.extend(length.to_ne_bytes());
-        self.bytes.extend(kind.to_ne_bytes());
-        self.bytes.extend(value);
-        self.bytes.resize(self.bytes.len().next_multiple_of(4), 0);
+        append(&mut self.bytes, kind, value);
         self
     }
 
@@ -54,6 +50,21 @@ impl Request {
         self.bytes[..4].copy_from_slice(&length.to_ne_bytes());
         self.bytes
     }
+}
+
+fn append(bytes: &mut Vec<u8>, kind: u16, value: &[u8]) {
+    let length = u16::try_from(4 + value.len()).expect("our attributes are a few KiB long at most");
+    bytes.extend(length.to_ne_bytes());
+    bytes.extend(kind.to_ne_bytes());
+    bytes.extend(value);
+    bytes.resize(bytes.len().next_multiple_of(4), 0);
+}
+
+/// An attribute by itself, to be put into another one.
+pub fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(value.len() + 8);
+    append(&mut bytes, kind, value);
+    bytes
 }
 
 /// One message of an answer.

@@ -49,6 +49,21 @@ pub fn without(addresses: &[IpAddr]) -> Vec<Instruction> {
     program
 }
 
+/// The sequence number of renewals, which the news of an IPv4 address repeats. It reads the same in both byte orders.
+pub const RENEWAL: u32 = 0xfe68_68fe;
+
+/// For a socket of rtnetlink: everything comes in but what a request with the number [`RENEWAL`] has caused.
+pub fn without_renewals() -> [Instruction; 4] {
+    const SEQUENCE: u32 = 8;
+    let step = |code, yes, no, value| Instruction { code, yes, no, value };
+    [
+        step(LOAD_WORD, 0, 0, SEQUENCE),
+        step(IF_EQUAL, 0, 1, RENEWAL),
+        step(RETURN, 0, 0, 0),
+        step(RETURN, 0, 0, WHOLE),
+    ]
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

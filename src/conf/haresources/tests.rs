@@ -167,3 +167,21 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn groups_that_do_not_fit_into_a_packet_are_refused_at_the_first_of_them() {
+    let nodes = ["node1".parse().unwrap()];
+    let read = |groups: usize| {
+        let text: String = (0..groups).map(|n| format!("node1 web{n:05}\n")).collect();
+        parse(Path::new("haresources"), &text, &nodes)
+    };
+    assert!(read(1600).value.is_some());
+    let refused = read(1601);
+    assert!(refused.value.is_none());
+    assert!(
+        refused
+            .complaints
+            .iter()
+            .any(|c| c.line == 1601 && c.to_string().contains("1600 of the 1601"))
+    );
+}

@@ -35,6 +35,7 @@ fn cf() -> HaCf {
         resource_timeout: s(60),
         vip_lease: true,
         if_answered: Default::default(),
+        has_gate: false,
         isolated_takeover: true,
         tickle: false,
         watchdog: None,

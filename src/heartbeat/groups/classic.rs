@@ -8,7 +8,7 @@
 
 use super::group::Group;
 use super::manager::{Groups, Order, Phase, later};
-use super::peer::{Claim, ClaimState, Peer, Speaks};
+use super::peer::{Claim, ClaimState, Hears, Peer, Speaks};
 use super::set::Set;
 use crate::base::ids::{Generation, NodeName, ResourceName, Seq};
 use crate::base::msg::{Message, fields};
@@ -63,6 +63,8 @@ impl Peer {
 
     /// It was started again: another program may have been put in its place.
     pub fn forget_program(&mut self) {
+        (self.hears, self.incomplete) = (Hears::Us, false);
+        self.leased_at.clear();
         match &mut self.speaks {
             Speaks::Classic(classic) => classic.gives_up = None,
             Speaks::Claims => self.speaks = Speaks::default(),
@@ -216,7 +218,11 @@ impl Groups {
         if !silent || self.mode == AutoFailback::Legacy {
             return;
         }
-        self.say_unstable();
+        self.say_stable(false);
+        // Our scripts may hang for long, while both nodes run the other groups.
+        if !self.moves.is_under_way() {
+            self.say_stable(true);
+        }
     }
 
     /// A living node of 3.0.6, or one that has not claimed anything yet, is there.

@@ -1,7 +1,7 @@
 //! Groups that two nodes claim: one node keeps such a group, the other stops it.
 
 use super::manager::Groups;
-use super::peer::ClaimState;
+use super::peer::{ClaimState, Hears};
 use super::place;
 use crate::conf::AutoFailback;
 
@@ -10,6 +10,7 @@ impl Groups {
     pub(super) fn resolve_conflicts(&mut self) {
         let goes_home = self.mode != AutoFailback::Off;
         let mut with_ours = false;
+        let heard_by_nobody = self.peers.values().all(|p| !p.alive || p.hears != Hears::Us);
         for i in 0..self.groups.len() {
             let Some(mine) = self.groups[i].wanted_claim() else {
                 continue;
@@ -17,6 +18,7 @@ impl Groups {
             let (key, preferred) = (self.groups[i].key(), &self.groups[i].spec.node);
             let mut contested = false;
             let mut lost_to = None;
+            let mut unheard = false;
             for peer in self.peers.values().filter(|p| p.alive && p.told) {
                 let Some(theirs) = peer.claims.get(key).filter(|c| c.holds()) else {
                     continue;
@@ -25,7 +27,15 @@ impl Groups {
                 with_ours |= !peer.is_classic();
                 // A node of 3.0.6 never lets go, or lets go of everything and says so.
                 let it_decides = peer.is_classic() && self.mode != AutoFailback::Legacy;
-                if it_decides {
+                // A node that does not hear us cannot let go. One that hears nobody while others hear us is the broken one.
+                let cannot_know = match peer.hears {
+                    Hears::Us => false,
+                    Hears::OthersOnly => true,
+                    Hears::Nobody => heard_by_nobody,
+                };
+                if cannot_know && theirs.state != ClaimState::Stopping {
+                    (lost_to, unheard) = (Some(peer.name.clone()), true);
+                } else if it_decides {
                     if theirs.state != ClaimState::Stopping && !peer.gives_up() {
                         lost_to = Some(peer.name.clone());
                     }
@@ -41,7 +51,9 @@ impl Groups {
                 log::error!("CRIT: group {key}: Both machines own our resources! (this node and another one)");
             }
             if let Some(other) = lost_to {
-                group.release(&mut self.scripts, &format!("node {other} has it too and keeps it"));
+                let why = if unheard { "does not hear this node" } else { "keeps it" };
+                group.release(&mut self.scripts, &format!("node {other} has it too and {why}"));
+                group.homesick = unheard && group.spec.node == self.me;
             } else if group.contested && !contested {
                 log::info!(
                     "group {}: this node is the only owner again; announcing its addresses",

@@ -44,6 +44,7 @@ impl Groups {
         }
         if self.groups[i].removed && self.groups[i].is_stopped() {
             self.groups.remove(i);
+            self.make_index();
         }
     }
 

@@ -90,6 +90,7 @@ impl Groups {
                 self.connections_told(from, message)
             }
             ClusterEvent::Aside { .. } => {}
+            ClusterEvent::Overdue { node } => self.ask_ahead(node),
             ClusterEvent::Link { .. } => {}
         }
     }
@@ -135,6 +136,7 @@ impl Groups {
             self.acquiring_from(node);
         }
         self.cancel_with(node, "it is dead");
+        self.let_go_if_unplugged();
     }
 
     pub(super) fn acquiring_from(&mut self, node: &NodeName) {

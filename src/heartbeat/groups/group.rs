@@ -20,7 +20,7 @@ const STATUS_LIMIT: Duration = Duration::from_secs(20);
 /// An interface that is made anew is away for a moment: the node may have the group again after that time.
 const WITHOUT_INTERFACE: Duration = Duration::from_secs(60);
 /// Scripts that hold an address: their `start` on a running one announces it again.
-pub(super) const ADDRESS_SCRIPTS: [&str; 3] = ["IPaddr", "IPaddr2", "IPv6addr"];
+pub const ADDRESS_SCRIPTS: [&str; 3] = ["IPaddr", "IPaddr2", "IPv6addr"];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Step {

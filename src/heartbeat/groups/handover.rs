@@ -478,9 +478,9 @@ impl Groups {
             return;
         }
         if let Some(h) = &self.moves.handover {
-            // When both ask at the same time, the lower name gives first.
+            // When both ask at the same time, the lower name gives first. A node of 3.0.6 never waits.
             let both = h.to == *from && matches!(h.step, Step::Asked { .. });
-            if !both || self.me < *from {
+            if !both || (self.me < *from && !self.peers[from].is_classic()) {
                 log::info!("node {from}: its standby request waits until ours is over");
                 return;
             }
@@ -503,6 +503,11 @@ impl Groups {
                 return;
             }
             Some(_) | None => {}
+        }
+        // Its failback is over: what it gives now is to stay here.
+        let all_home = self.keys_held(|g| g.spec.node == *from).is_empty();
+        if let Some(peer) = self.peers.get_mut(from).filter(|_| all_home) {
+            peer.failback_due = false;
         }
         let me = self.me.clone();
         let peer = &self.peers[from];
@@ -689,9 +694,13 @@ fn request_set(groups: &Groups, keys: &[ResourceName]) -> Set {
     set
 }
 
+/// For a line of the log.
 pub(super) fn names<'a>(keys: impl IntoIterator<Item = &'a ResourceName>) -> String {
-    keys.into_iter()
-        .map(ResourceName::as_str)
-        .collect::<Vec<_>>()
-        .join(", ")
+    const MOST: usize = 20;
+    let mut keys = keys.into_iter().map(ResourceName::as_str);
+    let first = keys.by_ref().take(MOST).collect::<Vec<_>>().join(", ");
+    match keys.count() {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
 }

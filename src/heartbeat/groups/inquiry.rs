@@ -4,6 +4,9 @@
 //!
 //! The question takes a few milliseconds for all addresses of a group. It is left out when the last owner has said that it
 //! let go, so a planned move takes no longer for it. A lookout that does not answer within half a second is not waited for.
+//! For a node that falls silent it is put just before deadtime is over, so a takeover takes no longer either.
+//!
+//! A node whose addresses have leases answers only while its daemon beats. Its groups are left to it.
 
 use super::lookout::{AddressRequest, addresses};
 use super::manager::{Groups, Order, later};
@@ -13,7 +16,7 @@ use crate::base::time::{Duration, Instant};
 use crate::base::wire::Mac;
 use crate::conf::{IfAnswered, ResourceSpec};
 use crate::heartbeat::report::transitions::Kind;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 /// Time for the answer of the lookout. After it, the lookout counts as dead.
@@ -24,6 +27,8 @@ const FRESH: Duration = Duration::from_secs(1);
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 /// Pause between log lines that say why a group is not taken.
 const REMIND: Duration = Duration::from_secs(60);
+/// A node that has answered by a lease counts as dead after so many questions without an answer: one may be lost.
+const SILENCES: u32 = 3;
 
 #[derive(Debug)]
 enum State {
@@ -38,7 +43,12 @@ pub(super) struct Inquiries {
     pub even_isolated: bool,
     /// Neither another node nor a ping node is heard.
     pub isolated: bool,
+    pub deadtime: Duration,
+    /// The number of the last question, and the addresses for the next one.
     number: u64,
+    next: Vec<String>,
+    /// Nodes that have answered by a lease, and how many questions in a row they have left unanswered since.
+    living: BTreeMap<NodeName, u32>,
     groups: BTreeMap<ResourceName, State>,
     /// For each group, when the reason why it is not taken was logged, and that reason.
     said: BTreeMap<ResourceName, (Instant, &'static str)>,
@@ -54,14 +64,16 @@ enum Verdict {
 }
 
 impl Inquiries {
-    pub fn answered(&mut self, now: Instant, number: u64, answers: Vec<(String, Mac)>) {
-        for state in self.groups.values_mut() {
-            if matches!(state, State::Asked { number: n, .. } if *n == number) {
-                *state = State::Known {
-                    at: now,
-                    answers: answers.clone(),
-                };
-            }
+    /// Answers say nothing of the time after a fencing, or after this node was cut off.
+    pub fn forget(&mut self) {
+        self.groups.clear();
+    }
+
+    /// A node with leases may answer once more when its last beats were lost, so it is asked again soon.
+    fn pause(&self) -> Duration {
+        match self.policy {
+            IfAnswered::Fence => (self.deadtime / 10).clamp(ASK_AGAIN / 50, ASK_AGAIN),
+            IfAnswered::On | IfAnswered::Off => ASK_AGAIN,
         }
     }
 
@@ -77,7 +89,7 @@ impl Inquiries {
                 Verdict::Take
             }
             Some(State::Known { at, answers }) if answers.is_empty() && now - *at < FRESH => Verdict::Take,
-            Some(State::Known { at, answers }) if now - *at < ASK_AGAIN => Verdict::Answered(answers.clone()),
+            Some(State::Known { at, answers }) if now - *at < self.pause() => Verdict::Answered(answers.clone()),
             Some(State::Known { .. }) => Verdict::Ask,
         }
     }
@@ -85,7 +97,8 @@ impl Inquiries {
     pub fn deadline(&self, now: Instant) -> Instant {
         let due = self.groups.values().map(|state| match state {
             State::Asked { until, .. } => *until,
-            State::Known { at, answers } if !answers.is_empty() => *at + ASK_AGAIN,
+            State::Known { at, answers } if !answers.is_empty() => *at + self.pause(),
+            State::Known { at, .. } if !self.living.is_empty() => *at + self.pause(),
             State::Known { .. } => Instant::NEVER,
         });
         due.map(|at| later(at, now)).min().unwrap_or(Instant::NEVER)
@@ -113,6 +126,7 @@ impl Groups {
         let key = self.groups[i].key().clone();
         if self.lookout.inquiries.isolated && !self.lookout.inquiries.even_isolated {
             let why = "this node hears neither another node nor a ping node: it is cut off (isolated_takeover)";
+            self.lookout.inquiries.forget();
             self.not_taken(i, why);
             return;
         }
@@ -120,23 +134,106 @@ impl Groups {
             true => self.lookout.inquiries.verdict(now, &key),
             false => Verdict::Take,
         };
+        // One answer speaks for all groups of a node: of a thousand at once many are lost.
+        let lives = self.must_ask(i)
+            && self.groups[i]
+                .had_by
+                .as_ref()
+                .is_some_and(|node| self.lives_by_lease(node));
         match verdict {
             Verdict::Wait => {}
-            Verdict::Ask => {
-                let number = self.lookout.inquiries.number + 1;
-                self.lookout.inquiries.number = number;
-                let until = now + ANSWER_WITHIN;
-                self.lookout
-                    .inquiries
-                    .groups
-                    .insert(key, State::Asked { number, until });
-                let addresses = addresses(&self.groups[i]).map(str::to_owned).collect();
-                let ask = AddressRequest::Whether { number, addresses };
-                self.orders.push(Order::Do(Task::Lookout { ask }));
-            }
+            Verdict::Ask => self.add_to_question(i),
+            Verdict::Take | Verdict::Answered(_) if lives => self.leave_to_owner(i),
             Verdict::Take => self.take(i, why),
             Verdict::Answered(answers) => self.take_although_answered(i, why, &answers),
         }
+    }
+
+    /// The deadtime of `node` is almost over: the answer is there when it is needed.
+    pub(super) fn ask_ahead(&mut self, node: &NodeName) {
+        self.lookout.inquiries.living.remove(node);
+        if self.lookout.inquiries.policy == IfAnswered::On {
+            return;
+        }
+        for i in 0..self.groups.len() {
+            let group = &self.groups[i];
+            if group.is_stopped()
+                && addresses(group).next().is_some()
+                && self.peers.get(node).is_some_and(|p| p.holds(group.key()))
+            {
+                self.add_to_question(i);
+            }
+        }
+        self.put_question();
+    }
+
+    fn add_to_question(&mut self, i: usize) {
+        let (group, inquiries) = (&self.groups[i], &mut self.lookout.inquiries);
+        let (number, until) = (inquiries.number + 1, self.scripts.now.mono + ANSWER_WITHIN);
+        inquiries
+            .groups
+            .insert(group.key().clone(), State::Asked { number, until });
+        inquiries.next.extend(addresses(group).map(str::to_owned));
+    }
+
+    /// One question for all groups of one look.
+    pub(super) fn put_question(&mut self) {
+        let inquiries = &mut self.lookout.inquiries;
+        if inquiries.next.is_empty() {
+            return;
+        }
+        inquiries.number += 1;
+        let ask = AddressRequest::Whether {
+            number: inquiries.number,
+            addresses: std::mem::take(&mut inquiries.next),
+        };
+        self.orders.push(Order::Do(Task::Lookout { ask }));
+    }
+
+    pub(super) fn answered(&mut self, number: u64, answers: Vec<(String, Mac)>) {
+        let (at, inquiries) = (self.scripts.now.mono, &mut self.lookout.inquiries);
+        let all: BTreeMap<String, Mac> = answers.into_iter().collect();
+        let mut asked = BTreeSet::new();
+        for group in &self.groups {
+            let is_asked = |state: &&mut State| matches!(state, State::Asked { number: n, .. } if *n == number);
+            if let Some(state) = inquiries.groups.get_mut(group.key()).filter(is_asked) {
+                let answers = addresses(group)
+                    .filter_map(|a| Some((a.to_owned(), *all.get(a)?)))
+                    .collect();
+                *state = State::Known { at, answers };
+                asked.extend(&group.had_by);
+            }
+        }
+        for peer in self.peers.values() {
+            if all.values().any(|mac| peer.leased_at.contains(&mac.to_string())) {
+                inquiries.living.insert(peer.name.clone(), 0);
+            } else if let Some(silences) = inquiries.living.get_mut(&peer.name) {
+                *silences += u32::from(asked.contains(&peer.name));
+            }
+        }
+        inquiries.living.retain(|_, silences| *silences < SILENCES);
+    }
+
+    /// The daemon of a node that is not heard lives, as its answers show. Where nodes fence, that decides.
+    fn lives_by_lease(&self, node: &NodeName) -> bool {
+        let inquiries = &self.lookout.inquiries;
+        inquiries.policy == IfAnswered::Fence && inquiries.living.contains_key(node) && self.unheard().is_none()
+    }
+
+    fn leave_to_owner(&mut self, i: usize) {
+        self.not_taken(
+            i,
+            "its node is not heard, but still serves its addresses: see what stops the beats",
+        );
+        let inquiries = &self.lookout.inquiries;
+        let is_fresh = |at: &Instant| self.scripts.now.mono - *at < inquiries.pause();
+        match inquiries.groups.get(self.groups[i].key()) {
+            Some(State::Known { at, .. }) if is_fresh(at) => return,
+            // The lookout has not answered.
+            Some(State::Asked { number, .. }) => self.answered(*number, Vec::new()),
+            Some(State::Known { .. }) | None => {}
+        }
+        self.add_to_question(i);
     }
 
     fn take(&mut self, i: usize, why: &str) {

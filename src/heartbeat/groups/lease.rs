@@ -14,11 +14,9 @@ use crate::base::ids::ResourceName;
 use crate::base::msg::Message;
 use crate::base::msg::request::{self, field};
 use crate::base::time::{Duration, Instant, Now};
-use std::collections::{BTreeMap, VecDeque};
+use crate::conf::lease::{KERNEL_LATE, Lease};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
-
-/// The kernel drops an address up to 806 ms late (measured on Linux 6.18).
-const KERNEL_LATE: Duration = Duration::from_secs(1);
 
 /// Without leases, pause before the master looks again for an address that was not there.
 const OFF_AGAIN: Duration = Duration::from_secs(1);
@@ -57,7 +55,7 @@ impl Found {
 #[derive(Debug, Default)]
 pub(super) struct Leases {
     /// `None` when `vip_lease` is off.
-    pub length: Option<Duration>,
+    pub length: Option<Lease>,
     /// The number of the last renewal.
     number: u64,
     asked_at: Option<Instant>,
@@ -67,6 +65,8 @@ pub(super) struct Leases {
     unanswered: VecDeque<(u64, Instant)>,
     /// What the master found last of the held addresses.
     found: BTreeMap<String, Found>,
+    /// The last renewal that may have overtaken the start of an address.
+    coming: BTreeMap<String, u64>,
     /// Groups whose address cannot have a lease, once that was logged.
     without: Vec<ResourceName>,
 }
@@ -94,7 +94,7 @@ impl Groups {
         if self.waking.is_some() {
             return;
         }
-        let pause = self.leases.length.map_or(OFF_AGAIN, |length| length / 4);
+        let pause = self.leases.length.map_or(OFF_AGAIN, |length| length.served() / 4);
         let due = self.leases.asked_at.is_none_or(|at| now.mono - at >= pause);
         if !due {
             return;
@@ -110,22 +110,42 @@ impl Groups {
             .map(str::to_owned)
             .chain(of_clients.iter().map(|ip| format!("{LEND}{ip}")))
             .collect();
-        self.leases.found.retain(|address, _| addresses.contains(address));
+        let asked: BTreeSet<&String> = addresses.iter().collect();
+        self.leases.found.retain(|address, _| asked.contains(address));
+        self.leases.coming.retain(|address, _| asked.contains(address));
+        // The master hears once that there are none any more: it takes them from behind the gate.
+        let is_last = self.leases.asked_at.is_some() && self.leases.length.is_some_and(|l| l.gate.is_some());
         // Without leases the master makes sure once that no lease is left from before a reload.
         let settled = |a: &String| self.leases.found.get(a).is_some_and(|f| *f != Found::Gone);
-        if addresses.is_empty() || !renewing && addresses.iter().all(settled) {
+        if addresses.is_empty() && !is_last || !renewing && addresses.iter().all(settled) {
             self.leases.asked_at = None;
             self.leases.unanswered.clear();
             return;
         }
         let number = self.leases.number + 1;
         self.leases.number = number;
-        self.leases.asked_at = Some(now.mono);
+        self.leases.asked_at = Some(now.mono).filter(|_| !addresses.is_empty());
+        for group in self.groups.iter().filter(|g| g.is_busy()) {
+            self.leases
+                .coming
+                .extend(group.addresses_up().map(|a| (a.to_owned(), number)));
+        }
         if renewing {
             self.leases.unanswered.push_back((number, now.mono));
         }
         let at = now.mono;
         self.orders.push(Order::Do(Task::Renew { number, at, addresses }));
+    }
+
+    /// This node has addresses whose leases go with its beats.
+    pub fn renews(&self) -> bool {
+        self.leases.length.is_some() && self.leases.asked_at.is_some()
+    }
+
+    /// Our hardware addresses, if an answer of theirs for a service address shows that this daemon lives.
+    pub(super) fn leased_at(&self) -> Option<String> {
+        let all = self.leases.length.is_some() && !self.leases.found.values().any(|f| *f == Found::Permanent);
+        (all && !self.lookout.macs.is_empty()).then(|| self.lookout.macs.clone())
     }
 
     /// These addresses of programs stay whatever happens to heartbeat.
@@ -142,7 +162,12 @@ impl Groups {
     /// The master has answered.
     pub fn renewed(&mut self, now: Now, number: u64, found: Vec<(String, Found)>) {
         self.scripts.now = now;
-        self.touch();
+        if found
+            .iter()
+            .any(|(address, found)| *found == Found::Gone || self.leases.found(address) != Some(*found))
+        {
+            self.touch();
+        }
         if number <= self.leases.void {
             return;
         }
@@ -162,6 +187,7 @@ impl Groups {
             }
             match found {
                 Found::Renewed => {}
+                Found::Gone if self.leases.coming.get(&address).is_some_and(|n| number <= *n) => {}
                 Found::Gone => self.address_lost(address),
                 Found::Permanent if !renewing || before == Some(Found::Permanent) => {}
                 Found::Permanent => log::warn!(
@@ -175,7 +201,7 @@ impl Groups {
     /// The moment at which the master has not answered for half a lease.
     fn answer_due(&self) -> Instant {
         match (self.leases.length, self.leases.unanswered.front()) {
-            (Some(length), Some((_, asked))) => *asked + length / 2,
+            (Some(length), Some((_, asked))) => *asked + length.lifetime / 2,
             (Some(_) | None, _) => Instant::NEVER,
         }
     }
@@ -183,7 +209,9 @@ impl Groups {
     /// Gives the groups up when the answer of the master is overdue. To be called after its messages were read.
     pub fn look_at_leases(&mut self, now: Now) {
         self.scripts.now = now;
-        let Some(length) = self.leases.length else { return };
+        let Some(length) = self.leases.length.map(|l| l.lifetime) else {
+            return;
+        };
         if now.mono < self.answer_due() {
             return;
         }
@@ -215,7 +243,7 @@ impl Groups {
         self.leases.void = self.leases.number;
     }
 
-    pub(super) fn set_lease(&mut self, length: Option<Duration>) {
+    pub(super) fn set_lease(&mut self, length: Option<Lease>) {
         if length != self.leases.length {
             self.forget_renewals();
             self.leases.found.clear();
@@ -247,7 +275,12 @@ impl Groups {
             return None;
         }
         let lost = group.has_other_address() || group.addresses_up().any(permanent);
-        Some(self.leases.length.filter(|_| !lost).unwrap_or(Duration::ZERO))
+        Some(
+            self.leases
+                .length
+                .filter(|_| !lost)
+                .map_or(Duration::ZERO, |l| l.lifetime),
+        )
     }
 }
 
@@ -384,7 +417,7 @@ mod tests {
         for (keepalive, deadtime, more, want) in table {
             let text = format!("keepalive {keepalive}\ndeadtime {deadtime}\nnode a b\nbcast eth0\n{more}");
             let cf = ha_cf::parse(Path::new("ha.cf"), &text, &me).value.expect("good");
-            assert_eq!(cf.lease(), want.map(Duration::from_secs), "{text}");
+            assert_eq!(cf.lease().map(|l| l.lifetime), want.map(Duration::from_secs), "{text}");
         }
     }
 

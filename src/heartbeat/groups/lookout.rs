@@ -76,6 +76,8 @@ pub enum AddressEvent {
     LinkUp { interface: String },
     /// The interfaces that are set up and have no carrier, when they have changed.
     Dark { interfaces: Vec<String> },
+    /// The interfaces that the addresses of haresources belong to, when they have changed. `unplugged`: none has a carrier.
+    Cards { macs: Vec<Mac>, unplugged: bool },
     /// The established connections of the held addresses, when they have changed.
     Connections { connections: Vec<Ends> },
 }
@@ -132,6 +134,9 @@ impl Claimed {
 pub(super) struct Lookout {
     /// The last [`AddressRequest::Watch`].
     told: Option<(Vec<String>, Vec<String>, bool)>,
+    /// Of the last [`AddressEvent::Cards`], separated by blanks.
+    pub macs: String,
+    pub unplugged: bool,
     pub inquiries: Inquiries,
     pub connections: Connections,
     /// Addresses that are gone and not set again yet.
@@ -183,7 +188,7 @@ impl Groups {
                         .saw(now.mono, mac, None);
                 }
             }
-            AddressEvent::Answered { number, answers } => self.lookout.inquiries.answered(now.mono, number, answers),
+            AddressEvent::Answered { number, answers } => self.answered(number, answers),
             AddressEvent::Lost { address } => self.address_lost(address),
             AddressEvent::Foreign {
                 address,
@@ -199,6 +204,10 @@ impl Groups {
                 let before = std::mem::take(&mut self.lookout.dark);
                 let since = |name: &String| before.get(name).copied().unwrap_or(now.mono);
                 self.lookout.dark = interfaces.iter().map(|name| (name.clone(), since(name))).collect();
+            }
+            AddressEvent::Cards { macs, unplugged } => {
+                self.lookout.macs = macs.iter().map(Mac::to_string).collect::<Vec<_>>().join(" ");
+                self.lookout.unplugged = unplugged;
             }
             AddressEvent::Connections { connections } => self.connections_seen(connections),
         }
@@ -291,23 +300,27 @@ impl Groups {
     }
 
     fn tell_lookout(&mut self) {
-        let names = |of: &mut dyn Iterator<Item = &str>| of.map(str::to_owned).collect::<Vec<_>>();
-        let held = names(&mut self.groups.iter().flat_map(Group::addresses_set));
-        let all = names(&mut self.groups.iter().flat_map(addresses));
-        let told = Some((held, all, self.lookout.connections.wanted()));
-        if told == self.lookout.told {
+        let held = || self.groups.iter().flat_map(Group::addresses_set);
+        let all = || self.groups.iter().flat_map(addresses);
+        let connections = self.lookout.connections.wanted();
+        if self
+            .lookout
+            .told
+            .as_ref()
+            .is_some_and(|told| held().eq(&told.0) && all().eq(&told.1) && connections == told.2)
+        {
             return;
         }
-        self.lookout.told.clone_from(&told);
-        if let Some((held, all, connections)) = told {
-            self.lookout.lost.retain(|a| held.contains(a));
-            let doubted = &self.lookout.doubted;
-            self.lookout
-                .claimed
-                .retain(|a, _| held.contains(a) || doubted.contains_key(a));
-            let ask = AddressRequest::Watch { held, all, connections };
-            self.orders.push(Order::Do(Task::Lookout { ask }));
-        }
+        let held: Vec<String> = held().map(str::to_owned).collect();
+        let all: Vec<String> = all().map(str::to_owned).collect();
+        self.lookout.told = Some((held.clone(), all.clone(), connections));
+        self.lookout.lost.retain(|a| held.contains(a));
+        let doubted = &self.lookout.doubted;
+        self.lookout
+            .claimed
+            .retain(|a, _| held.contains(a) || doubted.contains_key(a));
+        let ask = AddressRequest::Watch { held, all, connections };
+        self.orders.push(Order::Do(Task::Lookout { ask }));
     }
 
     /// Notes that an address is gone from this machine. The lookout sees it go, the master finds it gone. The first of both
@@ -378,12 +391,12 @@ impl Groups {
     }
 
     fn address_claimed(&mut self, address: &str, mac: Mac, interface: &str, times: u64) {
-        self.lookout.counts.foreign += times;
         let now = self.scripts.now.mono;
-        let known = self.groups.iter().any(|g| addresses(g).any(|a| a == address));
-        if !known {
+        // The lookout may not know yet that we have handed it over.
+        if !self.groups.iter().flat_map(Group::addresses_set).any(|a| a == address) {
             return;
         }
+        self.lookout.counts.foreign += times;
         let claimed = self.lookout.claimed.entry(address.to_owned()).or_default();
         claimed.times = claimed.times.saturating_add(times);
         claimed.saw(now, mac, Some(interface));
@@ -399,8 +412,10 @@ impl Groups {
         }
         let sure = self.is_sure();
         let owner = self.owner_of(address).filter(|_| sure);
+        // The machine that had it first answers each announcement. If both did, clients would be thrown to and fro.
+        let answers = owner.is_some() && !self.lookout.doubted.contains_key(address);
         if say {
-            let what = if owner.is_some() { "; announcing it as ours" } else { "" };
+            let what = if answers { "; announcing it as ours" } else { "" };
             log::error!(
                 "CRIT: address {address}: the machine with hardware address {mac} says on {interface} that it has it \
                  ({times} time(s)){what}"
@@ -416,9 +431,11 @@ impl Groups {
                 format!("the machine with hardware address {mac} says that it has {address}"),
             );
         }
-        let addresses = vec![address.to_owned()];
-        let ask = AddressRequest::Announce { addresses };
-        self.orders.push(Order::Do(Task::Lookout { ask }));
+        if answers {
+            let addresses = vec![address.to_owned()];
+            let ask = AddressRequest::Announce { addresses };
+            self.orders.push(Order::Do(Task::Lookout { ask }));
+        }
     }
 
     /// How long this interface has had no carrier.

@@ -33,6 +33,9 @@ pub(super) const PASSED_ON: Duration = Duration::from_millis(2500);
 /// Time that we stay after `shutdone` for peers that missed something, as in heartbeat 3.0.6.
 const LINGER: Duration = Duration::from_secs(1);
 
+/// A look at all groups is followed by a pause of a millisecond for so many of them. One look then serves many events.
+const GROUPS_A_MILLISECOND: usize = 100;
+
 /// An order of the groups to their driver, to be carried out in turn.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Order {
@@ -73,6 +76,8 @@ pub struct Groups {
     pub(super) initdead: Duration,
     /// In the order of haresources.
     pub(super) groups: Vec<Group>,
+    /// The place of each among them, by its key.
+    pub(super) index: BTreeMap<String, usize>,
     pub(super) peers: BTreeMap<NodeName, Peer>,
     pub(super) fencing: Fencing,
     pub(super) phase: Phase,
@@ -116,6 +121,9 @@ struct Calm {
     looks: u8,
     /// The moment of the next look if no event comes before.
     until: Instant,
+    /// The end of the pause after the last look, and whether a look waits for it.
+    pause_until: Instant,
+    put_off: bool,
     /// For each peer, whether messages of it were missing.
     gaps: Vec<bool>,
     /// Looks are not left out, and one that finds something to do although all was calm is counted.
@@ -132,6 +140,7 @@ impl Groups {
             deadtime: cf.deadtime,
             initdead: cf.initdead,
             groups: Vec::new(),
+            index: BTreeMap::new(),
             peers: BTreeMap::new(),
             fencing: Fencing::default(),
             phase: Phase::Waiting,
@@ -169,6 +178,7 @@ impl Groups {
             .into_iter()
             .map(|spec| Group::new(spec, now.mono))
             .collect();
+        groups.make_index();
         for key in resumed.unwrap_or(&[]) {
             match groups.groups.iter_mut().find(|g| g.key() == key) {
                 Some(group) => group.adopt(&mut groups.scripts),
@@ -176,6 +186,12 @@ impl Groups {
             }
         }
         groups
+    }
+
+    /// To be called when groups have come or gone.
+    pub(super) fn make_index(&mut self) {
+        let places = self.groups.iter().enumerate().rev();
+        self.index = places.map(|(i, g)| (g.key().to_string(), i)).collect();
     }
 
     /// Notes that something happened that may change which node should have which group.
@@ -243,6 +259,7 @@ impl Groups {
                 self.groups.push(gone);
             }
         }
+        self.make_index();
         let mut forgotten = false;
         for group in &mut self.groups {
             forgotten |= group.failed_at.is_some();
@@ -259,6 +276,7 @@ impl Groups {
 
     fn set_takeovers(&mut self, cf: &HaCf) {
         self.lookout.inquiries.policy = cf.if_answered;
+        self.lookout.inquiries.deadtime = cf.deadtime;
         self.lookout.inquiries.even_isolated = cf.isolated_takeover;
         self.lookout.connections.on = cf.tickle;
     }
@@ -308,6 +326,14 @@ impl Groups {
             }
             return;
         }
+        self.calm.put_off = now.mono < self.calm.pause_until;
+        if self.calm.put_off {
+            if !self.scripts.orders.is_empty() {
+                self.remember();
+            }
+            return;
+        }
+        self.calm.pause_until = now.mono + Duration::from_millis((self.groups.len() / GROUPS_A_MILLISECOND) as u64);
         self.look(now, caught_up);
         if self.orders.is_empty() && self.scripts.orders.is_empty() {
             self.calm.looks = self.calm.looks.saturating_add(1);
@@ -322,6 +348,7 @@ impl Groups {
             group.timer(&mut self.scripts);
         }
         self.forget_in_time();
+        self.look_at_cable();
         self.look_at_readiness();
         self.end_moves();
         match self.phase {
@@ -386,11 +413,14 @@ impl Groups {
 
     /// `Timer` is due then.
     pub fn deadline(&self) -> Instant {
-        if self.calm.looks > 0 {
+        let look = if self.calm.put_off {
+            self.calm.pause_until
+        } else if self.calm.looks > 0 {
             self.calm.until
         } else {
             self.next_due()
-        }
+        };
+        look.min(self.leases_deadline())
     }
 
     fn next_due(&self) -> Instant {
@@ -398,7 +428,6 @@ impl Groups {
             Phase::Serving | Phase::Stopping | Phase::Leaving { .. } if !self.must_catch_up() => self.tell_at,
             _ => Instant::NEVER,
         };
-        at = at.min(self.leases_deadline());
         if self.phase == Phase::Waiting
             && let Some(waking) = &self.waking
         {

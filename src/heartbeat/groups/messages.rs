@@ -1,8 +1,9 @@
 //! Messages between the resource managers: those of heartbeat 3.0.6, with our claims added to each.
 
+use super::changes;
 use super::group::Group;
 use super::manager::{Groups, Order, Phase};
-use super::peer::{Claim, ClaimState, Claims, Speaks, read_claims, write_claims};
+use super::peer::{Claim, ClaimState, Claims, Hears, Speaks, read_claims, write_claims};
 use super::set::Set;
 use crate::base::ids::{Generation, NodeName, ResourceName, Seq};
 use crate::base::msg::{Message, fields};
@@ -19,7 +20,11 @@ const DIGEST: &str = "hb_digest";
 /// Field of ours: a short digest of each of its lines, separated by blanks.
 const LINES: &str = "hb_lines";
 /// What nodes tell each other about all groups. It grows with their number, and so does how often it is said.
-pub const OF_NODES: [&str; 3] = [CLAIMS, DIGEST, LINES];
+pub const OF_NODES: [&str; 5] = [CLAIMS, DIGEST, LINES, changes::CHANGED, changes::DROPPED];
+/// Field of ours: the nodes that the sender hears.
+const HEARS: &str = "hb_hears";
+/// Field of ours: the hardware addresses of a sender whose service addresses all have a lease.
+const LEASED: &str = "hb_leased";
 /// Field of ours: the groups that the sender could not serve now. They are among its claims as failed.
 const UNREADY: &str = "hb_unready";
 /// Field of ours: the nodes that the sender, which fences, does not hear.
@@ -34,9 +39,8 @@ const ASK_FOR: Duration = Duration::from_secs(5);
 pub(super) struct Told {
     set: Option<Set>,
     pub stable: bool,
-    claims: Vec<(ResourceName, Claim)>,
-    /// The claims as they were written.
-    text: String,
+    pub claims: Vec<(ResourceName, Claim)>,
+    leased: Option<String>,
 }
 
 impl Told {
@@ -75,6 +79,7 @@ pub(super) fn is_ours(kind: &str) -> bool {
             | "ip-request"
             | "ip-request-resp"
             | "stonith"
+            | changes::KIND
     )
 }
 
@@ -82,15 +87,23 @@ impl Groups {
     /// Adds our claims and the digests of our haresources.
     pub(super) fn with_claims(&self, message: Message) -> Message {
         let lines: Vec<&str> = self.digests.lines.iter().map(|(_, digest)| digest.as_str()).collect();
-        let claims = if self.claims().eq(self.told.claims()) {
-            self.told.text.clone()
-        } else {
-            write_claims(self.claims())
-        };
+        let heard: Vec<&str> = self
+            .peers
+            .values()
+            .filter(|p| p.alive)
+            .map(|p| p.name.as_str())
+            .collect();
         let mut message = message
-            .with(CLAIMS, claims)
+            .with(CLAIMS, write_claims(self.claims()))
             .with(DIGEST, self.digests.file.as_str())
-            .with(LINES, lines.join(" "));
+            .with(LINES, lines.join(" "))
+            .with(HEARS, heard.join(" "));
+        if let Some(macs) = self.leased_at() {
+            message.set(LEASED, macs);
+        }
+        if self.groups.len() > changes::FEW {
+            message.set(changes::READS, "1");
+        }
         let unready = |g: &&Group| g.is_stopped() && g.failed_at.is_none() && g.unready.is_some();
         let unready: Vec<&str> = self.groups.iter().filter(unready).map(|g| g.key().as_str()).collect();
         if !unready.is_empty() {
@@ -102,7 +115,7 @@ impl Groups {
         message
     }
 
-    fn claims(&self) -> impl Iterator<Item = (&ResourceName, Cow<'_, Claim>)> {
+    pub(super) fn claims(&self) -> impl Iterator<Item = (&ResourceName, Cow<'_, Claim>)> {
         self.groups
             .iter()
             .filter_map(|g| Some((g.key(), Cow::Owned(g.claim()?))))
@@ -115,8 +128,9 @@ impl Groups {
         }
         let told = self.told.set == Some(self.set())
             && self.told.stable == self.is_stable()
-            && self.claims().eq(self.told.claims());
-        if !told || self.scripts.now.mono >= self.tell_at {
+            && self.told.leased == self.leased_at()
+            && self.scripts.now.mono < self.tell_at;
+        if !(told && (self.claims().eq(self.told.claims()) || self.tell_changes())) {
             let info = match self.phase {
                 Phase::Serving if self.moves.is_releasing() => Some("standby"),
                 Phase::Serving | Phase::Waiting => None,
@@ -129,12 +143,12 @@ impl Groups {
     pub(super) fn tell(&mut self, info: Option<&str>) {
         self.told.set = Some(self.set());
         self.told.stable = self.is_stable();
+        self.told.leased = self.leased_at();
         if !self.claims().eq(self.told.claims()) {
             let claims: Vec<_> = self
                 .claims()
                 .map(|(key, claim)| (key.clone(), claim.into_owned()))
                 .collect();
-            self.told.text = write_claims(self.claims());
             self.told.claims = claims;
         }
         self.tell_at = self.next_tell();
@@ -153,15 +167,15 @@ impl Groups {
         self.orders.push(Order::Send(message));
     }
 
-    /// Tells what we hold once more, as a node that is not stable.
-    pub(super) fn say_unstable(&mut self) {
-        let unstable = Message::new("resource")
+    /// Tells what we hold once more, as a node that is `stable` or not. The truth follows.
+    pub(super) fn say_stable(&mut self, stable: bool) {
+        let message = Message::new("resource")
             .with(fields::RSC_HOLD, self.set().as_str())
             .with(fields::RTYPE, "full")
-            .with(fields::ISSTABLE, "0");
-        let unstable = self.with_claims(unstable);
-        self.orders.push(Order::Send(unstable));
-        self.told.stable = false;
+            .with(fields::ISSTABLE, if stable { "1" } else { "0" });
+        let message = self.with_claims(message);
+        self.orders.push(Order::Send(message));
+        self.told.stable = stable;
     }
 
     /// Takes a message of another node. Our own come here as well and are ignored.
@@ -177,6 +191,7 @@ impl Groups {
             "starting" => self.peer_starts(from),
             "resource" | "hb_claims" => self.peer_tells(from, number, message),
             "ask_resources" => self.standby_message(from, number, message),
+            changes::KIND => self.take_changes(from, number, message),
             "shutdone" => self.peer_left(from),
             "hb_takeover" => self.peer_wants(from, message),
             "ip-request" => self.ip_request(from, message),
@@ -218,6 +233,21 @@ impl Groups {
         peer.deaf = message
             .get(UNHEARD)
             .is_some_and(|names| names.split_ascii_whitespace().any(|n| n == me));
+        // Right after a partition or a pause both nodes still say that they do not hear the other.
+        let had_time = peer.said_at - peer.silent_since >= self.deadtime / 2;
+        peer.hears = match message.get(HEARS).filter(|_| had_time) {
+            Some("") => Hears::Nobody,
+            Some(names) if !names.split(' ').any(|n| n == me) => Hears::OthersOnly,
+            Some(_) | None => Hears::Us,
+        };
+        peer.leased_at = message
+            .get(LEASED)
+            .unwrap_or("")
+            .split_ascii_whitespace()
+            .map(str::to_owned)
+            .collect();
+        peer.reads_changes = message.get(changes::READS).is_some();
+        peer.incomplete = false;
         peer.speaks = Speaks::Claims;
         peer.told = true;
         if message.get(fields::INFO) == Some("shutdown") {
@@ -228,7 +258,7 @@ impl Groups {
     }
 
     /// Notes what became of groups on another node, for `cl_status`.
-    fn note_claims(&mut self, from: &NodeName, before: &Claims, after: &Claims) {
+    pub(super) fn note_claims(&mut self, from: &NodeName, before: &Claims, after: &Claims) {
         for (key, claim) in after {
             if before.get(key).is_some_and(|b| b.state == claim.state) {
                 continue;
@@ -438,8 +468,7 @@ impl Groups {
     }
 
     pub(super) fn group_index(&self, key: Option<&str>) -> Option<usize> {
-        let key = key?;
-        self.groups.iter().position(|g| g.key() == key)
+        self.index.get(key?).copied()
     }
 
     pub(super) fn keys_held(&self, which: impl Fn(&Group) -> bool) -> Vec<ResourceName> {

@@ -15,7 +15,7 @@
 //! * `manager`: the machine: events in, orders out; `task`: the orders that the master carries out
 //! * `events`, `ended`: what nodes and scripts did; `orphans`, `conflicts`: nobody has a group, two have it
 //! * `report`: what it looks like from outside
-//! * `messages`: what the nodes say to each other, both ways
+//! * `messages`: what the nodes say to each other, both ways; `changes`: the short form for many groups
 //! * `by_name`: moves of groups that a command names, and dry runs
 //! * `handover`: planned moves: standby, takeover, failback
 //! * `takeover`: `hb_takeover` of this node, until it has what it wants
@@ -32,6 +32,7 @@
 //! * `peer`, `set`, `place`: what is known of a peer; the classic's sets; the two decisions
 
 pub mod by_name;
+mod changes;
 mod classic;
 mod commands;
 mod conflicts;

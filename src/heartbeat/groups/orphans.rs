@@ -57,6 +57,9 @@ impl Groups {
         }
         let now = self.scripts.now.mono;
         let blocked = self.fencing_blocks();
+        if blocked {
+            self.lookout.inquiries.forget();
+        }
         for i in 0..self.groups.len() {
             let group = &self.groups[i];
             if !group.is_stopped() || group.moving.is_some() || group.removed {
@@ -90,6 +93,7 @@ impl Groups {
             self.groups[i].asking = None;
             self.start_orphan(i);
         }
+        self.put_question();
     }
 
     /// A node of ours may have taken the group whose claim was dropped then: it was not heard since, or its message is on
@@ -103,7 +107,7 @@ impl Groups {
     fn may_start(&self, caught_up: &dyn Fn(&NodeName) -> bool) -> bool {
         let legacy = self.mode == AutoFailback::Legacy;
         let mut living = self.peers.values().filter(|p| p.alive);
-        living.all(|p| (legacy || self.is_known(p)) && caught_up(&p.name))
+        living.all(|p| (legacy || self.is_known(p)) && caught_up(&p.name) && !p.incomplete)
     }
 
     /// This node has told what it has, has nothing yet, or was given the time to tell: heartbeat 3.0.6 in legacy mode

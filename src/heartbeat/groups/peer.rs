@@ -19,6 +19,29 @@ pub enum ClaimState {
     Failed,
 }
 
+impl ClaimState {
+    /// As it stands in a message.
+    pub fn word(&self) -> Cow<'static, str> {
+        match self {
+            Self::Starting => "starting".into(),
+            Self::Running => "running".into(),
+            Self::Stopping => "stopping".into(),
+            Self::Blocked => "blocked".into(),
+            Self::Moving(to) => format!("moving={to}").into(),
+            Self::Failed => "failed".into(),
+        }
+    }
+}
+
+/// Whom a node hears, by its own word.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Hears {
+    /// This node; or it has not had the time to.
+    Us,
+    OthersOnly,
+    Nobody,
+}
+
 /// A claim, and when it was first made (wall clock of the claimer; both sides compare the same two numbers).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Claim {
@@ -48,17 +71,7 @@ pub fn write_claims<'a>(claims: impl Iterator<Item = (&'a ResourceName, Cow<'a, 
     let sorted: BTreeMap<_, _> = claims.collect();
     let words: Vec<String> = sorted
         .iter()
-        .map(|(key, claim)| {
-            let state = match &claim.state {
-                ClaimState::Starting => "starting".to_owned(),
-                ClaimState::Running => "running".to_owned(),
-                ClaimState::Stopping => "stopping".to_owned(),
-                ClaimState::Blocked => "blocked".to_owned(),
-                ClaimState::Moving(to) => format!("moving={to}"),
-                ClaimState::Failed => "failed".to_owned(),
-            };
-            format!("{key} {state} {:x}", claim.stamp)
-        })
+        .map(|(key, claim)| format!("{key} {} {:x}", claim.state.word(), claim.stamp))
         .collect();
     words.join(" ")
 }
@@ -116,6 +129,12 @@ pub struct Peer {
     pub speaks: Speaks,
     /// The node fences, and does not hear us.
     pub deaf: bool,
+    pub hears: Hears,
+    /// The hardware addresses by which it answers for service addresses, if it does so only while it beats.
+    pub leased_at: Vec<String>,
+    pub reads_changes: bool,
+    /// A change of its claims was missed.
+    pub incomplete: bool,
     /// The node is stopping, or has released everything.
     pub leaving: bool,
     /// The node has just joined, and the groups that prefer it are to go there (`auto_failback on`).
@@ -145,6 +164,10 @@ impl Peer {
             silent_since: Instant::default(),
             speaks: Speaks::default(),
             deaf: false,
+            hears: Hears::Us,
+            leased_at: Vec::new(),
+            reads_changes: false,
+            incomplete: false,
             leaving: false,
             failback_due: false,
             newest: (Generation(0), Seq(0)),
@@ -160,6 +183,7 @@ impl Peer {
 
     pub fn forget_claims(&mut self) {
         self.claims.clear();
+        self.incomplete = false;
         self.unready.clear();
         self.claims_text.clear();
     }

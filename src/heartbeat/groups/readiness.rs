@@ -7,6 +7,7 @@
 
 use super::group::Group;
 use super::manager::{Groups, later};
+use super::peer::Hears;
 use super::set::Set;
 use super::takeover::HEARD_WITHIN;
 use crate::base::ids::ResourceName;
@@ -98,7 +99,8 @@ impl Groups {
             }
         }
         let classic = self.peers.values().any(|p| p.can_serve() && p.is_classic());
-        if self.mode != AutoFailback::On || classic || self.refusal().is_some() {
+        let unheard = self.peers.values().any(|p| p.alive && p.hears != Hears::Us);
+        if self.mode != AutoFailback::On || classic || unheard || self.refusal().is_some() {
             return;
         }
         let elsewhere = |g: &&mut Group| g.homesick && g.is_stopped() && g.unserved.is_none();

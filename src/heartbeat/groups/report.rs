@@ -18,8 +18,10 @@ impl Groups {
     pub(super) fn note(&mut self, bad: bool, kind: Kind, subject: &impl ToString, text: String) {
         let transition = Transition::good(self.scripts.now.wall, kind, subject.to_string(), text);
         let here = kind == Kind::Group && !bad;
-        let runs = |g: &&Group| g.key().as_str() == transition.subject && g.is_running();
-        let mine = self.groups.iter().find(runs).filter(|_| here).map(|_| self.me.clone());
+        let runs = self
+            .group_index(Some(&transition.subject))
+            .is_some_and(|i| self.groups[i].is_running());
+        let mine = (here && runs).then(|| self.me.clone());
         let there = transition
             .text
             .strip_prefix("runs on ")

@@ -150,11 +150,11 @@ impl Groups {
 
     fn note_arrivals(&mut self) {
         let begin_by = self.scripts.now.mono + BEGIN_WITHIN;
-        let groups = &self.groups;
+        let (groups, index) = (&self.groups, &self.index);
         let Some(w) = self.moves.wanted.front_mut() else { return };
         let before = w.keys.len();
         w.keys
-            .retain(|k| groups.iter().any(|g| g.key() == k && !g.is_running()));
+            .retain(|k| index.get(k.as_str()).is_some_and(|i| !groups[*i].is_running()));
         if w.keys.len() < before {
             w.begin_by = begin_by;
         }

@@ -6,11 +6,11 @@
 //! claims are as old as its waking: with `auto_failback off` a node that took over meanwhile has had the group longer.
 //!
 //! A daemon does the same when it takes the place of one that had not beaten for a deadtime, such as one whose master was
-//! killed while all processes were stopped.
+//! killed while all processes were stopped. So does a node whose cable is out, until it is back.
 
 use super::group::Group;
 use super::lease::Found;
-use super::manager::{Groups, Order};
+use super::manager::{Groups, Order, Phase};
 use super::peer::Peer;
 use super::task::Task;
 use crate::base::time::{Duration, Instant, Now};
@@ -23,6 +23,9 @@ pub(super) struct Waking {
     caught_up: bool,
 }
 
+/// When the cable is back, a peer that lives has answered our knocks after this time.
+const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
+
 impl Groups {
     pub(super) fn woke(&mut self, asleep: Duration) {
         self.forget_renewals();
@@ -34,10 +37,45 @@ impl Groups {
             self.me,
             asleep.as_millis()
         );
-        self.waking = Some(Waking {
+        self.stand_back(Waking {
             until: self.scripts.now.mono + self.deadtime,
             caught_up: false,
         });
+    }
+
+    fn is_unplugged(&self) -> bool {
+        self.lookout.unplugged && !self.peers.values().any(|p| p.alive)
+    }
+
+    /// After the death of a peer. No client reaches our addresses, and the others have them by now, unless they fence first.
+    pub(super) fn let_go_if_unplugged(&mut self) {
+        let holds = self.groups.iter().any(|g| g.addresses_up().next().is_some());
+        if self.phase == Phase::Serving
+            && holds
+            && self.is_unplugged()
+            && self.unheard().is_none()
+            && self.waking.is_none()
+        {
+            log::info!(
+                "node {}: has no carrier and hears nobody; its addresses go until the cable is back",
+                self.me
+            );
+            self.stand_back(Waking {
+                until: Instant::NEVER,
+                caught_up: true,
+            });
+        }
+    }
+
+    pub(super) fn look_at_cable(&mut self) {
+        if self.waking.as_ref().is_some_and(|w| w.until == Instant::NEVER) && !self.is_unplugged() {
+            let until = self.scripts.now.mono + self.deadtime.min(ANSWERS_WITHIN);
+            self.stand_back(Waking { until, caught_up: true });
+        }
+    }
+
+    fn stand_back(&mut self, waking: Waking) {
+        self.waking = Some(waking);
         self.scripts.no_starts = true;
         self.drop_addresses();
         for group in &mut self.groups {
@@ -84,6 +122,10 @@ impl Groups {
             self.leases.forget_found();
             self.orders.push(Order::Do(Task::Drop { addresses }));
         }
+    }
+
+    pub fn stands_back(&self) -> bool {
+        self.waking.is_some()
     }
 
     pub fn must_catch_up(&self) -> bool {

@@ -22,7 +22,11 @@ const AT_LEAST: Duration = Duration::from_millis(50);
 /// Whether and when this node has knocked.
 #[derive(Debug, Default)]
 pub(super) struct Knocking {
-    never: bool,
+    pub never: bool,
+    /// When late nodes were asked last.
+    pub asked: Instant,
+    /// The number of our last beat.
+    pub beat: Seq,
     last: Instant,
     /// When a knock was last answered with an acknowledgement.
     answered: Instant,
@@ -93,13 +97,17 @@ impl Messaging {
         if self.nodes[who].is_dead() && rested && !self.knocking.never {
             self.beat(now);
         }
-        let rested = now.mono - self.knocking.answered >= self.between_knocks();
-        if !self.nodes[who].is_dead() && rested && !self.knocking.never {
+        if let Some(newest) = self.nodes[who].window.gap_free().filter(|_| !self.nodes[who].is_dead()) {
+            self.show_life(now, who, newest);
+        }
+    }
+
+    /// Acknowledges a number that `who` has just used, which no recording can.
+    pub(super) fn show_life(&mut self, now: Now, who: usize, newest: Seq) {
+        if now.mono - self.knocking.answered >= self.between_knocks() && !self.knocking.never {
             self.knocking.answered = now.mono;
-            if let Some(newest) = self.nodes[who].window.gap_free() {
-                let message = self.acknowledgement(who, newest.0);
-                self.send_aside(now, message);
-            }
+            let message = self.acknowledgement(who, newest.0);
+            self.send_aside(now, message);
         }
     }
 

@@ -7,6 +7,7 @@ use super::knock::{Knocking, Lately};
 use super::membership::Phase;
 use super::node::{Link, Node, NodeStatus};
 use super::random::Random;
+use super::step::Step;
 use super::table::LIVES_EVERY;
 use super::tail::Tail;
 use crate::base::auth::Keyring;
@@ -40,6 +41,10 @@ pub enum ClusterEvent {
     Status {
         node: NodeName,
         status: NodeStatus,
+    },
+    /// The deadtime of a silent node is over in a few milliseconds.
+    Overdue {
+        node: NodeName,
     },
     /// A node that was dead is heard again and had not been restarted: the network was the dead one.
     Returned {
@@ -117,6 +122,7 @@ pub struct Messaging {
     pub(super) beats: u64,
     pub(super) knocking: Knocking,
     pub(super) lately: Lately,
+    pub(super) step: Step,
     pub(super) phase: Phase,
     pub(super) status: NodeStatus,
     pub(super) load: String,
@@ -177,6 +183,7 @@ impl Messaging {
             sent: VecDeque::new(),
             knocking: Knocking::default(),
             lately: Lately::default(),
+            step: Step::default(),
             counters: Counters::default(),
             verdict: PacketVerdict::Bad,
             source: None,
@@ -378,6 +385,7 @@ impl Messaging {
                 self.declare_dead(i, now.mono);
             }
         }
+        self.ask_late_nodes(now);
         self.ask_for_missing(now);
         self.repeat_tail(now);
         self.advance_phase(now);
@@ -392,7 +400,8 @@ impl Messaging {
             if node.name != self.me {
                 at = at
                     .min(node.deadline(self.started, initdead))
-                    .min(node.window.deadline());
+                    .min(node.window.deadline())
+                    .min(self.late_due(node));
             }
             for link in node.links.values() {
                 if let Link::Up { heard } = link {
@@ -570,8 +579,8 @@ impl Messaging {
             .is_some_and(|missing| missing < seq)
     }
 
-    /// Messages of `node` are known to be missing: what it says now may not be the whole story.
-    pub fn has_gaps(&self, node: &NodeName) -> bool {
-        self.index(node).is_some_and(|i| self.nodes[i].window.has_gaps())
+    /// Messages of these nodes are known to be missing: what they say now may not be the whole story.
+    pub fn with_gaps(&self) -> impl Iterator<Item = &NodeName> {
+        self.nodes.iter().filter(|n| n.window.has_gaps()).map(|n| &n.name)
     }
 }

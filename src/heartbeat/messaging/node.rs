@@ -84,6 +84,10 @@ pub struct Node {
     pub questions: VecDeque<Arc<[u8]>>,
     /// Last status message; `None` before the first.
     pub heard: Option<Instant>,
+    /// The number of that message.
+    pub last_beat: Seq,
+    /// The rooms above know that its deadtime is almost over.
+    pub overdue: bool,
     /// How long to wait for its next status, as it announces; ours until then.
     pub dt: Duration,
     pub links: BTreeMap<LinkName, Link>,
@@ -144,6 +148,8 @@ impl Node {
             sources: BTreeMap::new(),
             questions: VecDeque::new(),
             heard: None,
+            last_beat: Seq(0),
+            overdue: false,
             dt,
             links: BTreeMap::new(),
             figures: BTreeMap::new(),

@@ -1,10 +1,10 @@
 //! From bytes to believed messages: signature, sender, generation, number; then what the message layer itself does.
 
-use super::knock;
 use super::layer::{ClusterEvent, Messaging, PacketVerdict};
 use super::node::{Link, NodeStatus};
 use super::table::COMMANDS;
 use super::window::Verdict;
+use super::{knock, late};
 use crate::base::auth::{self, Refusal};
 use crate::base::ids::{Generation, MediumId, NodeName, Seq};
 use crate::base::msg::{Message, Value, fields, netstring};
@@ -132,7 +132,10 @@ impl Messaging {
         }
         if message.kind() == knock::KIND {
             self.verdict = PacketVerdict::Plain;
-            self.answer_knock(now, i, message.get(knock::UNHEARD).unwrap_or(""));
+            match message.get(late::LATE) {
+                Some(late) => self.answer_late(now, late),
+                None => self.answer_knock(now, i, message.get(knock::UNHEARD).unwrap_or("")),
+            }
             return;
         }
         if message.kind().starts_with("NS_") {
@@ -373,6 +376,8 @@ impl Messaging {
         self.forward(medium, &message);
         if is_status {
             self.take_status(now, at, i, &message);
+            (self.nodes[i].last_beat, self.nodes[i].overdue) = (seq, false);
+            self.keep_step(now, i);
         }
         let newest = self.nodes[i].window.last() == Some(seq);
         if newest {
@@ -411,7 +416,11 @@ impl Messaging {
             None if node.past.is_some_and(|past| (generation, seq) <= past) => Counts::Not,
             Some(known) if known == generation && node.is_dead() => match node.window.last() {
                 Some(last) if seq <= last => Counts::Not,
-                _ if self.is_of_the_past(at, i, ts) => Counts::Not,
+                _ if self.is_of_the_past(at, i, ts) => {
+                    // The clocks of both may have been set back: then each waits for a sign of life of the other.
+                    self.show_life(now, i, seq);
+                    Counts::Not
+                }
                 _ => self.returns(now, i, seq),
             },
             Some(known) if known == generation => self.judge_number(now, i, seq),
@@ -426,7 +435,7 @@ impl Messaging {
         let behind = node.clock.map_or(0, |known| known.saturating_sub(clock(at, ts)));
         let patience = self.patience();
         let answers = node.answered_at.is_some_and(|answered| at - answered <= patience);
-        behind > patience.as_millis() as i64 / 1000 && !answers
+        behind > patience.as_millis() as i64 / 1000 && !answers && !self.knocking.never
     }
 
     /// Learned from every message, not only from `status` as in the classic, which drops what a restarted peer says before its
@@ -619,10 +628,13 @@ impl Messaging {
     /// Everything of this node was heard up to here.
     pub(super) fn acknowledgement(&self, i: usize, ack: u64) -> Message {
         let node = &self.nodes[i];
-        Message::new("NS_ackmsg")
+        let message = Message::new("NS_ackmsg")
             .with(fields::DEST, node.name.as_str())
-            .with(fields::ACKSEQ, Value::hex(ack))
-            .with(ACK_LIFE, Value::hex(node.generation.map_or(0, |g| g.0)))
+            .with(fields::ACKSEQ, Value::hex(ack));
+        if self.knocking.never {
+            return message;
+        }
+        message.with(ACK_LIFE, Value::hex(node.generation.map_or(0, |g| g.0)))
     }
 
     /// In a ring of serial lines (three nodes or more) what came on one port goes out on the others.

@@ -48,6 +48,7 @@ impl Messaging {
         self.transmit(&message, None);
         self.history.keep(&message);
         self.beats += 1;
+        self.knocking.beat = self.history.newest();
         self.last_beat = now.mono;
         self.note_lately(now.mono);
         self.ping(now);

@@ -363,7 +363,7 @@ fn a_lost_message_is_asked_for_and_sent_again() {
     for (medium, bytes) in sent(&mut a) {
         b.receive(at(6), medium, &bytes);
     }
-    assert!(b.has_gaps(&"a".parse().unwrap()));
+    assert!(b.with_gaps().any(|n| n.as_str() == "a"));
     let ask_at = b.deadline();
     assert!(ask_at <= Instant::from_millis(66), "{ask_at:?}");
     let now = Now {
@@ -387,7 +387,7 @@ fn a_lost_message_is_asked_for_and_sent_again() {
         })
         .collect();
     assert_eq!(got, ["two", "one"]);
-    assert!(!b.has_gaps(&"a".parse().unwrap()));
+    assert!(!b.with_gaps().any(|n| n.as_str() == "a"));
     assert_eq!(count(&a, "retransmissions"), 1);
 }
 
@@ -411,7 +411,7 @@ fn what_is_no_longer_kept_is_refused_and_given_up() {
             b.receive(at(130 + n / 2), medium, &bytes);
         }
     }
-    assert!(b.has_gaps(&"a".parse().unwrap()));
+    assert!(b.with_gaps().any(|n| n.as_str() == "a"));
     b.timer(at(300));
     for (medium, bytes) in sent(&mut b) {
         a.receive(at(300), medium, &bytes);
@@ -419,7 +419,7 @@ fn what_is_no_longer_kept_is_refused_and_given_up() {
     for (medium, bytes) in sent(&mut a) {
         b.receive(at(300), medium, &bytes);
     }
-    assert!(!b.has_gaps(&"a".parse().unwrap()));
+    assert!(!b.with_gaps().any(|n| n.as_str() == "a"));
     assert_eq!(count(&b, "lost_for_good"), 1);
 }
 
@@ -438,7 +438,7 @@ fn a_message_for_another_node_is_counted_but_not_handed_up() {
         })
         .collect();
     assert_eq!(kinds, [3], "node names are compared without case");
-    assert!(!a.has_gaps(&"b".parse().unwrap()));
+    assert!(!a.with_gaps().any(|n| n.as_str() == "b"));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use crate::base::record::Record;
 use crate::base::time::{Duration, Instant};
 use crate::conf::hostcache::{self, Remembered};
 use crate::conf::{Accounts, HaCf, Haresources, authkeys, ha_cf, haresources, lives};
-use crate::heartbeat::groups::readiness;
+use crate::heartbeat::groups::{Task, readiness};
 use crate::heartbeat::media::Packet;
 use crate::heartbeat::messaging::{PacketVerdict, Table};
 use crate::heartbeat::{Action, Daemon, Event, Settings};
@@ -50,6 +50,10 @@ const LOAD_EVERY: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 struct Driver {
     master: End,
+    /// To the thread of the master that renews leases. Its answers are not worth a wake-up: the next turn reads them.
+    leases: End,
+    /// The number of the newest renewal, until it is answered.
+    awaited: Option<u64>,
     fifo: CommandFifo,
     server: Server,
     ports: Ports,
@@ -76,13 +80,13 @@ struct Driver {
 
 /// Runs until the master says stop and everything is released, or until the master is gone.
 pub fn run() -> io::Result<()> {
-    let mut fds = process::inherited(7)?.into_iter();
+    let mut fds = process::inherited(8)?.into_iter();
     let mut next = || {
         fds.next()
             .ok_or_else(|| io::Error::other("a descriptor of the master is missing"))
     };
     let (master, fifo, register, log, last_beat) = (next()?, next()?, next()?, next()?, next()?);
-    let (old_fifo, old_register) = (next()?, next()?);
+    let (old_fifo, old_register, leases) = (next()?, next()?, next()?);
     signals::block_all_but_kill()?;
     let mut master = End::new(master);
     let settings = read_settings(first_message(&mut master)?)?;
@@ -94,6 +98,8 @@ pub fn run() -> io::Result<()> {
     take_place(&settings.cf);
     let mut driver = Driver {
         master,
+        leases: End::new(leases),
+        awaited: None,
         fifo: CommandFifo::new(fifo).with_old(old_fifo),
         server: Server::new(register, paths::state()).with_old_register(old_register),
         ports: Ports::new(&settings.cf.media, settings.cf.deadtime),
@@ -130,13 +136,14 @@ fn read_settings(said: ToCore) -> io::Result<Settings> {
         resumed,
         accounts,
         remembered,
+        has_gate,
     } = said
     else {
         return Err(io::Error::other("the master did not begin with its settings"));
     };
     let me: NodeName = me.parse().map_err(|e| io::Error::other(format!("{e}")))?;
     let (cf, haresources, keys) =
-        parse(&texts, &accounts, &me).ok_or_else(|| io::Error::other("the files do not parse here"))?;
+        parse(&texts, &accounts, has_gate, &me).ok_or_else(|| io::Error::other("the files do not parse here"))?;
     // The master has complained about what is damaged.
     let hosts = |name, text: &str| hostcache::parse(Path::new(name), text).value.unwrap_or_default();
     Ok(Settings {
@@ -199,9 +206,10 @@ fn first_message(master: &mut End) -> io::Result<ToCore> {
 }
 
 /// The same bytes that the master has checked.
-fn parse(texts: &Texts, accounts: &str, me: &NodeName) -> Option<(HaCf, Haresources, Keyring)> {
+fn parse(texts: &Texts, accounts: &str, has_gate: bool, me: &NodeName) -> Option<(HaCf, Haresources, Keyring)> {
     let mut cf = ha_cf::parse(Path::new("ha.cf"), &texts.ha_cf, me).value?;
     cf.accounts = Accounts::read(accounts);
+    cf.has_gate = has_gate;
     let nodes: Vec<NodeName> = cf.normal_nodes().cloned().collect();
     let haresources = match cf.crm {
         true => Haresources::default(),
@@ -341,6 +349,7 @@ impl Driver {
     fn read_ports(&mut self, open: &[MediumId], ready: &[Ready]) -> io::Result<()> {
         let began = sys::now();
         self.catch_up()?;
+        self.read_renewals()?;
         for (medium, ready) in open.iter().copied().zip(ready) {
             if ready.write {
                 let flushed = self.ports.flush(medium);
@@ -350,6 +359,18 @@ impl Driver {
                 self.read_port(medium, began);
             }
             self.ports.mind_floods(medium);
+        }
+        Ok(())
+    }
+
+    fn read_renewals(&mut self) -> io::Result<()> {
+        self.leases.flush();
+        while self.awaited.is_some()
+            && let Got::Message { bytes, .. } = self.leases.receive()?
+        {
+            if let Some(said) = ToCore::decode(&bytes) {
+                self.master_said(said, None);
+            }
         }
         Ok(())
     }
@@ -398,15 +419,15 @@ impl Driver {
             ask_for(&mut self.master, medium);
         }
         if self.daemon.as_ref().is_some_and(|d| now >= d.deadline()) {
-            self.look_at_load(now);
             self.feed(Event::Timer);
         }
+        self.look_at_load(now);
         if let Some(daemon) = &self.daemon {
             self.status_report.tell(now, daemon, &mut self.master);
         }
     }
 
-    /// Just before a beat: the load is not worth a wake-up of its own.
+    /// In a turn that there is anyway: the load is not worth a wake-up of its own.
     fn look_at_load(&mut self, now: Instant) {
         let Some(load) = self.load.as_ref().filter(|_| now >= self.load_at) else {
             return;
@@ -507,7 +528,11 @@ impl Driver {
                 self.feed(Event::MediumBroken { medium, why });
             }
             ToCore::Ended { job, outcome } => self.feed(Event::JobEnded { job, outcome }),
-            ToCore::Reload { texts, accounts } => self.reload(&texts, &accounts),
+            ToCore::Reload {
+                texts,
+                accounts,
+                has_gate,
+            } => self.reload(&texts, &accounts, has_gate),
             ToCore::Stop => self.feed(Event::Stop),
             ToCore::Debug { more } => {
                 let level = if more { 1 } else { 0 };
@@ -530,14 +555,17 @@ impl Driver {
                     watchdog::let_go(old.as_fd());
                 }
             }
-            ToCore::Renewed { number, found } => self.feed(Event::Renewed { number, found }),
+            ToCore::Renewed { number, found } => {
+                self.awaited.take_if(|newest| *newest == number);
+                self.feed(Event::Renewed { number, found });
+            }
             ToCore::Sighted { seen } => self.feed(Event::Sighted { seen }),
             ToCore::End => self.stopped = true,
         }
     }
 
-    fn reload(&mut self, texts: &Texts, accounts: &str) {
-        let Some((cf, haresources, keys)) = parse(texts, accounts, &self.me) else {
+    fn reload(&mut self, texts: &Texts, accounts: &str, has_gate: bool) {
+        let Some((cf, haresources, keys)) = parse(texts, accounts, has_gate, &self.me) else {
             log::error!("core: the new files do not parse here; the old configuration stays");
             return;
         };
@@ -567,7 +595,10 @@ impl Driver {
         let (beats, active) = (daemon.beats(), daemon.is_active());
         if beats != self.fed {
             self.fed = beats;
-            if let Err(e) = self.last_beat.set() {
+            // A core that takes the place of one that stands back must do so too.
+            if !daemon.stands_back()
+                && let Err(e) = self.last_beat.set()
+            {
                 log::debug!("core: the moment of a beat cannot be marked: {e}");
             }
             self.feed_watchdog();
@@ -592,12 +623,19 @@ impl Driver {
         }
     }
 
-    fn perform(&mut self, actions: Vec<Action>) {
+    fn perform(&mut self, mut actions: Vec<Action>) {
+        // The master is to hear of an address before it starts a script of rc.d, which takes long on a busy machine.
+        let notices: Vec<Action> = actions.extract_if(.., |a| matches!(a, Action::Notice { .. })).collect();
+        actions.extend(notices);
         for action in actions {
             match action {
                 Action::Send { medium, bytes } => {
                     let sent = self.ports.send(medium, &bytes);
                     self.mind(medium, sent);
+                }
+                Action::Do(task @ Task::Renew { number, .. }) => {
+                    self.awaited = Some(number);
+                    say::to_master(&mut self.leases, &ToMaster::Do { task });
                 }
                 Action::Do(task) => say::to_master(&mut self.master, &ToMaster::Do { task }),
                 Action::Reply { client, message } => self.server.reply(client, &message),

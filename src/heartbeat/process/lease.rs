@@ -1,62 +1,151 @@
 //! The master's part of the leases: it asks the kernel to keep addresses for a while more, as often as the core beats.
 
+use crate::address::gate::Gate;
+use crate::address::renewer::Renewer;
 use crate::address::{self, Renewal, Spec};
 use crate::base::time::{Duration, Instant};
 use crate::conf::HaCf;
+use crate::conf::lease::Lease;
 use crate::heartbeat::groups::lease::{Found, KEEP, LEND};
+use crate::sys;
 use crate::sys::netlink::Netlink;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::IpAddr;
 
 /// A renewal follows its beat within this time, or it is too late for a whole lease: peers count from the beat.
 const PROMPT: Duration = Duration::from_millis(100);
+const COMPLAIN_EVERY: Duration = Duration::from_secs(60);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Keeper {
     /// `None` when `vip_lease` is off.
-    length: Option<Duration>,
+    lease: Option<Lease>,
+    gate: Option<Gate>,
+    /// The addresses behind the gate.
+    guarded: BTreeSet<IpAddr>,
+    /// When lifetimes were renewed last, and what was found.
+    renewed: Option<(Instant, Vec<(String, Found)>)>,
+    renewer: Option<Renewer>,
     /// Open from the first renewal on.
     netlink: Option<Netlink>,
     /// The log knows that the kernel refuses.
     fails: bool,
+    /// The log may be told again that nf_tables refuses.
+    complain_at: Instant,
     /// Addresses that had a lease, of those asked for last; true when the log knows that somebody set one for ever.
     lent: BTreeMap<String, bool>,
 }
 
 impl Keeper {
-    pub fn new(cf: &HaCf) -> Self {
-        let length = cf.lease();
-        say(cf);
-        Self {
-            length,
-            netlink: None,
-            fails: false,
-            lent: BTreeMap::new(),
+    /// Notes in `cf` whether there is a gate. With `resumed` the addresses of the master before this one stay.
+    pub fn new(cf: &mut HaCf, resumed: bool) -> Self {
+        if !resumed {
+            clear();
         }
+        let mut keeper = Self::default();
+        keeper.follow(cf);
+        say(cf);
+        keeper
     }
 
     /// The files have changed.
-    pub fn reload(&mut self, cf: &HaCf) {
-        let old = std::mem::replace(&mut self.length, cf.lease());
-        if old == self.length {
-            return;
+    pub fn reload(&mut self, cf: &mut HaCf) {
+        let old = self.lease;
+        self.follow(cf);
+        if old != self.lease {
+            say(cf);
         }
-        say(cf);
     }
 
-    /// Renews the leases of a beat that went out `at` that moment. `None` when that did not work. A renewal that comes late gives
-    /// only the rest of the lease, since peers count from the beat. With leases off, an address that still has one is set
-    /// for ever.
-    pub fn renew(&mut self, now: Instant, at: Instant, addresses: Vec<String>) -> Option<Vec<(String, Found)>> {
-        let (keep, addresses): (Vec<String>, Vec<String>) = addresses.into_iter().partition(|a| a.starts_with(KEEP));
-        if !keep.is_empty() {
-            self.keep(&keep);
+    fn follow(&mut self, cf: &mut HaCf) {
+        if cf.wanted_lease().is_none_or(|lease| lease.gate.is_none()) {
+            self.guarded.clear();
+            if let Some(Err(e)) = self.gate.take().or_else(Gate::found).map(|gate| gate.take_down()) {
+                left_behind(&e);
+            }
+        } else if self.gate.is_none() {
+            self.gate = Gate::build()
+                .inspect_err(|e| log::info!("vip_lease: nf_tables cannot be used: {e}"))
+                .ok();
         }
+        cf.has_gate = self.gate.is_some();
+        (self.lease, self.renewed) = (cf.lease(), None);
+    }
+
+    /// Renews the leases of a beat that went out `at` that moment. `None` when that did not work. A renewal that comes late
+    /// gives only the rest of the lease, since peers count from the beat.
+    pub fn renew(&mut self, now: Instant, at: Instant, addresses: Vec<String>) -> Option<Vec<(String, Found)>> {
+        if addresses.iter().any(|a| a.starts_with(KEEP)) {
+            self.keep(&addresses);
+            return Some(Vec::new());
+        }
+        let Some(Lease {
+            lifetime,
+            gate: Some(open),
+        }) = self.lease
+        else {
+            return self.renew_lifetimes(now - at, addresses);
+        };
+        let lasts = |(since, found): &(Instant, Vec<(String, Found)>)| {
+            let there = found.iter().filter(|(_, found)| *found != Found::Gone);
+            now - *since < lifetime / 4 && there.map(|(name, _)| name).eq(&addresses)
+        };
+        let known = self.renewed.take().filter(lasts);
+        let is_new = known.is_none();
+        let (since, found) = known.or_else(|| Some((now, self.renew_lifetimes(now - at, addresses)?)))?;
+        let leased = found.iter().filter(|(_, found)| *found == Found::Renewed);
+        let leased: Vec<IpAddr> = leased.filter_map(|(name, _)| Some(spec(name)?.ip)).collect();
+        let left = (at + open) - sys::now();
+        if !left.is_zero() {
+            self.at_gate(|gate| gate.open_for(&leased, left));
+        }
+        if is_new {
+            let before = std::mem::replace(&mut self.guarded, leased.iter().copied().collect());
+            let others: Vec<IpAddr> = before.difference(&self.guarded).copied().collect();
+            self.at_gate(|gate| gate.guard(&leased, lifetime).and_then(|()| gate.forget(&others)));
+        }
+        self.renewed = Some((since, found.clone()));
+        Some(found)
+    }
+
+    /// Between two beats `leased` were set with a lease, and `others` were removed or set for ever.
+    pub fn changed(&mut self, leased: &[IpAddr], others: &[IpAddr]) {
+        let Some(Lease {
+            lifetime,
+            gate: Some(open),
+        }) = self.lease
+        else {
+            return;
+        };
+        self.renewed = None;
+        self.guarded.extend(leased);
+        self.at_gate(|gate| {
+            gate.forget(others)?;
+            gate.open_for(leased, open)?;
+            gate.guard(leased, lifetime)
+        });
+    }
+
+    /// A gate that cannot be held open is taken down, lest it shut out the clients of a living node. The next change builds it.
+    fn at_gate(&mut self, change: impl FnOnce(&Gate) -> io::Result<()>) {
+        let Some(gate) = &self.gate else { return };
+        let Err(e) = change(gate) else { return };
+        let _ = gate.take_down();
+        if sys::now() >= self.complain_at {
+            self.complain_at = sys::now() + COMPLAIN_EVERY;
+            log::error!(
+                "leases: nf_tables refuses a renewal ({e}): after a kill addresses are served for some seconds"
+            );
+        }
+    }
+
+    /// With leases off, an address that still has one is set for ever.
+    fn renew_lifetimes(&mut self, age: Duration, addresses: Vec<String>) -> Option<Vec<(String, Found)>> {
         if addresses.is_empty() {
             return Some(Vec::new());
         }
-        let age = now - at;
-        let lease = match self.length {
+        let lease = match self.lease.map(|l| l.lifetime) {
             Some(length) if age > PROMPT => Some(length.saturating_sub(age)),
             length => length,
         };
@@ -64,15 +153,18 @@ impl Keeper {
             log::warn!("leases: a renewal came {} ms late; ignored", age.as_millis());
             return None;
         }
-        // Names that are no addresses were not set by a script of ours.
-        let spec = |a: &str| a.strip_prefix(LEND).unwrap_or(a).parse().ok();
+
         let known = addresses.into_iter().filter_map(|a| Some((spec(&a)?, a)));
         let (specs, names): (Vec<Spec>, Vec<String>) = known.unzip();
-        self.lent.retain(|name, _| names.contains(name));
-        let renewed = self.with_netlink(|netlink| match lease {
-            Some(lease) => address::renew_all(netlink, &specs, lease),
-            None => address::make_permanent(netlink, &specs),
+        let asked: BTreeSet<&String> = names.iter().collect();
+        self.lent.retain(|name, _| asked.contains(name));
+        let mut renewer = self.renewer.take().or_else(|| Renewer::new().ok());
+        let renewed = self.with_netlink(|netlink| match (lease, &mut renewer) {
+            (Some(lease), Some(renewer)) => renewer.renew(netlink, &specs, lease),
+            (Some(lease), None) => address::renew_all(netlink, &specs, lease),
+            (None, _) => address::make_permanent(netlink, &specs),
         });
+        self.renewer = renewer.filter(|_| renewed.is_ok());
         match renewed {
             Ok(found) => {
                 self.fails = false;
@@ -103,6 +195,7 @@ impl Keeper {
         if let Err(e) = self.with_netlink(|netlink| address::make_permanent(netlink, &specs)) {
             log::error!("leases: addresses that shall stay may go: {e}");
         }
+        self.changed(&[], &specs.iter().map(|s| s.ip).collect::<Vec<_>>());
     }
 
     /// An address whose lease somebody has removed gets one again; one of a program its first.
@@ -128,7 +221,8 @@ impl Keeper {
 
     /// Takes addresses off this machine. One that cannot be removed is named in the log; its lease ends by itself.
     pub fn drop_at_once(&mut self, addresses: Vec<String>) {
-        for address in addresses {
+        self.renewed = None;
+        for address in addresses.into_iter().rev() {
             let Ok(spec) = address.parse::<Spec>() else { continue };
             match self.with_netlink(|netlink| address::remove(netlink, &spec)) {
                 Ok(held) if held.is_empty() => {}
@@ -155,16 +249,36 @@ impl Keeper {
     }
 }
 
+/// Names that are no addresses were not set by a script of ours.
+fn spec(name: &str) -> Option<Spec> {
+    name.strip_prefix(LEND).unwrap_or(name).parse().ok()
+}
+
+/// Removes what short leases have left on a machine whose heartbeat serves nothing.
+pub fn clear() {
+    if let Some(Err(e)) = Gate::found().map(|gate| gate.clear()) {
+        left_behind(&e);
+    }
+}
+
+fn left_behind(why: &dyn std::fmt::Display) {
+    log::info!("vip_lease: the tables heartbeat of nf_tables stay, and are empty in a few seconds: {why}");
+}
+
 /// What the log should know at the start.
 fn say(cf: &HaCf) {
     match cf.lease() {
+        Some(Lease { gate: Some(open), .. }) => log::info!(
+            "vip_lease: addresses are served for {} ms after the last beat of this node, not longer (nf_tables)",
+            open.as_millis()
+        ),
         Some(lease) => log::info!(
             "vip_lease: addresses stay for {} s after the last beat of this node, not longer",
-            lease.as_secs()
+            lease.lifetime.as_secs()
         ),
         None if cf.vip_lease => log::info!(
-            "vip_lease: off: between keepalive {} ms and deadtime {} ms is no room for it (deadtime less 1 s, in whole \
-             seconds, must be two keepalives); addresses stay when heartbeat is killed",
+            "vip_lease: off: between keepalive {} ms and deadtime {} ms is no room for it (see ha.cf(5)); addresses \
+             stay when heartbeat is killed",
             cf.keepalive.as_millis(),
             cf.deadtime.as_millis()
         ),

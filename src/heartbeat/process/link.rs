@@ -28,6 +28,7 @@ record! {
             /// `conf::Accounts` as text: who is behind the names of `apiauth`.
             accounts: String,
             remembered: NodeTexts,
+            has_gate: bool,
         },
         /// The descriptor travels beside the message.
         Opened {
@@ -40,7 +41,7 @@ record! {
         NotOpened { medium: MediumId, what: String, why: String },
         /// A script or a STONITH device of [`ToMaster::Do`] has ended.
         Ended { job: JobId, outcome: Outcome },
-        Reload { texts: Texts, accounts: String },
+        Reload { texts: Texts, accounts: String, has_gate: bool },
         Stop,
         Debug { more: bool },
         /// The state of the programs of `respawn` lines.

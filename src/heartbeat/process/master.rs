@@ -1,14 +1,16 @@
 //! The master process runs as root. It opens media, runs scripts, keeps what must outlive the core (generation, held groups),
 //! and starts the core and the heir, again when one of them dies. It parses no packet. `begin` has its start, `core_process`
-//! and `heir_process` its part with these two.
+//! and `heir_process` its part with these two, `orders` the starts and stops.
 
 mod begin;
 mod core_process;
 mod heir_process;
+mod orders;
 
 use self::begin::Beginning;
+use self::orders::Orders;
 use super::file_faults::FileFaults;
-use super::lease::Keeper;
+use super::lease_thread::LeaseThread;
 use super::link::{NodeTexts, ToCore, ToHeir};
 use super::logger::{self, NewPlaces, Places};
 use super::lookout::supervisor::Supervisor;
@@ -17,20 +19,23 @@ use super::respawn::Programs;
 use super::state_writer::StateWriter;
 use super::status_file::StatusFile;
 use super::watchdog::Watchdog;
-use super::{access, log_problems, respawn_file, say, state, systemd};
-use crate::base::ids::{Generation, JobId, NodeName, ResourceName};
+use super::{access, lease, log_problems, respawn_file, say, state, systemd};
+use crate::address::Spec;
+use crate::address::resident::Resident;
+use crate::base::ids::{Generation, NodeName, ResourceName};
 use crate::base::paths;
 use crate::base::time::{Duration, Instant};
-use crate::conf::{GroupSpec, HaCf, haresources};
+use crate::conf::HaCf;
 use crate::heartbeat::check::{self, Texts};
+use crate::heartbeat::groups::lookout::AddressEvent;
 use crate::heartbeat::media;
 use crate::ipc::{pid_file, place};
 use crate::scripts::fence::Fences;
-use crate::scripts::job::Command;
 use crate::scripts::left::Left;
 use crate::scripts::rc::RcScripts;
 use crate::scripts::{Jobs, environment};
 use crate::sys::mark::Mark;
+use crate::sys::netlink::Netlink;
 use crate::sys::pair::End;
 use crate::sys::poll::{Want, wait};
 use crate::sys::signals::{Asked, Signals};
@@ -41,7 +46,6 @@ use std::fs;
 use std::io;
 use std::ops::Range;
 use std::os::fd::OwnedFd;
-use std::path::Path;
 use std::process::Child;
 use std::sync::Arc;
 
@@ -79,16 +83,20 @@ struct Master {
     /// Held as long as this process lives.
     _lock: fs::File,
     held: Vec<ResourceName>,
+    /// Their file is still to be written.
+    held_changed: bool,
     remembered: NodeTexts,
     state_writer: Arc<StateWriter>,
     node_files: NodeFiles,
     jobs: Jobs,
-    leases: Keeper,
+    leases: LeaseThread,
+    resident: Resident,
+    netlink: Netlink,
     lookout: Supervisor,
     fences: Fences,
     /// Scripts of the master before this one.
     left: Vec<Left>,
-    waiting: VecDeque<(JobId, Command)>,
+    orders: Orders,
     programs: Programs,
     rc: RcScripts,
     watchdog: Option<Watchdog>,
@@ -176,7 +184,7 @@ impl Master {
             self.heir_died();
         }
         self.report_to_core();
-        self.run_waiting();
+        self.run_orders();
         self.rc.tick(sys::now());
         self.care_for_programs();
         self.end_the_hung();
@@ -191,6 +199,7 @@ impl Master {
         deadline = self.left.iter().map(Left::deadline).fold(deadline, Instant::min);
         deadline = deadline.min(self.programs.deadline()).min(self.rc.deadline());
         deadline = deadline.min(self.lookout.deadline()).min(self.disks_at);
+        deadline = deadline.min(self.orders.deadline()).min(self.resident.deadline());
         match self.stopping {
             Some(since) => deadline.min(since + STOP_WITHIN),
             None => deadline,
@@ -215,6 +224,12 @@ impl Master {
     /// What the lookout has seen, and which scripts have ended.
     fn report_to_core(&mut self) {
         for seen in self.lookout.tick() {
+            // Another machine contradicts: the core decides whether this one goes on announcing.
+            if let AddressEvent::Foreign { address, .. } = &seen
+                && let Ok(spec) = address.parse::<Spec>()
+            {
+                self.resident.be_silent(spec.ip);
+            }
             // A core that does not read gets no more than it can take.
             if self.core.as_ref().is_some_and(|c| !c.link.wants_write()) {
                 self.tell_core(&ToCore::Sighted { seen });
@@ -349,7 +364,7 @@ impl Master {
         }
         let usable = loaded.is_usable();
         let refusal = check::stops_all(self.texts.has_groups(), &loaded);
-        let Some(cf) = loaded.cf.filter(|_| usable) else {
+        let Some(mut cf) = loaded.cf.filter(|_| usable) else {
             log::error!("reload: the files have errors; the running configuration stays in force");
             return;
         };
@@ -377,8 +392,8 @@ impl Master {
         {
             media::release(gone);
         }
+        self.leases.keeper().reload(&mut cf);
         self.jobs.set_env(environment::resource_env(&cf, &self.me));
-        self.leases.reload(&cf);
         self.fences.set_env(env);
         log::set_max_level(logger::filter(cf.debug));
         self.accounts = access::accounts(&cf.apiauth).to_string();
@@ -392,6 +407,7 @@ impl Master {
         self.tell_core(&ToCore::Reload {
             texts: self.texts.clone(),
             accounts: self.accounts.clone(),
+            has_gate: self.cf.has_gate,
         });
     }
 
@@ -444,37 +460,6 @@ impl Master {
         }
     }
 
-    /// Starts the ordered scripts. One waits while a script of the same group still runs that a dead core or a dead master has
-    /// ordered: two scripts of a group never run at once, and `status` tells nothing about a start that is not over.
-    fn run_waiting(&mut self) {
-        if self.waiting.is_empty() {
-            return;
-        }
-        let mut busy: Vec<ResourceName> = self.jobs.disowned().cloned().collect();
-        busy.extend(self.left.iter().map(|left| left.resource.clone()));
-        let groups = if busy.is_empty() { Vec::new() } else { self.groups() };
-        for (job, command) in std::mem::take(&mut self.waiting) {
-            if busy
-                .iter()
-                .any(|other| may_disturb(&groups, &command.resource.name, other))
-            {
-                self.waiting.push_back((job, command));
-                continue;
-            }
-            self.jobs.start(sys::now(), job, command);
-            self.leave_output_to_heir();
-        }
-    }
-
-    /// The resources of each line of haresources.
-    fn groups(&self) -> Vec<Vec<ResourceName>> {
-        let nodes: Vec<NodeName> = self.cf.normal_nodes().cloned().collect();
-        let parsed = haresources::parse(Path::new("haresources"), &self.texts.haresources, &nodes);
-        let groups = parsed.value.map_or_else(Vec::new, |h| h.groups);
-        let names = |g: GroupSpec| g.resources.into_iter().map(|r| r.name).collect();
-        groups.into_iter().map(names).collect()
-    }
-
     /// The orderly end: the heir first, so that it does not take over.
     fn end(&mut self) {
         systemd::ends();
@@ -487,6 +472,8 @@ impl Master {
             drop(core.link);
             end_child(&mut core.process);
         }
+        self.leases.finish();
+        lease::clear();
         match self.watchdog.take() {
             Some(watchdog) if self.held.is_empty() => watchdog.disarm(),
             Some(watchdog) => log::error!(
@@ -509,13 +496,6 @@ impl Master {
         state::remove_held();
         pid_file::remove();
     }
-}
-
-/// Whether the two may be of one group. A resource that haresources no longer has may be of any.
-fn may_disturb(groups: &[Vec<ResourceName>], a: &ResourceName, b: &ResourceName) -> bool {
-    let of = |name: &ResourceName| groups.iter().filter(|g| g.contains(name)).count();
-    let together = groups.iter().any(|g| g.contains(a) && g.contains(b));
-    together || of(a) == 0 || of(b) == 0
 }
 
 /// Waits a moment for a process that is ending by itself, and kills it if it hangs.

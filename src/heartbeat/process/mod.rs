@@ -33,6 +33,7 @@ pub mod file_faults;
 mod heir;
 pub mod journal;
 mod lease;
+mod lease_thread;
 pub mod link;
 mod log_problems;
 pub mod logger;

@@ -5,6 +5,7 @@ use super::link::{ToCore, ToHeir, ToMaster};
 use crate::base::record::Record;
 use crate::heartbeat::groups::Task;
 use crate::heartbeat::groups::lease::KEEP;
+use crate::heartbeat::groups::lookout::AddressRequest;
 use crate::sys::pair::{End, Waits};
 use std::os::fd::OwnedFd;
 
@@ -47,7 +48,8 @@ fn for_master(said: &ToMaster) -> Waits {
             Task::Renew { addresses, .. } if addresses.iter().any(|a| a.starts_with(KEEP)) => Waits::Each,
             // One renewal is all a beat needs.
             Task::Renew { .. } => Waits::Newest("renew"),
-            Task::Drop { .. } | Task::Lookout { .. } => Waits::Once,
+            Task::Lookout { ask } => for_lookout(ask),
+            Task::Drop { .. } => Waits::Once,
             // What is held is told before the script is ordered that it is held for, and does not change again before that
             // script has ended: this order stays.
             Task::Remember { .. } | Task::Run { .. } | Task::Fence { .. } => Waits::Each,
@@ -60,6 +62,13 @@ fn for_master(said: &ToMaster) -> Waits {
         ToMaster::Notice { .. } => Waits::Each,
         // Once in a life.
         ToMaster::Ready { .. } | ToMaster::Active | ToMaster::Released | ToMaster::Stopped => Waits::Each,
+    }
+}
+
+pub fn for_lookout(ask: &AddressRequest) -> Waits {
+    match ask {
+        AddressRequest::Watch { .. } => Waits::Newest("watch"),
+        AddressRequest::Whether { .. } | AddressRequest::Announce { .. } | AddressRequest::Tickle { .. } => Waits::Once,
     }
 }
 

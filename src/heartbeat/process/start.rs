@@ -3,6 +3,7 @@
 
 use super::role::{FOREGROUND, MASTER_TITLE, READY, ROLE};
 use super::{client, core, heir, logger, lookout, master};
+use crate::address::gate::Gate;
 use crate::base::ids::NodeName;
 use crate::base::json::Json;
 use crate::base::paths;
@@ -193,6 +194,12 @@ pub fn status() -> ExitCode {
 /// `-k`: stop, and wait until it is gone.
 pub fn stop() -> ExitCode {
     let Some(mut pid) = pid_file::running() else {
+        // The lock shows that none is starting.
+        if Gate::found().is_some()
+            && let Ok(_lock) = super::state::lock()
+        {
+            super::lease::clear();
+        }
         say("INFO: Heartbeat already stopped.\n");
         return ExitCode::from(OK);
     };

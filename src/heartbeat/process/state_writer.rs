@@ -8,6 +8,7 @@ use super::file_faults::FileFaults;
 use crate::base::paths;
 use crate::base::time::Duration;
 use crate::sys::mailbox::Mailbox;
+use crate::sys::process;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
@@ -40,13 +41,13 @@ impl std::fmt::Debug for StateWriter {
 }
 
 impl StateWriter {
-    pub fn start(faults: Arc<FileFaults>) -> io::Result<Self> {
+    /// With the priority of the master, which waits for it.
+    pub fn start(faults: Arc<FileFaults>, priority: Option<u8>) -> io::Result<Self> {
         let asked = Arc::<Mailbox<Asked>>::default();
         let theirs = (Arc::clone(&asked), Arc::clone(&faults));
-        std::thread::Builder::new()
-            .name("state files".to_owned())
-            .stack_size(STACK)
-            .spawn(move || work_for_ever(&theirs.0, &theirs.1))?;
+        process::urgent_thread("state files", STACK, priority, move || {
+            work_for_ever(&theirs.0, &theirs.1)
+        })?;
         Ok(Self { asked, faults })
     }
 
@@ -109,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_disk_that_hangs_is_waited_for_once_and_the_newest_is_written_when_it_answers() {
-        let state_writer = StateWriter::start(Arc::default()).unwrap();
+        let state_writer = StateWriter::start(Arc::default(), None).unwrap();
         assert_eq!(state_writer.ask("held", || 1), Some(1));
         // The thread hangs in this one until it is told to go on.
         let (go_on, hangs) = sync_channel::<()>(0);

@@ -23,9 +23,10 @@ use std::time::Duration;
 
 /// The word by which this program asks itself to be a master of that kind.
 pub const COUNTED: &str = "__core";
-/// Where the core finds its descriptors: socket, FIFO, register, log, mark, and both FIFOs in their old place.
+/// Where the core finds its descriptors: socket, FIFO, register, log, mark, both FIFOs in their old place, and the
+/// socket once more for the leases.
 const HAND_DOWN: &str =
-    r#"exec 3<&0 4<>"$1" 5<>"$2" 6>>"$3" 7>&1 8<>"$1" 9<>"$2" 0</dev/null 1>/dev/null; shift 3; exec "$@""#;
+    r#"exec 3<&0 4<>"$1" 5<>"$2" 6>>"$3" 7>&1 8<>"$1" 9<>"$2" 10<&0 0</dev/null 1>/dev/null; shift 3; exec "$@""#;
 
 /// Runs `command`, which ends in our `heartbeat`, as a core, for so many seconds from its first beat on.
 pub fn run(command: &[String], seconds: u64) -> io::Result<()> {
@@ -40,7 +41,7 @@ pub fn run(command: &[String], seconds: u64) -> io::Result<()> {
     let (fifo, register) = (paths::fifos().join("fifo"), paths::fifos().join("register"));
     let _kept = (CommandFifo::create(&paths::fifo())?, Server::create(&paths::state())?);
     let (ours, theirs) = pair()?;
-    let mut core = Command::new("/bin/sh")
+    let mut core = Command::new("bash")
         .args(["-c", HAND_DOWN, "sh"])
         .args([&*fifo, &*register, Path::new("/var/log/core-log")])
         .args(command)
@@ -56,6 +57,7 @@ pub fn run(command: &[String], seconds: u64) -> io::Result<()> {
         generation: sys::wall().0,
         seed: 1,
         resumed: None,
+        has_gate: false,
         accounts: String::new(),
         remembered: NodeTexts::default(),
     };

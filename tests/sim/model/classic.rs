@@ -291,7 +291,7 @@ impl Classic {
             }
             ClusterEvent::Returned { .. } => self.restart_soon(now),
             ClusterEvent::Restarted { .. } => self.beats[0] = None,
-            ClusterEvent::Woke { .. } | ClusterEvent::Aside { .. } => {}
+            ClusterEvent::Woke { .. } | ClusterEvent::Aside { .. } | ClusterEvent::Overdue { .. } => {}
             ClusterEvent::Joined { .. } | ClusterEvent::Left { .. } | ClusterEvent::Link { .. } => {}
         }
     }

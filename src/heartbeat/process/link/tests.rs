@@ -31,6 +31,7 @@ fn everything_said_reads_back() {
             generation: 9,
             seed: u64::MAX,
             resumed: Some(vec![key.clone()]),
+            has_gate: true,
             accounts: "user a 1\n".into(),
             remembered: NodeTexts {
                 nodes: "n1\tuuid\n".into(),
@@ -45,6 +46,7 @@ fn everything_said_reads_back() {
             generation: 1,
             seed: 0,
             resumed: None,
+            has_gate: true,
             accounts: String::new(),
             remembered: NodeTexts::default(),
         },
@@ -85,6 +87,7 @@ fn everything_said_reads_back() {
         },
         ToCore::Reload {
             texts: texts.clone(),
+            has_gate: true,
             accounts: "group b 2 3\n".into(),
         },
         ToCore::Renewed {

@@ -81,15 +81,20 @@ impl Announcer {
     }
 
     pub fn tick(&mut self, now: Instant, interfaces: &mut Interfaces, arp: &ArpListener) {
-        let mut announcements = std::mem::take(&mut self.announcements);
-        announcements.retain(|ip, a| {
+        let mut held = None;
+        self.announcements.retain(|ip, a| {
             if a.due().is_some_and(|at| now >= at) {
+                if !held
+                    .get_or_insert_with(|| interfaces.still_held())
+                    .contains(&(*ip, a.index))
+                {
+                    return false;
+                }
                 a.next += 1;
                 say(*ip, a.index, interfaces, arp);
             }
-            a.due().is_some() && interfaces.held().any(|(_, held, _)| held == *ip)
+            a.due().is_some()
         });
-        self.announcements = announcements;
         for tickle in &mut self.tickles {
             if tickle.due().is_some_and(|at| now >= at) {
                 tickle.next += 1;
@@ -100,10 +105,7 @@ impl Announcer {
     }
 }
 
-fn say(ip: IpAddr, index: u32, interfaces: &mut Interfaces, arp: &ArpListener) {
-    if !interfaces.still_has(ip, index) {
-        return;
-    }
+fn say(ip: IpAddr, index: u32, interfaces: &Interfaces, arp: &ArpListener) {
     let Some((link, mac)) = interfaces.link(index) else {
         return;
     };

@@ -11,7 +11,7 @@ use crate::base::wire::sight::{self, Sight, filter};
 use crate::heartbeat::groups::lookout::{AddressEvent, DOUBT};
 use crate::sys::packet::PacketSocket;
 use crate::sys::poll::Want;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::IpAddr;
 
@@ -65,15 +65,14 @@ impl ArpListener {
         let mut wanted: BTreeMap<(u32, bool), Vec<IpAddr>> = BTreeMap::new();
         for (_, ip, index) in interfaces.homes().chain(interfaces.held()) {
             if interfaces.link(index).is_some() {
-                let addresses = wanted.entry((index, ip.is_ipv6())).or_default();
-                if !addresses.contains(&ip) {
-                    addresses.push(ip);
-                }
+                wanted.entry((index, ip.is_ipv6())).or_default().push(ip);
             }
         }
         self.ports.retain(|place, _| wanted.contains_key(place));
         self.claims.retain(|word, _| interfaces.held().any(|(w, ..)| w == word));
-        for (place, addresses) in wanted {
+        for (place, mut addresses) in wanted {
+            addresses.sort_unstable();
+            addresses.dedup();
             if let Err(e) = self.listen_at(place, addresses) {
                 log::debug!("lookout: cannot listen on interface number {}: {e}", place.0);
                 self.ports.remove(&place);
@@ -177,10 +176,11 @@ impl ArpListener {
 
     /// Asks the segment for these addresses, all at once.
     pub fn ask(&mut self, now: Instant, number: u64, addresses: &[String], interfaces: &Interfaces) {
-        let here = |ip: IpAddr| interfaces.held().any(|(_, held, _)| held == ip);
+        let here: BTreeSet<IpAddr> = interfaces.held().map(|(_, ip, _)| ip).collect();
+        let addresses: BTreeSet<&str> = addresses.iter().map(String::as_str).collect();
         let asked = interfaces.homes().filter(|(word, ip, index)| {
             let running = interfaces.link(*index).is_some_and(|(link, _)| link.is_running());
-            addresses.iter().any(|a| a == word) && running && (number == DOUBT || !here(*ip))
+            addresses.contains(word) && running && (number == DOUBT || !here.contains(ip))
         });
         let asked: Vec<(String, IpAddr, u32)> = asked.map(|(word, ip, index)| (word.to_owned(), ip, index)).collect();
         let question = Question {

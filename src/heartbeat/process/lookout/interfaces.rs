@@ -6,7 +6,7 @@ use crate::base::wire::Mac;
 use crate::base::wire::route::{Address, DUPLICATE, Family, Link, Reply};
 use crate::heartbeat::groups::lookout::AddressEvent;
 use crate::sys::netlink::Netlink;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::IpAddr;
 
@@ -41,6 +41,8 @@ pub(super) struct Interfaces {
     homes: BTreeMap<String, u32>,
     /// Without a carrier, as told last; `None` for somebody who has not heard of it.
     dark: Option<Vec<String>>,
+    /// The last [`AddressEvent::Cards`].
+    cards: Option<AddressEvent>,
 }
 
 impl Interfaces {
@@ -52,13 +54,14 @@ impl Interfaces {
             all: BTreeMap::new(),
             homes: BTreeMap::new(),
             dark: None,
+            cards: None,
         })
     }
 
     /// What is to be watched from now on. What is no address was never set by us.
     pub fn set(&mut self, held: &[String], all: &[String]) {
         let spec = |word: &String| Some((word.clone(), word.parse::<Spec>().ok()?));
-        self.dark = None;
+        (self.dark, self.cards) = (None, None);
         self.all = all.iter().filter_map(spec).collect();
         let mut before = std::mem::take(&mut self.held);
         for (word, spec) in held.iter().filter_map(spec) {
@@ -102,6 +105,9 @@ impl Interfaces {
                 routes.extend(self.netlink.routes(family)?);
             }
         }
+        addresses.sort_unstable_by_key(|a| a.ip);
+        // The kernel has a route of its own for each address.
+        routes.retain(|r| r.unicast);
         for (word, held) in &mut self.held {
             let found = where_is(&addresses, &links, &held.spec);
             let link = |index| links.iter().find(|l: &&Link| l.index == index);
@@ -152,7 +158,22 @@ impl Interfaces {
             }
         }
         self.links = links;
+        let cards = self.cards();
+        if self.cards.replace(cards.clone()).as_ref() != Some(&cards) {
+            events.push(cards);
+        }
         Ok(events)
+    }
+
+    fn cards(&self) -> AddressEvent {
+        let is_home = |l: &&Link| self.homes.values().any(|index| *index == l.index);
+        let homes = || self.links.iter().filter(is_home);
+        let mut macs: Vec<Mac> = homes().filter_map(|l| l.mac).collect();
+        // VLANs have that of their card.
+        macs.dedup();
+        macs.truncate(MOST_DARK);
+        let unplugged = !self.homes.is_empty() && homes().all(|l| l.is_up() && !l.is_running());
+        AddressEvent::Cards { macs, unplugged }
     }
 
     /// An interface with neighbours and its hardware address.
@@ -181,22 +202,28 @@ impl Interfaces {
         })
     }
 
-    /// Asks the kernel right now: an address that was lost must not be announced.
-    pub fn still_has(&mut self, ip: IpAddr, index: u32) -> bool {
-        let there = |a: &Address| a.ip == ip && a.index == index && a.flags & DUPLICATE == 0;
-        let addresses = self.netlink.addresses(Family::of(ip));
-        addresses.is_ok_and(|all| all.iter().any(there))
+    /// The held addresses as the kernel has them right now: one that was lost must not be announced.
+    pub fn still_held(&mut self) -> BTreeSet<(IpAddr, u32)> {
+        let held: BTreeSet<_> = self.held().map(|(_, ip, index)| (ip, index)).collect();
+        let there = [Family::V4, Family::V6].map(|family| self.netlink.addresses(family).unwrap_or_default());
+        let used = there.iter().flatten().filter(|a| a.flags & DUPLICATE == 0);
+        used.map(|a| (a.ip, a.index))
+            .filter(|place| held.contains(place))
+            .collect()
     }
 }
 
-/// As [`crate::address::find`] sees it: not where a load balancer's real servers have it.
+/// As [`crate::address::find`] sees it: not where a load balancer's real servers have it. `addresses` are sorted.
 fn where_is(addresses: &[Address], links: &[Link], spec: &Spec) -> Option<u32> {
     let wanted = spec.interface.as_deref();
     let serves = |a: &&Address| {
         let link = links.iter().find(|l| l.index == a.index);
-        a.ip == spec.ip
-            && a.flags & DUPLICATE == 0
-            && link.is_some_and(|l| !l.is_loopback() || wanted == Some(l.name.as_str()))
+        a.flags & DUPLICATE == 0 && link.is_some_and(|l| !l.is_loopback() || wanted == Some(l.name.as_str()))
     };
-    addresses.iter().find(serves).map(|a| a.index)
+    let first = addresses.partition_point(|a| a.ip < spec.ip);
+    addresses[first..]
+        .iter()
+        .take_while(|a| a.ip == spec.ip)
+        .find(serves)
+        .map(|a| a.index)
 }

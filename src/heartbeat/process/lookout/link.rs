@@ -28,5 +28,6 @@ record!(for enum AddressEvent {
     Foreign { address, mac, interface, times },
     LinkUp { interface },
     Dark { interfaces },
+    Cards { macs, unplugged },
     Connections { connections },
 });

@@ -41,6 +41,10 @@ pub const ROLE_NAME: &str = "lookout";
 
 /// Changes of interfaces come in dozens: one look for all of them.
 const LOOK_AFTER: Duration = Duration::from_millis(20);
+/// What concerns a held address waits no longer than a move takes, which needs the processor.
+const SOON: Duration = Duration::from_millis(2);
+/// A look is followed by a rest of so many times its length: a thousand addresses that move are a thousand changes.
+const REST: u32 = 10;
 const BEGIN_WITHIN: Duration = Duration::from_secs(10);
 
 pub fn run() -> io::Result<()> {
@@ -69,13 +73,15 @@ pub fn run() -> io::Result<()> {
     }
     let mut lookout = Lookout {
         master,
-        news: News::open()?,
+        news: News::without_renewals()?,
         interfaces: Interfaces::new()?,
         arp: ArpListener::default(),
         announcer: Announcer::default(),
         watch: Watch::default(),
         other_ports: OtherPorts::default(),
         look_at: Instant::NEVER,
+        rested: Instant::default(),
+        lists: None,
     };
     lookout.tell(&AddressEvent::Began);
     while lookout.turn()? {}
@@ -107,6 +113,9 @@ struct Lookout {
     watch: Watch,
     other_ports: OtherPorts,
     look_at: Instant,
+    rested: Instant,
+    /// The held addresses and all, from the next look on.
+    lists: Option<(Vec<String>, Vec<String>)>,
 }
 
 impl Lookout {
@@ -178,25 +187,33 @@ impl Lookout {
         loop {
             match self.news.read()? {
                 Told::Nothing => return Ok(()),
-                Told::Lost => self.look_at = sys::now(),
+                Told::Lost => self.look_after(SOON),
                 Told::Of(replies) if self.interfaces.knows(&replies) => {}
                 Told::Of(replies) => {
                     let at_once = self.interfaces.concerns_held(&replies);
-                    let due = sys::now() + if at_once { Duration::ZERO } else { LOOK_AFTER };
-                    self.look_at = self.look_at.min(due);
+                    self.look_after(if at_once { SOON } else { LOOK_AFTER });
                 }
             }
         }
     }
 
+    fn look_after(&mut self, time: Duration) {
+        self.look_at = self.look_at.min(self.rested.max(sys::now() + time));
+    }
+
     fn look(&mut self) {
         self.look_at = Instant::NEVER;
+        let begun = sys::now();
+        if let Some((held, all)) = self.lists.take() {
+            self.interfaces.set(&held, &all);
+        }
         match self.interfaces.look() {
             Ok(events) => {
                 for seen in events {
                     self.tell(&seen);
                 }
                 self.arp.follow(&self.interfaces);
+                self.rested = sys::now() + (sys::now() - begun).min(LOOK_AFTER) * REST;
             }
             Err(e) => {
                 log::debug!("lookout: the kernel does not tell its addresses ({e}); trying again");
@@ -219,12 +236,15 @@ impl Lookout {
     }
 
     fn asked(&mut self, ask: AddressRequest) {
+        if self.lists.is_some() && !matches!(ask, AddressRequest::Watch { .. }) {
+            self.look();
+        }
         let now = sys::now();
         match ask {
             AddressRequest::Watch { held, all, connections } => {
-                self.interfaces.set(&held, &all);
+                self.lists = Some((held, all));
                 self.watch.set(now, connections);
-                self.look();
+                self.look_after(SOON);
             }
             AddressRequest::Whether { number, addresses } => self.arp.ask(now, number, &addresses, &self.interfaces),
             AddressRequest::Announce { addresses } => self.announcer.announce(now, &addresses, &self.interfaces),

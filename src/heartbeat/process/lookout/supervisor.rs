@@ -9,6 +9,7 @@ use crate::base::time::{Duration, Instant};
 use crate::conf::HaCf;
 use crate::heartbeat::groups::lookout::{AddressEvent, AddressRequest};
 use crate::heartbeat::process::role::{LOOKOUT_TITLE, ROLE};
+use crate::heartbeat::process::say;
 use crate::sys::pair::{End, Got, pair};
 use crate::sys::poll::Want;
 use crate::sys::{self, process};
@@ -74,12 +75,11 @@ impl Supervisor {
         let Some((process, link)) = &mut self.running else {
             return;
         };
-        if link.wants_write() {
+        link.send_as(say::for_lookout(ask), ask.encode(), None);
+        if link.is_hung() {
             log::error!("the lookout hangs; starting another one");
             let _ = process.kill();
-            return;
         }
-        link.send(ask.encode(), None);
     }
 
     /// Starts it when it is due; gives what it has said for the core.

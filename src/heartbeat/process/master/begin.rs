@@ -1,7 +1,9 @@
 //! How a master begins: with the files, or with what the one before it has left.
 
+use super::orders::Orders;
 use super::{Master, PAUSE};
 use crate::address::own_routes::put_back_lost;
+use crate::address::resident::Resident;
 use crate::base::ids::{Generation, NodeName, ResourceName};
 use crate::base::paths;
 use crate::base::record::Record;
@@ -12,6 +14,7 @@ use crate::conf::{Autojoin, Complaint, HaCf, ha_cf};
 use crate::heartbeat::check::{self, Texts};
 use crate::heartbeat::process::file_faults::FileFaults;
 use crate::heartbeat::process::lease::Keeper;
+use crate::heartbeat::process::lease_thread::LeaseThread;
 use crate::heartbeat::process::link::{NodeTexts, ToHeir};
 use crate::heartbeat::process::logger::{self, Places};
 use crate::heartbeat::process::lookout::supervisor::Supervisor;
@@ -31,6 +34,7 @@ use crate::scripts::rc::RcScripts;
 use crate::scripts::{Jobs, environment};
 use crate::sys::disk;
 use crate::sys::mark::Mark;
+use crate::sys::netlink::Netlink;
 use crate::sys::pair::End;
 use crate::sys::signals::Signals;
 use crate::sys::{self, files, process};
@@ -150,7 +154,7 @@ fn prepare(legacy: Option<Legacy>, foreground: bool) -> io::Result<Master> {
     let resumed = legacy.is_some();
     let legacy = legacy.unwrap_or_default();
     let me = check::node_name().map_err(|e| io::Error::other(e.to_string()))?;
-    let (cf, texts, complaints) = read_files(&me, legacy.files)?;
+    let (mut cf, texts, complaints) = read_files(&me, legacy.files)?;
     let lock = take_lock(resumed)?;
     let signals = Signals::catch()?;
     let file_faults = Arc::<FileFaults>::default();
@@ -163,9 +167,11 @@ fn prepare(legacy: Option<Legacy>, foreground: bool) -> io::Result<Master> {
     take_place(resumed, &cf)?;
     let held = if resumed { state::read_held() } else { Vec::new() };
     say_beginning(resumed, legacy.stopping, &held);
+    let priority = cf.realtime.then_some(cf.rtprio);
+    let leases = LeaseThread::start(Keeper::new(&mut cf, resumed), priority)?;
     let (jobs, left) = scripts(&me, &cf, legacy.outputs);
     let env = environment::script_env(&cf, &me);
-    let state_writer = Arc::new(StateWriter::start(Arc::clone(&file_faults))?);
+    let state_writer = Arc::new(StateWriter::start(Arc::clone(&file_faults), priority)?);
     let remembered = node_files::read();
     let mut master = Master {
         signals,
@@ -181,15 +187,18 @@ fn prepare(legacy: Option<Legacy>, foreground: bool) -> io::Result<Master> {
         generations: legacy.generations,
         _lock: lock,
         held,
+        held_changed: false,
         remembered,
         state_writer: Arc::clone(&state_writer),
         node_files: NodeFiles::start(Arc::clone(&file_faults))?,
         fences: Fences::new(env.clone()),
         jobs,
-        leases: Keeper::new(&cf),
+        leases,
+        resident: Resident::default(),
+        netlink: Netlink::open()?,
         lookout: Supervisor::new(&cf, &me, log_pipe.try_clone()?),
         left,
-        waiting: VecDeque::new(),
+        orders: Orders::default(),
         programs: Programs::new(
             sys::now(),
             &cf.clients,

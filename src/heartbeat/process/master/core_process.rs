@@ -1,5 +1,6 @@
 //! The master's part with the core: it is started, gets its generation and its media, and is replaced when it dies.
 
+use super::orders::Orders;
 use super::{CALM, Core, Master, PAUSE, QUICK_DEATHS, end_child};
 use crate::base::ids::{Generation, MediumId};
 use crate::base::paths;
@@ -33,6 +34,7 @@ impl Master {
             self.last_beat.fd(),
             self.old_fifo.as_fd(),
             self.old_register.as_fd(),
+            self.leases.for_core(),
         ];
         let env = [(ROLE, "core".to_owned())];
         let mut process = process::spawn_urgent(CORE_TITLE, &env, &fds, false, self.priority())?;
@@ -60,6 +62,7 @@ impl Master {
             resumed: resumed.then(|| self.held.clone()),
             accounts: self.accounts.clone(),
             remembered: self.remembered.clone(),
+            has_gate: self.cf.has_gate,
         };
         say::to_core(&mut link, &begin, None);
         if !resumed {
@@ -168,25 +171,12 @@ impl Master {
 
     fn carry_out(&mut self, task: Task) {
         match task {
-            Task::Run { job, command } => self.waiting.push_back((job, command)),
+            Task::Run { job, command } => self.orders.new.push((job, command)),
             Task::Fence { job, command } => self.fences.order(sys::now(), &self.cf.fencing, job, command),
-            Task::Remember { held } => {
-                self.held = held.clone();
-                self.state_writer.write("held groups", paths::held(), move || {
-                    state::write_held(&held).inspect_err(|e| {
-                        log::error!(
-                            "{} cannot be written ({e}): a new master would not know what is held",
-                            paths::held().display()
-                        );
-                    })
-                });
-            }
-            Task::Renew { number, at, addresses } => {
-                if let Some(found) = self.leases.renew(sys::now(), at, addresses) {
-                    self.tell_core(&ToCore::Renewed { number, found });
-                }
-            }
-            Task::Drop { addresses } => self.leases.drop_at_once(addresses),
+            Task::Remember { held } => (self.held, self.held_changed) = (held, true),
+            // These have a link of their own.
+            Task::Renew { .. } => {}
+            Task::Drop { addresses } => self.leases.keeper().drop_at_once(addresses),
             Task::Lookout { ask } => self.lookout.ask(&ask),
         }
     }
@@ -261,7 +251,8 @@ impl Master {
             if pause.is_zero() { "" } else { " in a second" },
             self.held.len()
         );
-        self.waiting.clear();
+        self.orders = Orders::default();
+        self.leases.finish();
         // The next core does not wait for what this one has ordered.
         self.fences.forget();
         self.jobs.disown();

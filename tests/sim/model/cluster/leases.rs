@@ -13,6 +13,14 @@ use std::net::IpAddr;
 impl Sim {
     /// Whoever has a resource and can be reached answers for it.
     pub(super) fn lookout(&mut self, node: usize, ask: AddressRequest) {
+        let life = self.machines[node].life;
+        if matches!(ask, AddressRequest::Watch { .. }) {
+            let seen = AddressEvent::Cards {
+                macs: vec![Mac([2, 0, 0, 0, 0, node as u8])],
+                unplugged: false,
+            };
+            self.push(self.now, What::Sighted { node, life, seen });
+        }
         let AddressRequest::Whether { number, addresses } = ask else {
             return;
         };
@@ -25,7 +33,6 @@ impl Sim {
             Some((a, Mac([2, 0, 0, 0, 0, other as u8])))
         });
         let answers = answers.collect();
-        let life = self.machines[node].life;
         let seen = AddressEvent::Answered { number, answers };
         self.push(self.now + ASKED, What::Sighted { node, life, seen });
     }
@@ -70,7 +77,7 @@ impl Sim {
         let Some(there) = m.resources.get_mut(resource) else {
             return;
         };
-        let until = self.now + lease;
+        let until = self.now + lease.lifetime;
         there.lease = Some(until);
         if there.looked_at.is_none() {
             self.watch_lease(node, resource, until);

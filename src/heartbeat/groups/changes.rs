@@ -1,0 +1,97 @@
+//! With many groups a change tells the change: all claims for each group that moves would be the square of their number.
+//!
+//! Such a message carries a checksum of all claims. A node that comes to another sum has missed something. It starts nothing
+//! until it has heard all claims again, which every node repeats.
+
+use super::manager::{Groups, Order, Phase};
+use super::peer::{Claim, ClaimState, Claims, read_claims, write_claims};
+use crate::base::ids::{Generation, NodeName, ResourceName, Seq};
+use crate::base::msg::{Message, Value};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+pub(super) const KIND: &str = "hb_changes";
+/// The claims that are new or other than before.
+pub(super) const CHANGED: &str = "hb_changed";
+/// The groups that are no longer claimed.
+pub(super) const DROPPED: &str = "hb_dropped";
+const SUM: &str = "hb_sum";
+/// Field beside all claims: the sender reads these messages.
+pub(super) const READS: &str = "hb_reads_changes";
+/// Up to here all claims fit into one packet.
+pub(super) const FEW: usize = 16;
+
+/// The same in any order.
+fn sum<'a>(claims: impl Iterator<Item = (&'a ResourceName, &'a Claim)>) -> u64 {
+    static CRC: crc::Crc<u32> = crc::Crc::<u32>::new(&crc::CRC_32_ISO_HDLC);
+    let one = |(key, claim): (&ResourceName, &Claim)| {
+        let mut crc = CRC.digest();
+        crc.update(key.as_str().as_bytes());
+        crc.update(claim.state.word().as_bytes());
+        crc.update(&claim.stamp.to_be_bytes());
+        u64::from(crc.finalize())
+    };
+    claims.map(one).sum()
+}
+
+impl Groups {
+    /// Tells what differs from the claims that were told last. False when all of them must be told.
+    pub(super) fn tell_changes(&mut self) -> bool {
+        let all_read = self
+            .peers
+            .values()
+            .all(|p| !p.alive || (p.told && !p.is_classic() && p.reads_changes));
+        if self.groups.len() <= FEW || !all_read || matches!(self.phase, Phase::Leaving { .. }) {
+            return false;
+        }
+        let claims: Vec<_> = self
+            .claims()
+            .map(|(key, claim)| (key.clone(), claim.into_owned()))
+            .collect();
+        let mut before: BTreeMap<_, _> = self.told.claims.iter().map(|(key, claim)| (key, claim)).collect();
+        let mut changed = Vec::new();
+        // Whether a group has failed or the node is not ready for it is told beside all claims only.
+        let has_failed = |claim: &Claim| claim.state == ClaimState::Failed;
+        for (key, claim) in &claims {
+            match before.remove(key) {
+                Some(old) if old == claim => {}
+                old if has_failed(claim) || old.is_some_and(has_failed) => return false,
+                Some(_) | None => changed.push((key, Cow::Borrowed(claim))),
+            }
+        }
+        if before.values().any(|old| has_failed(old)) {
+            return false;
+        }
+        let dropped: Vec<&str> = before.keys().map(|key| key.as_str()).collect();
+        let message = Message::new(KIND)
+            .with(CHANGED, write_claims(changed.into_iter()))
+            .with(DROPPED, dropped.join(" "))
+            .with(SUM, Value::hex(sum(claims.iter().map(|(key, claim)| (key, claim)))));
+        self.orders.push(Order::Send(message));
+        self.told.claims = claims;
+        true
+    }
+
+    pub(super) fn take_changes(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
+        let Some(peer) = self
+            .peers
+            .get_mut(from)
+            .filter(|p| number > p.newest && !p.is_classic())
+        else {
+            return;
+        };
+        peer.newest = number;
+        peer.claims_text.clear();
+        let changed = message.get(CHANGED).and_then(read_claims).unwrap_or_default();
+        let replace = |(key, claim): (&ResourceName, &Claim)| {
+            Some((key.clone(), peer.claims.insert(key.clone(), claim.clone())?))
+        };
+        let before: Claims = changed.iter().filter_map(replace).collect();
+        let dropped = message.get(DROPPED).unwrap_or("").split_ascii_whitespace();
+        for key in dropped.filter_map(|key| key.parse::<ResourceName>().ok()) {
+            peer.claims.remove(&key);
+        }
+        peer.incomplete = message.hex(SUM) != Some(sum(peer.claims.iter()));
+        self.note_claims(from, &before, &changed);
+    }
+}

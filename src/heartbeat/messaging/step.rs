@@ -1,0 +1,39 @@
+//! Beating in step: a node that serves beats when it hears the beat of a peer. One wake-up then does for both, and a wake-up
+//! is most of what a beat costs.
+
+use super::layer::Messaging;
+use crate::base::time::{Duration, Instant, Now};
+
+/// This node waits so much longer than keepalive for the beat that it follows.
+const GRACE: Duration = Duration::from_millis(2);
+/// With a shorter keepalive that wait counts; with a longer one the wake-ups do not.
+const KEEPALIVES: std::ops::Range<Duration> = Duration::from_millis(40)..Duration::from_secs(1);
+/// To fall into step takes a beat out of turn. There is one in so many at most.
+const OUT_OF_TURN: u32 = 50;
+
+#[derive(Debug, Default)]
+pub(super) struct Step {
+    follows: bool,
+    out_of_turn_from: Instant,
+}
+
+impl Messaging {
+    pub fn follow_beats(&mut self, follows: bool) {
+        self.step.follows = follows;
+    }
+
+    /// A beat of node `i` was heard.
+    pub(super) fn keep_step(&mut self, now: Now, i: usize) {
+        let keepalive = self.cf.keepalive;
+        if !self.step.follows || !KEEPALIVES.contains(&keepalive) || self.nodes[i].ours != Some(true) {
+            return;
+        }
+        let is_due = now.mono + keepalive / 8 >= self.next_beat;
+        if !is_due && now.mono < self.step.out_of_turn_from {
+            return;
+        }
+        self.step.out_of_turn_from = now.mono + keepalive * OUT_OF_TURN;
+        self.beat(now);
+        self.next_beat = now.mono + keepalive + GRACE;
+    }
+}

@@ -1,0 +1,205 @@
+//! The starts, stops and looks that the core has ordered. The master does those of our own `IPaddr` itself; scripts do the rest.
+
+use super::Master;
+use crate::address::agent::{Action, Agent, LEASE_SECONDS};
+use crate::address::resident::Resident;
+use crate::address::{Spec, Survey};
+use crate::base::ids::{JobId, NodeName, ResourceName};
+use crate::base::paths;
+use crate::base::time::{Duration, Instant};
+use crate::conf::{GroupSpec, haresources};
+use crate::heartbeat::groups::group::ADDRESS_SCRIPTS;
+use crate::heartbeat::process::link::ToCore;
+use crate::heartbeat::process::{say, state};
+use crate::scripts::job::{Command, Exit, Outcome, Verb};
+use crate::sys;
+use std::collections::VecDeque;
+use std::path::Path;
+
+/// After so much work on addresses, or on starting scripts, the master reads what has come meanwhile.
+const AT_A_STRETCH: Duration = Duration::from_millis(20);
+
+#[derive(Debug, Default)]
+pub(super) struct Orders {
+    /// Not looked at yet, or waiting for a script of an earlier core.
+    pub new: Vec<(JobId, Command)>,
+    addresses: VecDeque<(JobId, Command, Spec)>,
+    scripts: VecDeque<(JobId, Command)>,
+}
+
+impl Orders {
+    pub fn deadline(&self) -> Instant {
+        match self.addresses.is_empty() && self.scripts.is_empty() {
+            true => Instant::NEVER,
+            false => Instant::default(),
+        }
+    }
+}
+
+impl Master {
+    /// Addresses come first, since clients wait for them. A new master must know of all that does not end by itself: the held
+    /// groups are noted before a script, and before an address without a lease.
+    pub(super) fn run_orders(&mut self) {
+        self.sort_orders();
+        if self.cf.lease().is_none() {
+            self.note_held();
+        }
+        self.run_addresses();
+        self.note_held();
+        let until = sys::now() + AT_A_STRETCH;
+        while sys::now() < until
+            && let Some((job, command)) = self.orders.scripts.pop_front()
+        {
+            self.jobs.start(sys::now(), job, command);
+            self.leave_output_to_heir();
+        }
+        self.resident
+            .announce_again(sys::now(), &mut Survey::new(&mut self.netlink));
+    }
+
+    /// An order waits while a script of the same group still runs that a dead core or a dead master has ordered: two scripts
+    /// of a group never run at once, and `status` tells nothing about a start that is not over.
+    fn sort_orders(&mut self) {
+        if self.orders.new.is_empty() {
+            return;
+        }
+        let mut busy: Vec<ResourceName> = self.jobs.disowned().cloned().collect();
+        busy.extend(self.left.iter().map(|left| left.resource.clone()));
+        let groups = if busy.is_empty() { Vec::new() } else { self.groups() };
+        for (job, command) in std::mem::take(&mut self.orders.new) {
+            if busy
+                .iter()
+                .any(|other| may_disturb(&groups, &command.resource.name, other))
+            {
+                self.orders.new.push((job, command));
+                continue;
+            }
+            match (self.own_address(&command), command.verb) {
+                // The last one first: when the first address of a network goes, the kernel routes all others anew.
+                (Some(spec), Verb::Stop) => self.orders.addresses.push_front((job, command, spec)),
+                (Some(spec), Verb::Start | Verb::Status) => self.orders.addresses.push_back((job, command, spec)),
+                (None, _) => self.orders.scripts.push_back((job, command)),
+            }
+        }
+    }
+
+    /// Wrong arguments are left to the program, which has the words for them.
+    fn own_address(&self, command: &Command) -> Option<Spec> {
+        let (script, [address]) = (command.resource.script.as_str(), &command.resource.args[..]) else {
+            return None;
+        };
+        let is_ours = ADDRESS_SCRIPTS.contains(&script) && self.resident.stands_for(&paths::resource_d().join(script));
+        address.parse().ok().filter(|_| is_ours)
+    }
+
+    fn run_addresses(&mut self) {
+        let begun = sys::now();
+        let lifetime = self.cf.lease().map(|lease| lease.lifetime);
+        let mut survey = Survey::new(&mut self.netlink);
+        let (mut leased, mut others) = (Vec::new(), Vec::new());
+        while sys::now() < begun + AT_A_STRETCH
+            && let Some((job, command, spec)) = self.orders.addresses.pop_front()
+        {
+            let outcome = act(&mut self.resident, begun, &mut survey, &command, &spec, lifetime);
+            tell_log(&command, &outcome);
+            if let Some(core) = &mut self.core {
+                say::to_core(&mut core.link, &ToCore::Ended { job, outcome }, None);
+            }
+            // The core has the same priority, and may be waiting for this processor.
+            std::thread::yield_now();
+            let has_lease = matches!(survey.find(&spec), Ok(Some(held)) if held.address.valid.is_some());
+            match command.verb {
+                Verb::Start if has_lease => leased.push(spec.ip),
+                Verb::Start | Verb::Stop => others.push(spec.ip),
+                Verb::Status => {}
+            }
+        }
+        if !leased.is_empty() || !others.is_empty() {
+            self.leases.keeper().changed(&leased, &others);
+        }
+    }
+
+    fn note_held(&mut self) {
+        if !std::mem::take(&mut self.held_changed) {
+            return;
+        }
+        let held = self.held.clone();
+        self.state_writer.write("held groups", paths::held(), move || {
+            state::write_held(&held).inspect_err(|e| {
+                log::error!(
+                    "{} cannot be written ({e}): a new master would not know what is held",
+                    paths::held().display()
+                );
+            })
+        });
+    }
+
+    /// The resources of each line of haresources.
+    fn groups(&self) -> Vec<Vec<ResourceName>> {
+        let nodes: Vec<NodeName> = self.cf.normal_nodes().cloned().collect();
+        let parsed = haresources::parse(Path::new("haresources"), &self.texts.haresources, &nodes);
+        let groups = parsed.value.map_or_else(Vec::new, |h| h.groups);
+        let names = |g: GroupSpec| g.resources.into_iter().map(|r| r.name).collect();
+        groups.into_iter().map(names).collect()
+    }
+}
+
+/// Addresses of one `stretch` are announced again together.
+fn act(
+    resident: &mut Resident,
+    stretch: Instant,
+    survey: &mut Survey<'_>,
+    command: &Command,
+    spec: &Spec,
+    lifetime: Option<Duration>,
+) -> Outcome {
+    let begun = sys::now();
+    let (mut out, mut err) = (Vec::new(), Vec::new());
+    let mut agent = Agent {
+        name: &command.resource.script,
+        env: &|name| {
+            lifetime
+                .filter(|_| name == LEASE_SECONDS)
+                .map(|l| l.as_secs().to_string())
+        },
+        out: &mut out,
+        err: &mut err,
+    };
+    let action = match command.verb {
+        Verb::Start => Action::Start,
+        Verb::Stop => Action::Stop,
+        Verb::Status => Action::Status,
+    };
+    let code = resident.act(stretch, &mut agent, survey, spec, action);
+    Outcome {
+        exit: Exit::Code(code.into()),
+        output: String::from_utf8_lossy(&[err, out].concat()).into_owned(),
+        took: sys::now() - begun,
+    }
+}
+
+/// The lines that the script would have got.
+fn tell_log(command: &Command, outcome: &Outcome) {
+    let Exit::Code(code) = outcome.exit else { return };
+    let level = match command.verb {
+        Verb::Status => log::Level::Debug,
+        Verb::Start | Verb::Stop if code == 0 => log::Level::Info,
+        Verb::Start | Verb::Stop => log::Level::Warn,
+    };
+    let (resource, verb) = (&command.resource, command.verb.as_str());
+    let title = format!("resource {} {verb}", resource.name);
+    for line in outcome.output.lines().filter(|_| command.verb != Verb::Status) {
+        log::info!("{title}: {line}");
+    }
+    let script = paths::resource_d().join(&resource.script);
+    let called = format!("{} {} {verb}", script.display(), resource.args.join(" "));
+    let took = outcome.took.as_secs_f32();
+    log::log!(level, "{title}: {called}: exit code {code} after {took:.3} s");
+}
+
+/// Whether the two may be of one group. A resource that haresources no longer has may be of any.
+fn may_disturb(groups: &[Vec<ResourceName>], a: &ResourceName, b: &ResourceName) -> bool {
+    let of = |name: &ResourceName| groups.iter().filter(|g| g.contains(name)).count();
+    let together = groups.iter().any(|g| g.contains(a) && g.contains(b));
+    together || of(a) == 0 || of(b) == 0
+}

@@ -1,0 +1,205 @@
+//! Leases by nf_tables, and faults in which both machines live: only the beats are lost, one way is dead, a cable is out.
+
+use crate::cluster::{Cluster, Setup, VIP};
+use ha::lab::{CLIENT, Watcher};
+
+const NODES: [&str; 2] = ["hello", "web"];
+const SITE: &str = "nft 'add table inet site; add chain inet site in { type filter hook input priority 0; }; add rule inet site in tcp dport 23 drop'";
+
+fn rules(c: &Cluster) -> String {
+    c.shell("hello", "nft list ruleset").good("nft")
+}
+
+fn has(c: &Cluster, node: &str, address: &str) -> bool {
+    c.shell(node, "ip -o addr").out.contains(&format!(" {address}/"))
+}
+
+fn lose_beats(c: &Cluster) {
+    for node in NODES {
+        c.shell(node, "iptables -A INPUT -p udp --dport 694 -j DROP")
+            .good("iptables");
+    }
+}
+
+#[test]
+fn after_a_kill_nobody_finds_two_owners_and_nothing_stays_but_the_rules_of_the_site() {
+    let Some(c) = Setup::default().started("gate-kill") else {
+        return;
+    };
+    c.wait_log("hello", "addresses are served for 1485 ms");
+    let watcher = c.watch(VIP);
+    c.wait_owner(&watcher, "hello", 0);
+    // A site saves and loads its rules with ours among them, and loads others without.
+    c.shell(
+        "hello",
+        "rules=$(nft list ruleset) && echo \"flush ruleset; $rules\" | nft -f -",
+    )
+    .good("saved and loaded");
+    c.shell("hello", &format!("nft flush ruleset && {SITE}")).good("nft");
+    let site = c.shell("hello", "nft list table inet site").good("nft");
+    c.wait("it is in both sets of both tables", || {
+        rules(&c).matches("10.77.0.100").count() == 4
+    });
+    let since = Watcher::now();
+    c.lab.kill("hello").expect("killed");
+    c.wait_owner(&watcher, "web", since);
+    c.wait("address and elements are gone", || {
+        !has(&c, "hello", "10.77.0.100") && !rules(&c).contains("10.77.0.100")
+    });
+    watcher.settle();
+    assert_eq!(watcher.doubles(since), []);
+    c.lab.stop("hello").expect("hb_lab runs");
+    assert_eq!(rules(&c), site, "a stop after the kill");
+    c.start("hello");
+    c.wait_owner(&watcher, "hello", Watcher::now());
+    c.stop("hello");
+    assert_eq!(rules(&c), site, "an orderly stop");
+}
+
+#[test]
+fn an_address_of_either_family_is_shut_after_a_kill_and_open_when_it_is_set_by_hand() {
+    for (address, spec) in [
+        ("10.77.0.100", "10.77.0.100"),
+        ("fd00::64", "fd00:0:0:0:0:0:0:64/64/eth0"),
+    ] {
+        let script = if address.contains(':') { "IPv6addr" } else { "IPaddr" };
+        let Some(c) = Setup::haresources(&format!("hello {script}::{spec}\n")).make("gate-hand") else {
+            return;
+        };
+        c.shell(CLIENT, "ip addr replace fd00::99/64 dev eth0 nodad").good("ip");
+        let answers = || c.run(CLIENT, &["ping", "-c1", "-W0.3", address]).code == Some(0);
+        c.start("hello");
+        c.wait("it answers", answers);
+        c.wait("it is behind the gate", || rules(&c).matches(address).count() >= 2);
+        c.lab.kill("hello").expect("killed");
+        // The kernel would end both before a slow machine has looked.
+        let (family, prefix) = if address.contains(':') {
+            ("ip6", "64 nodad")
+        } else {
+            ("ip", "24")
+        };
+        let element = format!("element {family} heartbeat leased {{ {address} }}");
+        let keep = format!(
+            "nft 'add {element}; delete {element}; add {element}' && ip addr replace {address}/{prefix} dev eth0 valid_lft 99 preferred_lft 99"
+        );
+        c.shell("hello", &keep).good("kept");
+        c.wait("it is shut", || !answers());
+        assert!(has(&c, "hello", address));
+        c.run("hello", &[&c.program("IPaddr"), spec, "start"]).good("by hand");
+        c.wait("it answers again", answers);
+    }
+}
+
+#[test]
+fn an_owner_whose_beats_are_lost_keeps_its_address_until_it_dies() {
+    let Some(c) = Setup::default().started("gate-beats") else {
+        return;
+    };
+    let watcher = c.watch(VIP);
+    c.wait_owner(&watcher, "hello", 0);
+    let since = Watcher::now();
+    lose_beats(&c);
+    c.wait_log("web", "its node is not heard, but still serves its addresses");
+    c.wait_owner(&watcher, "hello", Watcher::now() + 2_000_000);
+    assert_eq!(watcher.timeline().owners(since), ["hello"]);
+    c.lab.kill("hello").expect("killed");
+    c.wait_owner(&watcher, "web", since);
+    assert_eq!(watcher.doubles(since), []);
+}
+
+#[test]
+fn without_leases_the_node_that_came_second_answers_no_announcement() {
+    let setup = Setup {
+        more: "vip_lease off\n".into(),
+        ..Setup::default()
+    };
+    let Some(c) = setup.started("gate-none") else { return };
+    assert_eq!(rules(&c), "");
+    lose_beats(&c);
+    c.wait_log("hello", "announcing it as ours");
+    c.wait_log("web", "that it has it");
+    assert!(!c.log("web").contains("announcing it as ours"), "{}", c.log("web"));
+}
+
+#[test]
+fn an_owner_that_nobody_hears_lets_go_and_has_its_group_back_afterwards() {
+    let Some(c) = Setup::default().started("one-way") else {
+        return;
+    };
+    let watcher = c.watch(VIP);
+    c.wait_owner(&watcher, "hello", 0);
+    c.lab.cut_one_way("hello", "web").expect("cut");
+    c.wait_owner(&watcher, "web", Watcher::now());
+    c.wait_log("hello", "node web has it too and does not hear this node");
+    c.lab.heal().expect("healed");
+    c.wait_owner(&watcher, "hello", Watcher::now());
+}
+
+#[test]
+fn a_node_without_carrier_and_peers_has_no_address_until_its_cable_is_back() {
+    let Some(c) = Setup::default().make("unplugged") else {
+        return;
+    };
+    for node in NODES {
+        c.shell(
+            node,
+            "ip link add eth5 up type veth peer name plug && ip link set plug up",
+        )
+        .good("ip");
+        c.lab
+            .write(node, "ha.d/haresources", "hello 10.5.0.9/24/eth5\n")
+            .expect("written");
+        c.start(node);
+    }
+    c.all_active(&NODES);
+    c.wait("it is set", || has(&c, "hello", "10.5.0.9"));
+    c.shell("hello", "ip link set plug down").good("ip");
+    c.lab.power_off("web").expect("off");
+    c.wait("it is gone", || !has(&c, "hello", "10.5.0.9"));
+    c.shell("hello", "ip link set plug up").good("ip");
+    c.wait("it is back", || has(&c, "hello", "10.5.0.9"));
+}
+
+#[test]
+fn a_script_that_the_site_has_put_in_the_place_of_ipaddr_is_run() {
+    let Some(c) = Setup::default().started("own-ipaddr") else {
+        return;
+    };
+    for node in NODES {
+        std::fs::remove_file(c.lab.files(node).ha_d().join("resource.d/IPaddr")).expect("the link");
+    }
+    c.recorder_in("ha.d/resource.d", "IPaddr", &format!("{} \"$@\"", c.program("IPaddr")));
+    c.run("hello", &["hb_standby"]).good("hb_standby");
+    assert_eq!(c.calls("web"), ["IPaddr 10.77.0.100 start"]);
+}
+
+#[test]
+fn a_thousand_groups_are_handed_over_and_taken_over() {
+    let setup = Setup {
+        deadtime: "5",
+        ..Setup::default()
+    };
+    let Some(c) = setup.make("thousand") else { return };
+    let lines: String = (0..1000)
+        .map(|n| format!("hello 10.78.{}.{}/16/eth0\n", 1 + n / 250, 1 + n % 250))
+        .collect();
+    for node in NODES {
+        c.lab.write(node, "ha.d/haresources", &lines).expect("written");
+        c.start(node);
+    }
+    let count = |node| c.shell(node, "ip -o addr").out.matches("inet 10.78.").count();
+    c.wait("hello has all", || count("hello") == 1000);
+    c.all_active(&NODES);
+    c.run("hello", &["hb_standby"]).good("hb_standby");
+    assert_eq!(NODES.map(count), [0, 1000]);
+    assert_eq!(c.status("web").get("groups").items().len(), 1000);
+    c.lab.power_off("web").expect("off");
+    c.wait("hello has all again", || count("hello") == 1000);
+    for log in NODES.map(|node| c.log(node)) {
+        let bad: Vec<&str> = log
+            .lines()
+            .filter(|l| l.contains("ERROR") || l.contains("CRIT"))
+            .collect();
+        assert!(bad.is_empty(), "{bad:#?}");
+    }
+}

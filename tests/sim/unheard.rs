@@ -1,0 +1,203 @@
+//! Nodes that live and are not heard: lost packets, questions that somebody has recorded, a way that is dead.
+
+use crate::model::plan::Config;
+use crate::model::{Fault, Sim};
+use ha::base::time::Duration;
+use ha::heartbeat::groups::Set;
+
+fn run(sim: &mut Sim, millis: u64) {
+    sim.run_for(Duration::from_millis(millis))
+        .unwrap_or_else(|why| panic!("{why}"));
+}
+
+fn settled(seed: u64, config: Config) -> Sim {
+    let mut sim = Sim::started(seed, config);
+    run(&mut sim, 30_000 + seed * 37);
+    sim.check_settled().unwrap_or_else(|why| panic!("{why}"));
+    sim
+}
+
+fn loss(loss: u8) -> Fault {
+    Fault::Weather {
+        loss,
+        repeats: 0,
+        delay: Duration::from_millis(1),
+        jitter: Duration::ZERO,
+    }
+}
+
+fn has(packet: &[u8], text: &str) -> bool {
+    String::from_utf8_lossy(packet).contains(text)
+}
+
+#[test]
+fn a_third_of_all_packets_is_lost_for_ten_minutes_and_nobody_is_given_up() {
+    for nodes in [2, 3] {
+        let mut sim = settled(1, Config::quick(nodes));
+        assert_eq!(
+            sim.counter(0, "beats_asked_for"),
+            0,
+            "nothing is asked while beats arrive"
+        );
+        sim.fault(loss(30));
+        run(&mut sim, 600_000);
+        assert_eq!((0..nodes).map(|n| sim.counter(n, "deaths")).sum::<u64>(), 0);
+    }
+}
+
+#[test]
+fn a_flood_of_recorded_questions_draws_few_beats_and_soon_none_and_forged_ones_never() {
+    let mut sim = settled(2, Config::quick(2));
+    sim.record();
+    sim.fault(Fault::Cut {
+        net: None,
+        from: 0,
+        to: 1,
+    });
+    run(&mut sim, 300);
+    sim.fault(Fault::PowerOff(1));
+    run(&mut sim, 10);
+    let (medium, question) = sim
+        .recorded()
+        .iter()
+        .find(|(_, p)| has(p, "hb_late"))
+        .expect("n2 has asked")
+        .clone();
+    let mut forged = question.to_vec();
+    let at = forged.windows(3).position(|w| w == b"ts=").expect("its time");
+    forged[at + 3] ^= 1;
+    let flood = |sim: &mut Sim, packet: &[u8]| {
+        let before = sim.counter(0, "beats_asked_for");
+        for _ in 0..500 {
+            sim.inject(0, medium, packet.into());
+            run(sim, 1);
+        }
+        sim.counter(0, "beats_asked_for") - before
+    };
+    assert!((1..=21).contains(&flood(&mut sim, &question)));
+    assert_eq!(sim.counter(0, "deaths"), 1, "a question keeps nobody alive");
+    assert_eq!(flood(&mut sim, &forged), 0);
+    run(&mut sim, 6000);
+    assert_eq!(flood(&mut sim, &question), 0);
+}
+
+#[test]
+fn a_classic_is_not_asked() {
+    let mut sim = settled(
+        3,
+        Config {
+            classic: &[1],
+            ..Config::quick(2)
+        },
+    );
+    sim.record();
+    sim.fault(Fault::PowerOff(1));
+    run(&mut sim, 2000);
+    assert!(!sim.recorded().iter().any(|(_, p)| has(p, "hb_late")));
+}
+
+#[test]
+fn one_dead_way_ends_in_one_owner_and_afterwards_all_goes_home() {
+    for (nodes, deaf) in [(2, &[1][..]), (3, &[1]), (3, &[1, 2])] {
+        for seed in 0..10 {
+            let mut sim = settled(seed, Config::quick(nodes));
+            deaf.iter().for_each(|to| {
+                sim.fault(Fault::Cut {
+                    net: None,
+                    from: 0,
+                    to: *to,
+                })
+            });
+            run(&mut sim, 1000);
+            let starts = sim.starts();
+            assert_eq!(sim.owners(0), [1], "{}", sim.report("after two deadtimes"));
+            run(&mut sim, 60_000);
+            assert_eq!(sim.starts(), starts, "{}", sim.report("nothing flaps"));
+            deaf.iter().for_each(|to| {
+                sim.fault(Fault::Mend {
+                    net: None,
+                    from: 0,
+                    to: *to,
+                })
+            });
+            run(&mut sim, 10_000);
+            assert_eq!(sim.owners(0), [0], "{}", sim.report("home"));
+        }
+    }
+}
+
+#[test]
+fn an_owner_that_a_third_node_hears_does_not_give_way_to_a_deaf_one() {
+    let mut sim = settled(4, Config::quick(3));
+    for from in [0, 2] {
+        sim.fault(Fault::Cut { net: None, from, to: 1 });
+    }
+    run(&mut sim, 10_000);
+    assert!(sim.owners(0).contains(&0));
+}
+
+#[test]
+fn two_whose_clocks_were_both_set_back_while_they_were_apart_find_each_other() {
+    let mut sim = settled(5, Config::quick(2));
+    for (from, to) in [(0, 1), (1, 0)] {
+        sim.fault(Fault::Cut { net: None, from, to });
+        sim.fault(Fault::ClockStep {
+            node: from,
+            seconds: -3600,
+        });
+        sim.at(sim.now() + Duration::from_secs(20), Fault::Mend { net: None, from, to });
+    }
+    run(&mut sim, 30_000);
+    sim.check_settled().unwrap_or_else(|why| panic!("{why}"));
+}
+
+#[test]
+fn a_standby_right_after_a_failback_lasts() {
+    let mut sim = settled(6, Config::quick(2));
+    for fault in [Fault::PowerOff(0), Fault::Start(0), Fault::Standby(0, Set::ALL)] {
+        sim.fault(fault);
+        run(&mut sim, 3000);
+    }
+    run(&mut sim, 20_000);
+    assert_eq!(sim.owners(0), [1]);
+}
+
+/// Bytes on the wire while so many groups move. None may be on two nodes for a moment.
+fn moved(seed: u64, nodes: usize, groups: usize, lost: u8) -> usize {
+    let line = |n| (0, &*vec![&*format!("10.1.{}.{}", n / 200, 1 + n % 200).leak()].leak());
+    let mut sim = settled(
+        seed,
+        Config {
+            groups: (0..groups).map(line).collect(),
+            strict: true,
+            ..Config::slow(nodes)
+        },
+    );
+    sim.record();
+    sim.fault(loss(lost));
+    sim.fault(Fault::Standby(0, Set::ALL));
+    run(&mut sim, 1000);
+    let bytes = sim.recorded().iter().map(|(_, packet)| packet.len()).sum();
+    sim.fault(loss(0));
+    run(&mut sim, 20_000);
+    sim.check_settled().unwrap_or_else(|why| panic!("{why}"));
+    assert!(
+        (0..groups).all(|g| sim.owners(g) == [1]),
+        "{}",
+        sim.report("all have moved")
+    );
+    bytes
+}
+
+#[test]
+fn ten_times_the_groups_move_with_less_than_twelve_times_the_traffic() {
+    let (few, many) = (moved(1, 2, 25, 0), moved(1, 2, 250, 0));
+    assert!(many < few * 12, "{few} and {many} bytes");
+}
+
+#[test]
+fn a_change_that_is_lost_gives_no_group_two_owners() {
+    for seed in 0..40 {
+        moved(seed, 2 + seed as usize % 2, if seed < 4 { 120 } else { 20 }, 20);
+    }
+}
