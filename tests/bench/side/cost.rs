@@ -102,7 +102,18 @@ pub fn run(bench: &Bench) {
     // VRRP's three beats and 56/256 make its own 1 s and 100 ms.
     for (word, dead, beat) in [("1 s", 3220, 1000), ("100 ms", 322, 100)] {
         thread::scope(|scope| {
-            for kind in kinds(Pace { beat, dead }) {
+            // With this deadtime the lease needs no gate, which each beat would renew.
+            let long = Kind {
+                program: Program::Ours,
+                pace: Pace { beat, dead: 2000 },
+                media: 1,
+            };
+            let long = (dead < 2000).then_some((long, "100 ms, deadtime 2 s"));
+            for (kind, word) in kinds(Pace { beat, dead })
+                .into_iter()
+                .map(|kind| (kind, word))
+                .chain(long)
+            {
                 scope.spawn(move || {
                     if let Err(e) = steady(bench, kind, word) {
                         let why = format!("cost, {}, beat {word}, {} media: {e}", kind.program, kind.media);
@@ -210,6 +221,7 @@ fn steady(bench: &Bench, kind: Kind, word: &str) -> io::Result<()> {
     let sum = |all: &[Process], of: fn(&Process) -> u64| all.iter().map(of).sum::<u64>();
     let grown = |of: fn(&Process) -> u64| sum(&after, of).saturating_sub(sum(&before, of)) as f64 / passed;
     add("CPU", "ms a minute", grown(|p| p.cpu) / 1e6);
+    add("wake-ups", "a minute", grown(|p| p.willing));
     add("context switches", "a minute", grown(|p| p.willing + p.unwilling));
     if kind.program == Program::Ours && kind.media == 1 {
         for now in &after {

@@ -121,7 +121,12 @@ impl Bench {
 
     /// Both nodes run, the first has the address.
     pub fn settled(&self, kind: Kind) -> io::Result<Pair> {
-        let pair = Pair::make(&self.place, kind)?;
+        self.settled_with(kind, "")
+    }
+
+    /// The same with further lines of ha.cf.
+    pub fn settled_with(&self, kind: Kind, ha_cf: &str) -> io::Result<Pair> {
+        let pair = Pair::with(&self.place, kind, &NODES.map(str::to_owned), ha_cf)?;
         let watch = pair.lab.watch(ADDRESS)?;
         for node in NODES {
             pair.start(node)?;

@@ -13,8 +13,11 @@ mod model;
 mod owners;
 mod plot;
 mod programs;
+mod race;
 mod results;
+mod scale;
 mod weather;
+mod witness;
 mod work;
 
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
@@ -30,13 +33,17 @@ use std::time::{Duration, Instant};
 /// A stage: its name, and what does it.
 type Stage = (&'static str, fn(&Bench, &ArgMatches));
 
-const STAGES: [Stage; 8] = [
+const STAGES: [Stage; 12] = [
     ("gaps", |bench, _| gaps::run(bench)),
     ("owners", |bench, _| owners::run(bench)),
     ("crm", |bench, _| crm::run(bench)),
     ("loss", |bench, _| weather::loss(bench)),
     ("junk", |bench, _| weather::junk(bench)),
     ("busy", |bench, _| weather::busy(bench)),
+    ("moves", |bench, _| race::moves(bench)),
+    ("faults", |bench, _| race::faults(bench)),
+    ("calm", |bench, _| race::calm(bench)),
+    ("scale", |bench, _| scale::run(bench)),
     ("cost", |bench, _| cost::run(bench)),
     ("work", |bench, matches| {
         work::run(bench, matches.get_one::<PathBuf>("valgrind").map(PathBuf::as_path));
@@ -69,7 +76,7 @@ fn arguments() -> Command {
         .arg(number("loss", "60", "seconds in which 30 % of the packets are lost"))
         .arg(number("junk", "10", "seconds of each kind of junk"))
         .arg(number("busy", "30", "seconds beside a load that keeps all cores busy"))
-        .arg(number("minutes", "18", "nothing new is begun after so many minutes"))
+        .arg(number("minutes", "45", "nothing new is begun after so many minutes"))
         .arg(
             Arg::new("only")
                 .long("only")
@@ -182,6 +189,9 @@ fn measure(matches: &ArgMatches, out: &Path) -> io::Result<()> {
         fs::write(file("md"), &table)?;
         let title = format!("{}, {}", occasion.date, occasion.machine);
         fs::write(file("svg"), plot::svg(&title, &bench.results))?;
+        if let Some(curves) = scale::svg(&bench.results) {
+            fs::write(out.join("scale.svg"), curves)?;
+        }
         Ok(table)
     };
     fs::create_dir_all(out).map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", out.display())))?;

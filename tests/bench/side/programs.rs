@@ -89,7 +89,7 @@ impl Pace {
 pub fn fastest(program: Program) -> Pace {
     match program {
         Program::Classic => Pace::of(250),
-        Program::Ours | Program::Keepalived => Pace::of(200),
+        Program::Ours | Program::Keepalived => Pace { beat: 20, dead: 115 },
         Program::Ucarp => Pace::of(3000),
         // Compared at one pace only.
         Program::OurCrm | Program::OurCrmScript | Program::Pacemaker => Pace::of(1000),
@@ -102,6 +102,16 @@ pub struct Kind {
     pub program: Program,
     pub pace: Pace,
     pub media: usize,
+}
+
+impl Kind {
+    /// Milliseconds from the last beat until its sender counts as dead.
+    pub fn waits(self) -> f64 {
+        match self.program {
+            Program::Keepalived => f64::from(self.pace.advert()) * (3.0 + 56.0 / 256.0),
+            _ => self.pace.dead.into(),
+        }
+    }
 }
 
 /// Where things are on this machine.

@@ -5,6 +5,8 @@ use crate::lanes::Bench;
 use crate::programs::{ADDRESS, Kind, NODES, Pace, Pair, Program, fastest};
 use ha::lab::flood::{self, Source};
 use ha::lab::{Flood, Watcher};
+use ha::sys::namespace::let_die_with_us;
+use ha::sys::process;
 use std::io::{self, Read};
 use std::process::{Child, Command, Stdio};
 use std::thread::{self, sleep};
@@ -94,7 +96,7 @@ pub fn busy(bench: &Bench) {
             .into_iter()
             .map(|(what, kind, pair)| (what, kind, pair.join()))
             .collect();
-        let burners: Vec<Burner> = (0..load).filter_map(|_| Burner::start().ok()).collect();
+        let burners = Burner::start(load).inspect_err(|e| bench.results.failed(&format!("busy cores: no load: {e}")));
         for (what, kind, pair) in settled {
             scope.spawn(move || {
                 let failed = |why: &str| bench.results.failed(&format!("{what}, {}: {why}", kind.program));
@@ -115,23 +117,38 @@ pub fn busy(bench: &Bench) {
     eprintln!("busy cores: {:.0} s", bench.busy.as_secs_f32());
 }
 
-/// A loop that never ends, until it is dropped.
-struct Burner(Child);
+/// Loops that never end, until this is dropped. Each has a session of its own, as a daemon has: the kernel may share the
+/// processor out among sessions.
+#[derive(Debug)]
+pub struct Burner(Vec<Child>);
 
 impl Burner {
-    fn start() -> io::Result<Self> {
-        let mut command = Command::new("timeout");
-        command.args(["3600", "sh", "-c", "while :; do :; done"]);
-        command.stdin(Stdio::null()).spawn().map(Self)
+    pub fn start(many: usize) -> io::Result<Self> {
+        let mut all = Self(Vec::new());
+        for _ in 0..many {
+            let mut command = Command::new("setsid");
+            command
+                .args(["sh", "-c", "read go; while :; do :; done"])
+                .stdin(Stdio::piped());
+            all.0.push(let_die_with_us(&mut command).spawn()?);
+        }
+        urgently(|| all.0.iter_mut().for_each(|child| child.stdin = None));
+        Ok(all)
     }
 }
 
 impl Drop for Burner {
     fn drop(&mut self) {
-        // timeout hands SIGTERM on; its own end by SIGKILL would leave the loop alone.
-        let _ = Command::new("kill").arg(self.0.id().to_string()).status();
-        let _ = self.0.wait();
+        urgently(|| self.0.iter_mut().for_each(|child| drop(child.kill())));
+        self.0.iter_mut().for_each(|child| drop(child.wait()));
     }
+}
+
+/// Without waiting for the processor among the loops.
+fn urgently(work: impl FnOnce()) {
+    let _ = process::realtime(1);
+    work();
+    process::normal_priority();
 }
 
 /// Nothing else is done meanwhile.

@@ -1,0 +1,174 @@
+//! Ours and keepalived where milliseconds decide, and where the network fails only in part.
+
+use crate::lanes::{Bench, seen};
+use crate::programs::{ADDRESS, Kind, NODES, Pace, Pair, Program, fastest};
+use crate::weather::Burner;
+use crate::witness::{ARP, IP, Witness};
+use ha::lab::{CLIENT, Watcher};
+use std::io;
+use std::thread::{self, sleep};
+use std::time::Duration;
+
+const SECTION: &str = "Race";
+const BOTH: [Program; 2] = [Program::Ours, Program::Keepalived];
+/// keepalived cannot be told 1 s: at a beat of 310 ms it waits 997.8 ms.
+const SECOND: Pace = Pace { beat: 310, dead: 998 };
+const BUSY: usize = 200;
+const WATCHED: Duration = Duration::from_secs(10);
+
+type Figures = io::Result<Vec<(&'static str, &'static str, f64)>>;
+type Fault = fn(&Pair) -> Figures;
+
+fn measure(
+    bench: &Bench,
+    what: &str,
+    (program, pace): (Program, Pace),
+    ha_cf: &str,
+    fault: impl FnOnce(&Pair) -> Figures,
+) {
+    let kind = Kind {
+        program,
+        pace,
+        media: 1,
+    };
+    match bench.settled_with(kind, ha_cf).and_then(|pair| fault(&pair)) {
+        Ok(figures) => {
+            for (row, unit, value) in figures {
+                bench
+                    .results
+                    .add(SECTION, &format!("{what}: {row}"), unit, program, value);
+            }
+        }
+        Err(e) => bench.results.failed(&format!("{what}, {program}: {e}")),
+    }
+}
+
+/// One pair at a time.
+pub fn moves(bench: &Bench) {
+    for _ in 0..bench.runs {
+        for program in BOTH {
+            measure(bench, "idle", (program, SECOND), "", |pair| move_and_crash(pair, 0));
+            measure(bench, "200 busy processes", (program, SECOND), "", |pair| {
+                move_and_crash(pair, BUSY)
+            });
+            measure(bench, "fastest", (program, fastest(program)), "", |pair| {
+                crash(pair, &Witness::of(&pair.lab, NODES[1], IP)?)
+            });
+        }
+    }
+}
+
+fn move_and_crash(pair: &Pair, busy: usize) -> Figures {
+    let lab = &pair.lab;
+    let (giver, taker) = (Witness::of(lab, NODES[0], IP)?, Witness::of(lab, NODES[1], IP)?);
+    let watch = lab.watch(ADDRESS)?;
+    let _load = Burner::start(busy)?;
+    let since = Watcher::now();
+    pair.give()?;
+    taker.all_came(lab, 1)?;
+    let mut figures = vec![
+        ("planned move, client waits", "ms", seen(&watch, since).gap),
+        ("planned move, nobody has the address", "ms", taker.longest_away(&giver)),
+    ];
+    giver.noted().came.clear();
+    pair.take()?;
+    giver.all_came(lab, 1)?;
+    drop(giver);
+    taker.noted().came.clear();
+    figures.extend(crash(pair, &taker)?);
+    Ok(figures)
+}
+
+fn crash(pair: &Pair, taker: &Witness) -> Figures {
+    sleep(Duration::from_secs(1));
+    // For the other node this is a crash, and at once: on a busy machine processes take long to die.
+    pair.lab.cut_node(NODES[0])?;
+    let took = taker.since_last_beat(taker.all_came(&pair.lab, 1)?)?;
+    Ok(vec![
+        ("crash, last beat to address", "ms", took),
+        ("crash, of that after deadtime", "ms", took - pair.kind.waits()),
+    ])
+}
+
+/// All pairs at once: these take seconds.
+pub fn faults(bench: &Bench) {
+    let table: [(&str, Pace, &str, Fault); 6] = [
+        ("kill -9 of all, 1 s", SECOND, "", killed),
+        ("kill -9 of all, 200 ms", Pace::of(200), "", killed),
+        ("only beats lost", SECOND, "", |pair| deaf(pair, &NODES)),
+        ("only beats lost, no leases", SECOND, "vip_lease off\n", |pair| {
+            deaf(pair, &NODES)
+        }),
+        ("owner's beats lost", SECOND, "", |pair| deaf(pair, &NODES[1..])),
+        ("one-way loss", SECOND, "", |pair| {
+            watched(pair, WATCHED, || pair.lab.cut_one_way(NODES[0], NODES[1]))
+        }),
+    ];
+    for _ in 0..bench.runs {
+        thread::scope(|scope| {
+            for (what, pace, ha_cf, fault) in table {
+                for program in BOTH {
+                    scope.spawn(move || measure(bench, what, (program, pace), ha_cf, fault));
+                }
+            }
+        });
+    }
+}
+
+fn killed(pair: &Pair) -> Figures {
+    watched(pair, WATCHED, || pair.lab.kill(NODES[0]))
+}
+
+fn deaf(pair: &Pair, nodes: &[&str]) -> Figures {
+    const RULES: &str = "iptables -A INPUT -p udp --dport 694 -j DROP && iptables -A INPUT -p 112 -j DROP";
+    watched(pair, WATCHED, || {
+        nodes.iter().try_for_each(|node| pair.shell(node, RULES))
+    })
+}
+
+/// A client believes whoever has announced the address last.
+fn watched(pair: &Pair, time: Duration, fault: impl FnOnce() -> io::Result<()>) -> Figures {
+    // The announcements after the start are over then.
+    sleep(crate::cost::SETTLED);
+    let (watch, client) = (pair.lab.watch(ADDRESS)?, Witness::of(&pair.lab, CLIENT, ARP)?);
+    let since = Watcher::now();
+    fault()?;
+    sleep(time);
+    let two = seen(&watch, since).two;
+    let noted = client.noted();
+    let announced = noted
+        .frames
+        .iter()
+        .filter(|(_, f)| f[..6] == [0xff; 6] && f[28..32] == ADDRESS.octets());
+    let senders = announced.filter_map(|(_, f)| pair.lab.plan.owner_of(f[6..12].try_into().ok()?));
+    let mut nodes: Vec<&str> = [NODES[0]].into_iter().chain(senders).collect();
+    nodes.dedup();
+    Ok(vec![
+        ("two owners", "ms", two),
+        ("client changes its node", "times", (nodes.len() - 1) as f64),
+    ])
+}
+
+/// Nothing should happen: with 30 % loss, and then among busy processes.
+pub fn calm(bench: &Bench) {
+    for (what, time, loss, busy) in [
+        ("30 % loss", bench.loss, 30, 0),
+        ("200 busy processes", bench.busy, 0, BUSY / 4),
+    ] {
+        let fault = |pair: &Pair| {
+            let mut load = None;
+            watched(pair, time, || {
+                load = Some(Burner::start(busy)?);
+                pair.lab.loss(NODES[0], NODES[1], loss)
+            })
+        };
+        thread::scope(|scope| {
+            for program in BOTH {
+                for (name, pace) in [("1 s", SECOND), ("fastest", fastest(program))] {
+                    let what = format!("{what} for {} s, {name}", time.as_secs());
+                    scope.spawn(move || measure(bench, &what, (program, pace), "", fault));
+                }
+            }
+        });
+    }
+}

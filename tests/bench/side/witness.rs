@@ -1,0 +1,115 @@
+//! When addresses come and go in a node, and what it hears: finer than a client that asks every millisecond can tell.
+
+use ha::base::wire::route::Reply;
+use ha::lab::Lab;
+use ha::lab::handle::keeper_of;
+use ha::lab::timeline::Micros;
+use ha::sys::namespace::{Place, interface_index, now_micros};
+use ha::sys::netlink::{News, Told};
+use ha::sys::packet::PacketSocket;
+use ha::sys::poll::{Want, wait};
+use ha::sys::{self, process};
+use std::collections::BTreeMap;
+use std::io;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::thread;
+use std::time::Duration;
+
+pub const IP: u16 = 0x0800;
+pub const ARP: u16 = 0x0806;
+/// Above all that is measured.
+const PRIORITY: u8 = 50;
+
+#[derive(Debug, Default)]
+pub struct Noted {
+    /// The first news of each address.
+    pub came: BTreeMap<IpAddr, Micros>,
+    pub went: BTreeMap<IpAddr, Micros>,
+    pub frames: Vec<(Micros, Vec<u8>)>,
+}
+
+/// Ends when it is dropped.
+#[derive(Debug)]
+pub struct Witness(Arc<Mutex<Noted>>);
+
+impl Witness {
+    /// With the frames of one `ethertype` that come to eth0.
+    pub fn of(lab: &Lab, node: &str, ethertype: u16) -> io::Result<Self> {
+        let place = Place::of(keeper_of(&lab.plan, node)?)?;
+        let witness = Self(Arc::default());
+        let (noted, (begun, begins)) = (Arc::downgrade(&witness.0), mpsc::channel());
+        let thread = thread::spawn(move || -> io::Result<()> {
+            place.enter_network()?;
+            process::realtime(PRIORITY)?;
+            let news = News::without_renewals()?;
+            let wire = PacketSocket::receiver(interface_index("eth0")?, ethertype)?;
+            let _ = begun.send(());
+            while let Some(witness) = noted.upgrade().map(Self) {
+                wait(
+                    &[news.fd(), wire.fd()].map(Want::read),
+                    sys::now() + Duration::from_millis(100),
+                )?;
+                witness.note(now_micros(), &news, &wire)?;
+            }
+            Ok(())
+        });
+        match begins.recv() {
+            Ok(()) => Ok(witness),
+            Err(_) => Err(io::Error::other(format!("no witness in {node}: {:?}", thread.join()))),
+        }
+    }
+
+    fn note(&self, now: Micros, news: &News, wire: &PacketSocket) -> io::Result<()> {
+        let mut noted = self.noted();
+        if let Told::Of(replies) = news.read()? {
+            for reply in replies {
+                match reply {
+                    Reply::Address(a) if a.ip.is_ipv4() => noted.came.entry(a.ip).or_insert(now),
+                    Reply::AddressGone(a) => noted.went.entry(a.ip).or_insert(now),
+                    _ => continue,
+                };
+            }
+        }
+        noted.frames.extend(wire.receive(sys::now())?.map(|frame| (now, frame)));
+        Ok(())
+    }
+
+    pub fn noted(&self) -> MutexGuard<'_, Noted> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits until so many addresses have come; when the last one did.
+    pub fn all_came(&self, lab: &Lab, many: usize) -> io::Result<Micros> {
+        let came = lab.wait_for("the addresses come", crate::lanes::BOUND * 4, || {
+            self.noted().came.len() >= many
+        });
+        came.map_err(io::Error::other)?;
+        Ok(self.noted().came.values().copied().max().unwrap_or(0))
+    }
+
+    /// The longest time between the end of an address at `giver` and its beginning here, in milliseconds.
+    pub fn longest_away(&self, giver: &Self) -> f64 {
+        let (here, there) = (self.noted(), giver.noted());
+        let away = here
+            .came
+            .iter()
+            .filter_map(|(ip, came)| Some(came.saturating_sub(*there.went.get(ip)?)));
+        away.max().unwrap_or(0) as f64 / 1000.0
+    }
+
+    /// Milliseconds from the last beat or advertisement of the first node until `moment`.
+    pub fn since_last_beat(&self, moment: Micros) -> io::Result<f64> {
+        const VRRP: u8 = 112;
+        let is_beat = |f: &[u8]| {
+            f.get(26..30) == Some(&[10, 77, 0, 1]) && (f[23] == VRRP || f.windows(8).any(|w| w == b"t=status"))
+        };
+        let last = self
+            .noted()
+            .frames
+            .iter()
+            .rfind(|(_, frame)| is_beat(frame))
+            .map(|(at, _)| *at);
+        Ok(moment.saturating_sub(last.ok_or_else(|| io::Error::other("no beat was heard"))?) as f64 / 1000.0)
+    }
+}
