@@ -34,7 +34,9 @@ impl Watch {
         };
         let mut events = [EpollEvent::empty(); AT_ONCE];
         match self.0.wait(&mut events, timeout) {
-            Ok(0) | Err(Errno::EINTR) => Ok(Vec::new()),
+            Ok(0) => Ok(Vec::new()),
+            // After SIGCONT: what came meanwhile must be read before a timer is believed.
+            Err(Errno::EINTR) => self.wait(now()),
             Ok(count) => Ok(events[..count].iter().map(|e| e.data() as usize).collect()),
             Err(e) => Err(e.into()),
         }
