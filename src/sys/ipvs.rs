@@ -4,15 +4,9 @@ use super::netlink::next_datagram;
 use crate::base::wire::ipvs::{self, Change, Table};
 use crate::base::wire::netlink::{DONE, ERROR, Malformed, Message, messages, u32_at};
 use nix::errno::Errno;
-use nix::sys::socket::{
-    AddressFamily, MsgFlags, NetlinkAddr, SockFlag, SockProtocol, SockType, bind, send, setsockopt, socket, sockopt,
-};
-use nix::sys::time::TimeVal;
+use nix::sys::socket::{MsgFlags, SockProtocol, send};
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
-
-/// The kernel answers before `send` returns; this is for the case that it never does.
-const PATIENCE_SECONDS: i64 = 5;
 
 #[derive(Debug)]
 pub struct Ipvs {
@@ -28,15 +22,7 @@ fn malformed(e: Malformed) -> io::Error {
 impl Ipvs {
     /// `NotFound`: the kernel has none, or its module ip_vs is not loaded.
     pub fn open() -> io::Result<Self> {
-        let flags = SockFlag::SOCK_CLOEXEC;
-        let fd = socket(
-            AddressFamily::Netlink,
-            SockType::Raw,
-            flags,
-            SockProtocol::NetlinkGeneric,
-        )?;
-        bind(fd.as_raw_fd(), &NetlinkAddr::new(0, 0))?;
-        setsockopt(&fd, sockopt::ReceiveTimeout, &TimeVal::new(PATIENCE_SECONDS, 0))?;
+        let fd = super::netlink::open(SockProtocol::NetlinkGeneric)?;
         let mut ipvs = Self {
             fd,
             family: 0,

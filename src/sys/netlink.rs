@@ -93,11 +93,6 @@ impl Netlink {
         self.order(|sequence| route::new_address(sequence, address, existing))
     }
 
-    /// [`Self::renew_many`] of one.
-    pub fn renew(&mut self, address: &Address) -> io::Result<()> {
-        self.renew_many(std::slice::from_ref(address))
-    }
-
     /// Gives addresses another lifetime, with as few calls as can be. One that is not there is set.
     pub fn renew_many(&mut self, addresses: &[Address]) -> io::Result<()> {
         /// So many requests, and as many refusals, fit the buffers of a socket.
