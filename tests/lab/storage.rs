@@ -159,6 +159,9 @@ fn a_disk_that_hangs_stops_nothing() {
     let watcher = start(&c);
     c.run("hello", &["fsfreeze", "-f", &disk]).good("fsfreeze");
     let frozen = Frozen(&c, disk.clone());
+    for command in ["cl_status status --json", "hb_standby", "hb_takeover"] {
+        c.shell("hello", &format!("timeout 20 {command}")).good(command);
+    }
     hello_serves(&c, &watcher);
     drop(frozen);
     let logged = |text: &str| c.shell("hello", &format!("cat {log}/ha-log")).out.contains(text);
