@@ -115,6 +115,9 @@ struct Job {
     act: Act,
     after: Vec<Id>,
     course: Course,
+    /// A notification of steps that have been made. It goes out after an abort, too: no later plan has it, and agents
+    /// cause aborts themselves by what they write while they start or are promoted.
+    owed: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -174,6 +177,14 @@ impl Transition {
             act: act(input, &told, &action.what, &|rc| format!("{id}:{number}:{rc}:{run}")),
             after: action.after.clone(),
             course: Course::Waits,
+            owed: !action.after.is_empty()
+                && matches!(
+                    action.what,
+                    What::Run {
+                        task: Task::Notify { after: true, .. },
+                        ..
+                    }
+                ),
         };
         Self {
             number,
@@ -294,7 +305,7 @@ impl Transition {
                 Act::Cancel(on, ..) | Act::Forget(on, _) => on == node,
                 Act::Nothing | Act::Fence(..) | Act::Release(_) | Act::Edit(_) => false,
             };
-            if there && matches!(job.course, Course::Runs { .. }) {
+            if there && matches!(job.course, Course::Runs { .. } | Course::Waits) {
                 job.course = Course::Failed;
             }
         }
@@ -348,7 +359,8 @@ impl Transition {
                 self.jobs[id].course = Course::Failed;
                 continue;
             }
-            if self.aborted.is_some() || !self.jobs[id].after.iter().all(|a| self.jobs[*a].course == Course::Done) {
+            let called_off = self.aborted.is_some() && !self.jobs[id].owed;
+            if called_off || !self.jobs[id].after.iter().all(|a| self.jobs[*a].course == Course::Done) {
                 continue;
             }
             if let Act::Nothing = self.jobs[id].act {

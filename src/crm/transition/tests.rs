@@ -379,17 +379,30 @@ fn lines_of_another_term_of_the_dc_are_news() {
 
 #[test]
 fn instances_are_told_of_each_other() {
+    told_of_the_start(None);
+}
+
+#[test]
+fn instances_are_told_of_a_start_during_which_something_has_changed() {
+    told_of_the_start(Some("a score"));
+}
+
+fn told_of_the_start(abort: Option<&str>) {
     let ms = format!(
         "<master id='ms'><meta_attributes id='m'><nvpair id='m1' name='notify' value='true'/></meta_attributes>{}</master>",
         dummy("d")
     );
     let mut play = Play::new(cib(&ms, &["n1", "n2"]));
     let mut transition = play.plan(0).unwrap();
-    let mut told = Vec::new();
+    let (mut told, mut starts) = (Vec::new(), 0);
     let mut open = transition.begin(play.now);
     while let Some(command) = open.pop() {
         match command {
             Command::Run { operation, .. } => {
+                starts += usize::from(operation.name == "start");
+                if let (2, Some(why)) = (starts, abort) {
+                    open.extend(transition.handle(play.now, Event::Abort(why.into())));
+                }
                 for line in play.end(&operation) {
                     let node = operation.node.clone();
                     open.extend(transition.handle(play.now, Event::Line { node, line }));
@@ -399,7 +412,7 @@ fn instances_are_told_of_each_other() {
                 told.push(operation.params);
                 open.extend(transition.handle(play.now, Event::Answered { id, good: true }));
             }
-            Command::Over(why) => assert_eq!(why, None),
+            Command::Over(why) => assert_eq!(why.as_deref(), abort),
             other => panic!("{other:?}"),
         }
     }
