@@ -199,7 +199,7 @@ pub struct Clones {
     pub promotable: Option<(usize, usize)>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Operation {
     pub name: String,
     pub interval: Duration,

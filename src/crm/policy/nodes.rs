@@ -53,7 +53,11 @@ pub(super) fn settings(cib: &Cib, now: Wall) -> Settings {
         stop_orphans: yes("stop-orphan-resources", true),
         cancel_orphan_actions: yes("stop-orphan-actions", true),
         // 20 s, as in every version of Pacemaker.
-        default_timeout: time("default-action-timeout").unwrap_or(Duration::from_secs(20)),
+        default_timeout: set_of(cib.section("op_defaults"), "meta_attributes", now)
+            .get("timeout")
+            .and_then(|t| words::interval(t))
+            .or(time("default-action-timeout"))
+            .unwrap_or(Duration::from_secs(20)),
         feature_set: cib.root().get("crm_feature_set").unwrap_or_default().to_owned(),
     }
 }

@@ -388,6 +388,32 @@ impl<'a> Unpacker<'a> {
                 operations.push(operation);
             }
         }
+        // Rules of op_defaults also give a time limit to operations that nobody has written down.
+        for name in [
+            "start",
+            "stop",
+            "promote",
+            "demote",
+            "notify",
+            "migrate_to",
+            "migrate_from",
+        ] {
+            let Some(section) = self.op_rules.filter(|_| operations.iter().all(|o| o.name != name)) else {
+                continue;
+            };
+            let operation = Some((name, Default::default()));
+            let defaults = pairs(
+                section.children_named("meta_attributes"),
+                Place { operation, ..resource },
+            );
+            let timeout = defaults.get("timeout").and_then(|t| words::interval(t));
+            operations.push(Operation {
+                name: name.to_owned(),
+                timeout,
+                enabled: true,
+                ..Operation::default()
+            });
+        }
         operations
     }
 }
