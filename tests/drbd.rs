@@ -195,3 +195,59 @@ proptest! {
         }
     }
 }
+
+/// The real drbdadm, told which module to expect: Debian's kernel has none of version 9.
+#[test]
+fn resources_volumes_and_the_peer_are_those_that_drbdadm_9_and_8_say() {
+    use ha::drbd::{configured, dopd::outdater};
+    const DRBDADM: &str = "/sbin/drbdadm";
+    if !Path::new(DRBDADM).exists() {
+        return eprintln!("SKIPPED: Debian's drbd-utils is not installed");
+    }
+    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("drbd.conf");
+    let me = ha::sys::files::host_name().unwrap();
+    for (version, ids) in [("9.1.0", ["node-id 0;", "node-id 1;"]), ("8.4.11", ["", ""])] {
+        let resource = |n: u32| {
+            format!(
+                "resource r{n} {{ handlers {{ fence-peer env; }}\n\
+             volume 5 {{ device minor 1{n}; disk /dev/none{n}; meta-disk internal; }}\n\
+             on {me} {{ {} address 127.0.0.1:779{n}; }} on other {{ {} address 127.0.0.2:779{n}; }} }}\n",
+                ids[0], ids[1]
+            )
+        };
+        std::fs::write(
+            &file,
+            format!("global {{ usage-count no; }}\n{}{}", resource(0), resource(1)),
+        )
+        .unwrap();
+        let ask = |words: &[&str]| {
+            let mut command = std::process::Command::new(DRBDADM);
+            command
+                .env("DRBD_DRIVER_VERSION_OVERRIDE", version)
+                .envs((version > "9").then_some(("DRBD_PEER_NODE_ID", "1")));
+            String::from_utf8(command.arg("-c").arg(&file).args(words).output().unwrap().stdout).unwrap()
+        };
+        let names = configured::resources(&format!("a warning stands first\n{}", ask(&["sh-resources"])));
+        assert_eq!(
+            names.iter().map(|n| n.as_str()).collect::<Vec<_>>(),
+            ["r0", "r1"],
+            "{version}"
+        );
+        assert_eq!(
+            configured::volumes(&ask(&["sh-minor", "r1"]), &ask(&["dump-xml", "r1"])),
+            [(5, 11)],
+            "{version}"
+        );
+        let told = ask(&["fence-peer", "r1"]);
+        let variable = |name: &str| {
+            told.lines()
+                .find_map(|l| Some(l.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
+        };
+        let order = outdater::parse(&[], variable).unwrap().unwrap();
+        assert_eq!(
+            (order.peer.as_str(), order.resource.as_str()),
+            ("other", "r1"),
+            "{version}"
+        );
+    }
+}

@@ -3,6 +3,7 @@
 //! * [`words`]: roles, connections and states of disks, by the words of DRBD 8.4 and 9;
 //! * [`row`]: one device seen from one node, towards one peer;
 //! * [`proc_file`], [`events`]: `/proc/drbd` of 8.4 and `drbdsetup events2` of both, as rows;
+//! * [`configured`]: the resources and volumes of drbd.conf;
 //! * [`generations`]: the identifiers of the data, and what two nodes' say about each other;
 //! * [`account`]: what one node has to tell about a resource, for the other node and for a person;
 //! * [`promotion`]: when drbddisk tries again, and when it says why not;
@@ -14,6 +15,7 @@
 //! discards data of a node that was not named.
 
 pub mod account;
+pub mod configured;
 pub mod dopd;
 pub mod events;
 pub mod generations;

@@ -23,7 +23,7 @@ Has heartbeat's dopd on node PEER mark its data of a DRBD resource outdated, and
 with the number that DRBD's fence-peer handler wants: 3 inconsistent, 4 outdated,
 5 unreachable, 6 primary, 20 not known, 21 asked already.
 
-  -p PEER      the node; without it DRBD_PEER of the environment
+  -p PEER      the node; without it DRBD_PEER_NODE_ID or DRBD_PEER of the environment
   -r RESOURCE  the resource; without it DRBD_RESOURCE of the environment
   -t SECONDS   time to wait; the default is 60
   -h, --help   this text
@@ -75,6 +75,8 @@ pub fn parse(args: &[String], env: impl Fn(&str) -> Option<String>) -> Result<Op
         let value = value.or_else(|| env(name)).filter(|v| !v.is_empty());
         value.ok_or(format!("neither {option} nor {name} in the environment is given"))
     };
+    // drbdadm 9 has the number of the peer, and a name for each number.
+    let peer = peer.or_else(|| env(&format!("DRBD_NODE_ID_{}", env("DRBD_PEER_NODE_ID")?)));
     let peer = given(peer, "DRBD_PEER", "-p")?;
     let resource = given(resource, "DRBD_RESOURCE", "-r")?;
     Ok(Some(Order {

@@ -4,6 +4,7 @@ use super::programs::{self, Fault, QUESTION};
 use crate::base::ids::NodeName;
 use crate::base::time::Wall;
 use crate::drbd::account::{Account, Mounted, Volume, unescaped};
+use crate::drbd::configured;
 use crate::drbd::dopd::DrbdName;
 use crate::drbd::generations::Generations;
 use crate::drbd::{Row, events, proc_file};
@@ -58,8 +59,7 @@ pub fn rows() -> Result<Vec<Row>, Fault> {
 /// Numbers of devices to names of resources, by drbd.conf.
 fn named(mut rows: Vec<Row>) -> Result<Vec<Row>, Fault> {
     for resource in configured()? {
-        let minors = programs::good("drbdadm", &["sh-minor", resource.as_str()], QUESTION)?;
-        for (volume, minor) in (0..).zip(minors.split_whitespace().filter_map(|m| m.parse::<u32>().ok())) {
+        for (volume, minor) in volumes(&resource)? {
             if let Some(row) = rows.iter_mut().find(|r| r.minor == Some(minor)) {
                 row.resource = resource.to_string();
                 row.volume = volume;
@@ -72,9 +72,16 @@ fn named(mut rows: Vec<Row>) -> Result<Vec<Row>, Fault> {
 /// The resources of drbd.conf for this host.
 pub fn configured() -> Result<Vec<DrbdName>, Fault> {
     let text = programs::good("drbdadm", &["sh-resources"], QUESTION)?;
-    // Warnings stand before them.
-    let line = text.lines().rfind(|l| !l.trim().is_empty()).unwrap_or("");
-    Ok(line.split_whitespace().filter_map(|w| w.parse().ok()).collect())
+    Ok(configured::resources(&text))
+}
+
+/// Number and minor of each volume of a resource in drbd.conf.
+fn volumes(resource: &DrbdName) -> Result<Vec<(u32, u32)>, Fault> {
+    let ask = |what| programs::good("drbdadm", &[what, resource.as_str()], QUESTION);
+    Ok(configured::volumes(
+        &ask("sh-minor")?,
+        &ask("dump-xml").unwrap_or_default(),
+    ))
 }
 
 /// Of one resource; none when it is not up.
@@ -89,11 +96,9 @@ pub fn all() -> Result<Vec<Row>, Fault> {
     let mut rows = rows()?;
     for name in configured()? {
         if !rows.iter().any(|r| r.resource == name.as_str()) {
-            let minors = programs::good("drbdadm", &["sh-minor", name.as_str()], QUESTION)?;
-            let minors = minors.split_whitespace().filter_map(|m| m.parse().ok());
             rows.extend(
-                (0..)
-                    .zip(minors)
+                volumes(&name)?
+                    .into_iter()
                     .map(|(volume, minor)| Row::unconfigured(name.as_str(), volume, Some(minor))),
             );
         }

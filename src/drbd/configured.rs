@@ -1,0 +1,26 @@
+//! What drbdadm says of drbd.conf.
+
+use super::dopd::DrbdName;
+
+/// `sh-resources`: version 8.4 prints one line, 9 a line for each. Warnings stand before them.
+pub fn resources(text: &str) -> Vec<DrbdName> {
+    let lines: Vec<&str> = text.trim_end().lines().collect();
+    let is_name = |line: &&&str| line.parse::<DrbdName>().is_ok();
+    let count = lines.iter().rev().take_while(is_name).count().max(1);
+    let words = lines[lines.len().saturating_sub(count)..]
+        .iter()
+        .flat_map(|l| l.split_whitespace());
+    words.filter_map(|w| w.parse().ok()).collect()
+}
+
+/// The minors of `sh-minor`, each behind the number of its volume. `dump-xml` has those in the same order, for each host.
+pub fn volumes(minors: &str, dump: &str) -> Vec<(u32, u32)> {
+    let numbers = dump
+        .split("<volume vnr=\"")
+        .skip(1)
+        .filter_map(|rest| rest.split('"').next()?.parse().ok());
+    numbers
+        .chain(0..)
+        .zip(minors.lines().filter_map(|m| m.trim().parse().ok()))
+        .collect()
+}
