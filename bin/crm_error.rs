@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 pub fn main() -> ExitCode {
-    ha::crm::tools::tool::main("crm_error", ha::crm::tools::node::crm_error)
+    ha::crm::tools::tool::main("crm_error", ha::crm::tools::error::run)
 }

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 pub fn main() -> ExitCode {
-    ha::crm::tools::tool::main("crm_master", ha::crm::tools::transient::crm_master)
+    ha::crm::tools::tool::main("crm_master", ha::crm::tools::attribute::crm_master)
 }

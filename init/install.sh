@@ -204,7 +204,7 @@ install_programs() {
 		esac
 		case $name in
 		cl_status | hb_lab) link_program "../lib/heartbeat/$name" "$PREFIX/bin/$name" ;;
-		heartbeat | meatclient | drbdctl | hb_* | crm | crm_* | crmadmin | cibadmin | attrd_updater | stonith_admin)
+		heartbeat | meatclient | drbdctl | hb_* | crm | crm_* | crmadmin | cibadmin | attrd_updater | stonith_admin | iso8601 | drbd-overview)
 			link_program "../lib/heartbeat/$name" "$PREFIX/sbin/$name"
 			;;
 		esac

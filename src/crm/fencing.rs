@@ -50,6 +50,17 @@ impl Fenced {
         }
     }
 
+    /// As Pacemaker's tools print it in XML.
+    pub fn to_event(&self) -> Element {
+        let mut event = self.to_element().with("origin", &self.by);
+        event.unset("number");
+        event.unset("at");
+        match self.state {
+            State::Pending => event.with("extended-status", "pending"),
+            State::Good | State::Failed(_) => event.with("completed", super::policy::rules::iso_text(self.at)),
+        }
+    }
+
     pub fn from_element(element: &Element) -> Option<Self> {
         let text = |name: &str| element.get(name).map(str::to_owned);
         Some(Self {

@@ -24,10 +24,15 @@ pub const CHANGED: &str = "crm-changed";
 pub mod code {
     pub const OK: u8 = 0;
     pub const ERROR: u8 = 1;
+    pub const BAD_PARAMETER: u8 = 2;
+    pub const UNIMPLEMENTED: u8 = 3;
+    /// By ACLs.
+    pub const DENIED: u8 = 4;
     pub const USAGE: u8 = 64;
     pub const BAD_DATA: u8 = 65;
     pub const NO_INPUT: u8 = 66;
     pub const UNAVAILABLE: u8 = 69;
+    pub const CANNOT_CREATE: u8 = 73;
     pub const IO: u8 = 74;
     pub const NOT_PERMITTED: u8 = 77;
     pub const INVALID: u8 = 78;
@@ -38,6 +43,9 @@ pub mod code {
     pub const UNSAFE: u8 = 107;
     pub const EXISTS: u8 = 108;
     pub const SEVERAL: u8 = 109;
+    pub const EXPIRED: u8 = 110;
+    pub const NOT_YET: u8 = 111;
+    pub const UNSATISFIED: u8 = 113;
     pub const TIMEOUT: u8 = 124;
 }
 
@@ -52,6 +60,8 @@ mod word {
     pub const NAME: &str = "name";
     pub const VALUE: &str = "value";
     pub const DAMPEN: &str = "dampen";
+    pub const DELAY: &str = "delay";
+    pub const PRIVATE: &str = "private";
     pub const SET: &str = "set";
     pub const CLASS: &str = "class";
     pub const PROVIDER: &str = "provider";
@@ -99,6 +109,10 @@ pub enum Request {
         node: String,
     },
     Attribute(Attribute),
+    /// The values of an attribute that are not in the CIB, as XML: private ones, and those that wait.
+    Unwritten {
+        name: String,
+    },
     /// Answered when nothing is being done and nothing is to be done.
     Idle,
     /// From now on a message of the kind [`CHANGED`] after each change.
@@ -137,6 +151,19 @@ pub struct Attribute {
     pub dampen: Duration,
     /// Id of the set it is in; by itself `status-` and the node's id.
     pub set: Option<String>,
+    pub delay: Delay,
+    /// Known to all nodes, but not in the CIB.
+    pub private: bool,
+}
+
+/// For which values [`Attribute::dampen`] holds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Delay {
+    #[default]
+    This,
+    ThisAndLater,
+    /// The request has no value.
+    Later,
 }
 
 /// The answer to [`Request::Cluster`].
@@ -203,6 +230,7 @@ impl Request {
         match self {
             Self::SignOn | Self::SignOff | Self::Cluster | Self::Cib { offset: 0 } => Left::Nothing,
             Self::Idle | Self::Watch | Self::Meta { .. } | Self::Fenced { .. } => Left::Nothing,
+            Self::Unwritten { .. } => Left::Nothing,
             Self::Cib { .. } | Self::Apply { last: false, .. } => Left::Part,
             Self::Apply { last: true, .. } | Self::Cleanup { .. } | Self::Refresh { .. } => Left::PerhapsAll,
             Self::Fail { .. } | Self::Attribute(_) | Self::NodeRemove { .. } => Left::PerhapsAll,
@@ -221,7 +249,10 @@ impl Request {
             Self::Cleanup { .. } => "crm-cleanup",
             Self::Refresh { .. } => "crm-refresh",
             Self::Fail { .. } => "crm-fail",
+            // An older crmd would take the missing value for a deletion.
+            Self::Attribute(a) if a.delay == Delay::Later => "crm-attr-delay",
             Self::Attribute(_) => "crm-attr",
+            Self::Unwritten { .. } => "crm-attr-values",
             Self::Idle => "crm-idle",
             Self::Watch => "crm-watch",
             Self::Meta { .. } => "crm-meta",
@@ -261,7 +292,14 @@ impl Request {
                     }
                 }
                 put(word::DAMPEN, &a.dampen.as_millis().to_string());
+                if a.delay == Delay::ThisAndLater {
+                    put(word::DELAY, "1");
+                }
+                if a.private {
+                    put(word::PRIVATE, "1");
+                }
             }
+            Self::Unwritten { name } => put(word::NAME, name),
             Self::Meta { class, provider, kind } => {
                 put(word::CLASS, class);
                 put(word::PROVIDER, provider);
@@ -320,12 +358,21 @@ impl Request {
                 rsc: must(word::RSC)?,
                 node: must(fields::NODE)?,
             },
-            "crm-attr" => Self::Attribute(Attribute {
+            "crm-attr-values" => Self::Unwritten {
+                name: must(word::NAME)?,
+            },
+            "crm-attr" | "crm-attr-delay" => Self::Attribute(Attribute {
                 name: must(word::NAME)?,
                 value: text(word::VALUE),
                 node: text(fields::NODE),
                 dampen: Duration::from_millis(number(word::DAMPEN)?),
                 set: text(word::SET),
+                delay: match (asked, m.get(word::DELAY)) {
+                    ("crm-attr-delay", _) => Delay::Later,
+                    (_, Some(_)) => Delay::ThisAndLater,
+                    (_, None) => Delay::This,
+                },
+                private: m.get(word::PRIVATE).is_some(),
             }),
             "crm-idle" => Self::Idle,
             "crm-watch" => Self::Watch,
@@ -548,7 +595,14 @@ mod tests {
                 rsc: "www".into(),
                 node: "n1".into(),
             },
+            Request::Unwritten { name: "lsn".into() },
             Request::Attribute(Attribute {
+                delay: Delay::Later,
+                ..Attribute::default()
+            }),
+            Request::Attribute(Attribute {
+                delay: Delay::ThisAndLater,
+                private: true,
                 name: "pingd".into(),
                 value: some(""),
                 node: some("n2"),

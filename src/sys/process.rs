@@ -467,6 +467,13 @@ pub fn distrust_environment() {
     }
 }
 
+/// The name and the meaning of an error number of the system.
+pub fn error_words(number: i32) -> Option<(String, String)> {
+    let name = Some(Errno::from_raw(number)).filter(|e| *e != Errno::UnknownErrno)?;
+    let text = io::Error::from_raw_os_error(number).to_string();
+    Some((format!("{name:?}"), text.split(" (os error").next()?.to_owned()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -5,7 +5,7 @@ use ha::crm::cib::Cib;
 use ha::crm::policy::unsupported::TABLE;
 use ha::crm::tools::client::Access;
 use ha::crm::tools::tool::{Outcome, Tool};
-use ha::crm::tools::{admin, attribute, mon, node, resource, ticket, transient, verify};
+use ha::crm::tools::{admin, attribute, error, mon, node, resource, ticket, transient, verify};
 
 fn tool(name: &str) -> Tool {
     match name {
@@ -16,12 +16,12 @@ fn tool(name: &str) -> Tool {
         "crm_attribute" => attribute::crm_attribute,
         "crm_standby" => attribute::crm_standby,
         "crm_failcount" => transient::crm_failcount,
-        "crm_master" => transient::crm_master,
+        "crm_master" => attribute::crm_master,
         "attrd_updater" => transient::attrd_updater,
         "crm_ticket" => ticket::run,
         "crm_node" => node::crm_node,
         "crmadmin" => node::crmadmin,
-        "crm_error" => node::crm_error,
+        "crm_error" => error::run,
         other => panic!("{other}"),
     }
 }
@@ -84,7 +84,7 @@ fn resources() {
         (&["crm_resource -i vip-instance_attributes-ip -p ip -v 9 -r vip"], 0,
          "Set 'vip' option: id=vip-instance_attributes-ip name=ip value=9\n"),
         (&["crm_resource -m -p target-role -v Stopped -r cl", "crm_resource -m -d target-role -r p_ping"], 0,
-         "Performing update of 'target-role' on 'cl', the parent of 'p_ping'\n\
+         "Performing delete of 'target-role' on 'cl', the parent of 'p_ping'\n\
           Deleted 'cl' option: id=cl-meta_attributes-target-role name=target-role\n"),
         (&["crm_resource -C -r www"], 0, "Cleaned up www on compute-1\n"),
         (&["crm_resource -C -r www -N compute-1", "crm_failcount -G -r www -N compute-1"], 0,
@@ -153,7 +153,7 @@ fn attributes() {
 fn the_state_as_a_result_of_pacemakers_tools() {
     let copy = Copy::new("result");
     let outcome = run("crm_mon --output-as=xml", Access::file("test", &copy.0));
-    let tree = ha::crm::cib::Element::parse(outcome.out.split_once('\n').unwrap().1).unwrap();
+    let tree = ha::crm::cib::Element::parse(&outcome.out).unwrap();
     assert_eq!((outcome.code, &*tree.name), (0, "pacemaker-result"));
     assert_eq!(
         tree.children.last().unwrap().to_bare(),

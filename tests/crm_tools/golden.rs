@@ -4,6 +4,8 @@ use super::{data, root};
 use ha::base::time::Wall;
 use ha::crm::cib::Cib;
 use ha::crm::policy::rules::iso_text;
+use ha::crm::status::choice::Choice;
+use ha::crm::status::layout::View;
 use ha::crm::status::layout::{Options, one_line, status};
 use ha::crm::status::status_xml;
 
@@ -134,7 +136,13 @@ fn programs_are_told_the_same() {
         };
         let now = Wall(1_795_248_900);
         let text = status(&cib, options, now, &iso_text);
-        let tree = status_xml::status(&cib, options, now, &iso_text);
+        let tree = status_xml::status(
+            &View::new(&cib, now),
+            &Choice::for_xml(options, true),
+            &[],
+            now,
+            &iso_text,
+        );
         for rsc in tree.walk().filter(|e| e.name == "resource") {
             let (agent, role) = (rsc.get("resource_agent").unwrap(), rsc.get("role").unwrap());
             let orphan = if rsc.get("orphaned") == Some("true") {
@@ -142,8 +150,14 @@ fn programs_are_told_the_same() {
             } else {
                 ""
             };
-            let line = format!("{}\t({agent}){orphan}:\t{role}", rsc.id());
-            assert!(text.contains(&line), "{name}: {line} is not in\n{text}");
+            let state = format!("\t({agent}){orphan}:\t{role}");
+            // Only the text numbers the instances of an anonymous clone.
+            let mut names = text.lines().filter_map(|l| Some(l.trim_start().split_once(&state)?.0));
+            assert!(
+                names.any(|n| n == rsc.id() || ha::crm::cib::words::plain(n) == rsc.id()),
+                "{name}: {}{state} is not in\n{text}",
+                rsc.id()
+            );
         }
         for failure in tree.walk().filter(|e| e.name == "failure") {
             let (key, node) = (failure.get("op_key").unwrap(), failure.get("node").unwrap());

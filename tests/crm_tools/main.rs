@@ -3,6 +3,7 @@
 mod commands;
 mod debian;
 mod golden;
+mod modern;
 
 use std::path::{Path, PathBuf};
 

@@ -9,9 +9,6 @@ fn debians_crmsh_configures_moves_stops_and_cleans_up() {
     if !std::path::Path::new(crmsh).exists() {
         return skipped("crmsh is not there: tests/crm_shell/packages gets it");
     }
-    if !std::path::Path::new("/usr/sbin/crm_diff").exists() {
-        return skipped("crm_diff of Debian's pacemaker-cli-utils is not installed");
-    }
     let Some(crm) = Crm::started("crm-debian", &TWO) else {
         return;
     };

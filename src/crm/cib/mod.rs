@@ -13,6 +13,7 @@
 //! not know are kept and written back.
 
 pub mod attributes;
+pub mod calendar;
 pub mod document;
 pub mod edit;
 pub mod schema;

@@ -94,6 +94,17 @@ impl Element {
         self
     }
 
+    /// For building: the element with one more attribute, if there is a value.
+    pub fn with_some(self, name: &str, value: Option<impl fmt::Display>) -> Self {
+        value.into_iter().fold(self, |element, value| element.with(name, value))
+    }
+
+    /// For building: the element with more children.
+    pub fn holding_all(mut self, children: impl IntoIterator<Item = Self>) -> Self {
+        self.children.extend(children);
+        self
+    }
+
     pub fn get(&self, name: &str) -> Option<&str> {
         self.attributes.get(name)
     }

@@ -1,30 +1,78 @@
-//! The part of XPath that is used with a CIB: steps with names or `*`, below (`/`) or anywhere below (`//`), each with
-//! conditions on attributes: `//nvpair[@name='ip']`, `/cib/configuration//op[@timeout]`, `//primitive[@id="a" and @class]`.
+//! The part of XPath 1.0 that is used with a CIB: paths of names, `*`, `.`, `..` and `@attribute`, joined by `|`. Their
+//! conditions have paths, positions, comparisons, `and`, `or`, and the functions of [`FUNCTIONS`].
 
 use super::xml::Element;
+use std::collections::BTreeSet;
 
 /// Where an element of the answer stands: it, and those around it, the outermost first.
 pub type Path<'a> = Vec<&'a Element>;
 
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct Step {
-    anywhere: bool,
-    /// `None` is `*`.
-    name: Option<String>,
-    conditions: Vec<Condition>,
+/// With the number of their arguments.
+pub const FUNCTIONS: [(&str, usize); 7] = [
+    ("not", 1),
+    ("count", 1),
+    ("contains", 2),
+    ("starts-with", 2),
+    ("last", 0),
+    ("position", 0),
+    ("name", 0),
+];
+/// Those that bind least first.
+const OPERATORS: [&[&str]; 4] = [&["or"], &["and"], &["!=", "<=", ">=", "=", "<", ">"], &["|"]];
+/// Bounds for the stack and the time of crmd, which reads the expressions of ACLs.
+const MOST_TERMS: usize = 100;
+const MOST_VISITS: usize = 20_000_000;
+
+enum Term<'t> {
+    Text(&'t str),
+    Number(f64),
+    /// An operator or a function.
+    Call(&'static str, Vec<Term<'t>>),
+    Path {
+        absolute: bool,
+        steps: Vec<Step<'t>>,
+    },
 }
 
-/// An attribute that must be there, with this value where one is given.
-type Condition = (String, Option<String>);
+struct Step<'t> {
+    anywhere: bool,
+    test: &'t str,
+    conditions: Vec<Term<'t>>,
+}
 
-/// Every element that the expression means, in the order of the document, each once. The error says what of the
-/// expression is not understood.
+/// Every element that the expression means, in the order of the document, each once; an attribute stands for its
+/// element. The error says what of the expression is not understood.
 pub fn find<'a>(root: &'a Element, expression: &str) -> Result<Vec<Path<'a>>, String> {
-    let steps = parse(expression)?;
-    let mut all = Vec::new();
-    let mut around = Vec::new();
-    walk(root, &steps, &mut around, &mut all);
-    Ok(all)
+    let mut parser = Parser {
+        rest: expression.trim_end(),
+        terms: 0,
+    };
+    let term = expression
+        .starts_with('/')
+        .then(|| parser.joined(OPERATORS.len() - 1))
+        .flatten();
+    let Some(term) = term.filter(|_| parser.rest.is_empty()) else {
+        let at = expression.trim_end().len() - parser.rest.len() + 1;
+        return Err(format!("{expression}: not understood from character {at} on"));
+    };
+    let mut tree = Tree {
+        nodes: vec![Node {
+            element: None,
+            parent: 0,
+            end: 0,
+        }],
+        visits: 0,
+    };
+    tree.add(root, 0);
+    tree.nodes[0].end = tree.nodes.len();
+    let found = tree.value(&term, (0, 1, 1)).found();
+    if tree.visits > MOST_VISITS {
+        return Err(format!(
+            "{expression}: looks at more than {MOST_VISITS} elements: use fewer //"
+        ));
+    }
+    let elements: BTreeSet<usize> = found.iter().map(|(at, _)| *at).filter(|at| *at > 0).collect();
+    Ok(elements.into_iter().map(|at| tree.path(at)).collect())
 }
 
 /// `/cib/configuration/resources/primitive[@id='www']`: leads to it again.
@@ -36,99 +84,245 @@ pub fn text(path: &[&Element]) -> String {
     path.iter().map(one).collect()
 }
 
-fn walk<'a>(element: &'a Element, steps: &[Step], around: &mut Path<'a>, all: &mut Vec<Path<'a>>) {
-    around.push(element);
-    if leads_to(around, steps) {
-        all.push(around.clone());
-    }
-    for child in &element.children {
-        walk(child, steps, around, all);
-    }
-    around.pop();
+struct Parser<'t> {
+    rest: &'t str,
+    terms: usize,
 }
 
-/// Whether the steps lead from the root to the last element of the path. From behind: the last step is that element.
-fn leads_to(path: &[&Element], steps: &[Step]) -> bool {
-    let (Some((element, above)), Some((step, before))) = (path.split_last(), steps.split_last()) else {
-        return path.is_empty() && steps.is_empty();
-    };
-    if !fits(element, step) {
-        return false;
+impl<'t> Parser<'t> {
+    fn eat(&mut self, word: &str) -> bool {
+        self.rest
+            .trim_start()
+            .strip_prefix(word)
+            .map(|rest| self.rest = rest)
+            .is_some()
     }
-    match step.anywhere {
-        false => leads_to(above, before),
-        true if before.is_empty() => true,
-        true => (0..above.len()).any(|n| leads_to(&above[..=n], before)),
+
+    fn word(&mut self) -> &'t str {
+        let rest = self.rest.trim_start();
+        let end = rest
+            .find(|c: char| !c.is_alphanumeric() && !"-_.@*".contains(c))
+            .unwrap_or(rest.len());
+        self.rest = &rest[end..];
+        &rest[..end]
     }
-}
 
-fn fits(element: &Element, step: &Step) -> bool {
-    let holds = |(name, value): &Condition| match value {
-        Some(value) => element.get(name) == Some(value),
-        None => element.get(name).is_some(),
-    };
-    step.name.as_ref().is_none_or(|n| *n == element.name) && step.conditions.iter().all(holds)
-}
-
-fn parse(expression: &str) -> Result<Vec<Step>, String> {
-    let refuse = |rest: &str| {
-        let at = expression.len() - rest.len() + 1;
-        Err(format!("{expression}: not understood from character {at} on"))
-    };
-    let (mut steps, mut rest) = (Vec::new(), expression.trim_end());
-    while !rest.is_empty() {
-        let Some(below) = rest.strip_prefix('/') else {
-            return refuse(rest);
+    fn joined(&mut self, level: usize) -> Option<Term<'t>> {
+        let Some(operators) = OPERATORS.get(level) else {
+            return self.term();
         };
-        let anywhere = below.starts_with('/');
-        rest = below.strip_prefix('/').unwrap_or(below);
-        let end = rest.find(['/', '[']).unwrap_or(rest.len());
-        let name = &rest[..end];
-        let is_name = |c: char| c.is_alphanumeric() || "-_.".contains(c);
-        if name.is_empty() || name != "*" && !name.chars().all(is_name) {
-            return refuse(rest);
+        let mut left = self.joined(level + 1)?;
+        while let Some(operator) = operators.iter().find(|o| self.eat(o)) {
+            left = Term::Call(operator, vec![left, self.joined(level + 1)?]);
         }
-        rest = &rest[end..];
-        let mut conditions = Vec::new();
-        while let Some(inside) = rest.strip_prefix('[') {
-            let Some((mut found, after)) = predicate(inside) else {
-                return refuse(rest);
-            };
-            conditions.append(&mut found);
-            rest = after;
-        }
-        steps.push(Step {
-            anywhere,
-            name: (name != "*").then(|| name.to_owned()),
-            conditions,
-        });
+        Some(left)
     }
-    if steps.is_empty() { refuse(rest) } else { Ok(steps) }
-}
 
-/// `@name='x' and @id]`, and what follows it.
-fn predicate(text: &str) -> Option<(Vec<Condition>, &str)> {
-    let (mut conditions, mut rest) = (Vec::new(), text);
-    loop {
-        rest = rest.trim_start().strip_prefix('@')?;
-        let end = rest.find(|c: char| !c.is_alphanumeric() && !"-_.".contains(c))?;
-        let name = rest[..end].to_owned();
-        rest = rest[end..].trim_start();
-        let value = match rest.strip_prefix('=') {
-            None => None,
-            Some(after) => {
-                let after = after.trim_start();
-                let quote = after.chars().next().filter(|c| ['"', '\''].contains(c))?;
-                let (value, after) = after[1..].split_once(quote)?;
-                rest = after.trim_start();
-                Some(value.to_owned())
+    fn term(&mut self) -> Option<Term<'t>> {
+        self.terms = Some(self.terms + 1).filter(|n| *n <= MOST_TERMS)?;
+        if let Some(quote) = ["'", "\""].into_iter().find(|q| self.eat(q)) {
+            let text;
+            (text, self.rest) = self.rest.split_once(quote)?;
+            return Some(Term::Text(text));
+        }
+        if self.eat("(") {
+            return self.joined(0).filter(|_| self.eat(")"));
+        }
+        let (before, word) = (self.rest, self.word());
+        if let Ok(number) = word.parse()
+            && word.ends_with(|c: char| c.is_ascii_digit())
+        {
+            return Some(Term::Number(number));
+        }
+        if self.eat("(") {
+            let (name, count) = FUNCTIONS.into_iter().find(|f| f.0 == word)?;
+            let arguments = (0..count)
+                .map(|i| (i == 0 || self.eat(",")).then(|| self.joined(0))?)
+                .collect::<Option<_>>()?;
+            return self.eat(")").then_some(Term::Call(name, arguments));
+        }
+        self.rest = before;
+        self.path()
+    }
+
+    fn path(&mut self) -> Option<Term<'t>> {
+        let (absolute, mut steps) = (self.eat("/"), Vec::new());
+        loop {
+            let (anywhere, test, mut conditions) = (self.eat("/"), self.word(), Vec::new());
+            let name = test.strip_prefix('@').unwrap_or(test);
+            if name.is_empty() || test != "*" && name.contains(['@', '*']) {
+                return None;
             }
-        };
-        conditions.push((name, value));
-        if let Some(after) = rest.strip_prefix(']') {
-            return Some((conditions, after));
+            // Nothing follows an attribute.
+            while name == test && self.eat("[") {
+                conditions.push(self.joined(0).filter(|_| self.eat("]"))?);
+            }
+            steps.push(Step {
+                anywhere,
+                test,
+                conditions,
+            });
+            if name != test || !self.eat("/") {
+                return Some(Term::Path { absolute, steps });
+            }
         }
-        rest = rest.strip_prefix("and")?;
+    }
+}
+
+/// Numbers of nodes, each with the value of the attribute that is meant.
+type Found<'a> = BTreeSet<(usize, &'a str)>;
+
+enum Value<'a> {
+    Found(Found<'a>),
+    Text(&'a str),
+    Number(f64),
+    Truth(bool),
+}
+
+impl<'a> Value<'a> {
+    fn found(self) -> Found<'a> {
+        if let Self::Found(all) = self { all } else { Found::new() }
+    }
+
+    fn holds(&self) -> bool {
+        match self {
+            Self::Found(all) => !all.is_empty(),
+            Self::Text(text) => !text.is_empty(),
+            Self::Number(number) => *number != 0.0,
+            Self::Truth(truth) => *truth,
+        }
+    }
+
+    fn texts(&self) -> Vec<String> {
+        match self {
+            Self::Found(all) => all.iter().map(|(_, text)| (*text).to_owned()).collect(),
+            Self::Text(text) => vec![(*text).to_owned()],
+            Self::Number(number) => vec![number.to_string()],
+            Self::Truth(truth) => vec![truth.to_string()],
+        }
+    }
+
+    /// It is enough that one of several compares so.
+    fn compares(&self, how: &str, other: &Self) -> bool {
+        let number = |text: &str| text.trim().parse().unwrap_or(f64::NAN);
+        let numbers = matches!(self, Self::Number(_)) || matches!(other, Self::Number(_));
+        let holds = |a: &str, b: &str| match how {
+            "contains" => a.contains(b),
+            "starts-with" => a.starts_with(b),
+            "<" => number(a) < number(b),
+            "<=" => number(a) <= number(b),
+            ">" => number(a) > number(b),
+            ">=" => number(a) >= number(b),
+            _ if numbers => (number(a) == number(b)) == (how == "="),
+            _ => (a == b) == (how == "="),
+        };
+        let others = other.texts();
+        self.texts().iter().any(|a| others.iter().any(|b| holds(a, b)))
+    }
+}
+
+struct Node<'a> {
+    /// `None` for the document around the root.
+    element: Option<&'a Element>,
+    parent: usize,
+    /// The number of the first node behind all that is in this one.
+    end: usize,
+}
+
+/// The nodes in the order of the document.
+struct Tree<'a> {
+    nodes: Vec<Node<'a>>,
+    visits: usize,
+}
+
+impl<'a> Tree<'a> {
+    fn add(&mut self, element: &'a Element, parent: usize) {
+        let at = self.nodes.len();
+        self.nodes.push(Node {
+            element: Some(element),
+            parent,
+            end: 0,
+        });
+        element.children.iter().for_each(|child| self.add(child, at));
+        self.nodes[at].end = self.nodes.len();
+    }
+
+    fn path(&self, at: usize) -> Path<'a> {
+        let node = &self.nodes[at];
+        node.element
+            .map_or_else(Vec::new, |element| [self.path(node.parent), vec![element]].concat())
+    }
+
+    fn name(&self, at: usize) -> &'a str {
+        self.nodes[at].element.map_or("", |e| &e.name)
+    }
+
+    /// `place`: a node, its position among those that a condition is tried on, and their number.
+    fn value<'t>(&mut self, term: &Term<'t>, place: (usize, usize, usize)) -> Value<'t>
+    where
+        'a: 't,
+    {
+        let (name, arguments) = match term {
+            Term::Text(text) => return Value::Text(text),
+            Term::Number(number) => return Value::Number(*number),
+            Term::Path { absolute, steps } => {
+                let start = Found::from([(if *absolute { 0 } else { place.0 }, "")]);
+                return Value::Found(steps.iter().fold(start, |from, step| self.step(&from, step)));
+            }
+            Term::Call(name, arguments) => (*name, arguments),
+        };
+        let mut argument = |i: usize| self.value(&arguments[i], place);
+        match name {
+            "or" => Value::Truth(argument(0).holds() || argument(1).holds()),
+            "and" => Value::Truth(argument(0).holds() && argument(1).holds()),
+            "not" => Value::Truth(!argument(0).holds()),
+            "|" => Value::Found(&argument(0).found() | &argument(1).found()),
+            "count" => Value::Number(argument(0).found().len() as f64),
+            "name" => Value::Text(self.name(place.0)),
+            "position" => Value::Number(place.1 as f64),
+            "last" => Value::Number(place.2 as f64),
+            how => Value::Truth(argument(0).compares(how, &argument(1))),
+        }
+    }
+
+    fn step(&mut self, from: &Found<'_>, step: &Step<'_>) -> Found<'a> {
+        let mut found = Found::new();
+        for &(top, _) in from {
+            for at in top..if step.anywhere { self.nodes[top].end } else { top + 1 } {
+                self.visits += 1;
+                if self.visits > MOST_VISITS {
+                    return found;
+                }
+                match step.test.strip_prefix('@') {
+                    Some(name) => found.extend(self.nodes[at].element.and_then(|e| Some((at, e.get(name)?)))),
+                    None => found.extend(self.elements(at, step).into_iter().map(|at| (at, ""))),
+                }
+            }
+        }
+        found
+    }
+
+    fn elements(&mut self, at: usize, step: &Step<'_>) -> Vec<usize> {
+        let inside = |next: usize| (next < self.nodes[at].end).then_some(next);
+        let children = std::iter::successors(inside(at + 1), |child| inside(self.nodes[*child].end));
+        let mut all = match step.test {
+            "." => vec![at],
+            ".." => vec![self.nodes[at].parent],
+            name => children
+                .filter(|child| name == "*" || self.name(*child) == name)
+                .collect(),
+        };
+        for condition in &step.conditions {
+            let (mut position, count) = (0, all.len());
+            all.retain(|at| {
+                position += 1;
+                match self.value(condition, (*at, position, count)) {
+                    Value::Number(number) => number == position as f64,
+                    other => other.holds(),
+                }
+            });
+        }
+        all
     }
 }
 
@@ -165,10 +359,17 @@ mod tests {
             ("",                         None),
             ("b",                        None),
             ("//",                       None),
-            ("//b[1]",                   None),
             ("//b[@x='y]",               None),
-            ("//b[@x] | //a",            None),
-            ("//b[@x or @y]",            None),
+            ("//b[text()]",              None),
+            ("//b/@x/a",                 None),
+            ("//b[1]",                   Some("2 3 4")),
+            ("//a/*[last()]/b",          Some("4")),
+            ("//b[@x] | //a",            Some("1 2 4 5")),
+            ("//b[@x or @y]",            Some("2 4")),
+            ("//b[not(@x)]/..",          Some("2")),
+            ("//b[starts-with(@x,'/')]", Some("4")),
+            ("//a[c/b[@id > 3]]/@id",    Some("1")),
+            ("//a[count(.//b) != 3]",    Some("5")),
         ];
         for (expression, ids) in table {
             let found = find(&root, expression).ok().map(|all| {

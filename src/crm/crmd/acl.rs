@@ -55,6 +55,17 @@ pub fn is_enabled(cib: &Cib) -> bool {
     cib.property("enable-acl").and_then(words::truth).unwrap_or(false)
 }
 
+/// The groups that list a user as a member. As in Pacemaker its primary group does not count.
+pub fn groups_of(user: &str) -> Vec<String> {
+    let groups = std::fs::read_to_string("/etc/group").unwrap_or_default();
+    let of_line = |line: &str| {
+        let words: Vec<&str> = line.split(':').collect();
+        let listed = words.get(3)?.split(',').any(|member| member == user);
+        listed.then(|| words[0].to_owned())
+    };
+    groups.lines().filter_map(of_line).collect()
+}
+
 impl Acl {
     /// The permissions of a user who is in these groups; `None` when ACLs are not switched on.
     pub fn of(cib: &Cib, user: &str, groups: &[String]) -> Option<Self> {
@@ -298,7 +309,7 @@ mod tests {
         <acl_target id='boss'><role id='w'/></acl_target><acl_target id='partial'><role id='p'/></acl_target>\
         <acl_target id='mix'><role id='mix'/></acl_target><acl_target id='hid'><role id='hid'/></acl_target>\
         <acl_target id='odd'><acl_permission id='x1' kind='write' xpath='/cib'/>\
-        <acl_permission id='x2' kind='deny' xpath='//nvpair[1]'/></acl_target><acl_group id='staff'><role id='r'/></acl_group>\
+        <acl_permission id='x2' kind='deny' xpath='//nvpair[text()]'/></acl_target><acl_group id='staff'><role id='r'/></acl_group>\
         <acl_role id='r'><acl_permission id='r1' kind='read' xpath='/cib'/>\
         <acl_permission id='r2' kind='deny' xpath=\"//nvpair[@name='passwd']\"/></acl_role>\
         <acl_role id='o'><acl_permission id='o-1' kind='write' xpath=\"//nvpair[@name='target-role']\"/>\

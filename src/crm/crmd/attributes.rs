@@ -1,7 +1,7 @@
 //! Transient attributes that wait for further changes before they are written.
 
-use crate::base::time::Instant;
-use crate::crm::protocol::Attribute;
+use crate::base::time::{Duration, Instant};
+use crate::crm::protocol::{Attribute, Delay};
 use std::collections::BTreeMap;
 
 /// Attributes that may wait at once.
@@ -10,41 +10,60 @@ const MOST: usize = 10_000;
 /// The newest value of each attribute, by node and name.
 #[derive(Debug, Default)]
 pub struct Attributes {
-    waiting: BTreeMap<(String, String), Attribute>,
-    due: Option<Instant>,
+    waiting: BTreeMap<(String, String), (Instant, Attribute)>,
+    /// By name: the delay of values that bring none.
+    delays: BTreeMap<String, Duration>,
 }
 
 impl Attributes {
-    /// Keeps the attribute until none has changed for `dampen`. Returns false when it is to be written at once: without
-    /// `dampen`, or for want of room.
-    pub fn put(&mut self, now: Instant, node: &str, attribute: Attribute) -> bool {
-        let dampen = attribute.dampen;
-        if dampen.is_zero() || self.waiting.len() >= MOST {
-            return false;
+    /// Keeps a value until it has not changed for its delay. Returns what is to be written at once: without a delay, with
+    /// a new one, or for want of room.
+    pub fn put(&mut self, now: Instant, node: &str, attribute: Attribute) -> Option<Attribute> {
+        let key = (node.to_owned(), attribute.name.clone());
+        let usual = self.delays.get(&attribute.name).copied();
+        let is_new = attribute.delay != Delay::This && usual != Some(attribute.dampen);
+        if is_new && (usual.is_some() || self.delays.len() < MOST) {
+            self.delays.insert(attribute.name.clone(), attribute.dampen);
         }
-        self.due = Some(now + dampen);
-        self.waiting
-            .insert((node.to_owned(), attribute.name.clone()), attribute);
-        true
+        let before = self.waiting.remove(&key);
+        if attribute.delay == Delay::Later {
+            return before.map(|(_, waiting)| waiting);
+        }
+        let dampen = if attribute.dampen.is_zero() {
+            usual.unwrap_or_default()
+        } else {
+            attribute.dampen
+        };
+        if is_new || dampen.is_zero() || self.waiting.len() >= MOST {
+            return Some(attribute);
+        }
+        // Every monitor says its value again: that is no change.
+        let same = before.filter(|(_, waiting)| waiting.value == attribute.value);
+        let due = same.map_or(Instant::NEVER, |(due, _)| due).min(now + dampen);
+        self.waiting.insert(key, (due, attribute));
+        None
     }
 
-    /// Drops an older value that still waits.
-    pub fn forget(&mut self, node: &str, name: &str) {
-        self.waiting.remove(&(node.to_owned(), name.to_owned()));
+    /// The nodes for which a value of this name waits, and the value.
+    pub fn values<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, Option<&'a str>)> {
+        let all = self.waiting.iter().filter(move |((_, n), _)| n == name);
+        all.map(|((node, _), (_, a))| (&**node, a.value.as_deref()))
     }
 
     pub fn deadline(&self) -> Instant {
-        self.due.unwrap_or(Instant::NEVER)
+        self.waiting
+            .values()
+            .map(|(due, _)| *due)
+            .min()
+            .unwrap_or(Instant::NEVER)
     }
 
-    /// All waiting attributes, when they are due.
+    /// The attributes that are due.
     pub fn take(&mut self, now: Instant) -> Vec<(String, Attribute)> {
-        if self.due.is_none_or(|due| now < due) {
-            return Vec::new();
-        }
-        self.due = None;
-        let all = std::mem::take(&mut self.waiting);
-        all.into_iter().map(|((node, _), a)| (node, a)).collect()
+        let due = self.waiting.iter().filter(|(_, (due, _))| *due <= now);
+        let due = due.map(|((node, _), (_, a))| (node.clone(), a.clone())).collect();
+        self.waiting.retain(|_, (due, _)| *due > now);
+        due
     }
 }
 
@@ -52,7 +71,6 @@ impl Attributes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::time::Duration;
 
     fn pingd(value: &str) -> Attribute {
         Attribute {
@@ -67,9 +85,9 @@ mod tests {
     fn the_newest_counts_when_nothing_has_changed_for_a_while() {
         let at = |s: u64| Instant::from_millis(s * 1000);
         let mut all = Attributes::default();
-        assert!(all.put(at(0), "n1", pingd("0")));
-        assert!(all.put(at(3), "n1", pingd("100")));
-        assert!(all.put(at(3), "n2", pingd("7")));
+        assert!(all.put(at(0), "n1", pingd("0")).is_none());
+        assert!(all.put(at(3), "n1", pingd("100")).is_none());
+        assert!(all.put(at(3), "n2", pingd("7")).is_none());
         assert_eq!(all.take(at(7)), []);
         assert_eq!(all.deadline(), at(8));
         let got: Vec<_> = all.take(at(8)).into_iter().map(|(n, a)| (n, a.value)).collect();
@@ -82,6 +100,42 @@ mod tests {
             dampen: Duration::ZERO,
             ..pingd("1")
         };
-        assert!(!all.put(at(9), "n1", now), "at once");
+        assert!(all.put(at(9), "n1", now).is_some(), "at once");
+    }
+
+    #[test]
+    fn neither_the_same_value_nor_another_attribute_puts_a_value_off() {
+        let mut all = Attributes::default();
+        for second in 0..5 {
+            let now = Instant::from_millis(second * 1000);
+            all.put(now, "n1", pingd("0"));
+            all.put(
+                now,
+                "n1",
+                Attribute {
+                    name: "load".into(),
+                    ..pingd(&second.to_string())
+                },
+            );
+        }
+        assert_eq!(all.take(Instant::from_millis(5000)), [("n1".into(), pingd("0"))]);
+    }
+
+    #[test]
+    fn a_delay_can_stay_with_its_attribute() {
+        let mut all = Attributes::default();
+        let mut put = |value, delay, seconds| {
+            let attribute = Attribute {
+                delay,
+                dampen: Duration::from_secs(seconds),
+                ..pingd(value)
+            };
+            all.put(Instant::from_millis(0), "n1", attribute).and_then(|a| a.value)
+        };
+        assert_eq!(put("1", Delay::ThisAndLater, 5).as_deref(), Some("1"));
+        assert_eq!(put("2", Delay::ThisAndLater, 5), None);
+        assert_eq!(put("3", Delay::This, 0), None);
+        assert_eq!(put("", Delay::Later, 0).as_deref(), Some("3"));
+        assert_eq!(put("4", Delay::This, 0).as_deref(), Some("4"));
     }
 }

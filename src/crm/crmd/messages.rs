@@ -12,6 +12,8 @@ pub const FORGET: &str = "crmd-forget";
 pub const FENCE: &str = "crmd-fence";
 /// To all: how far a fencing is, as XML in the field `xml`; or, without it, that what is known of `node` is to be forgotten.
 pub const FENCED: &str = "crmd-fenced";
+/// To all: a value of a private attribute.
+pub const PRIVATE: &str = "crmd-private";
 /// From the DC to a node that wants to stop: its resources are down, it may leave.
 pub const RELEASE: &str = "crmd-release";
 pub const DONE: &str = "crmd-done";

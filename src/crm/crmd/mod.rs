@@ -3,6 +3,7 @@
 //! * `dc`: the DC's plans and transitions; `watch`: changes of the status; `fence`: fencing of nodes
 //! * `local_executor`: the agents of this node, run by lrmd for the DC
 //! * `tool_server`: requests of tools; `cleanup`: those that change the status; `attributes`: values that wait
+//! * `private`: attributes that are not in the CIB
 //! * `leases`: how long the addresses of this node stay without heartbeat
 //! * `acl`: what a user may read and change of the CIB
 //! * `disk`: the writer thread; [`store`]: the CIB on disk
@@ -13,7 +14,7 @@
 //! [`crate::crm::policy`] what is to be done, [`crate::crm::transition`] in which order. This program connects them to
 //! heartbeat, lrmd, tools and the disk. It is one loop that waits for nothing: what heartbeat has no room for stays in a queue.
 
-mod acl;
+pub mod acl;
 mod attributes;
 mod cleanup;
 mod dc;
@@ -23,6 +24,7 @@ mod leases;
 mod local_executor;
 mod messages;
 mod perform;
+mod private;
 mod stop;
 pub mod store;
 mod told_problems;
@@ -91,6 +93,7 @@ struct Program {
     fenced_dc: Option<String>,
     tools: ToolServer,
     attributes: Attributes,
+    private: private::Private,
     disk: Disk,
     /// Changes of the CIB that were submitted and are not answered.
     submitted: BTreeMap<u64, Why>,
@@ -197,6 +200,7 @@ impl Program {
             fenced_dc: None,
             tools,
             attributes: Attributes::default(),
+            private: private::Private::default(),
             disk,
             submitted: BTreeMap::new(),
             asked: BTreeMap::new(),

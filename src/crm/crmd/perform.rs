@@ -178,6 +178,9 @@ impl Program {
         let now = sys::now();
         self.had_quorum |= self.membership.has_quorum();
         self.local.drop_held();
+        for lost in &view.lost {
+            self.private.node_lost(lost.node.as_str());
+        }
         if !self.membership.is_dc() && self.dc.take().is_some() {
             log::info!("node {}: is not the DC any more", self.me);
             self.leave_fencing_to_dc();
@@ -204,6 +207,9 @@ impl Program {
         if let Some(dc) = &mut self.dc {
             let commands = dc.repeat(sys::now());
             self.commands(commands)?;
+        }
+        for message in self.private.repeat(self.me.as_str()) {
+            self.send(None, &message);
         }
         self.repeat_requests()
     }
@@ -448,6 +454,10 @@ impl Program {
                     Ok(())
                 }
             },
+            messages::PRIVATE => {
+                self.private.hear(message);
+                Ok(())
+            }
             messages::FENCED => {
                 self.hear_fenced(message);
                 Ok(())

@@ -9,10 +9,10 @@ use crate::base::ids::{ClientId, NodeName};
 use crate::base::msg::Message;
 use crate::base::msg::request::Identity;
 use crate::conf::access::OWN_USER;
-use crate::crm::cib::{Cib, Edit, Element, Version};
+use crate::crm::cib::{Cib, Edit, Element, Version, schema};
 use crate::crm::fencing::Fenced;
 use crate::crm::policy::plan::UNFENCE;
-use crate::crm::protocol::{self, Answer, Attribute, Cluster, Conversation, Request, cib_text, code};
+use crate::crm::protocol::{self, Answer, Attribute, Cluster, Conversation, Delay, Request, cib_text, code};
 use crate::crm::transition::history::{self, Node};
 use crate::ipc::client::ClientError;
 use crate::ipc::place;
@@ -100,11 +100,8 @@ pub(super) fn refused(code: u8, text: impl Into<String>) -> Answer {
     Answer::Refused { code, text }
 }
 
-/// The exit code of cibadmin 2.1.5 for what ACLs forbid.
-const DENIED: u8 = 4;
-
 fn denied(why: String) -> Answer {
-    refused(DENIED, format!("Permission denied: {why}"))
+    refused(code::DENIED, format!("Permission denied: {why}"))
 }
 
 /// The CIB of a node that has not joined the others: nobody has agreed to it, and there is no DC.
@@ -120,17 +117,6 @@ fn cib_node(cib: &Cib, name: &str) -> Option<String> {
     let mut all = cib.section("nodes")?.children_named("node");
     let node = all.find(|n| n.get("uname").is_some_and(|u| u.eq_ignore_ascii_case(name)))?;
     node.get("uname").map(str::to_owned)
-}
-
-/// The groups that list a user as a member. As in Pacemaker its primary group does not count.
-fn groups_of(user: &str) -> Vec<String> {
-    let groups = std::fs::read_to_string("/etc/group").unwrap_or_default();
-    let of_line = |line: &str| {
-        let words: Vec<&str> = line.split(':').collect();
-        let listed = words.get(3)?.split(',').any(|member| member == user);
-        listed.then(|| words[0].to_owned())
-    };
-    groups.lines().filter_map(of_line).collect()
 }
 
 /// Name of a user for `Last change`; the number where /etc/passwd does not have it.
@@ -247,6 +233,7 @@ impl Program {
                 Err(answer) => answer,
             },
             Request::Attribute(attribute) => return self.attribute(client, word, &who, attribute),
+            Request::Unwritten { name } => self.unwritten(&who, &name),
             Request::Fence { node, how, program } => {
                 match self.fence_for_tool(client, word, &who, node, how, program) {
                     Ok(()) => return Ok(()),
@@ -381,7 +368,7 @@ impl Program {
             return None;
         }
         let user = user(who.uid);
-        let groups = groups_of(&user);
+        let groups = acl::groups_of(&user);
         Acl::of(self.membership.cib(), &user, &groups)
     }
 
@@ -406,18 +393,62 @@ impl Program {
             self.tools.answer(client, word, &refused(code::NO_SUCH_OBJECT, text));
             return Ok(());
         }
+        let node = cib_node(self.membership.cib(), &node).unwrap_or(node);
         let edit = self.attribute_edit(&node, &attribute);
+        let pair = Element::new("nvpair")
+            .with("name", &attribute.name)
+            .with_some("value", attribute.value.as_ref());
+        if let Some(fault) = schema::unwritable(&pair).next() {
+            self.tools.answer(client, word, &refused(code::BAD_DATA, fault.what));
+            return Ok(());
+        }
         if let Err(answer) = self.permit(who, edit.into_iter().collect()) {
             self.tools.answer(client, word, &answer);
             return Ok(());
         }
-        self.attributes.forget(&node, &attribute.name);
-        if self.attributes.put(sys::now(), &node, attribute.clone()) {
-            self.tools.answer(client, word, &Answer::Done(String::new()));
-            return Ok(());
+        let answer = if self.is_private(&attribute) {
+            self.set_private(&node, attribute)
+        } else if let Some(attribute) = self.attributes.put(sys::now(), &node, attribute) {
+            let text = Some(String::new());
+            return self.write_attribute(&node, &attribute, Why::Tool { client, word, text });
+        } else {
+            Answer::Done(String::new())
+        };
+        self.tools.answer(client, word, &answer);
+        Ok(())
+    }
+
+    /// An attribute stays what it was made as, while a node has it: agents leave `--private` out when they delete one.
+    fn is_private(&self, attribute: &Attribute) -> bool {
+        let states = self.membership.cib().status().children.iter();
+        let mut written = states
+            .filter_map(|s| s.child("transient_attributes"))
+            .flat_map(Element::walk);
+        let asked = attribute.private || self.private.values(&attribute.name).any(|(_, v)| v.is_some());
+        asked && attribute.delay != Delay::Later && !written.any(|e| e.get("name") == Some(&attribute.name))
+    }
+
+    fn set_private(&mut self, node: &str, attribute: Attribute) -> Answer {
+        match self
+            .private
+            .set(sys::wall().0, self.me.as_str(), node, &attribute.name, attribute.value)
+        {
+            Ok(message) => {
+                self.send(None, &message);
+                Answer::Done(String::new())
+            }
+            Err(why) => refused(code::BAD_DATA, why),
         }
-        let text = Some(String::new());
-        self.write_attribute(&node, &attribute, Why::Tool { client, word, text })
+    }
+
+    /// ACLs are about the CIB: a user who has some sees only that.
+    fn unwritten(&self, who: &Identity, name: &str) -> Answer {
+        let private = self.private.values(name).filter(|(_, value)| value.is_some());
+        let all = private
+            .chain(self.attributes.values(name))
+            .filter(|_| self.acl(who).is_none());
+        let all = all.map(|(node, value)| Element::new("attribute").with("host", node).with_some("value", value));
+        Answer::Done(Element::new("attributes").holding_all(all).to_bare())
     }
 
     pub(super) fn ask_idle(&mut self, id: u64) -> Done {

@@ -12,7 +12,7 @@ mod calls;
 pub mod client;
 pub mod devices;
 mod log_relay;
-mod places;
+pub mod places;
 
 use crate::base::ids::ClientId;
 use crate::base::msg::request::{self, field};

@@ -2,6 +2,7 @@
 
 use super::input::Node;
 use crate::base::time::{Duration, Wall};
+use crate::crm::cib::calendar::{Form, Moment, Span};
 use crate::crm::cib::{Element, Score, words};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -164,182 +165,88 @@ fn versions(a: &str, b: &str) -> Ordering {
 }
 
 fn date(e: &Element, now: Wall) -> bool {
-    let moment = |name: &str| e.get(name).and_then(iso_time);
-    let (start, end) = (moment("start"), moment("end"));
-    let end = end.or_else(|| Some(Wall(start?.0.saturating_add(seconds(e.child("duration")?)))));
-    match e.get("operation").unwrap_or("in_range") {
-        "gt" => start.is_some_and(|s| now > s),
-        "lt" => end.is_some_and(|e| now < e),
-        "date_spec" => e.child("date_spec").is_some_and(|spec| within(spec, now)),
-        _ => start.is_none_or(|s| now >= s) && end.is_none_or(|e| now <= e),
+    when(e, now) == Some(Ordering::Equal)
+}
+
+/// Whether `now` is before the time of a date_expression, in it, or after it; `None` when it cannot be read.
+pub fn when(e: &Element, now: Wall) -> Option<Ordering> {
+    let now = Moment::from(now);
+    let moment = |name: &str| Some(Moment::read(e.get(name)?)?.0);
+    let start = moment("start");
+    let end = moment("end").or_else(|| Some(start?.moved(span(e.child("duration")?), 1)));
+    let (start, end) = (start.map(|s| s.seconds), end.map(|e| e.seconds));
+    let (first, last) = match e.get("operation").unwrap_or("in_range") {
+        "gt" => (Some(start? + 1), None),
+        "lt" => (None, Some(end? - 1)),
+        "date_spec" => return within(e.child("date_spec")?, now),
+        _ => (start, end),
+    };
+    Some(beside(now.seconds, first, last))
+}
+
+fn beside(value: i64, first: Option<i64>, last: Option<i64>) -> Ordering {
+    match () {
+        () if first.is_some_and(|f| value < f) => Ordering::Less,
+        () if last.is_some_and(|l| value > l) => Ordering::Greater,
+        () => Ordering::Equal,
     }
 }
 
-fn seconds(duration: &Element) -> u64 {
-    let of = |name: &str, unit: u64| {
+fn span(duration: &Element) -> Span {
+    let of = |name: &str| {
         duration
             .get(name)
-            .and_then(|v| v.parse::<u64>().ok())
-            .unwrap_or(0)
-            .saturating_mul(unit)
+            .and_then(|v| v.parse::<u32>().ok())
+            .map_or(0, i64::from)
     };
-    [
-        of("seconds", 1),
-        of("minutes", 60),
-        of("hours", 3600),
-        of("days", 86_400),
-        of("weeks", 7 * 86_400),
-        // As good as a length of months and years can be without a calendar.
-        of("months", 30 * 86_400),
-        of("years", 365 * 86_400),
-    ]
-    .into_iter()
-    .fold(0, u64::saturating_add)
+    Span {
+        years: of("years"),
+        months: of("months"),
+        days: 7 * of("weeks") + of("days"),
+        seconds: 3600 * of("hours") + 60 * of("minutes") + of("seconds"),
+    }
 }
 
-/// All the attributes of a date_spec: each a number or a range `a-b` of UTC time.
-fn within(spec: &Element, now: Wall) -> bool {
-    let Civil {
-        year,
-        month,
-        day,
-        hour,
-        minute,
-        second,
-        weekday,
-        yearday,
-    } = civil(now);
-    // By ISO 8601: a week belongs to the year that has its Thursday.
-    let (week_year, week) = match (yearday + 10 - weekday) / 7 {
-        0 => (year - 1, weeks_of(year - 1)),
-        week if week > weeks_of(year) => (year + 1, 1),
-        week => (year, week),
-    };
-    let fields: BTreeMap<&str, u64> = BTreeMap::from([
-        ("seconds", second),
-        ("minutes", minute),
-        ("hours", hour),
-        ("monthdays", day),
-        ("weekdays", weekday),
-        ("yeardays", yearday),
-        ("yearsdays", yearday),
-        ("months", month),
-        ("years", year),
-        ("weeks", week),
-        ("weekyears", week_year),
-    ]);
-    let fits = |range: &str, value: u64| match range.split_once('-') {
-        Some((low, high)) => {
-            low.parse().is_ok_and(|low: u64| low <= value)
-                && (high.is_empty() || high.parse().is_ok_and(|high| value <= high))
+/// All the attributes of a date_spec: each a number or a range `a-b` of UTC time. The largest unit that does not fit decides.
+fn within(spec: &Element, now: Moment) -> Option<Ordering> {
+    let at = now.civil();
+    let fields = [
+        ("years", at.year),
+        ("weekyears", at.weekyear),
+        ("months", at.month),
+        ("weeks", at.week),
+        ("yeardays", at.yearday),
+        ("yearsdays", at.yearday),
+        ("monthdays", at.day),
+        ("weekdays", at.weekday),
+        ("hours", at.hour),
+        ("minutes", at.minute),
+        ("seconds", at.second),
+    ];
+    for (name, value) in fields {
+        let Some(range) = spec.get(name) else { continue };
+        let (low, high) = range.split_once('-').unwrap_or((range, range));
+        let high = if high.is_empty() {
+            None
+        } else {
+            Some(high.parse().ok()?)
+        };
+        let place = beside(value, Some(low.parse().ok()?), high);
+        if place.is_ne() {
+            return Some(place);
         }
-        None => range.parse() == Ok(value),
-    };
-    spec.attributes
-        .iter()
-        .all(|(name, range)| fields.get(name).is_none_or(|value| fits(range, *value)))
-}
-
-struct Civil {
-    year: u64,
-    month: u64,
-    day: u64,
-    hour: u64,
-    minute: u64,
-    second: u64,
-    /// Monday is 1.
-    weekday: u64,
-    /// The first of January is 1.
-    yearday: u64,
-}
-
-const BEFORE_MONTH: [u64; 12] = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334];
-
-fn is_leap(year: u64) -> bool {
-    year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400))
-}
-
-fn weeks_of(year: u64) -> u64 {
-    let days = |year: u64| (year + year / 4 - year / 100 + year / 400) % 7;
-    if days(year) == 4 || days(year - 1) == 3 { 53 } else { 52 }
-}
-
-/// Days from 1970 to the first of January of `year`.
-fn days_before(year: u64) -> u64 {
-    let leaps = |y: u64| y / 4 - y / 100 + y / 400;
-    (year - 1970) * 365 + leaps(year - 1) - leaps(1969)
-}
-
-fn civil(now: Wall) -> Civil {
-    let days = now.0 / 86_400;
-    let mut year = 1970 + days / 366;
-    while days_before(year + 1) <= days {
-        year += 1;
     }
-    let of_year = days - days_before(year);
-    let before = |m: usize| BEFORE_MONTH[m] + u64::from(m > 1 && is_leap(year));
-    let month = (0..12).rev().find(|m| before(*m) <= of_year).unwrap_or(0);
-    Civil {
-        year,
-        month: month as u64 + 1,
-        day: of_year - before(month) + 1,
-        hour: now.0 / 3600 % 24,
-        minute: now.0 / 60 % 60,
-        second: now.0 % 60,
-        weekday: (days + 3) % 7 + 1,
-        yearday: of_year + 1,
-    }
+    Some(Ordering::Equal)
 }
 
 /// `2026-11-21 08:14:18Z`, which [`iso_time`] reads.
 pub fn iso_text(time: Wall) -> String {
-    let t = civil(time);
-    format!(
-        "{:04}-{:02}-{:02} {:02}:{:02}:{:02}Z",
-        t.year, t.month, t.day, t.hour, t.minute, t.second
-    )
+    Moment::from(time).text(Form::Months)
 }
 
-/// `2026-11-21 08:14:18Z`, `2026-11-21T08:14:18+01:00`, `20261121T0814`, `2026-11-21`; without a zone UTC.
+/// `2026-11-21 08:14:18Z`, `2026-11-21T08:14:18+01:00`, `20261121T0814`, `2026-325`; without a zone UTC.
 pub fn iso_time(text: &str) -> Option<Wall> {
-    let text = text.trim();
-    let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, ""));
-    let digits: String = date.chars().filter(|c| *c != '-').collect();
-    if digits.len() != 8 || !digits.bytes().all(|b| b.is_ascii_digit()) {
-        return None;
-    }
-    let number = |s: &str| s.parse::<u64>().ok();
-    let (year, month, day) = (number(&digits[..4])?, number(&digits[4..6])?, number(&digits[6..])?);
-    if year < 1970 || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
-        return None;
-    }
-    let leap_day = u64::from(month > 2 && is_leap(year));
-    let before = BEFORE_MONTH[usize::try_from(month - 1).ok()?];
-    let midnight = (days_before(year) + before + leap_day + day - 1) * 86_400;
-    let zone_at = time.find(['Z', '+', '-']).unwrap_or(time.len());
-    let clock = clock_seconds(time[..zone_at].trim())?;
-    let zone = &time[zone_at..];
-    let offset = clock_seconds(zone.trim_start_matches(['Z', '+', '-']))?;
-    let utc = midnight + clock;
-    Some(Wall(match zone.as_bytes().first() {
-        Some(b'+') => utc.checked_sub(offset)?,
-        Some(b'-') => utc + offset,
-        _ => utc,
-    }))
-}
-
-/// `08:14:18`, `0814`, nothing.
-fn clock_seconds(text: &str) -> Option<u64> {
-    let digits: String = text.split('.').next()?.chars().filter(|c| *c != ':').collect();
-    if digits.len() > 6 || !digits.len().is_multiple_of(2) || !digits.bytes().all(|b| b.is_ascii_digit()) {
-        return None;
-    }
-    let pairs = digits.as_bytes().chunks(2).zip([3600, 60, 1]);
-    Some(
-        pairs
-            .map(|(p, unit)| (u64::from(p[0] - b'0') * 10 + u64::from(p[1] - b'0')) * unit)
-            .sum(),
-    )
+    Moment::read(text)?.0.seconds.try_into().ok().map(Wall)
 }
 
 /// Name and value pairs of attribute sets: of those whose rule holds, the set with the higher score says a name first.
@@ -383,7 +290,7 @@ mod tests {
         for (text, expected) in table {
             assert_eq!(iso_time(text).map(|w| w.0), *expected, "{text}");
             if let Some(moment) = iso_time(text) {
-                let c = civil(moment);
+                let c = Moment::from(moment).civil();
                 assert!(
                     text.replace('-', "")
                         .starts_with(&format!("{:04}{:02}{:02}", c.year, c.month, c.day)),
@@ -391,7 +298,7 @@ mod tests {
                 );
             }
         }
-        assert_eq!(civil(Wall(1_795_248_858)).weekday, 6, "a Saturday");
+        assert_eq!(Moment::from(Wall(1_795_248_858)).civil().weekday, 6, "a Saturday");
     }
 
     #[test]

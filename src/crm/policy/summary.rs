@@ -3,6 +3,7 @@
 use super::history::State;
 use super::input::{Input, N, R, Role, Verb};
 use super::plan::{Plan, Step, Task, UNFENCE, What};
+use crate::crm::cib::Element;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
@@ -22,16 +23,95 @@ pub fn transition(input: &Input, state: &State, plan: &Plan) -> String {
             let _ = writeln!(out, "  * Fence ({action}) {} '{why}'", node.uname);
         }
     }
-    let mut of: BTreeMap<R, Vec<&Step>> = BTreeMap::new();
-    for step in plan.steps.iter().filter(|s| s.required) {
-        of.entry(step.rsc).or_default().push(step);
-    }
-    for (r, steps) in of {
+    for (r, steps) in steps(plan) {
         if let Some((word, detail)) = line(input, state, plan, r, &steps) {
             let _ = writeln!(out, "  * {word:<10} {:<14} {detail}", input.resources[r].id);
         }
     }
     out
+}
+
+fn steps(plan: &Plan) -> BTreeMap<R, Vec<&Step>> {
+    let mut of: BTreeMap<R, Vec<&Step>> = BTreeMap::new();
+    for step in plan.steps.iter().filter(|s| s.required) {
+        of.entry(step.rsc).or_default().push(step);
+    }
+    of
+}
+
+/// [`transition`] as XML.
+pub fn transition_xml(input: &Input, state: &State, plan: &Plan) -> Element {
+    let mut all = Element::new("actions");
+    for action in &plan.actions {
+        if let What::Fence { node, action } = &action.what {
+            let node = &input.nodes[*node];
+            all = all.holding(
+                Element::new("node_action")
+                    .with("task", format!("Fence ({action})"))
+                    .with("node", &node.uname)
+                    .with("reason", node.lost),
+            );
+        }
+    }
+    for (r, steps) in steps(plan) {
+        let Some((word, _)) = line(input, state, plan, r, &steps) else {
+            continue;
+        };
+        let action = Element::new("rsc_action")
+            .with("action", word.to_lowercase())
+            .with("resource", &input.resources[r].id);
+        let name = |n: N| &input.nodes[n].uname;
+        let action = match (state.running_on(r).first().copied(), plan.places.node[r]) {
+            (Some(from), Some(to)) if from != to && word != "Stop" => {
+                action.with("source", name(from)).with("dest", name(to))
+            }
+            (from, to) => action.with_some("node", from.or(to).map(name)),
+        };
+        all = all.holding(action.with_some("blocked", steps.iter().all(|s| !s.possible).then_some(true)));
+    }
+    all
+}
+
+/// [`actions`] as XML.
+pub fn actions_xml(input: &Input, plan: &Plan) -> Element {
+    let (on, id) = (|n: &N| &input.nodes[*n].uname, |r: &R| &input.resources[*r].plain);
+    let of_cluster = |task: &str, n| Element::new("cluster_action").with("task", task).with("node", on(n));
+    let of_resource = |r, task: &str, n| {
+        let mut words = task.split('=');
+        Element::new("rsc_action")
+            .with("resource", id(r))
+            .with_some("op", words.next())
+            .with("node", on(n))
+            .with_some("interval", words.next())
+    };
+    Element::new("transition").holding_all(plan.actions.iter().map(|action| {
+        match &action.what {
+            What::Run { rsc, node, task } => of_resource(rsc, &task_word(task), node),
+            What::Forget { rsc, node } => of_resource(rsc, "delete", node),
+            What::Gone { rsc, verb, .. } => {
+                Element::new("pseudo_action").with("task", format!("{}_{}_0", id(rsc), verb.as_str()))
+            }
+            What::Mark(mark) => Element::new("pseudo_action").with("task", mark),
+            What::Fence { node, action } => Element::new("fencing_action")
+                .with("target", on(node))
+                .with("op", action),
+            What::Shutdown(node) => of_cluster("do_shutdown", node),
+            What::ClearFailCount { rsc, node } => of_cluster("clear_failcount", node).with("id", id(rsc)),
+            What::Lock { rsc, node, waits } => {
+                of_cluster(if *waits { "lock" } else { "unlock" }, node).with("id", id(rsc))
+            }
+        }
+    }))
+}
+
+/// The actions and their order, for Graphviz.
+pub fn dot(input: &Input, plan: &Plan) -> String {
+    let mut out = String::from("digraph transition {\n");
+    for (i, action) in plan.actions.iter().enumerate() {
+        let _ = writeln!(out, "  {i} [label={:?}]", action_line(input, &action.what));
+        out.extend(action.after.iter().map(|before| format!("  {before} -> {i}\n")));
+    }
+    out + "}\n"
 }
 
 fn line(input: &Input, state: &State, plan: &Plan, r: R, steps: &[&Step]) -> Option<(&'static str, String)> {

@@ -5,7 +5,7 @@ use super::session::{Call, Done, Failure, Session};
 use crate::crm::cib::{Cib, Edit};
 use crate::crm::language::draft::{Draft, Mode};
 use crate::crm::tools::client::AccessError;
-use crate::crm::tools::file::copy as path;
+use crate::crm::tools::file::{copy as path, is_copy_name};
 use crate::sys::files;
 use std::path::PathBuf;
 
@@ -93,8 +93,7 @@ impl Session {
     fn copy_name<'a>(&self, call: &Call<'a>) -> Result<&'a str, Failure> {
         let name = call.need(0, "a name for the copy")?;
         call.at_most(1)?;
-        let fits = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-        if name == "live" || name.starts_with('.') || !name.chars().all(fits) {
+        if !is_copy_name(name) {
             return Err(call.expected(0, "a name of letters, digits, - _ and ., other than live"));
         }
         Ok(name)

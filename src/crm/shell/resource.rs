@@ -369,7 +369,7 @@ impl Session {
             value: value.map(str::to_owned),
             node: Some(node.to_owned()),
             dampen: Duration::ZERO,
-            set: None,
+            ..Attribute::default()
         })
     }
 

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 /// Attributes that the cluster has for itself.
-const HIDDEN: &[&str] = &[
+pub(super) const HIDDEN: &[&str] = &[
     "shutdown",
     "terminate",
     "standby",
@@ -158,7 +158,7 @@ pub fn attributes(view: &View<'_>) -> String {
 }
 
 /// What an attribute that a resource of type ping or pingd sets should be when all its hosts answer.
-fn expected_score(view: &View<'_>, n: N, attribute: &str) -> Option<i64> {
+pub(super) fn expected_score(view: &View<'_>, n: N, attribute: &str) -> Option<i64> {
     let all = (0..view.input.resources.len()).filter(|r| view.state.knows(&view.input.resources[*r].plain, n));
     all.filter_map(|r| view.input.primitive(r)).find_map(|p| {
         if !["ping", "pingd"].contains(&&*p.kind) {

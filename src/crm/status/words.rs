@@ -1,4 +1,4 @@
-//! How Pacemaker 1.1 calls exit statuses, operations and roles.
+//! How Pacemaker 1.1, and where it says so 2.1, calls exit statuses, operations and roles.
 
 use crate::crm::policy::history::Entry;
 use crate::crm::policy::input::{Input, Primitive, R, Role};
@@ -56,4 +56,23 @@ pub fn agent(primitive: &Primitive) -> String {
 /// `monitor` that is not repeated is a `probe`.
 pub fn operation(entry: &Entry) -> &str {
     if entry.is_probe() { "probe" } else { &entry.operation }
+}
+
+/// As [`rc`], in Pacemaker 2.1.
+pub fn modern_rc(code: i32) -> &'static str {
+    match code {
+        1 => "error",
+        8 => "promoted",
+        9 => "promoted (failed)",
+        _ => rc(code),
+    }
+}
+
+/// A role in Pacemaker 2.1.
+pub fn modern_role(role: &str) -> &str {
+    match role {
+        "Master" => "Promoted",
+        "Slave" => "Unpromoted",
+        other => other,
+    }
 }

@@ -2,15 +2,14 @@
 
 use super::client::{Access, AccessError};
 use super::difference;
-use super::tool::{self, Failure, Outcome, flag, one, value, verbose};
+use super::tool::{self, Failure, Outcome, flag, one, optional, unsupported, value, verbose};
 use crate::crm::cib::document::{SECTIONS, digest};
 use crate::crm::cib::schema::is_xml_name;
-use crate::crm::cib::{Cib, Edit, Element, xml, xpath};
+use crate::crm::cib::{Cib, Edit, Element, Version, xpath};
 use crate::crm::language::draft::Draft;
 use crate::crm::protocol::code;
-use clap::{Arg, ArgAction, ArgMatches, Command};
+use clap::{ArgMatches, Command};
 use std::fmt::Write;
-use std::io::Read;
 
 const DEEDS: &[&str] = &[
     "query",
@@ -27,8 +26,11 @@ const DEEDS: &[&str] = &[
     "patch",
 ];
 
+/// The newest schema of Pacemaker 2.1.5.
+const NEWEST: &str = "pacemaker-3.9";
+
 fn command() -> Command {
-    Command::new("cibadmin")
+    tool::with_other_help(Command::new("cibadmin"))
         .about("Shows and changes the CIB, the cluster's configuration and status")
         .arg(flag("query", 'Q', "show it").visible_alias("cib_query"))
         .arg(
@@ -45,9 +47,9 @@ fn command() -> Command {
         .arg(flag("delete-all", 'd', "with -A: delete all that it means"))
         .arg(flag("erase", 'E', "delete everything; needs -f").visible_alias("cib_erase"))
         .arg(flag("bump", 'B', "raise the epoch").visible_alias("cib_bump"))
-        .arg(flag("upgrade", 'u', "nothing is to be upgraded: every form is understood").visible_alias("cib_upgrade"))
+        .arg(flag("upgrade", 'u', "name the newest schema in the CIB; needs -f").visible_alias("cib_upgrade"))
         .arg(flag("md5-sum", '5', "the digest of a CIB on disk, as in cib.xml.sig"))
-        .arg(flag("empty", 'a', "show an empty CIB"))
+        .arg(optional(value("empty", 'a', "SCHEMA", "show an empty CIB")))
         .arg(flag(
             "patch",
             'P',
@@ -92,20 +94,21 @@ fn command() -> Command {
             .visible_alias("node")
             .visible_short_alias('N'),
         )
-        .arg(
-            Arg::new("help")
-                .long("help")
-                .short('?')
-                .action(ArgAction::Help)
-                .help("print the options"),
-        )
-        .disable_help_flag(true)
+        .arg(value("user", 'U', "USER", "with the ACLs of this user, as CIB_user"))
+        .arg(unsupported("show-access", 'S', "-Q -U USER shows what a user may read"))
+        .arg(unsupported(
+            "md5-sum-versioned",
+            '6',
+            "-5 prints the only digest that is used",
+        ))
         .arg(verbose())
 }
 
 pub fn run(args: &[String], mut access: Access) -> Outcome {
     let mut failed = String::new();
-    let mut outcome = tool::run(command(), args, |m, out| admin(m, &mut access, out, &mut failed));
+    let mut outcome = tool::run(command(), args, |m, out| {
+        admin(m, &mut access, &mut out.text, &mut failed)
+    });
     // Scripts look for it on standard output.
     outcome.out += &failed;
     outcome
@@ -113,8 +116,11 @@ pub fn run(args: &[String], mut access: Access) -> Outcome {
 
 fn admin(m: &ArgMatches, access: &mut Access, out: &mut String, failed: &mut String) -> Result<u8, Failure> {
     let is = |name: &str| m.get_flag(name);
-    if is("empty") {
-        *out += &Cib::empty().root().to_indented();
+    if let Some(user) = one(m, "user") {
+        access.user = Some(user.to_owned());
+    }
+    if let Some(schema) = one(m, "empty") {
+        *out += &empty(schema)?.root().to_indented();
         return Ok(code::OK);
     }
     if is("md5-sum") {
@@ -122,20 +128,13 @@ fn admin(m: &ArgMatches, access: &mut Access, out: &mut String, failed: &mut Str
         let _ = writeln!(out, "{}", digest(&root));
         return Ok(code::OK);
     }
-    let dangerous = is("erase") && !is("force");
-    if dangerous {
-        return Err(Failure::new(
-            code::UNSAFE,
-            "The supplied command is considered dangerous.  To prevent accidental destruction of the cluster, \
-             the --force flag is required in order to proceed.",
-        ));
+    if (is("erase") || is("upgrade")) && !is("force") {
+        return Err(Failure::new(code::UNSAFE, tool::DANGEROUS));
     }
     if is("query") {
         return query(m, &access.cib()?, out);
     }
-    if is("upgrade") {
-        return Ok(code::OK);
-    }
+
     let (word, edits) = match is("patch") {
         true => ("cib_apply_diff", patch(m, &access.cib()?)?),
         false => changes(m, access)?,
@@ -144,6 +143,32 @@ fn admin(m: &ArgMatches, access: &mut Access, out: &mut String, failed: &mut Str
         Ok(_) => Ok(code::OK),
         Err(e) => Err(refused(word, &edits, &e, failed)),
     }
+}
+
+/// A CIB with nothing in it, of this schema if one is named.
+pub(super) fn empty(schema: &str) -> Result<Cib, Failure> {
+    let mut cib = Cib::empty();
+    if !schema.is_empty() {
+        cib.set("validate-with", schema);
+    }
+    check_root(cib.root()).map(|()| cib)
+}
+
+/// The attributes of an element `cib` that is given.
+pub(super) fn check_root(root: &Element) -> Result<(), Failure> {
+    for (name, value) in &root.attributes {
+        let why = match name {
+            "validate-with" if !super::verify::is_schema(value) => format!("there is no such schema; {NEWEST} is one"),
+            "admin_epoch" | "epoch" | "num_updates"
+                if value.parse::<u64>().is_err() && value != format!("{name}++") =>
+            {
+                "is no number".to_owned()
+            }
+            _ => continue,
+        };
+        return Err(Failure::new(code::INVALID, format!("{name}={value}: {why}")));
+    }
+    Ok(())
 }
 
 fn no_input() -> Failure {
@@ -215,27 +240,9 @@ fn query(m: &ArgMatches, cib: &Cib, out: &mut String) -> Result<u8, Failure> {
 
 /// The element of `-X`, `-x` or `-p`.
 fn input(m: &ArgMatches) -> Result<Option<Element>, Failure> {
-    let (name, text) = if let Some(text) = one(m, "xml-text") {
-        ("-X".to_owned(), text.to_owned())
-    } else if let Some(file) = one(m, "xml-file") {
-        let unreadable = |e| Failure::new(code::NO_INPUT, format!("{file}: {e}"));
-        let bytes = std::fs::read(file).map_err(unreadable)?;
-        let bad = |e| Failure::new(code::INVALID, format!("{file}: {e}"));
-        (file.to_owned(), xml::decode(&bytes).map_err(bad)?)
-    } else if m.get_flag("xml-pipe") {
-        let (mut bytes, limit) = (Vec::new(), xml::LONGEST as u64 + 1);
-        let unreadable = |e| Failure::new(code::IO, format!("standard input: {e}"));
-        std::io::stdin()
-            .take(limit)
-            .read_to_end(&mut bytes)
-            .map_err(unreadable)?;
-        let bad = |e| Failure::new(code::INVALID, format!("standard input: {e}"));
-        ("standard input".to_owned(), xml::decode(&bytes).map_err(bad)?)
-    } else {
-        return Ok(None);
-    };
-    let bad = |e| Failure::new(code::INVALID, format!("{name}: {e}"));
-    Element::parse(&text).map(Some).map_err(bad)
+    let file = one(m, "xml-file").or(m.get_flag("xml-pipe").then_some("-"));
+    let text = one(m, "xml-text").map(|text| tool::xml_text("-X", text));
+    text.or_else(|| file.map(tool::xml_file)).transpose()
 }
 
 /// The section in which an element of this name belongs.
@@ -245,7 +252,7 @@ fn section_of(element: &str) -> &'static str {
         "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => "constraints",
         "node" => "nodes",
         "cluster_property_set" => "crm_config",
-        "node_state" => "status",
+        "node_state" | "status" => "status",
         _ => "configuration",
     }
 }
@@ -254,6 +261,10 @@ fn changes(m: &ArgMatches, access: &mut Access) -> Result<(&'static str, Vec<Edi
     let is = |name: &str| m.get_flag(name);
     if is("erase") {
         return Ok(("cib_erase", vec![Edit::Erase]));
+    }
+    if is("upgrade") {
+        let newest = Element::new("cib").with("validate-with", NEWEST);
+        return Ok(("cib_upgrade", vec![root_attributes(&access.cib()?, &newest)]));
     }
     if is("bump") {
         return Ok(("cib_bump", vec![Edit::Bump]));
@@ -274,6 +285,9 @@ fn changes(m: &ArgMatches, access: &mut Access) -> Result<(&'static str, Vec<Edi
         xml = found.ok_or_else(|| Failure::new(code::BAD_DATA, format!("{section}: is not in what was given")))?;
     }
     let whole = xml.name == "cib";
+    if whole {
+        check_root(&xml)?;
+    }
     let section = match scope {
         Some("cib" | "all") | None => section_of(&xml.name),
         Some(section) => section,
@@ -290,7 +304,13 @@ fn changes(m: &ArgMatches, access: &mut Access) -> Result<(&'static str, Vec<Edi
     }
     if is("modify") {
         if whole {
-            return Ok(("cib_modify", vec![root_attributes(&access.cib()?, &xml)]));
+            let root = root_attributes(&access.cib()?, &xml);
+            let halves = xml.children.into_iter().map(|xml| Edit::Modify {
+                section: xml.name.clone(),
+                xml,
+                or_create: false,
+            });
+            return Ok(("cib_modify", [root].into_iter().chain(halves).collect()));
         }
         let or_create = is("allow-create");
         return Ok((
@@ -304,7 +324,15 @@ fn changes(m: &ArgMatches, access: &mut Access) -> Result<(&'static str, Vec<Edi
     }
     if is("replace") {
         let section = if whole { "cib".to_owned() } else { section };
-        return Ok(("cib_replace", vec![Edit::Replace { section, xml }]));
+        // A cluster keeps its own status; a file takes what it is given.
+        let status = xml
+            .child("status")
+            .filter(|_| whole && access.path().is_some())
+            .map(super::file::status_edit);
+        return Ok((
+            "cib_replace",
+            [Edit::Replace { section, xml }].into_iter().chain(status).collect(),
+        ));
     }
     // As in Pacemaker the children of what is to be deleted do not matter.
     xml.children.clear();
@@ -315,6 +343,15 @@ fn changes(m: &ArgMatches, access: &mut Access) -> Result<(&'static str, Vec<Edi
 fn patch(m: &ArgMatches, cib: &Cib) -> Result<Vec<Edit>, Failure> {
     let difference = input(m)?.ok_or_else(no_input)?;
     let bad = |e: String| Failure::new(code::BAD_DATA, e);
+    // DRBD's handler has decided by the configuration that it saw, and begins anew after this exit status.
+    if let Some(source) = difference.child("version").and_then(|v| v.child("source")) {
+        let (seen, ours) = (Version::of(source), cib.version());
+        if (seen.admin_epoch, seen.epoch) != (ours.admin_epoch, ours.epoch) {
+            let text =
+                format!("the difference is to version {seen}, the CIB has {ours}: make it again, or with crm_diff -u");
+            return Err(Failure::new(if seen < ours { code::OLDER } else { code::ERROR }, text));
+        }
+    }
     let mut root = cib.root().clone();
     difference::apply(&mut root, &difference).map_err(bad)?;
     // crmsh calls attributes of a node after its id, which may begin with a digit.
@@ -360,13 +397,18 @@ fn by_xpath(m: &ArgMatches, cib: &Cib, expression: &str) -> Result<(&'static str
     if m.get_flag("delete") || m.get_flag("delete-all") {
         let most = if m.get_flag("delete-all") { usize::MAX } else { 1 };
         let edits = inner.take(most).filter_map(|p| {
-            Some(Edit::Delete {
-                section: half(p),
-                xml: Element {
-                    children: Vec::new(),
-                    ..(*p.last()?).clone()
-                },
-            })
+            let bare = |e: &&Element| Element {
+                children: Vec::new(),
+                ..(*e).clone()
+            };
+            // In the status the same id stands under every node: the whole way says which is meant.
+            let way = if half(p) == "status" {
+                &p[2..]
+            } else {
+                &p[p.len() - 1..]
+            };
+            let xml = way.iter().rev().map(bare).reduce(|inner, outer| outer.holding(inner))?;
+            Some(Edit::Delete { section: half(p), xml })
         });
         return Ok(("cib_delete", edits.collect()));
     }

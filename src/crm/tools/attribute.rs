@@ -1,10 +1,10 @@
-//! Attributes of nodes, of the cluster and of the defaults: crm_attribute and crm_standby, and what the tools in
-//! [`super::transient`] share with them.
+//! Attributes of nodes, of the cluster and of the defaults: crm_attribute, crm_standby and crm_master, and what the tools
+//! in [`super::transient`] share with them.
 
-use super::changes::attributes::{self, Kind, Owner};
+use super::changes::attributes::{self, Kind, Owner, Pair};
 use super::client::Access;
-use super::tool::{self, Failure, Outcome, flag, node_name, one, value, verbose};
-use super::transient::promotion;
+use super::output::{self, Output};
+use super::tool::{self, Failure, Outcome, flag, node_name, one, optional, value, verbose};
 use crate::crm::cib::{Cib, Element};
 use crate::crm::language::values::Of;
 use crate::crm::protocol::{Attribute, code};
@@ -20,13 +20,15 @@ pub(super) enum Scope {
     Node(String),
     /// Of a node, until it leaves.
     Status(String),
+    /// What a node has for resources.
+    Utilization(String),
 }
 
 impl Scope {
     pub(super) fn word(&self) -> &'static str {
         match self {
             Self::Section(name) => name,
-            Self::Node(_) => "nodes",
+            Self::Node(_) | Self::Utilization(_) => "nodes",
             Self::Status(_) => "status",
         }
     }
@@ -35,7 +37,7 @@ impl Scope {
     fn noun(&self) -> &'static str {
         match self {
             Self::Section(_) => "option",
-            Self::Node(_) | Self::Status(_) => "attribute",
+            Self::Node(_) | Self::Status(_) | Self::Utilization(_) => "attribute",
         }
     }
 }
@@ -62,6 +64,13 @@ fn with_owner<T>(
             let element = attributes::node(cib, node).ok_or_else(|| Failure::no_such("Node", node))?;
             let set = format!("nodes-{}", element.id());
             ("nodes", element.clone(), Kind::Instance, set)
+        }
+        Scope::Utilization(node) => {
+            let element = attributes::node(cib, node).ok_or_else(|| Failure::no_such("Node", node))?;
+            let set = element
+                .child("utilization")
+                .map_or_else(|| format!("nodes-{}-utilization", element.id()), |u| u.id().to_owned());
+            ("nodes", element.clone(), Kind::Utilization, set)
         }
         Scope::Status(node) => {
             let known = attributes::node(cib, node).ok_or_else(|| Failure::no_such("Node", node))?;
@@ -104,7 +113,7 @@ fn set_in(
         Scope::Section("crm_config") => Of::Cluster,
         Scope::Section("op_defaults") => Of::Operation,
         Scope::Section(_) => Of::Resource,
-        Scope::Node(_) | Scope::Status(_) => Of::Node,
+        Scope::Node(_) | Scope::Status(_) | Scope::Utilization(_) => Of::Node,
     };
     tool::means_something(of, name, value)?;
     if let Scope::Status(node) = scope {
@@ -128,13 +137,23 @@ pub(super) fn delete(
     scope: &Scope,
     (in_set, pair): (Option<&str>, Option<&str>),
     name: &str,
-    out: &mut String,
+    out: &mut Output,
 ) -> Result<(), Failure> {
     let found = with_owner(cib, scope, in_set, pair, |o| {
         let pair = o.find(name).into_iter().next()?;
         Some((o.delete(&pair), pair))
     })?;
     let Some((edit, pair)) = found else {
+        // A value may be on its way into the CIB.
+        if let (Scope::Status(node), None, None) = (scope, in_set.or(pair), access.path())
+            && !access.unwritten(name)?.is_empty()
+        {
+            access.set_transient(Attribute {
+                name: name.to_owned(),
+                node: Some(node.clone()),
+                ..Attribute::default()
+            })?;
+        }
         return Ok(());
     };
     match scope {
@@ -143,7 +162,7 @@ pub(super) fn delete(
             node: Some(node.clone()),
             ..Attribute::default()
         })?,
-        Scope::Section(_) | Scope::Node(_) => access.apply(&[edit]).map(drop)?,
+        Scope::Section(_) | Scope::Node(_) | Scope::Utilization(_) => access.apply(&[edit]).map(drop)?,
     }
     let _ = writeln!(
         out,
@@ -155,7 +174,13 @@ pub(super) fn delete(
     Ok(())
 }
 
-pub(super) fn show(out: &mut String, quiet: bool, scope: &str, name: &str, value: &str) {
+pub(super) fn show(out: &mut Output, quiet: bool, scope: &str, name: &str, value: &str) {
+    out.xml.push(
+        Element::new("attribute")
+            .with("name", name)
+            .with("value", value)
+            .with("scope", scope),
+    );
     let _ = match quiet {
         true => writeln!(out, "{value}"),
         false => writeln!(out, "scope={scope}  name={name} value={value}"),
@@ -208,20 +233,23 @@ pub(super) fn deeds(command: Command) -> Command {
 pub fn crm_attribute(args: &[String], mut access: Access) -> Outcome {
     let command = deeds(Command::new("crm_attribute"))
         .about("Shows and changes attributes of the cluster and of its nodes")
+        .arg(value("name", 'n', "NAME", "the attribute").visible_alias("attr-name"))
+        .arg(optional(value(
+            "promotion",
+            'p',
+            "RSC",
+            "not an attribute but the promotion score of RSC, as crm_master does",
+        )))
         .arg(
-            value("name", 'n', "NAME", "the attribute")
-                .visible_alias("attr-name")
-                .required_unless_present("promotion"),
+            value("pattern", 'P', "REGEX", "all attributes whose names match")
+                .conflicts_with_all(["name", "promotion"]),
         )
-        .arg(
-            Arg::new("promotion")
-                .short('p')
-                .long("promotion")
-                .value_name("RSC")
-                .num_args(0..=1)
-                .require_equals(true)
-                .help("not an attribute but the promotion score of RSC, as crm_master does"),
-        )
+        .arg(flag(
+            "utilization",
+            'z',
+            "what a node has for resources, as cpu or memory",
+        ))
+        .args(output::options())
         .arg(node_option())
         .arg(
             value(
@@ -244,34 +272,108 @@ pub fn crm_attribute(args: &[String], mut access: Access) -> Outcome {
         .arg(quiet_option())
         .arg(verbose());
     tool::run(command, args, |m, out| {
-        if m.contains_id("promotion") {
-            return promotion(m, &mut access, one(m, "promotion"), out);
+        if let Some(rsc) = one(m, "promotion") {
+            return promotion(m, &mut access, Some(rsc), out);
         }
         let cib = access.cib()?;
-        let name = one(m, "name").unwrap_or_default();
-        let of_node = one(m, "node").is_some() || one(m, "lifetime").is_some();
-        let transient = matches!(one(m, "lifetime"), Some("reboot" | "status"));
-        let scope = match one(m, "type") {
-            Some("rsc_defaults") => Scope::Section("rsc_defaults"),
-            Some("op_defaults") => Scope::Section("op_defaults"),
-            Some("crm_config") => Scope::Section("crm_config"),
-            None if !of_node => Scope::Section("crm_config"),
-            Some("status") => Scope::Status(the_node(m, &mut access, &cib)?),
-            Some(_) | None if transient => Scope::Status(the_node(m, &mut access, &cib)?),
-            Some(_) | None => Scope::Node(the_node(m, &mut access, &cib)?),
+        let scope = scope(m, &mut access, &cib)?;
+        let (name, within) = (one(m, "name"), (one(m, "set-name"), one(m, "id")));
+        let pattern = one(m, "pattern").map(regex_lite::Regex::new).transpose();
+        let pattern = pattern.map_err(|e| Failure::usage(format!("-P: is no regular expression: {e}")))?;
+        let mut found = with_owner(&cib, &scope, within.0, within.1, |o| {
+            name.map_or_else(|| o.pairs(), |n| o.find(n))
+        })?;
+        found.retain(|p| pattern.as_ref().is_none_or(|r| r.is_match(&p.name)));
+        if one(m, "update").is_none() && !m.get_flag("delete") {
+            return query(m, &scope, &found, out);
+        }
+        let meant = match (name, pattern) {
+            (Some(name), _) => {
+                only_one(&found, "--attr-id", out)?;
+                vec![(name, within)]
+            }
+            (None, Some(_)) if !matches!(scope, Scope::Status(_)) => {
+                return Err(Failure::usage(
+                    "-P changes only attributes of -l reboot: name others with -n",
+                ));
+            }
+            (None, Some(_)) if found.is_empty() && !m.get_flag("delete") => return Err(missing()),
+            (None, Some(_)) => found.iter().map(|p| (&*p.name, (within.0, Some(&*p.id)))).collect(),
+            (None, None) => {
+                let deed = if m.get_flag("delete") { "delete" } else { "update" };
+                return Err(Failure::usage(format!(
+                    "Error: must specify attribute name or pattern to {deed}"
+                )));
+            }
         };
-        let within = (one(m, "set-name"), one(m, "id"));
-        if let Some(value) = one(m, "update") {
-            set_in(&mut access, &cib, &scope, within, name, value)?;
-        } else if m.get_flag("delete") {
-            delete(&mut access, &cib, &scope, within, name, out)?;
-        } else {
-            let default = one(m, "default").map(str::to_owned);
-            let value = get(&cib, &scope, name)?.or(default).ok_or_else(missing)?;
-            show(out, m.get_flag("quiet"), scope.word(), name, &value);
+        for (name, within) in meant {
+            match one(m, "update") {
+                Some(value) => set_in(&mut access, &cib, &scope, within, name, value)?,
+                None => delete(&mut access, &cib, &scope, within, name, out)?,
+            }
         }
         Ok(code::OK)
     })
+}
+
+fn scope(m: &ArgMatches, access: &mut Access, cib: &Cib) -> Result<Scope, Failure> {
+    let of_node = one(m, "node").is_some() || one(m, "lifetime").is_some();
+    let transient = matches!(one(m, "lifetime"), Some("reboot" | "status"));
+    Ok(match one(m, "type") {
+        None | Some("nodes") if m.get_flag("utilization") && !transient => {
+            Scope::Utilization(the_node(m, access, cib)?)
+        }
+        _ if m.get_flag("utilization") => {
+            return Err(Failure::usage("-z is for nodes, and for ever: leave -t and -l out"));
+        }
+        Some("rsc_defaults") => Scope::Section("rsc_defaults"),
+        Some("op_defaults") => Scope::Section("op_defaults"),
+        Some("crm_config") => Scope::Section("crm_config"),
+        None if !of_node => Scope::Section("crm_config"),
+        Some("status") => Scope::Status(the_node(m, access, cib)?),
+        Some(_) | None if transient => Scope::Status(the_node(m, access, cib)?),
+        Some(_) | None => Scope::Node(the_node(m, access, cib)?),
+    })
+}
+
+fn query(m: &ArgMatches, scope: &Scope, found: &[Pair], out: &mut Output) -> Result<u8, Failure> {
+    let mut all: Vec<(&str, &str)> = found
+        .iter()
+        .filter_map(|p| Some((&*p.name, p.value.as_deref()?)))
+        .collect();
+    if all.is_empty() {
+        all.push((
+            one(m, "name").unwrap_or_default(),
+            one(m, "default").ok_or_else(missing)?,
+        ));
+    }
+    for (name, value) in all {
+        show(
+            out,
+            m.get_flag("quiet"),
+            scope.word(),
+            one(m, "name").unwrap_or(name),
+            value,
+        );
+    }
+    Ok(code::OK)
+}
+
+/// Refuses to change one of several pairs of the same name: another one may be the one that counts.
+pub(super) fn only_one(found: &[Pair], option: &str, out: &mut Output) -> Result<(), Failure> {
+    let [first, _, ..] = found else { return Ok(()) };
+    out.line(format!("Multiple attributes match name={}", first.name));
+    for pair in found {
+        out.line(format!(
+            "  Value: {} \t(id={})",
+            pair.value.as_deref().unwrap_or_default(),
+            pair.id
+        ));
+    }
+    Err(Failure::new(
+        code::SEVERAL,
+        format!("Please choose from one of the matches below and supply the 'id' with {option}"),
+    ))
 }
 
 pub fn crm_standby(args: &[String], mut access: Access) -> Outcome {
@@ -313,4 +415,73 @@ pub fn crm_standby(args: &[String], mut access: Access) -> Outcome {
         }
         Ok(code::OK)
     })
+}
+
+pub fn crm_master(args: &[String], mut access: Access) -> Outcome {
+    let command = deeds(Command::new("crm_master"))
+        .about("Shows and changes how well a resource would do as master on a node; for resource agents")
+        .arg(value(
+            "resource",
+            'r',
+            "ID",
+            "the resource; without it $OCF_RESOURCE_INSTANCE",
+        ))
+        .arg(node_option())
+        .arg(lifetime_option())
+        .arg(value(
+            "default",
+            'd',
+            "VALUE",
+            "with -G: what to print when there is none",
+        ))
+        .arg(quiet_option())
+        .arg(verbose());
+    tool::run(command, args, |m, out| {
+        promotion(m, &mut access, one(m, "resource"), out)
+    })
+}
+
+/// The promotion score of a resource on a node, of the agent that calls this unless it is named.
+fn promotion(m: &ArgMatches, access: &mut Access, rsc: Option<&str>, out: &mut Output) -> Result<u8, Failure> {
+    let instance = std::env::var("OCF_RESOURCE_INSTANCE").ok();
+    let rsc = rsc
+        .filter(|r| !r.is_empty())
+        .map(str::to_owned)
+        .or(instance.filter(|i| !i.is_empty()));
+    let rsc = rsc.ok_or_else(|| {
+        Failure::usage("which resource? This is for agents, which find it in OCF_RESOURCE_INSTANCE; -r names one")
+    })?;
+    // All instances of a clone that are alike have one score a node.
+    let name = format!("master-{}", rsc.split(':').next().unwrap_or(&rsc));
+    if let Some(value) = one(m, "update")
+        && !matches!(one(m, "lifetime"), Some("forever" | "nodes"))
+    {
+        // Without a look at the CIB: agents call it with every monitor.
+        access.set_transient(Attribute {
+            name,
+            value: Some(value.to_owned()),
+            node: one(m, "node").map(str::to_owned),
+            ..Attribute::default()
+        })?;
+        return Ok(code::OK);
+    }
+    let cib = access.cib()?;
+    let node = the_node(m, access, &cib)?;
+    // Agents mean the present life of the node unless they say otherwise.
+    let scope = match one(m, "lifetime") {
+        Some("forever" | "nodes") => Scope::Node(node),
+        _ => Scope::Status(node),
+    };
+    if let Some(value) = one(m, "update") {
+        set(access, &cib, &scope, &name, value)?;
+    } else if m.get_flag("delete") {
+        let mut silent = Output::default();
+        let out = if out.is_classic() { &mut silent } else { out };
+        delete(access, &cib, &scope, (None, None), &name, out)?;
+    } else {
+        let default = one(m, "default").map(str::to_owned);
+        let value = get(&cib, &scope, &name)?.or(default).ok_or_else(missing)?;
+        show(out, m.get_flag("quiet"), scope.word(), &name, &value);
+    }
+    Ok(code::OK)
 }

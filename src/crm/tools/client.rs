@@ -2,12 +2,14 @@
 //!
 //! `CIB_shadow` in the environment names a copy to work on instead of the cluster, `CIB_file` a file, as in Pacemaker.
 //! Everything that needs no daemon works on a file as it does on a cluster.
+//! `CIB_user` names a user whose ACLs hold, beside those that crmd has for the caller.
 
 use super::file::{apply_to_file, cluster_of, copy, read_file, transient_edit};
 use crate::base::paths;
 use crate::base::time::{Duration, Instant};
 use crate::crm::cib::edit::Origin;
 use crate::crm::cib::{Cib, Edit, Element, Version, wire};
+use crate::crm::crmd::acl::{self, Acl};
 use crate::crm::fencing::Fenced;
 use crate::crm::protocol::{self, Answer, Attribute, Cluster, Left, Request, code};
 use crate::ipc::client::{Client, ClientError};
@@ -21,6 +23,8 @@ use std::path::{Path, PathBuf};
 
 /// How long crmd may take to answer what it knows itself.
 const ANSWER: Duration = Duration::from_secs(10);
+/// The least time for the beginning of a conversation, however short the wait for its answer is.
+const SIGN_ON: Duration = Duration::from_secs(5);
 /// A change is answered when all members have it, and one that is lost meanwhile counts as a member until its deadtime.
 const CHANGE: Duration = Duration::from_secs(60);
 /// An agent that is asked for its meta-data; lrmd gives up on it before.
@@ -119,8 +123,12 @@ impl std::error::Error for AccessError {}
 #[derive(Debug)]
 pub struct Access {
     /// The name of the program, for `Last change`.
-    program: String,
+    pub program: String,
     source: Source,
+    /// Whose ACLs are to hold.
+    pub user: Option<String>,
+    /// The longest wait for an answer, where that is to be shorter than usual.
+    pub limit: Option<Duration>,
 }
 
 #[derive(Debug)]
@@ -146,6 +154,16 @@ pub fn copy_in_use() -> Option<String> {
 }
 
 impl Access {
+    fn new(program: &str, source: Source) -> Self {
+        let user = variable("CIB_user").map(|name| name.to_string_lossy().into_owned());
+        Self {
+            program: program.to_owned(),
+            source,
+            user,
+            limit: None,
+        }
+    }
+
     /// What the environment asks for: a copy, else the original.
     pub fn live(program: &str) -> Self {
         match copy_in_use() {
@@ -164,29 +182,18 @@ impl Access {
         match (variable("CIB_file"), remote()) {
             (Some(file), _) => Self::file(program, file),
             (None, None) => Self::at(program, &paths::state()),
-            (None, Some(name)) => Self {
-                program: program.to_owned(),
-                source: Source::Remote(name),
-            },
+            (None, Some(name)) => Self::new(program, Source::Remote(name)),
         }
     }
 
     /// The cluster whose heartbeat has this state directory.
     pub fn at(program: &str, state: &Path) -> Self {
-        Self {
-            program: program.to_owned(),
-            source: Source::Live {
-                dir: state.join("crm"),
-                client: None,
-            },
-        }
+        let dir = state.join("crm");
+        Self::new(program, Source::Live { dir, client: None })
     }
 
     pub fn file(program: &str, path: impl Into<PathBuf>) -> Self {
-        Self {
-            program: program.to_owned(),
-            source: Source::File(path.into()),
-        }
+        Self::new(program, Source::File(path.into()))
     }
 
     /// The file it works on; `None` for a cluster.
@@ -198,6 +205,32 @@ impl Access {
     }
 
     pub fn cib(&mut self) -> Result<Cib, AccessError> {
+        let cib = self.whole()?;
+        match self.acl(&cib) {
+            Some(acl) => acl.readable(&cib).map_err(denied),
+            None => Ok(cib),
+        }
+    }
+
+    fn acl(&self, cib: &Cib) -> Option<Acl> {
+        let user = self
+            .user
+            .as_deref()
+            .filter(|u| !["root", crate::conf::access::OWN_USER].contains(u))?;
+        Acl::of(cib, user, &acl::groups_of(user))
+    }
+
+    /// crmd does not hear of `CIB_user`: what it would change by itself is refused here.
+    fn refuse_with_acl(&mut self, what: &str) -> Result<(), AccessError> {
+        if self.user.is_some() && self.whole().map(|cib| self.acl(&cib))?.is_some() {
+            return Err(denied(format!(
+                "{what} cannot be done for CIB_user: unset it, and ask as that user"
+            )));
+        }
+        Ok(())
+    }
+
+    fn whole(&mut self) -> Result<Cib, AccessError> {
         match &self.source {
             Source::File(path) => read_file(path),
             Source::Live { .. } | Source::Remote(_) => self.pull(),
@@ -233,6 +266,16 @@ impl Access {
 
     /// Makes all the edits or none. On a cluster all members have them when this returns.
     pub fn apply(&mut self, edits: &[Edit]) -> Result<Version, AccessError> {
+        if self.user.is_some() {
+            let cib = self.whole()?;
+            if let Some(acl) = self.acl(&cib) {
+                return self.send(&acl.permit(&cib, edits.to_vec()).map_err(denied)?);
+            }
+        }
+        self.send(edits)
+    }
+
+    fn send(&mut self, edits: &[Edit]) -> Result<Version, AccessError> {
         if let Source::File(path) = &self.source {
             return apply_to_file(path, edits, &self.program);
         }
@@ -319,7 +362,7 @@ impl Access {
 
     /// A transient attribute. In a file it stands in the status.
     pub fn set_transient(&mut self, attribute: Attribute) -> Result<(), AccessError> {
-        if self.path().is_some() {
+        if self.path().is_some() && !attribute.private && attribute.delay != protocol::Delay::Later {
             let cib = self.cib()?;
             let node = match attribute.node {
                 Some(node) => node,
@@ -330,6 +373,18 @@ impl Access {
         }
         self.order(&Request::Attribute(attribute), CHANGE, "attribute")
             .map(drop)
+    }
+
+    /// The values of an attribute that are not in the CIB: elements with `host`, and `value` unless it is being deleted.
+    pub fn unwritten(&mut self, name: &str) -> Result<Vec<Element>, AccessError> {
+        match self.order(&Request::Unwritten { name: name.to_owned() }, ANSWER, "attribute") {
+            Ok(text) => Ok(Element::parse(&text)
+                .map_err(|e| AccessError::Spoilt(e.to_string()))?
+                .children),
+            // A file has none, nor has a crmd of an earlier version.
+            Err(AccessError::NeedsCluster { .. } | AccessError::Refused { code: code::USAGE, .. }) => Ok(Vec::new()),
+            Err(e) => Err(e),
+        }
     }
 
     /// Has a node fenced, and waits until that is done.
@@ -344,7 +399,7 @@ impl Access {
 
     /// The last fencings, the newest last; a file has none. `forget` names a node, or `*`, whose are not to be kept.
     pub fn fenced(&mut self, forget: Option<&str>) -> Result<Vec<Fenced>, AccessError> {
-        if self.path().is_some() {
+        if self.path().is_some() && forget.is_none() {
             return Ok(Vec::new());
         }
         let forget = forget.map(str::to_owned);
@@ -376,6 +431,7 @@ impl Access {
             let (what, path) = ("removing a node", path.to_owned());
             return Err(AccessError::NeedsCluster { what, path });
         }
+        self.refuse_with_acl("removing a node")?;
         let node = node.to_owned();
         match self.ask(&Request::NodeRemove { node }, CHANGE)? {
             Answer::Applied { warning, .. } => {
@@ -443,6 +499,9 @@ impl Access {
             let path = path.to_owned();
             return Err(AccessError::NeedsCluster { what, path });
         }
+        if request.left() == Left::PerhapsAll {
+            self.refuse_with_acl(what)?;
+        }
         match self.ask(request, within)? {
             Answer::Done(text) => Ok(text),
             other => Err(unasked(&other)),
@@ -450,6 +509,7 @@ impl Access {
     }
 
     fn ask(&mut self, request: &Request, within: Duration) -> Result<Answer, AccessError> {
+        let within = self.limit.map_or(within, |limit| limit.min(within));
         let (dir, client) = match &mut self.source {
             Source::Live { dir, client } => (dir, client),
             Source::Remote(name) => {
@@ -502,7 +562,7 @@ fn converse(
         None => client.insert(Box::new(Client::connect_as(
             dir,
             &process::thread_id().to_string(),
-            ANSWER,
+            within.clamp(SIGN_ON, ANSWER),
         )?)),
     };
     talk.set_timeout(within);
@@ -517,6 +577,13 @@ fn converse(
 fn warn(warning: Option<String>) {
     if let Some(text) = warning {
         let _ = writeln!(io::stderr(), "WARNING: {text}");
+    }
+}
+
+fn denied(why: String) -> AccessError {
+    AccessError::Refused {
+        code: code::DENIED,
+        text: format!("Permission denied: {why}"),
     }
 }
 

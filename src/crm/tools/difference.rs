@@ -1,9 +1,82 @@
-//! Differences of two CIBs as Pacemaker's crm_diff writes them, for cibadmin --patch.
+//! Differences of two CIBs in Pacemaker's format: made for crm_diff, applied for cibadmin --patch.
 
-use crate::crm::cib::Element;
+use crate::crm::cib::{Element, version, xpath};
 
 /// The number of the one format that is known.
 const FORMAT: &str = "2";
+
+/// What turns `old` into `new`; `None` when they are the same. Comments do not count. Without `versions` it fits a CIB
+/// of any version.
+pub fn between(old: &Element, new: &Element, versions: bool) -> Option<Element> {
+    let mut new = new.clone();
+    for name in version::ATTRIBUTES.into_iter().filter(|_| !versions) {
+        new = new.with_some(name, old.get(name));
+    }
+    let mut changes = Vec::new();
+    compare(old, &new, &xpath::text(&[old]), &mut changes);
+    changes.sort_by_key(|c| c.get("operation") != Some("delete"));
+    let version = |name, of: &Element| {
+        version::ATTRIBUTES
+            .iter()
+            .fold(Element::new(name), |e, a| e.with(a, of.get(a).unwrap_or("1")))
+    };
+    let both = Element::new("version")
+        .holding(version("source", old))
+        .holding(version("target", &new));
+    let head = Element::new("diff")
+        .with("format", FORMAT)
+        .holding_all(versions.then_some(both));
+    (!changes.is_empty()).then(|| head.holding_all(changes))
+}
+
+fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>) {
+    let change = |operation: &str, path: &str| Element::new("change").with("operation", operation).with("path", path);
+    let attribute = |name: &str, operation: &str| {
+        Element::new("change-attr")
+            .with("name", name)
+            .with("operation", operation)
+    };
+    let set = new
+        .attributes
+        .iter()
+        .filter(|(name, value)| old.get(name) != Some(value));
+    let unset = old.attributes.iter().filter(|(name, _)| new.get(name).is_none());
+    let list = Element::new("change-list")
+        .holding_all(set.map(|(name, value)| attribute(name, "set").with("value", value)))
+        .holding_all(unset.map(|(name, _)| attribute(name, "unset")));
+    if !list.children.is_empty() {
+        let result = Element {
+            attributes: new.attributes.clone(),
+            ..Element::new(&new.name)
+        };
+        changes.push(
+            change("modify", path)
+                .holding(list)
+                .holding(Element::new("change-result").holding(result)),
+        );
+    }
+    let below = |child: &Element| format!("{path}{}", xpath::text(&[child]));
+    let same = |a: &Element, b: &Element| a.name == b.name && a.get("id") == b.get("id");
+    let (mut left, gone): (Vec<_>, Vec<_>) = old
+        .children
+        .iter()
+        .partition(|o| new.children.iter().any(|n| same(o, n)));
+    for (position, child) in new.children.iter().enumerate() {
+        let Some(at) = left.iter().position(|o| same(o, child)) else {
+            changes.push(change("create", path).with("position", position).holding(child.clone()));
+            continue;
+        };
+        compare(left.remove(at), child, &below(child), changes);
+        if at > 0 {
+            changes.push(change("move", &below(child)).with("position", position));
+        }
+    }
+    changes.extend(
+        gone.into_iter()
+            .chain(left)
+            .map(|child| change("delete", &below(child))),
+    );
+}
 
 /// Makes the changes of `difference` in `root`, or says which of them does not fit.
 pub fn apply(root: &mut Element, difference: &Element) -> Result<(), String> {
@@ -49,7 +122,8 @@ pub fn apply(root: &mut Element, difference: &Element) -> Result<(), String> {
         }
     }
     // From the front: each finds those before it in their places.
-    placed.sort_by_key(|(position, ..)| *position);
+    // From the top: an element that moves is back before something is put into it.
+    placed.sort_by_key(|(position, path, _)| (path.matches('/').count(), *position));
     for (position, path, element) in placed {
         let parent = at(root, path).ok_or_else(|| format!("{path}: is not there"))?;
         let same = |e: &Element| e.name == element.name && e.get("id").is_some() && e.get("id") == element.get("id");
@@ -90,10 +164,40 @@ fn take(root: &mut Element, path: &str) -> Option<Element> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proptest::collection::vec;
 
     const CIB: &str = "<cib epoch=\"1\"><configuration><resources><group id=\"g\"><primitive id=\"a\" x=\"1\" y=\"2\"/>\
                        <primitive id=\"b\"/></group></resources></configuration></cib>";
     const GROUP: &str = "/cib/configuration/resources/group[@id='g']";
+
+    fn tree(groups: &[(u8, Vec<(u8, u8)>)]) -> Element {
+        let once = |all: Vec<Element>| {
+            let mut seen = std::collections::BTreeSet::new();
+            all.into_iter().filter(move |e| seen.insert(e.id().to_owned()))
+        };
+        let member = |(id, x): &(u8, u8)| {
+            Element::new("primitive")
+                .with("id", id)
+                .with_some("x", x.checked_sub(1))
+        };
+        let group = |(id, members): &(u8, Vec<_>)| {
+            Element::new("group")
+                .with("id", id)
+                .holding_all(once(members.iter().map(member).collect()))
+        };
+        Element::new("cib").holding_all(once(groups.iter().map(group).collect()))
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn a_difference_turns_the_old_into_the_new(both in vec(vec((0..4u8, vec((0..4u8, 0..3u8), 0..5)), 0..5), 2)) {
+            let (mut old, new) = (tree(&both[0]), tree(&both[1]));
+            if let Some(difference) = between(&old, &new, true) {
+                apply(&mut old, &difference).unwrap();
+            }
+            assert_eq!(old, new);
+        }
+    }
 
     /// The changes are written as crm_diff 2.1.5 does it.
     #[test]

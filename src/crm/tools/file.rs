@@ -16,8 +16,14 @@ pub fn copy(name: &str) -> PathBuf {
     folder.join(format!("shadow.{name}"))
 }
 
+/// Whether a copy may be called so.
+pub fn is_copy_name(name: &str) -> bool {
+    let fits = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    !["", "live"].contains(&name) && !name.starts_with('.') && name.chars().all(fits)
+}
+
 pub(super) fn read_file(path: &Path) -> Result<Cib, AccessError> {
-    let bytes = std::fs::read(path).map_err(|e| AccessError::file(path, &e))?;
+    let bytes = super::tool::read(path).map_err(|e| AccessError::file(path, &e))?;
     let text = xml::decode(&bytes);
     text.and_then(|text| Cib::parse(&text)).map_err(|e| AccessError::File {
         path: path.to_owned(),
@@ -26,6 +32,13 @@ pub(super) fn read_file(path: &Path) -> Result<Cib, AccessError> {
 }
 
 pub(super) fn apply_to_file(path: &Path, edits: &[Edit], program: &str) -> Result<Version, AccessError> {
+    if path.as_os_str() == "-" || path.metadata().is_ok_and(|m| !m.is_file()) {
+        let why = "can be read, but not changed: put the CIB into a file".to_owned();
+        return Err(AccessError::File {
+            path: path.to_owned(),
+            why,
+        });
+    }
     let mut cib = read_file(path)?;
     let before = cib.clone();
     let origin = Origin {
@@ -130,4 +143,12 @@ pub fn transient_edit(cib: &Cib, node: &str, name: &str, value: Option<&str>) ->
             or_create: true,
         },
     })
+}
+
+/// The change that makes this the status of a file.
+pub(super) fn status_edit(status: &Element) -> Edit {
+    Edit::Replace {
+        section: "status".to_owned(),
+        xml: status.clone(),
+    }
 }

@@ -165,7 +165,7 @@ impl Local {
         }
     }
 
-    fn program(&self, agent: &Agent) -> Option<PathBuf> {
+    pub(super) fn program(&self, agent: &Agent) -> Option<PathBuf> {
         agent.places(&self.roots).into_iter().find(|p| is_program(p))
     }
 }

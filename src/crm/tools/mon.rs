@@ -1,17 +1,21 @@
 //! crm_mon: the state of the cluster, once or as it changes.
 
 use super::client::{Access, AccessError};
-use super::tool::{self, Failure, Outcome, date, flag, one, value, verbose};
+use super::output::{self, Format, Output, html, write_file};
+use super::tool::{
+    self, Failure, Outcome, date, flag, long_flag, long_value, one, optional, several, unsupported, value, verbose,
+};
 use crate::base::time::{Duration, Instant};
+use crate::crm::status::choice::Choice;
+
 use crate::crm::cib::Element;
 use crate::crm::fencing;
 use crate::crm::protocol::code;
 use crate::crm::status::layout::{self, Options};
-use crate::crm::status::{json, status_xml};
+use crate::crm::status::{json, modern, status_xml};
 use crate::sys::terminal::{Asked, Terminal};
-use clap::{Arg, ArgAction, ArgMatches, Command};
+use clap::{ArgMatches, Command};
 use std::io::{self, IsTerminal, Write};
-use std::path::Path;
 
 /// It is drawn again at least so often: what runs out with time shows without a change.
 const EVERY: Duration = Duration::from_secs(5);
@@ -20,6 +24,8 @@ const AT_MOST: Duration = Duration::from_millis(200);
 /// A cluster that is away is asked again after this.
 const AGAIN: Duration = Duration::from_secs(1);
 
+/// The process in the background has written its number by then.
+const STARTED_WITHIN: Duration = Duration::from_secs(10);
 /// In the environment of the process that goes on for one with `-d`.
 const IN_BACKGROUND: &str = "HA_CRM_MON_IN_BACKGROUND";
 
@@ -27,7 +33,7 @@ const IN_BACKGROUND: &str = "HA_CRM_MON_IN_BACKGROUND";
 pub const NO_CONNECTION: &str = "Connection to cluster failed: connection failed";
 
 fn command() -> Command {
-    Command::new("crm_mon")
+    tool::with_other_help(Command::new("crm_mon"))
         .about("Shows the state of the cluster")
         .arg(flag("one-shot", '1', "once, then end"))
         .arg(flag("inactive", 'r', "resources that run nowhere, too"))
@@ -43,30 +49,49 @@ fn command() -> Command {
         .arg(flag("hide-headers", 'D', "without the header"))
         .arg(flag("simple-status", 's', "one line, for a monitoring system"))
         .arg(flag("as-xml", 'X', "for programs, once"))
+        .arg(long_flag("json", "for programs, once, as JSON"))
+        .args(output::options())
+        .arg(several("include", 'I', "SECTIONS", "these sections, too"))
+        .arg(several("exclude", 'U', "SECTIONS", "without these sections"))
+        .arg(long_value(
+            "node",
+            "NODE",
+            "only what is about this node, or the nodes of a tag",
+        ))
+        .arg(long_value(
+            "resource",
+            "ID",
+            "only what is about this resource, or the resources of a tag",
+        ))
         .arg(
-            Arg::new("json")
-                .long("json")
-                .action(ArgAction::SetTrue)
-                .help("for programs, once, as JSON"),
+            optional(value(
+                "fence-history",
+                'm',
+                "LEVEL",
+                "fencings: 0 none, 1 failed and pending ones, 2 all",
+            ))
+            .value_parser(["", "0", "1", "2", "3"])
+            .hide_possible_values(true),
+        )
+        .arg(flag(
+            "pending",
+            'j',
+            "operations that are under way, as the layout of 2.1 always has them",
+        ))
+        .arg(flag("quiet", 'Q', "without the times in the header"))
+        .args(
+            [("external-agent", 'E'), ("external-recipient", 'e')]
+                .map(|(name, short)| unsupported(name, short, "have a monitoring system read --output-as=xml")),
         )
         .arg(
-            Arg::new("output-as")
-                .long("output-as")
-                .value_name("FORMAT")
-                .value_parser(["text", "xml", "html"])
-                .help("once, as text, as XML with an exit status in it, or for a browser"),
-        )
-        .arg(
-            Arg::new("output-to")
-                .long("output-to")
-                .value_name("FILE")
-                .requires("output-as")
-                .help("with --output-as: into FILE"),
-        )
-        .arg(
-            value("as-html", 'h', "FILE", "into FILE, for a browser")
-                .visible_short_alias('w')
-                .visible_alias("html"),
+            optional(value(
+                "as-html",
+                'h',
+                "FILE",
+                "into FILE, for a browser; without FILE as -W",
+            ))
+            .visible_short_alias('w')
+            .visible_alias("html"),
         )
         .arg(flag(
             "web-cgi",
@@ -74,7 +99,11 @@ fn command() -> Command {
             "for a browser, once, with a header for a web server",
         ))
         .arg(value("interval", 'i', "SECONDS", "draw it again at least so often"))
-        .arg(flag("daemonize", 'd', "with -h: go on in the background"))
+        .arg(flag(
+            "daemonize",
+            'd',
+            "with -h or --output-to: go on in the background",
+        ))
         .arg(value(
             "pid-file",
             'p',
@@ -92,14 +121,6 @@ fn command() -> Command {
             "FILE",
             "the state in FILE instead of the cluster's",
         ))
-        .arg(
-            Arg::new("help")
-                .long("help")
-                .short('?')
-                .action(ArgAction::Help)
-                .help("print the options"),
-        )
-        .disable_help_flag(true)
         .arg(verbose())
 }
 
@@ -129,9 +150,9 @@ pub fn in_words(access: &mut Access, words: &[&str]) -> Result<(String, u8), Fai
         return one_line(access);
     }
     let text = if words.contains(&"xml") {
-        as_xml(access, options)?
+        as_xml(&tree(access, Choice::for_xml(options, true), None, None)?)
     } else if words.contains(&"html") {
-        html(&once(access, options)?, EVERY)
+        html(&once(access, options)?, Some(EVERY))
     } else {
         once(access, options)?
     };
@@ -143,23 +164,61 @@ fn one_line(access: &mut Access) -> Result<(String, u8), Failure> {
     Ok(layout::one_line(&cib, crate::sys::wall()))
 }
 
-fn as_xml(access: &mut Access, options: Options) -> Result<String, Failure> {
+fn tree(access: &mut Access, mut choice: Choice, node: Option<&str>, rsc: Option<&str>) -> Result<Element, Failure> {
     let cib = access.cib().map_err(no_connection)?;
-    let tree = status_xml::status(&cib, options, crate::sys::wall(), &date);
-    Ok(format!("<?xml version=\"1.0\"?>\n{}", tree.to_indented()))
+    let view = tool::view(&cib);
+    choice.narrow(&view, node, rsc);
+    Ok(status_xml::status(
+        &view,
+        &choice,
+        &access.fenced(None).unwrap_or_default(),
+        crate::sys::wall(),
+        &date,
+    ))
 }
 
-/// What tools of Pacemaker 2.1 print for programs: the same tree in another one that ends with the exit status.
-fn as_result(access: &mut Access, options: Options) -> Result<String, Failure> {
-    let cib = access.cib().map_err(no_connection)?;
-    let tree = status_xml::status(&cib, options, crate::sys::wall(), &date);
-    let result = Element::new("pacemaker-result")
-        .with("api-version", "2.25")
-        .with("request", "crm_mon --output-as=xml");
-    let status = Element::new("status").with("code", code::OK).with("message", "OK");
-    let children = tree.children.into_iter().chain([status]).collect();
-    let result = Element { children, ..result };
-    Ok(format!("<?xml version=\"1.0\"?>\n{}", result.to_indented()))
+fn as_xml(tree: &Element) -> String {
+    format!("<?xml version=\"1.0\"?>\n{}", tree.to_indented())
+}
+
+/// The sections of `usual`, changed by the options in the order in which they were given.
+fn choice(m: &ArgMatches, mut usual: Choice) -> Result<Choice, Failure> {
+    let mut changes = match one(m, "fence-history") {
+        Some("0") => vec![(0, "fencing", false)],
+        Some("1") => vec![(0, "fencing-succeeded", false)],
+        Some(_) => vec![(0, "fencing", true)],
+        None => Vec::new(),
+    };
+    changes.extend(m.get_flag("quiet").then_some((0, "times", false)));
+    for name in ["include", "exclude"] {
+        let given = m.indices_of(name).into_iter().flatten().zip(tool::all(m, name));
+        changes.extend(given.map(|(at, list)| (at, list, name == "include")));
+    }
+    changes.sort_unstable();
+    for (_, list, include) in changes {
+        usual.change(list, include).map_err(Failure::usage)?;
+    }
+    Ok(usual)
+}
+
+/// One look at the cluster. Options that only Pacemaker 2.1 has bring its layout.
+fn look(m: &ArgMatches, access: &mut Access, out: &mut Output) -> Result<(), Failure> {
+    let (options, node, rsc) = (options(m), one(m, "node"), one(m, "resource"));
+    let modern = ["output-as", "include", "exclude", "node", "resource", "fence-history"];
+    if out.format == Format::Xml {
+        out.xml = tree(access, choice(m, Choice::for_xml(options, false))?, node, rsc)?.children;
+    } else if m.get_flag("as-xml") {
+        out.text = as_xml(&tree(access, choice(m, Choice::for_xml(options, true))?, node, rsc)?);
+    } else if modern.iter().any(|name| m.contains_id(name)) || m.get_flag("pending") || m.get_flag("quiet") {
+        let cib = access.cib().map_err(no_connection)?;
+        let (view, mut choice) = (tool::view(&cib), choice(m, Choice::of(options))?);
+        choice.narrow(&view, node, rsc);
+        let fenced = access.fenced(None).unwrap_or_default();
+        out.text = modern::sections(&view, &choice, &fenced, crate::sys::wall(), &date).join("\n");
+    } else {
+        out.text = once(access, options)?;
+    }
+    Ok(())
 }
 
 /// What `crm_mon -1` prints.
@@ -174,34 +233,16 @@ fn once(access: &mut Access, options: Options) -> Result<String, Failure> {
 /// The sentence that everybody looks for, then why.
 fn no_connection(e: AccessError) -> Failure {
     match e {
-        AccessError::NotConnected(_) => Failure::new(e.code(), format!("{NO_CONNECTION}\n{e}")),
+        AccessError::NotConnected(_) => Failure::bare(e.code(), format!("{NO_CONNECTION}\n{e}")),
         other => other.into(),
     }
 }
 
-fn html(text: &str, every: Duration) -> String {
-    let escaped = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
-    format!(
-        "<html>\n<head>\n<title>Cluster status</title>\n<meta http-equiv=\"refresh\" content=\"{}\">\n</head>\n\
-         <body>\n<pre>\n{escaped}</pre>\n</body>\n</html>\n",
-        every.as_secs().max(1)
-    )
-}
-
 pub fn run(args: &[String], access: Access) -> Outcome {
-    let mut outcome = tool::run(command(), args, |m, out| show(m, access, out));
-    // As the classic printed it: without the name of the program.
-    if let Some(sentence) = outcome
-        .err
-        .strip_prefix("crm_mon: ")
-        .filter(|e| e.starts_with(NO_CONNECTION))
-    {
-        outcome.err = sentence.to_owned();
-    }
-    outcome
+    tool::run(command(), args, |m, out| show(m, access, out))
 }
 
-fn show(m: &ArgMatches, mut access: Access, out: &mut String) -> Result<u8, Failure> {
+fn show(m: &ArgMatches, mut access: Access, out: &mut Output) -> Result<u8, Failure> {
     if let Some(file) = one(m, "xml-file") {
         access = Access::file("crm_mon", file);
     }
@@ -212,63 +253,54 @@ fn show(m: &ArgMatches, mut access: Access, out: &mut String) -> Result<u8, Fail
             time.ok_or_else(|| Failure::usage(format!("-i {word}: is no time of at least 200 ms: 5, 10s, 500ms")))?
         }
     };
-    let options = options(m);
+    // A wrong section is said before anything goes into the background.
+    choice(m, Choice::default())?;
     if m.get_flag("simple-status") {
         let (line, code) = one_line(&mut access)?;
-        *out += &line;
+        out.text += &line;
         return Ok(code);
-    }
-    if m.get_flag("as-xml") {
-        *out += &as_xml(&mut access, options)?;
-        return Ok(code::OK);
     }
     if m.get_flag("json") {
         let cib = access.cib().map_err(no_connection)?;
-        *out += &format!("{}\n", json::status(&cib, crate::sys::wall()));
+        out.text += &format!("{}\n", json::status(&cib, crate::sys::wall()));
         return Ok(code::OK);
     }
-    if let Some(format) = one(m, "output-as") {
-        let text = match format {
-            "xml" => as_result(&mut access, options)?,
-            "html" => html(&once(&mut access, options)?, every),
-            _ => once(&mut access, options)?,
-        };
-        match one(m, "output-to") {
-            Some(file) => write_file(Path::new(file), &text)?,
-            None => *out += &text,
-        }
+    if m.get_flag("web-cgi") || one(m, "as-html") == Some("") {
+        look(m, &mut access, out)?;
+        out.text = format!("Content-type: text/html\n\n{}", html(&out.text, Some(every)));
         return Ok(code::OK);
     }
-    if m.get_flag("web-cgi") {
-        *out += "Content-type: text/html\n\n";
-        *out += &html(&once(&mut access, options)?, every);
-        return Ok(code::OK);
+    let for_programs = !out.is_classic() || out.file.is_some() || m.get_flag("as-xml");
+    out.refresh = Some(every);
+    if let Some(file) = one(m, "as-html") {
+        (out.format, out.file) = (Format::Html, Some(file.to_owned()));
     }
-    let file = one(m, "as-html").map(Path::new);
-    if m.get_flag("one-shot") {
-        let text = once(&mut access, options)?;
-        match file {
-            None => *out += &text,
-            Some(file) => write_file(file, &html(&text, every))?,
-        }
-        return Ok(code::OK);
+    if m.get_flag("one-shot") || for_programs && !m.get_flag("daemonize") {
+        return look(m, &mut access, out).map(|()| code::OK);
+    }
+    // From here on it is written again and again, not at the end.
+    let out = std::mem::take(out);
+    if m.get_flag("daemonize") && out.file.is_none() {
+        return Err(Failure::usage(
+            "-d goes with -h FILE or --output-to: it has nobody to show anything",
+        ));
     }
     if m.get_flag("daemonize") && std::env::var_os(IN_BACKGROUND).is_none() {
-        return daemonize(m);
+        return daemonize(one(m, "pid-file"));
     }
     if let Some(file) = one(m, "pid-file") {
-        write_file(Path::new(file), &format!("{}\n", std::process::id()))?;
+        write_file(file, &format!("{}\n", std::process::id()))?;
     }
-    let drawn = file.is_none() && io::stdout().is_terminal() && !m.get_flag("disable-ncurses");
+    let drawn = out.file.is_none() && io::stdout().is_terminal() && !m.get_flag("disable-ncurses");
     let terminal = match drawn {
         true => Some(Terminal::enter().map_err(|e| Failure::new(code::IO, format!("the terminal: {e}")))?),
         false => None,
     };
     Live {
         access,
-        options,
+        matches: m,
         every,
-        file,
+        out,
         terminal,
         watched: false,
         shown: Vec::new(),
@@ -277,26 +309,32 @@ fn show(m: &ArgMatches, mut access: Access, out: &mut String) -> Result<u8, Fail
 }
 
 /// The same program again, apart from the terminal.
-fn daemonize(m: &ArgMatches) -> Result<u8, Failure> {
-    if one(m, "as-html").is_none() {
-        return Err(Failure::usage("-d goes with -h FILE: it has nobody to show anything"));
-    }
+fn daemonize(pid_file: Option<&str>) -> Result<u8, Failure> {
+    let pid = || pid_file.map(|file| std::fs::read(file).ok());
+    let (before, until) = (pid(), crate::sys::now() + STARTED_WITHIN);
     let failed = |e: io::Error| Failure::new(code::ERROR, format!("cannot be started in the background: {e}"));
     crate::sys::process::in_background(std::env::args_os().skip(1), IN_BACKGROUND).map_err(failed)?;
+    // The agent ClusterMon reads the file as soon as this has ended.
+    while let Some(file) = pid_file
+        && pid() == before
+    {
+        if crate::sys::now() >= until {
+            return Err(Failure::new(
+                code::IO,
+                format!("{file}: was not written: run it without -d to see why"),
+            ));
+        }
+        std::thread::sleep(AT_MOST);
+    }
     Ok(code::OK)
-}
-
-/// In place as a whole: a browser never sees half of it.
-fn write_file(file: &Path, text: &str) -> Result<(), Failure> {
-    let unwritable = |e| Failure::new(code::IO, format!("{}: {e}", file.display()));
-    crate::sys::files::put(file, text.as_bytes(), 0o644, true).map_err(unwritable)
 }
 
 struct Live<'a> {
     access: Access,
-    options: Options,
+    matches: &'a ArgMatches,
     every: Duration,
-    file: Option<&'a Path>,
+    /// Empty: it says the format and the file.
+    out: Output,
     terminal: Option<Terminal>,
     /// crmd says when something changes.
     watched: bool,
@@ -323,14 +361,17 @@ impl Live<'_> {
         if !self.watched {
             self.watched = self.access.watch().is_ok();
         }
-        match once(&mut self.access, self.options) {
-            Ok(text) if self.terminal.is_some() && self.access.path().is_none() => {
-                (super::mon_problems::lines().unwrap_or_default() + &text, self.every)
-            }
-            Ok(text) => (text, self.every),
+        let mut out = self.out.clone();
+        match look(self.matches, &mut self.access, &mut out) {
+            Ok(()) if self.terminal.is_some() && self.access.path().is_none() => (
+                super::mon_problems::lines().unwrap_or_default() + &out.render(code::OK, None),
+                self.every,
+            ),
+            Ok(()) => (out.render(code::OK, None), self.every),
             Err(e) => {
                 self.watched = false;
-                (format!("{}\n", e.text), AGAIN)
+                out.line(&e.text);
+                (out.render(e.code, Some(&e.text)), AGAIN)
             }
         }
     }
@@ -394,8 +435,8 @@ impl Live<'_> {
 
     /// `false`: nobody reads it any more.
     fn draw(&mut self, text: &str) -> Result<bool, Failure> {
-        if let Some(file) = self.file {
-            write_file(file, &html(text, self.every))?;
+        if let Some(file) = &self.out.file {
+            write_file(file, text)?;
             return Ok(true);
         }
         let Some(terminal) = &self.terminal else {
@@ -451,14 +492,5 @@ mod tests {
         for (old, new, written) in table {
             assert_eq!(changed_lines(&lines(old), &lines(new)), written, "{old} -> {new}");
         }
-    }
-
-    #[test]
-    fn a_page_for_a_browser_shows_what_is_written() {
-        let page = html("a <b> & c\n", Duration::from_secs(5));
-        assert!(
-            page.contains("content=\"5\"") && page.contains("a &lt;b&gt; &amp; c"),
-            "{page}"
-        );
     }
 }

@@ -1,14 +1,16 @@
-//! crm_node and crmadmin: the members of the cluster, and what its daemons do; crm_error: what exit codes mean.
+//! crm_node and crmadmin: the members of the cluster, and what its daemons do.
 
 use super::client::{Access, AccessError};
-use super::tool::{self, Failure, Outcome, flag, one, value, verbose};
+use super::output::{self, Output};
+use super::tool::{self, Failure, Outcome, flag, one, optional, unsupported, value, verbose};
 use crate::base::time::Duration;
-use crate::crm::cib::Cib;
+use crate::crm::cib::{Cib, Element};
 use crate::crm::protocol::code;
-use clap::{Arg, ArgAction, Command};
+use clap::Command;
 use std::fmt::Write;
 
-fn nodes(cib: &Cib) -> Vec<(&str, &str)> {
+/// Id and name of each.
+pub(super) fn nodes(cib: &Cib) -> Vec<(&str, &str)> {
     let all = cib.section("nodes").into_iter().flat_map(|s| s.children_named("node"));
     let members = all.filter(|n| n.get("type") != Some("ping"));
     members.map(|n| (n.id(), n.get("uname").unwrap_or(n.id()))).collect()
@@ -43,25 +45,31 @@ pub fn crm_node(args: &[String], mut access: Access) -> Outcome {
                     "name-for-id",
                     "remove",
                 ])
+                .multiple(true)
                 .required(true),
         );
     tool::run(command, args, |m, out| {
         let cluster = access.cluster()?;
-        if m.get_flag("name") {
+        // Of several the last one counts: an agent says `-l -p`.
+        let deed = m
+            .get_many::<clap::Id>("deed")
+            .and_then(Iterator::last)
+            .map_or("", clap::Id::as_str);
+        if deed == "name" {
             let _ = writeln!(out, "{}", cluster.node);
-        } else if m.get_flag("cluster-id") {
+        } else if deed == "cluster-id" {
             let _ = writeln!(out, "{}", cluster.uuid);
-        } else if m.get_flag("quorum") {
+        } else if deed == "quorum" {
             let _ = writeln!(out, "{}", u8::from(cluster.quorum));
-        } else if m.get_flag("partition") {
+        } else if deed == "partition" {
             let _ = writeln!(out, "{} ", cluster.members.join(" "));
-        } else if m.get_flag("list") {
+        } else if deed == "list" {
             let cib = access.cib()?;
             for (id, name) in nodes(&cib) {
                 let there = cluster.members.iter().any(|n| n.eq_ignore_ascii_case(name));
                 let _ = writeln!(out, "{id} {name} {}", if there { "member" } else { "lost" });
             }
-        } else if let Some(id) = one(m, "name-for-id") {
+        } else if let Some(id) = one(m, "name-for-id").filter(|_| deed == "name-for-id") {
             let cib = access.cib()?;
             let found = nodes(&cib).into_iter().find(|(i, _)| *i == id);
             let (_, name) = found.ok_or_else(|| Failure::no_such("Node", id))?;
@@ -88,9 +96,36 @@ pub fn crmadmin(args: &[String], mut access: Access) -> Outcome {
     let command = Command::new("crmadmin")
         .about("Asks the controllers of the cluster")
         .arg(flag("dc_lookup", 'D', "which node decides").visible_alias("dc-lookup"))
-        .arg(value("status", 'S', "NODE", "what the controller of a node is doing"))
-        .arg(flag("nodes", 'N', "all nodes"))
+        .arg(optional(value(
+            "status",
+            'S',
+            "NODE",
+            "what the controller of a node is doing",
+        )))
+        .arg(optional(value(
+            "nodes",
+            'N',
+            "TYPES",
+            "all nodes, or those of the types cluster, guest, remote",
+        )))
+        .arg(flag(
+            "bash-export",
+            'B',
+            "with -N: as lines for a shell, export NAME=ID",
+        ))
+        .arg(value(
+            "timeout",
+            't',
+            "TIME",
+            "wait at most so long for each answer of crmd",
+        ))
+        .arg(unsupported(
+            "pacemakerd",
+            'P',
+            "cl_status hbstatus says whether heartbeat runs",
+        ))
         .arg(flag("quiet", 'q', "print bare values"))
+        .args(output::options())
         .arg(verbose())
         .group(
             clap::ArgGroup::new("deed")
@@ -99,110 +134,81 @@ pub fn crmadmin(args: &[String], mut access: Access) -> Outcome {
         );
     tool::run(command, args, |m, out| {
         let quiet = m.get_flag("quiet");
-        if m.get_flag("nodes") {
-            for (id, name) in nodes(&access.cib()?) {
-                let _ = match quiet {
-                    true => writeln!(out, "{name}"),
-                    false => writeln!(out, "cluster node: {name} ({id})"),
-                };
-            }
-            return Ok(code::OK);
-        }
-        let cluster = access.cluster()?;
-        if m.get_flag("dc_lookup") {
-            let dc = cluster.dc.unwrap_or_else(|| "<null>".to_owned());
-            let _ = match quiet {
-                true => writeln!(out, "{dc}"),
-                false => writeln!(out, "Designated Controller is: {dc}"),
-            };
-            return Ok(code::OK);
-        }
-        let node = tool::node_name(&access.cib()?, one(m, "status").unwrap_or_default())?;
-        if !cluster.members.iter().any(|m| m.eq_ignore_ascii_case(&node)) {
-            return Err(Failure::new(
-                code::UNAVAILABLE,
-                format!("node {node}: is not a member of this partition"),
-            ));
-        }
-        let state = if node.eq_ignore_ascii_case(&cluster.node) && !cluster.state.is_empty() {
-            cluster.state
-        } else if cluster.dc.as_ref().is_none_or(|dc| !dc.eq_ignore_ascii_case(&node)) {
-            "S_NOT_DC".to_owned()
+        access.limit = tool::time(m, "timeout")?.filter(|t| !t.is_zero());
+        if let Some(types) = one(m, "nodes") {
+            list(&access.cib()?, types, quiet, m.get_flag("bash-export"), out);
+        } else if let Some(node) = one(m, "status") {
+            let (node, state) = controller(&mut access, node)?;
+            out.xml.push(
+                Element::new("crmd")
+                    .with("node_name", &node)
+                    .with("state", &state)
+                    .with("result", "ok"),
+            );
+            out.line(if quiet {
+                state
+            } else {
+                format!("Controller on {node} in state {state}: ok")
+            });
         } else {
-            match access.wait_idle(IDLE) {
-                Ok(true) => "S_IDLE".to_owned(),
-                Ok(false) | Err(AccessError::NoAnswer { .. }) => "S_TRANSITION_ENGINE".to_owned(),
-                Err(e) => return Err(e.into()),
-            }
-        };
-        let _ = match quiet {
-            true => writeln!(out, "{state}"),
-            false => writeln!(out, "Controller on {node} in state {state}: ok"),
-        };
+            let dc = access.cluster()?.dc;
+            out.xml
+                .push(Element::new("dc").with("node_name", dc.as_deref().unwrap_or_default()));
+            let dc = dc.unwrap_or_else(|| "<null>".to_owned());
+            out.line(if quiet {
+                dc
+            } else {
+                format!("Designated Controller is: {dc}")
+            });
+        }
         Ok(code::OK)
     })
 }
 
-/// Number, name, meaning.
-const ERRORS: &[(u8, &str, &str)] = &[
-    (code::OK, "CRM_EX_OK", "OK"),
-    (code::ERROR, "CRM_EX_ERROR", "Error occurred"),
-    (code::USAGE, "CRM_EX_USAGE", "Incorrect usage"),
-    (code::BAD_DATA, "CRM_EX_DATAERR", "Invalid data given"),
-    (code::NO_INPUT, "CRM_EX_NOINPUT", "Input file not available"),
-    (code::UNAVAILABLE, "CRM_EX_UNAVAILABLE", "Service unavailable"),
-    (70, "CRM_EX_SOFTWARE", "Internal software bug"),
-    (73, "CRM_EX_CANTCREAT", "File could not be created"),
-    (code::IO, "CRM_EX_IOERR", "I/O error occurred"),
-    (code::NOT_PERMITTED, "CRM_EX_NOPERM", "Not permitted"),
-    (code::INVALID, "CRM_EX_CONFIG", "Invalid configuration"),
-    (code::NOT_CONNECTED, "CRM_EX_DISCONNECT", "Not connected"),
-    (
-        code::OLDER,
-        "CRM_EX_OLD",
-        "Update was older than existing configuration",
-    ),
-    (104, "CRM_EX_DIGEST", "Digest comparison failed"),
-    (code::NO_SUCH_OBJECT, "CRM_EX_NOSUCH", "No such object"),
-    (code::QUORUM, "CRM_EX_QUORUM", "Quorum required"),
-    (code::UNSAFE, "CRM_EX_UNSAFE", "Operation not safe"),
-    (code::EXISTS, "CRM_EX_EXISTS", "Requested item already exists"),
-    (code::SEVERAL, "CRM_EX_MULTIPLE", "Multiple items match request"),
-    (code::TIMEOUT, "CRM_EX_TIMEOUT", "Timeout occurred"),
-];
+/// All our nodes are of the type `cluster`.
+fn list(cib: &Cib, types: &str, quiet: bool, export: bool, out: &mut Output) {
+    let meant = types.split(',').any(|t| ["", "all", "cluster"].contains(&t));
+    let mut all = Element::new("nodes");
+    for (id, name) in nodes(cib).into_iter().filter(|_| meant) {
+        out.line(match (quiet, export) {
+            (true, _) => name.to_owned(),
+            (false, true) => format!("export {}={}", tool::for_shell(name), tool::for_shell(id)),
+            (false, false) => format!("cluster node: {name} ({id})"),
+        });
+        all.children.push(
+            Element::new("node")
+                .with("type", "cluster")
+                .with("name", name)
+                .with("id", id),
+        );
+    }
+    if !meant && !quiet {
+        out.line("No nodes configured");
+    }
+    out.xml.push(all);
+}
 
-pub fn crm_error(args: &[String], _access: Access) -> Outcome {
-    let command = Command::new("crm_error")
-        .about("Says what the number means that a tool of the crm ended with")
-        .arg(flag("name", 'n', "the name, too"))
-        .arg(flag("list", 'l', "all of them"))
-        .arg(flag("exit", 'X', "accepted for old scripts: numbers are exit codes"))
-        .arg(
-            Arg::new("number")
-                .action(ArgAction::Append)
-                .value_name("NUMBER")
-                .value_parser(clap::value_parser!(u8)),
-        )
-        .arg(verbose());
-    tool::run(command, args, |m, out| {
-        let with_name = m.get_flag("name");
-        if m.get_flag("list") {
-            for (number, name, meaning) in ERRORS {
-                let _ = match with_name {
-                    true => writeln!(out, "{number:>3}: {name:<25}  {meaning}"),
-                    false => writeln!(out, "{number:>3}: {meaning}"),
-                };
-            }
-            return Ok(code::OK);
+/// The name of a node, of this one if it is empty, and the state of its crmd.
+fn controller(access: &mut Access, node: &str) -> Result<(String, String), Failure> {
+    let cluster = access.cluster()?;
+    let node = tool::node_name(&access.cib()?, if node.is_empty() { &cluster.node } else { node })?;
+    if !cluster.members.iter().any(|m| m.eq_ignore_ascii_case(&node)) {
+        return Err(Failure::new(
+            code::UNAVAILABLE,
+            format!("node {node}: is not a member of this partition"),
+        ));
+    }
+    let state = if node.eq_ignore_ascii_case(&cluster.node) && !cluster.state.is_empty() {
+        cluster.state
+    } else if cluster.dc.as_ref().is_none_or(|dc| !dc.eq_ignore_ascii_case(&node)) {
+        "S_NOT_DC".to_owned()
+    } else {
+        match access.wait_idle(IDLE) {
+            Ok(true) => "S_IDLE".to_owned(),
+            Ok(false) | Err(AccessError::NoAnswer { .. }) => "S_TRANSITION_ENGINE".to_owned(),
+            Err(e) => return Err(e.into()),
         }
-        for number in m.get_many::<u8>("number").into_iter().flatten() {
-            let known = ERRORS.iter().find(|(n, ..)| n == number);
-            let _ = match known {
-                Some((_, name, meaning)) if with_name => writeln!(out, "{name} - {meaning}"),
-                Some((_, _, meaning)) => writeln!(out, "{meaning}"),
-                None => writeln!(out, "Unknown exit status"),
-            };
-        }
-        Ok(code::OK)
-    })
+    };
+
+    Ok((node, state))
 }

@@ -1,23 +1,21 @@
 //! crm_resource: what is known of resources, and what an administrator does to them.
 
-use super::changes::attributes::{self, Kind, Owner};
+use super::changes::attributes;
 use super::changes::forget::forget;
 use super::changes::moves::{self, Move, Wish};
 use super::changes::removal;
 use super::client::Access;
-use super::local::Local;
+use super::output::Output;
 use super::tool::{self, Failure, Outcome, node_name, one};
-use super::{resource_options, resource_show as show};
+use super::{resource_agents as agents, resource_constraints, resource_options, resource_show as show};
 use crate::base::time::{Duration, Wall};
 use crate::crm::cib::{Cib, Edit, words};
-use crate::crm::language::parse::resources::agent as agent_words;
-use crate::crm::language::values::Of;
-use crate::crm::policy::input::Role;
+use crate::crm::policy::input::{R, Role};
 use crate::crm::policy::rules::{iso_text, iso_time};
 use crate::crm::protocol::code;
 use crate::crm::status::layout::View;
-use crate::scripts::agent::{Agent, Class};
 use clap::ArgMatches;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 pub fn run(args: &[String], access: Access) -> Outcome {
@@ -30,71 +28,38 @@ pub fn run(args: &[String], access: Access) -> Outcome {
     })
 }
 
-/// The option whose value the deed needs; of those without one any other.
-fn deed_value(deed: &str) -> &str {
-    match deed {
-        "list-ocf-alternatives" | "list-agents" | "show-metadata" => deed,
-        _ => "resource",
-    }
-}
+/// For `--wait` and `--restart`, as in Pacemaker.
+const USUAL_WAIT: Duration = Duration::from_secs(3600);
 
-/// What is asked of the agents of this machine; `None` when it is something else.
-fn agents(deed: &str, what: Option<&str>) -> Result<Option<String>, Failure> {
-    let local = Local::new();
-    let lines = |all: Vec<String>| Ok(Some(all.iter().map(|l| format!("{l}\n")).collect()));
-    let what = what.unwrap_or_default();
-    match deed {
-        "list-standards" => lines(
-            ["ocf", "lsb", "service", "heartbeat", "stonith"]
-                .map(str::to_owned)
-                .to_vec(),
-        ),
-        "list-ocf-providers" => lines(local.providers()),
-        "list-ocf-alternatives" => lines(local.providers_of(what)),
-        "list-agents" => {
-            let (class, provider) = what.split_once(':').map_or((what, None), |(c, p)| (c, Some(p)));
-            let all = Class::parse(class)
-                .map(|class| local.agents(class, provider))
-                .unwrap_or_default();
-            if all.is_empty() {
-                return Err(Failure::new(
-                    code::ERROR,
-                    format!("No agents found for standard '{what}'"),
-                ));
-            }
-            lines(all)
-        }
-        "show-metadata" => {
-            let agent = agent_words(what).and_then(|(class, provider, kind)| Agent::new(class, provider, kind).ok());
-            let meta = agent.and_then(|agent| local.meta(&agent));
-            let missing = || {
-                Failure::new(
-                    code::NO_SUCH_OBJECT,
-                    format!("Metadata query for {what} failed: there is no such agent"),
-                )
-            };
-            Ok(Some(meta.ok_or_else(missing)?.to_xml()))
-        }
-        _ => Ok(None),
-    }
-}
-
-struct Job<'a> {
-    matches: &'a ArgMatches,
-    access: Access,
-    out: &'a mut String,
+pub(super) struct Job<'a> {
+    pub matches: &'a ArgMatches,
+    pub access: Access,
+    pub out: &'a mut Output,
 }
 
 impl<'a> Job<'a> {
     fn run(mut self) -> Result<u8, Failure> {
-        let deed = self
-            .matches
-            .get_one::<clap::Id>("deed")
-            .map_or("list", clap::Id::as_str);
-        if let Some(text) = agents(deed, one(self.matches, deed_value(deed)))? {
-            *self.out += &text;
-            return Ok(code::OK);
+        let m = self.matches;
+        let deed = m.get_one::<clap::Id>("deed").map_or("list", clap::Id::as_str);
+        let direct = agents::operation(deed).is_some();
+        if let Some(word) = ["override", "option", "agent"].iter().find_map(|o| one(m, o))
+            && !direct
+            && deed != "digests"
+        {
+            return Err(Failure::usage(format!("{word}: has no meaning with --{deed}")));
         }
+        if m.get_flag("expired") && deed != "un-move" {
+            return Err(Failure::usage("--expired requires --clear or -U"));
+        }
+        match deed {
+            "wait" => self.wait().map(|()| code::OK),
+            _ if agents::LISTS.contains(&deed) => agents::list(m, deed, self.out).map(|()| code::OK),
+            _ if direct && m.contains_id("agent") => agents::run_named(m, deed, self.out).map(|()| code::OK),
+            _ => self.with_cib(deed),
+        }
+    }
+
+    fn with_cib(&mut self, deed: &str) -> Result<u8, Failure> {
         let cib = self.access.cib()?;
         let view = tool::view(&cib);
         let rsc = one(self.matches, "resource");
@@ -108,24 +73,37 @@ impl<'a> Job<'a> {
         let node = node.as_deref();
         let quiet = self.matches.get_flag("quiet");
         match deed {
-            "list" => *self.out += &show::list(&view),
-            "list-raw" => *self.out += &show::raw(&view),
-            "list-operations" => *self.out += &show::operations(&view, rsc, node, false),
-            "list-all-operations" => *self.out += &show::operations(&view, rsc, node, true),
-            "query-xml" => *self.out += &show::definition(&view, self.rsc()?, true),
-            "query-xml-raw" => *self.out += &show::definition(&view, self.rsc()?, false),
-            "locate" => {
-                let id = self.rsc()?;
-                let here = show::locate(&view, id, quiet);
-                if here.is_empty() && !quiet {
-                    return Err(Failure::bare(code::OK, format!("resource {id} is NOT running")));
-                }
-                *self.out += &here;
+            "move" | "ban" | "un-move" | "delete" | "restart"
+                if rsc.is_some_and(|id| id.contains(':') && attributes::resource(&cib, id).is_none()) =>
+            {
+                let text = format!("Cannot operate on clone resource instance '{}'", self.rsc()?);
+                return Err(Failure::new(
+                    code::BAD_PARAMETER,
+                    text + "\nError performing operation: Invalid parameter",
+                ));
             }
-            "stack" => *self.out += &show::constraints(&view, self.rsc()?, true),
-            "constraints" => *self.out += &show::constraints(&view, self.rsc()?, false),
-            "why" => *self.out += &show::why(&view, rsc),
-            "set-parameter" => self.set_parameter(&cib)?,
+            "list" => show::list(&view, self.out),
+            "list-raw" => show::raw(&view, self.out),
+            "list-operations" => show::operations(&view, rsc, node, false, self.out),
+            "list-all-operations" => show::operations(&view, rsc, node, true, self.out),
+            "query-xml" => show::definition(&view, self.rsc()?, true, self.out),
+            "query-xml-raw" => show::definition(&view, self.rsc()?, false, self.out),
+            "locate" => {
+                show::locate(&view, self.rsc()?, quiet, self.out);
+                if self.out.text.is_empty() && !quiet {
+                    return Err(Failure::bare(
+                        code::OK,
+                        format!("resource {} is NOT running", self.rsc()?),
+                    ));
+                }
+            }
+            "stack" | "constraints" => {
+                self.constraints(&view, deed == "stack" || self.matches.get_flag("recursive"))?
+            }
+            "why" => show::why(&view, rsc, node, self.out),
+            "digests" => agents::digests(self.matches, &view, self.index(&view)?, needed(node)?, self.out)?,
+            "restart" => self.restart(&view, node)?,
+            "set-parameter" => self.set_parameter(&view)?,
             "get-parameter" => return self.get_parameter(&view),
             "delete-parameter" => self.delete_parameter(&cib)?,
             "get-property" => self.get_property(&cib)?,
@@ -134,156 +112,116 @@ impl<'a> Job<'a> {
             "ban" => return self.ban(&view, node),
             "un-move" => self.clear(&cib, node)?,
             "delete" => self.delete(&cib)?,
-            "fail" => self.fail(node)?,
+            "fail" => {
+                // An agent says it of its own node.
+                let here = self
+                    .access
+                    .path()
+                    .is_none()
+                    .then(|| self.access.local_node())
+                    .transpose()?;
+                self.access.fail(self.rsc()?, needed(node.or(here.as_deref()))?)?;
+            }
+            "cleanup" if self.matches.contains_id("operation") => self.forget_operation(&view, node)?,
             "cleanup" => self.forget(&view, rsc, node, true)?,
             "refresh" => self.forget(&view, rsc, node, false)?,
             "reprobe" => self.forget(&view, None, node, false)?,
-            other => unreachable!("{other} is no deed"),
+            _ => agents::run_configured(self.matches, deed, &view, self.index(&view)?, self.out)?,
         }
         Ok(code::OK)
     }
 
-    fn rsc(&self) -> Result<&'a str, Failure> {
+    pub fn rsc(&self) -> Result<&'a str, Failure> {
         one(self.matches, "resource").ok_or_else(|| Failure::usage("Must supply a resource id with -r"))
     }
 
-    fn value(&self) -> Result<&'a str, Failure> {
-        let value = one(self.matches, "parameter-value");
-        value.ok_or_else(|| Failure::usage("You need to supply a value with the -v option"))
+    pub fn index(&self, view: &View<'_>) -> Result<R, Failure> {
+        let id = self.rsc()?;
+        view.input.resource(id).ok_or_else(|| Failure::no_such("Resource", id))
     }
 
-    fn kind(&self) -> Kind {
-        match (self.matches.get_flag("meta"), self.matches.get_flag("utilization")) {
-            (true, _) => Kind::Meta,
-            (_, true) => Kind::Utilization,
-            _ => Kind::Instance,
-        }
-    }
-
-    /// Calls `then` with where the attributes of the resource are.
-    fn with_owner<T>(&self, cib: &Cib, id: &str, then: impl FnOnce(Owner<'_>) -> T) -> Result<T, Failure> {
-        let element = attributes::resource(cib, id).ok_or_else(|| Failure::no_such("Resource", id))?;
-        let kind = self.kind();
-        Ok(then(Owner {
-            section: "resources",
-            element,
-            kind,
-            set: one(self.matches, "set-name"),
-            pair: one(self.matches, "nvpair"),
-            new_set: &attributes::free_set(cib, element, &format!("{}-{}", element.id(), kind.element())),
-        }))
-    }
-
-    /// An option of the only child of a clone is its clone's, unless the child has it itself.
-    fn meant(&mut self, cib: &Cib, id: &str, name: &str) -> Result<String, Failure> {
-        // An instance of a clone by its number is written by its id without it.
-        let id = if attributes::resource(cib, id).is_none() {
-            id.split(':').next().unwrap_or(id)
+    /// A member is placed by the constraints of its group or clone.
+    fn constraints(&mut self, view: &View<'_>, deep: bool) -> Result<(), Failure> {
+        let r = self.index(view)?;
+        let r = if self.matches.get_flag("force") {
+            r
         } else {
-            id
+            view.input.top(r)
         };
-        let clone = attributes::parent(cib, id).filter(|p| ["clone", "master"].contains(&&*p.name));
-        let own = self.with_owner(cib, id, |o| !o.find(name).is_empty())?;
-        match clone {
-            Some(clone) if self.kind() == Kind::Meta && !own && !self.matches.get_flag("force") => {
-                let _ = writeln!(
-                    self.out,
-                    "Performing update of '{name}' on '{}', the parent of '{id}'",
-                    clone.id()
-                );
-                Ok(clone.id().to_owned())
-            }
-            _ => Ok(id.to_owned()),
-        }
+        resource_constraints::show(view, r, deep, self.out);
+        Ok(())
     }
 
-    fn set_parameter(&mut self, cib: &Cib) -> Result<(), Failure> {
-        let name = one(self.matches, "set-parameter").unwrap_or_default();
-        let (rsc, value) = (self.rsc()?, self.value()?);
-        if self.kind() == Kind::Meta && !self.matches.get_flag("force") {
-            tool::means_something(Of::Resource, name, value)?;
-        }
-        let id = self.meant(cib, rsc, name)?;
-        let (edit, pair, is_new) = self.with_owner(cib, &id, |owner| owner.set(name, value))?;
-        self.access.apply(&[edit])?;
-        let set = if is_new {
-            format!(" set={}", pair.set)
-        } else {
-            String::new()
-        };
-        let _ = writeln!(
-            self.out,
-            "Set '{id}' option: id={}{set} name={name} value={value}",
-            pair.id
+    fn wait(&mut self) -> Result<(), Failure> {
+        let limit = tool::time(self.matches, "timeout")?
+            .filter(|t| !t.is_zero())
+            .unwrap_or(USUAL_WAIT);
+        let busy = format!(
+            "the cluster is still at work after {} s: crm_simulate -LR shows what is left",
+            limit.as_secs()
         );
-        Ok(())
+        self.access
+            .wait_idle(limit)?
+            .then_some(())
+            .ok_or(Failure::new(code::TIMEOUT, busy))
     }
 
-    fn delete_parameter(&mut self, cib: &Cib) -> Result<(), Failure> {
-        let name = one(self.matches, "delete-parameter").unwrap_or_default();
-        let rsc = self.rsc()?;
-        let id = self.meant(cib, rsc, name)?;
-        let found = self.with_owner(cib, &id, |owner| {
-            let pair = owner.find(name).into_iter().next()?;
-            Some((owner.delete(&pair), pair))
-        })?;
-        // What is not there need not be taken away.
-        if let Some((edit, pair)) = found {
-            self.access.apply(&[edit])?;
-            let _ = writeln!(self.out, "Deleted '{id}' option: id={} name={name}", pair.id);
-        }
-        Ok(())
-    }
-
-    fn get_parameter(&mut self, view: &View<'_>) -> Result<u8, Failure> {
-        let name = one(self.matches, "get-parameter").unwrap_or_default();
-        let id = self.rsc()?;
-        let r = view.input.resource(id);
-        let value = match self.kind() {
-            Kind::Meta => r.and_then(|r| view.input.resources[r].meta.get(name).cloned()),
-            Kind::Instance => r.and_then(|r| view.input.primitive(r)?.params.get(name).cloned()),
-            Kind::Utilization | Kind::Property => None,
+    /// Stops it by a rule that expires by itself, so that it does not stay down if this program is killed.
+    fn restart(&mut self, view: &View<'_>, node: Option<&str>) -> Result<(), Failure> {
+        let (id, r) = (self.rsc()?, self.index(view)?);
+        let runs = |view: &View<'_>, node: Option<&str>| {
+            show::places(view, id)
+                .iter()
+                .filter(|(n, _)| node.is_none_or(|name| name == view.input.nodes[*n].uname))
+                .count()
         };
-        let written = || {
-            self.with_owner(view.cib, id, |o| o.find(name).into_iter().next()?.value)
-                .ok()?
-        };
-        match value.or_else(written) {
-            Some(value) => {
-                let _ = writeln!(self.out, "{value}");
-                Ok(code::OK)
+        let refusal = match () {
+            () if self.access.path().is_some() => {
+                Some((code::UNAVAILABLE, "can be restarted in a cluster only, not in a file"))
             }
-            // 0, as in Pacemaker 2.1.5.
-            None => Err(Failure::bare(
-                code::OK,
-                format!("Attribute '{name}' not found for '{id}'"),
-            )),
+            () if runs(view, node) == 0 => {
+                Some((code::NO_SUCH_OBJECT, "does not run there, and so cannot be restarted"))
+            }
+            () if !view.input.resources[r].managed => Some((code::ERROR, "is unmanaged, and so cannot be restarted")),
+            () => None,
+        };
+        if let Some((code, why)) = refusal {
+            return Err(Failure::new(code, format!("{id}: {why}")));
         }
-    }
-
-    fn get_property(&mut self, cib: &Cib) -> Result<(), Failure> {
-        let name = one(self.matches, "get-property").unwrap_or_default();
-        let id = self.rsc()?;
-        let element = attributes::resource(cib, id).ok_or_else(|| Failure::no_such("Resource", id))?;
-        if let Some(value) = element.get(name) {
-            let _ = writeln!(self.out, "{value}");
+        let clone = view
+            .input
+            .clone_of(r)
+            .map(|(clone, _)| &*view.input.resources[clone].id);
+        let limit = tool::time(self.matches, "timeout")?
+            .filter(|t| !t.is_zero())
+            .unwrap_or(USUAL_WAIT);
+        let until = Wall(crate::sys::wall().0.saturating_add(limit.as_secs() + 1));
+        let [stop, start] = moves::pause(view.cib, clone.unwrap_or(id), clone.and(node), until);
+        self.access.apply(&[stop])?;
+        let left = self
+            .wait()
+            .and_then(|()| Ok(runs(&tool::view(&self.access.cib()?), node)));
+        self.access.apply(&[start])?;
+        let failed = |what| {
+            Err(Failure::new(
+                code::ERROR,
+                format!("{id}: could not be {what}: crm_mon -1 shows why"),
+            ))
+        };
+        if left? > 0 {
+            return failed("stopped");
         }
-        Ok(())
-    }
-
-    fn set_property(&mut self, cib: &Cib) -> Result<(), Failure> {
-        let name = one(self.matches, "set-property").unwrap_or_default();
-        let (id, value) = (self.rsc()?, self.value()?);
-        let element = attributes::resource(cib, id).ok_or_else(|| Failure::no_such("Resource", id))?;
-        let xml = crate::crm::cib::Element::new(&element.name)
-            .with("id", id)
-            .with(name, value);
-        self.access.apply(&[Edit::Modify {
-            section: "resources".to_owned(),
-            xml,
-            or_create: false,
-        }])?;
-        Ok(())
+        self.wait()?;
+        let active = |view: &View<'_>| {
+            view.input
+                .resource(clone.unwrap_or(id))
+                .map(|r| view.input.primitives(r).iter().filter(|p| view.is_active(**p)).count())
+        };
+        if active(&tool::view(&self.access.cib()?)) < active(view) {
+            failed("started again")
+        } else {
+            Ok(())
+        }
     }
 
     fn until(&mut self) -> Result<Option<Wall>, Failure> {
@@ -306,11 +244,7 @@ impl<'a> Job<'a> {
 
     /// Where a resource is that is somewhere at all: its one place, or that of its one master.
     fn place(&self, view: &View<'_>, id: &str) -> Result<(String, bool), Failure> {
-        let r = view
-            .input
-            .resource(id)
-            .ok_or_else(|| Failure::no_such("Resource", id))?;
-        let here = show::places(view, r);
+        let here = show::places(view, id);
         let masters: Vec<_> = here.iter().filter(|(_, role)| *role == Role::Master).collect();
         let name = |n: usize| view.input.nodes[n].uname.clone();
         match (&here[..], &masters[..]) {
@@ -330,11 +264,7 @@ impl<'a> Job<'a> {
         };
         let id = self.rsc()?;
         let force = self.matches.get_flag("force");
-        let r = view
-            .input
-            .resource(id)
-            .ok_or_else(|| Failure::no_such("Resource", id))?;
-        let here = show::places(view, r);
+        let here = show::places(view, id);
         let there = |(n, role): &(usize, Role)| {
             view.input.nodes[*n].uname == node && (!self.matches.get_flag("master") || *role == Role::Master)
         };
@@ -394,11 +324,12 @@ impl<'a> Job<'a> {
     /// The change, and the warning that goes with it.
     fn warned(&mut self, cib: &Cib, ban: Move<'_>) -> Edit {
         let Move { rsc, node, .. } = ban;
+        let what = if ban.of_master { "being promoted" } else { "running" };
         if !self.matches.get_flag("quiet") {
             let _ = writeln!(
                 self.out,
                 "WARNING: Creating rsc_location constraint '{}' with a score of -INFINITY for resource {rsc} on {node}.\n\
-                 \tThis will prevent {rsc} from running on {node} until the constraint is removed using the clear option \
+                 \tThis will prevent {rsc} from {what} on {node} until the constraint is removed using the clear option \
                  or by editing the CIB with an appropriate tool\n\
                  \tThis will be the case even if {node} is the last node in the cluster",
                 ban.id()
@@ -408,7 +339,19 @@ impl<'a> Job<'a> {
     }
 
     fn clear(&mut self, cib: &Cib, node: Option<&str>) -> Result<(), Failure> {
-        let made = moves::made(cib, self.rsc()?, node);
+        let expired = self.matches.get_flag("expired");
+        let meant: BTreeSet<&str> = match self.rsc() {
+            Err(_) if expired => cib
+                .section("constraints")
+                .iter()
+                .flat_map(|s| &s.children)
+                .filter_map(|c| c.get("rsc"))
+                .collect(),
+            rsc => [rsc?].into(),
+        };
+        let mut made: Vec<_> = meant.iter().flat_map(|rsc| moves::made(cib, rsc, node)).collect();
+        made.retain(|c| !expired || moves::has_expired(c, crate::sys::wall()));
+        made.retain(|c| !self.matches.get_flag("master") || matches!(c.get("role"), Some("Master" | "Promoted")));
         let edits: Vec<Edit> = made.iter().map(|c| moves::clear(c)).collect();
         if !edits.is_empty() {
             self.access.apply(&edits)?;
@@ -448,10 +391,21 @@ impl<'a> Job<'a> {
         Ok(())
     }
 
-    fn fail(&mut self, node: Option<&str>) -> Result<(), Failure> {
-        let rsc = self.rsc()?;
-        let node = node.ok_or_else(|| Failure::usage("Must supply a node name with -N"))?;
-        Ok(self.access.fail(rsc, node)?)
+    /// The whole history goes where the operation has failed.
+    fn forget_operation(&mut self, view: &View<'_>, node: Option<&str>) -> Result<(), Failure> {
+        let interval = tool::time(self.matches, "interval")?.unwrap_or_default().as_millis();
+        let operation = one(self.matches, "operation").unwrap_or_default();
+        let parts = view.input.primitives(self.index(view)?);
+        let counts: Vec<String> = parts
+            .iter()
+            .map(|p| format!("fail-count-{}#{operation}_{interval}", view.input.resources[*p].plain))
+            .collect();
+        for (_, on) in view.members().filter(|(_, n)| node.is_none_or(|name| name == n.uname)) {
+            if counts.iter().any(|name| on.transient.contains_key(name)) {
+                self.forget(view, Some(self.rsc()?), Some(&on.uname), true)?;
+            }
+        }
+        Ok(())
     }
 
     fn forget(
@@ -471,7 +425,7 @@ impl<'a> Job<'a> {
             (false, false) => self.access.refresh(rsc, node)?,
         };
         match (rsc, node) {
-            (None, None) => *self.out += "Cleaned up all resources on all nodes\n",
+            (None, None) => self.out.text += "Cleaned up all resources on all nodes\n",
             (None, Some(node)) => {
                 let _ = writeln!(self.out, "Cleaned up all resources on {node}");
             }
@@ -484,4 +438,8 @@ impl<'a> Job<'a> {
         }
         Ok(())
     }
+}
+
+fn needed(node: Option<&str>) -> Result<&str, Failure> {
+    node.ok_or_else(|| Failure::usage("Must supply a node name with -N"))
 }

@@ -1,6 +1,6 @@
 //! The options of crm_resource, in their modern and their classic spellings.
 
-use super::tool::{flag, value, verbose};
+use super::tool::{flag, long_flag, long_value, optional, value, verbose};
 use clap::{Arg, ArgAction, Command};
 
 /// What it does: one of them. Without any it lists.
@@ -33,6 +33,15 @@ const DEEDS: &[&str] = &[
     "list-ocf-alternatives",
     "list-agents",
     "show-metadata",
+    "wait",
+    "restart",
+    "digests",
+    "validate",
+    "force-start",
+    "force-stop",
+    "force-promote",
+    "force-demote",
+    "force-check",
 ];
 
 pub(super) fn command() -> Command {
@@ -42,11 +51,9 @@ pub(super) fn command() -> Command {
         .args(queries())
         .args(changes())
         .args(details())
+        .args(direct())
+        .args(super::output::options())
         .arg(verbose())
-}
-
-fn flag_only(name: &'static str, help: &'static str) -> Arg {
-    Arg::new(name).long(name).action(ArgAction::SetTrue).help(help)
 }
 
 fn queries() -> Vec<Arg> {
@@ -75,24 +82,21 @@ fn queries() -> Vec<Arg> {
             "NAME",
             "show a parameter of a resource; see also -m and -z",
         ),
-        flag_only("list-standards", "list the classes of agents that this machine has"),
-        flag_only("list-ocf-providers", "list the providers of OCF agents"),
-        Arg::new("list-ocf-alternatives")
-            .long("list-ocf-alternatives")
-            .value_name("TYPE")
-            .help("list the providers of an OCF agent"),
-        Arg::new("list-agents")
-            .long("list-agents")
-            .value_name("CLASS[:PROVIDER]")
-            .help("list the agents of a class"),
-        Arg::new("show-metadata")
-            .long("show-metadata")
-            .value_name("CLASS:[PROVIDER:]TYPE")
-            .help("show what an agent says of itself, as XML"),
-        Arg::new("get-property")
-            .long("get-property")
-            .value_name("NAME")
-            .help("show an attribute of the resource's element: class, type, provider, description"),
+        long_flag("list-standards", "list the classes of agents that this machine has"),
+        long_flag("list-ocf-providers", "list the providers of OCF agents"),
+        long_value("list-ocf-alternatives", "TYPE", "list the providers of an OCF agent"),
+        long_value("list-agents", "CLASS[:PROVIDER]", "list the agents of a class"),
+        long_value(
+            "show-metadata",
+            "CLASS:[PROVIDER:]TYPE",
+            "show what an agent says of itself, as XML",
+        ),
+        value(
+            "get-property",
+            'G',
+            "NAME",
+            "show an attribute of the resource's element: class, type, provider, description",
+        ),
     ]
 }
 
@@ -133,6 +137,11 @@ fn changes() -> Vec<Arg> {
             "forget the history of resources, and look for them again",
         ),
         flag("cleanup", 'C', "forget the failures of resources"),
+        long_flag(
+            "restart",
+            "stop a resource, with -N on that node only, and start it again",
+        ),
+        long_flag("wait", "wait until the cluster has nothing left to do"),
         flag("reprobe", 'P', "look for resources that were started by somebody else"),
     ]
 }
@@ -170,7 +179,49 @@ fn details() -> Vec<Arg> {
             .visible_alias("promoted")
             .action(ArgAction::SetTrue)
             .help("with -M, -B, -U: only where it is promoted"),
+        flag("expired", 'e', "with -U: only constraints whose time is over"),
+        long_flag(
+            "recursive",
+            "with -a: as -A; with -m -p: also what is colocated with it",
+        ),
+        value("operation", 'n', "OP", "with -C: only where this operation has failed").requires("resource"),
+        value("interval", 'I', "TIME", "with -n: its interval").requires("operation"),
+        value(
+            "timeout",
+            'T',
+            "TIME",
+            "the longest wait for the cluster, or for an agent",
+        ),
         flag("quiet", 'Q', "print bare values"),
         value("xml-file", 'x', "FILE", "work on FILE instead of the cluster"),
+    ]
+}
+
+/// For agents that are run here, past the cluster.
+fn direct() -> Vec<Arg> {
+    vec![
+        optional(long_value("validate", "LEVEL", "have the agent check its parameters")),
+        optional(long_value("force-check", "LEVEL", "run the monitor of a resource here")),
+        long_flag("force-start", "start it here; needs -f while it runs in the cluster"),
+        long_flag("force-stop", "stop it here"),
+        long_flag(
+            "force-promote",
+            "promote it here; needs -f while it runs in the cluster",
+        ),
+        long_flag("force-demote", "demote it here; needs -f while it runs in the cluster"),
+        long_flag(
+            "digests",
+            "show the digest by which a change of its parameters is noticed",
+        ),
+        long_value("class", "CLASS", "with --agent: its class").requires("agent"),
+        long_value("provider", "PROVIDER", "with --agent: its provider").requires("agent"),
+        long_value("agent", "TYPE", "run this agent instead of that of a resource")
+            .requires("class")
+            .conflicts_with("resource"),
+        long_value("option", "NAME=VALUE", "a parameter for the agent; can be repeated").action(ArgAction::Append),
+        Arg::new("override")
+            .value_name("NAME=VALUE")
+            .action(ArgAction::Append)
+            .help("the same"),
     ]
 }

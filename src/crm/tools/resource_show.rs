@@ -1,46 +1,58 @@
 //! What crm_resource shows, in the layouts of Pacemaker 2.1.5; the list is that of crm_mon without the nodes.
 
 use super::changes::attributes;
+use super::output::{Output, with_text};
 use super::tool::date;
-use crate::crm::cib::{Element, Score};
+use crate::crm::cib::Element;
 use crate::crm::policy::history::Entry;
-use crate::crm::policy::input::{N, R, Role, Shape};
+use crate::crm::policy::input::{N, R, Role, Shape, Target};
 use crate::crm::policy::show;
+use crate::crm::status::choice::Choice;
 use crate::crm::status::layout::{Options, View, resource};
 use crate::crm::status::summary::{by_history, lrm_resources};
-use crate::crm::status::{why, words};
+use crate::crm::status::{status_xml, why, words};
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
 /// `-L`
-pub fn list(view: &View<'_>) -> String {
+pub fn list(view: &View<'_>, out: &mut Output) {
     let options = Options {
         no_nodes: true,
+        inactive: true,
         ..Options::default()
     };
-    let mut out = String::new();
+    if !out.is_classic() {
+        let choice = Choice::of(options);
+        out.text = show::resource_list(&view.input, &view.state, &choice.shown);
+        return out.xml.push(status_xml::resources(view, &choice));
+    }
     for r in view.input.tops.iter().filter(|r| view.is_shown(**r)) {
-        resource(view, *r, " ", options, &mut out);
+        resource(view, *r, " ", options, &mut out.text);
     }
-    if out.is_empty() {
-        out += "NO resources configured\n";
+    if out.text.is_empty() {
+        out.line("NO resources configured");
     }
-    out
 }
 
 /// `-l`
-pub fn raw(view: &View<'_>) -> String {
+pub fn raw(view: &View<'_>, out: &mut Output) {
     let all = view.input.tops.iter().flat_map(|t| view.input.primitives(*t));
-    let shown = all.filter(|r| view.is_shown(*r));
-    shown.map(|r| format!("{}\n", view.input.resources[r].id)).collect()
+    let names: Vec<String> = all
+        .filter(|r| view.is_shown(*r))
+        .map(|r| view.input.resources[r].id.clone())
+        .collect();
+    out.list("resource names", Some("resource"), &names);
 }
 
 /// Where a resource is active, and in which role; of a group where its first member is that runs.
-pub fn places(view: &View<'_>, r: R) -> Vec<(N, Role)> {
+pub fn places(view: &View<'_>, id: &str) -> Vec<(N, Role)> {
+    let Some(r) = view.input.resource(id) else {
+        return Vec::new();
+    };
     let instances = match (&view.input.resources[r].shape, view.input.clone_of(r)) {
         (Shape::Clone(clones), _) => clones.instances.clone(),
         // Named without its number, an instance stands for all.
-        (Shape::Primitive(_), Some((_, clones))) if !clones.unique => {
+        (Shape::Primitive(_), Some((_, clones))) if !clones.unique && !id.contains(':') => {
             let plain = &view.input.resources[r].plain;
             let all = clones.instances.iter().flat_map(|i| view.input.primitives(*i));
             all.filter(|p| view.input.resources[*p].plain == *plain).collect()
@@ -58,22 +70,31 @@ pub fn places(view: &View<'_>, r: R) -> Vec<(N, Role)> {
     all
 }
 
-/// `-W`; nothing when it runs nowhere.
-pub fn locate(view: &View<'_>, id: &str, quiet: bool) -> String {
-    let here = view.input.resource(id).map(|r| places(view, r)).unwrap_or_default();
-    let line = |(n, role): &(N, Role)| {
-        let node = &view.input.nodes[*n].uname;
-        let master = if *role == Role::Master { " Master" } else { "" };
-        match quiet {
-            true => format!("{node}\n"),
-            false => format!("resource {id} is running on: {node}{master}\n"),
-        }
-    };
-    here.iter().map(line).collect()
+/// `-W`
+pub fn locate(view: &View<'_>, id: &str, quiet: bool, out: &mut Output) {
+    let mut all = Element::new("nodes").with("resource", id);
+    for (n, role) in places(view, id) {
+        let node = &view.input.nodes[n].uname;
+        let master = match (role == Role::Master, out.is_classic()) {
+            (false, _) => "",
+            (true, true) => " Master",
+            (true, false) => " Promoted",
+        };
+        out.line(if quiet {
+            node.clone()
+        } else {
+            format!("resource {id} is running on: {node}{master}")
+        });
+        all = all.holding(with_text(
+            Element::new("node").with_some("state", (role == Role::Master).then_some("promoted")),
+            node,
+        ));
+    }
+    out.xml.push(all);
 }
 
-/// `-O`: of what is active, on its node; `-o`: all.
-pub fn operations(view: &View<'_>, rsc: Option<&str>, node: Option<&str>, all: bool) -> String {
+/// `-O`: of what is active, on its node, and in the layout of 2.1 all since its last stop; `-o`: all.
+pub fn operations(view: &View<'_>, rsc: Option<&str>, node: Option<&str>, all: bool, out: &mut Output) {
     let meant = rsc.and_then(|id| view.input.resource(id)).map(|r| {
         let parts = view.input.primitives(r);
         parts
@@ -81,7 +102,6 @@ pub fn operations(view: &View<'_>, rsc: Option<&str>, node: Option<&str>, all: b
             .map(|p| view.input.resources[*p].plain.clone())
             .collect::<BTreeSet<_>>()
     });
-    let mut out = String::new();
     for state in view.cib.status().children_named("node_state") {
         let uname = state.get("uname").unwrap_or(state.id());
         let Some(n) = view
@@ -103,30 +123,49 @@ pub fn operations(view: &View<'_>, rsc: Option<&str>, node: Option<&str>, all: b
             let r = (0..view.input.resources.len())
                 .find(|i| view.input.resources[*i].plain == *plain && view.state.role(*i, n) != Role::Stopped)
                 .unwrap_or(r);
-            if all || view.state.role(r, n) != Role::Stopped {
-                operations_of(view, r, uname, history, &mut out);
+            let stopped = history
+                .children
+                .iter()
+                .map(Entry::read)
+                .max_by_key(|e| e.call)
+                .is_some_and(|e| e.operation == "stop");
+            if all || view.state.role(r, n) != Role::Stopped || !out.is_classic() && !stopped {
+                operations_of(view, r, uname, history, out);
             }
         }
     }
-    out
+    out.xml = vec![Element::new("operations").holding_all(std::mem::take(&mut out.xml))];
 }
 
-fn operations_of(view: &View<'_>, r: R, node: &str, history: &Element, out: &mut String) {
+fn operations_of(view: &View<'_>, r: R, node: &str, history: &Element, out: &mut Output) {
     let mut entries: Vec<(Entry, &Element)> = history
         .children_named("lrm_rsc_op")
         .map(|e| (Entry::read(e), e))
         .collect();
     entries.sort_by_key(|(e, _)| e.call);
-    let state = show::primitive(&view.input, &view.state, r);
+    let state = show::primitive(&view.input, &view.state, r, true);
     let head = state.split_once("):\t ").map_or(&*state, |(head, _)| head);
     let running = view.state.running_on(r);
     let failed = running.iter().any(|n| view.state.on[&(r, *n)].failed);
     let role = match (failed, view.state.strongest(r)) {
         (true, _) => "FAILED",
-        (false, role) => words::role(&view.input, r, role),
+        (false, role) if out.is_classic() => words::role(&view.input, r, role),
+        (false, role) => words::modern_role(words::role(&view.input, r, role)),
     };
     for (e, element) in entries {
         let key = element.get("operation_key").unwrap_or(element.id());
+        out.xml.push(
+            Element::new("operation")
+                .with("op", key)
+                .with("node", node)
+                .with("call", e.call)
+                .with("rc", e.rc)
+                .with("status", words::status(e.status))
+                .with("rsc", &view.input.resources[r].plain)
+                .with_some("agent", view.input.primitive(r).map(|p| p.agent()))
+                .with("last-rc-change", date(e.at))
+                .with("exec-time", e.took.as_millis()),
+        );
         let _ = writeln!(
             out,
             "{head}):\t {role}: {key} (node={node}, call={}, rc={}, last-rc-change='{}', exec={}ms): {}",
@@ -140,23 +179,30 @@ fn operations_of(view: &View<'_>, r: R, node: &str, history: &Element, out: &mut
 }
 
 /// `-q`, `-w`: the state, then the element.
-pub fn definition(view: &View<'_>, id: &str, expanded: bool) -> String {
+pub fn definition(view: &View<'_>, id: &str, expanded: bool, out: &mut Output) {
     let Some(element) = attributes::resource(view.cib, id.split(':').next().unwrap_or(id)) else {
-        return String::new();
+        return;
     };
-    let mut out = String::new();
     if element.name == "primitive"
         && let Some(r) = view.input.resource(id)
     {
-        out += &show::primitive(&view.input, &view.state, r);
-        out.push('\n');
+        out.line(show::primitive(&view.input, &view.state, r, true));
     }
     let template = element.get("template").and_then(|t| attributes::resource(view.cib, t));
     let shown = match template {
         Some(template) if expanded => filled(element, template),
         _ => element.clone(),
     };
-    out + "Resource XML:\n" + &shown.to_indented()
+    out.text += &format!("Resource XML:\n{}", shown.to_indented());
+    let state = view
+        .input
+        .resource(id)
+        .map(|r| status_xml::resource(view, &Choice::default(), r));
+    out.xml.push(
+        Element::new("resource_config")
+            .holding_all(state)
+            .holding(with_text(Element::new("xml"), &shown.to_indented())),
+    );
 }
 
 /// A resource with what its template says.
@@ -172,106 +218,54 @@ fn filled(element: &Element, template: &Element) -> Element {
     whole
 }
 
-/// `-a`: the places of a resource and what it goes with; `-A`: and what those go with.
-pub fn constraints(view: &View<'_>, id: &str, deep: bool) -> String {
-    let mut out = String::new();
-    let mut seen = BTreeSet::from([id.to_owned()]);
-    about(view, id, deep, 0, &mut seen, &mut out);
-    out
-}
-
-fn about(view: &View<'_>, id: &str, deep: bool, level: usize, seen: &mut BTreeSet<String>, out: &mut String) {
-    let indent = "  ".repeat(level);
-    let heading = if level == 0 {
-        indent.clone()
-    } else {
-        format!("{indent}* ")
-    };
-    let all = || view.cib.section("constraints").into_iter().flat_map(|s| &s.children);
-    let locations: Vec<String> = all()
-        .filter(|c| c.name == "rsc_location" && c.get("rsc") == Some(id))
-        .flat_map(|c| location_lines(view, c))
-        .collect();
-    if !locations.is_empty() {
-        let _ = writeln!(out, "{heading}Locations:");
-        for line in locations {
-            let _ = writeln!(out, "{indent}  * {line}");
-        }
-    }
-    let directions = [
-        ("rsc", "with-rsc", format!("Resources {id} is colocated with:")),
-        ("with-rsc", "rsc", format!("Resources colocated with {id}:")),
-    ];
-    for (this, that, title) in directions {
-        let pairs = all().filter(|c| c.name == "rsc_colocation" && c.get(this) == Some(id));
-        let others = pairs.filter_map(|c| Some((c, c.get(that)?)));
-        // Not back to where it came from.
-        let others: Vec<(&Element, &str)> = others.filter(|(_, other)| !seen.contains(*other)).collect();
-        if others.is_empty() {
-            continue;
-        }
-        let _ = writeln!(out, "{heading}{title}");
-        for (constraint, other) in others {
-            let score = constraint
-                .get("score")
-                .and_then(Score::parse)
-                .unwrap_or(Score::INFINITY);
-            let attribute = constraint.get("node-attribute");
-            let attribute = attribute.map(|a| format!(", node-attribute={a}")).unwrap_or_default();
-            let _ = writeln!(
-                out,
-                "{indent}  * {other} (score={score}{attribute}, id={})",
-                constraint.id()
-            );
-            // What it follows has its places shown; what follows it only on demand.
-            if (deep || this == "rsc") && seen.insert(other.to_owned()) {
-                about(view, other, deep, level + 2, seen, out);
-            }
-        }
-    }
-}
-
-fn location_lines(view: &View<'_>, constraint: &Element) -> Vec<String> {
-    let (id, rsc) = (constraint.id(), constraint.get("rsc").unwrap_or_default());
-    if let Some(node) = constraint.get("node") {
-        let score = constraint.get("score").and_then(Score::parse).unwrap_or_default();
-        return vec![format!("Node {node} (score={score}, id={id}, rsc={rsc})")];
-    }
-    let mut lines: Vec<String> = Vec::new();
-    for location in view.input.locations.iter().filter(|l| l.id == id) {
-        let node = &view.input.nodes[location.node].uname;
-        let line = format!("Node {node} (score={}, id={id}, rsc={rsc})", location.score);
-        if !lines.contains(&line) {
-            lines.push(line);
-        }
-    }
-    lines
-}
-
 /// `-Y`
-pub fn why(view: &View<'_>, rsc: Option<&str>) -> String {
-    let meant: Vec<R> = match rsc.and_then(|id| view.input.resource(id)) {
-        Some(r) => vec![r],
-        None => view.input.tops.clone(),
+pub fn why(view: &View<'_>, rsc: Option<&str>, node: Option<&str>, out: &mut Output) {
+    let (named, only) = (
+        rsc.and_then(|id| view.input.resource(id)),
+        node.and_then(|name| view.input.node(name)),
+    );
+    let meant = named.map_or_else(|| view.input.tops.clone(), |r| vec![r]);
+    let runs = |r: R| {
+        view.input
+            .primitives(r)
+            .iter()
+            .flat_map(|p| view.state.running_on(*p))
+            .any(|n| only.is_none_or(|o| o == n))
     };
-    let mut out = String::new();
+    let on = node.map(|name| format!(" on host {name}")).unwrap_or_default();
     for r in meant.iter().flat_map(|r| view.input.primitives(*r)) {
-        let not = if view.state.running_on(r).is_empty() {
-            "not "
-        } else {
-            ""
-        };
-        let _ = writeln!(out, "Resource {} is {not}running", view.input.resources[r].id);
+        out.line(format!(
+            "Resource {} is {}running{on}",
+            view.input.resources[r].id,
+            if runs(r) { "" } else { "not " }
+        ));
         let why = why::why(view, r);
         for reason in why.everywhere {
-            let _ = writeln!(out, "  * {reason}");
+            out.line(format!("  * {reason}"));
         }
-        for (n, reason) in why.not_on {
-            let _ = writeln!(out, "  * not on {}: {reason}", view.input.nodes[n].uname);
+        for (n, reason) in why.not_on.iter().filter(|(n, _)| only.is_none_or(|o| o == *n)) {
+            out.line(format!("  * not on {}: {reason}", view.input.nodes[*n].uname));
         }
         if why.no_quorum {
-            let _ = writeln!(out, "  * the partition has no quorum");
+            out.line("  * the partition has no quorum");
         }
     }
-    out
+    let checked = |element: Element, r: R| {
+        let rsc = &view.input.resources[r];
+        let check = Element::new("check")
+            .with("id", &rsc.id)
+            .with_some("remain_stopped", (rsc.target == Target::Stopped).then_some(true))
+            .with_some("unmanaged", (!rsc.managed).then_some(true));
+        element
+            .with_some("running", node.is_none().then(|| runs(r)))
+            .with_some("running_on", node.filter(|_| runs(r)))
+            .holding(check)
+    };
+    let each = meant
+        .iter()
+        .map(|r| checked(Element::new("resource").with("id", &view.input.resources[*r].id), *r));
+    out.xml.push(match named {
+        Some(r) => checked(Element::new("reason"), r),
+        None => Element::new("reason").holding(Element::new("resources").holding_all(each)),
+    });
 }

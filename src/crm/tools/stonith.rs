@@ -1,11 +1,14 @@
 //! stonith_admin: which nodes were fenced, by what they can be, and fencing them.
 
 use super::client::Access;
-use super::tool::{self, Failure, Outcome, date, flag, one, value, verbose};
+use super::local::Local;
+use super::output::{self, Output};
+use super::tool::{self, Failure, Outcome, date, flag, long_value, one, unsupported, value, verbose};
 use crate::base::time::Duration;
 use crate::crm::agents::protocol::How;
-use crate::crm::cib::Cib;
-use crate::crm::cib::words::interval;
+use crate::crm::cib::{Cib, Element};
+use crate::scripts::agent::Class;
+
 use crate::crm::crmd::fence::{fenced, levels};
 use crate::crm::fencing::{Fenced, State};
 use crate::crm::policy::unpack;
@@ -14,7 +17,8 @@ use crate::sys;
 use clap::{ArgGroup, ArgMatches, Command};
 use std::fmt::Write;
 
-const DEEDS: [&str; 9] = [
+const DEEDS: [&str; 10] = [
+    "list-installed",
     "history",
     "last",
     "list",
@@ -29,7 +33,7 @@ const DEEDS: [&str; 9] = [
 const USUAL_LIMIT: Duration = Duration::from_secs(120);
 
 fn command() -> Command {
-    Command::new("stonith_admin")
+    tool::with_other_help(Command::new("stonith_admin"))
         .about("Shows which nodes were fenced, and fences them")
         .arg(value(
             "history",
@@ -60,6 +64,35 @@ fn command() -> Command {
             "the longest time to wait for a fencing [default: 120]",
         ))
         .arg(flag("quiet", 'q', "with -H: only the time, in seconds since 1970"))
+        .arg(flag("list-installed", 'I', "the fence agents of this machine"))
+        .arg(value("tag", 'T', "TAG", "who wants the fencing, for the history"))
+        .arg(long_value(
+            "tolerance",
+            "SECONDS",
+            "do nothing if the same was done to the node within this time",
+        ))
+        .args(
+            [
+                ("register", 'R'),
+                ("deregister", 'D'),
+                ("register-level", 'r'),
+                ("deregister-level", 'd'),
+            ]
+            .map(|(name, short)| unsupported(name, short, "devices and levels are made with crm configure")),
+        )
+        .arg(unsupported("delay", 'y', "give the device pcmk_delay_base"))
+        .arg(unsupported(
+            "query",
+            'Q',
+            "crm_mon shows the result of the device's monitor",
+        ))
+        .arg(unsupported("list-targets", 's', "--list shows the devices of a node"))
+        .arg(unsupported(
+            "validate",
+            'K',
+            "crm configure verify checks the parameters",
+        ))
+        .args(output::options())
         .arg(verbose())
         .group(ArgGroup::new("deed").args(DEEDS).required(true))
 }
@@ -87,22 +120,26 @@ fn is_off(fenced: &Fenced) -> bool {
     fenced.state == State::Good && fenced.action != How::On.as_str()
 }
 
-fn found(list: &[String], out: &mut String) {
-    for one in list {
-        let _ = writeln!(out, "{one}");
-    }
+fn found(list: &[String], out: &mut Output) {
+    out.list("fence devices", Some("device"), list);
     let devices = if list.len() == 1 { "device" } else { "devices" };
     let _ = writeln!(out, "{} fence {devices} found", list.len());
 }
 
-fn stonith(m: &ArgMatches, access: &mut Access, out: &mut String) -> Result<u8, Failure> {
-    let limit = match one(m, "timeout") {
-        None => USUAL_LIMIT,
-        Some(text) => interval(text).ok_or_else(|| Failure::usage(format!("-t {text}: is no time: 60, 90s, 2min")))?,
-    };
+fn stonith(m: &ArgMatches, access: &mut Access, out: &mut Output) -> Result<u8, Failure> {
+    let limit = tool::time(m, "timeout")?.unwrap_or(USUAL_LIMIT);
+    if m.get_flag("list-installed") {
+        found(&Local::new().agents(Class::Stonith, None), out);
+        return Ok(code::OK);
+    }
+    if let Some(tag) = one(m, "tag") {
+        access.program += &format!(".{}", tag.escape_default());
+    }
     for (deed, how) in [("fence", How::Off), ("unfence", How::On), ("reboot", How::Reboot)] {
         if let Some(node) = one(m, deed) {
-            access.fence(node, how.as_str(), limit)?;
+            if !was_just_done(m, access, node, how)? {
+                access.fence(node, how.as_str(), limit)?;
+            }
             return Ok(code::OK);
         }
     }
@@ -112,6 +149,11 @@ fn stonith(m: &ArgMatches, access: &mut Access, out: &mut String) -> Result<u8, 
     if let Some(node) = one(m, "last") {
         let all = access.fenced(None)?;
         let last = all.iter().rfind(|f| is_off(f) && f.node.eq_ignore_ascii_case(node));
+        out.xml.extend(last.map(|l| {
+            Element::new("last-fenced")
+                .with("target", node)
+                .with("when", date(l.at))
+        }));
         let _ = match last {
             Some(last) => writeln!(out, "Node {node} last fenced at: {}", date(last.at)),
             None => writeln!(out, "Node {node} has never been fenced"),
@@ -120,7 +162,8 @@ fn stonith(m: &ArgMatches, access: &mut Access, out: &mut String) -> Result<u8, 
     }
     if m.get_flag("metadata") {
         let agent = one(m, "agent").ok_or_else(|| Failure::usage("-M needs -a AGENT"))?;
-        *out += &access.meta("stonith", "", agent)?;
+        out.text = access.meta("stonith", "", agent)?;
+        out.xml.push(output::with_text(Element::new("metadata"), &out.text));
         return Ok(code::OK);
     }
     let cib = access.cib()?;
@@ -144,7 +187,26 @@ fn stonith(m: &ArgMatches, access: &mut Access, out: &mut String) -> Result<u8, 
     Ok(code::OK)
 }
 
-fn history(m: &ArgMatches, access: &mut Access, node: &str, out: &mut String) -> Result<u8, Failure> {
+/// `--tolerance`. A node that has joined since is not fenced any more.
+fn was_just_done(m: &ArgMatches, access: &mut Access, node: &str, how: How) -> Result<bool, Failure> {
+    let Some(within) = tool::time(m, "tolerance")? else {
+        return Ok(false);
+    };
+    let last = access
+        .fenced(None)?
+        .into_iter()
+        .rfind(|f| f.node.eq_ignore_ascii_case(node));
+    let is_recent = |f: &Fenced| {
+        sys::wall()
+            .0
+            .checked_sub(f.at.0)
+            .is_some_and(|age| age < within.as_secs())
+    };
+    let is_back = how != How::On && access.cluster()?.members.iter().any(|n| n.eq_ignore_ascii_case(node));
+    Ok(!is_back && last.is_some_and(|f| f.state == State::Good && f.action == how.as_str() && is_recent(&f)))
+}
+
+fn history(m: &ArgMatches, access: &mut Access, node: &str, out: &mut Output) -> Result<u8, Failure> {
     if m.get_flag("cleanup") {
         access.fenced(Some(node))?;
         let _ = writeln!(
@@ -162,6 +224,13 @@ fn history(m: &ArgMatches, access: &mut Access, node: &str, out: &mut String) ->
     let all = access.fenced(None)?;
     let is_meant = |f: &&Fenced| node == "*" || f.node.eq_ignore_ascii_case(node);
     let mut shown: Vec<&Fenced> = all.iter().filter(is_meant).collect();
+    // The agent controld looks here for fencings that are under way.
+    out.xml.push(
+        Element::new("list")
+            .with("name", "events")
+            .with("count", shown.len())
+            .holding_all(shown.iter().map(|f| f.to_event())),
+    );
     if !every {
         shown.retain(|f| is_off(f));
         let newest = |f: &&Fenced| !all.iter().any(|g| g.node == f.node && is_off(g) && g.number > f.number);

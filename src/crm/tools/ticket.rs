@@ -1,11 +1,11 @@
 //! crm_ticket: which rights this site holds, and giving them to it; booth(8) calls it, too.
 
 use super::client::Access;
-use super::tool::{self, Failure, Outcome, flag, one, value, verbose};
+use super::tool::{self, Failure, Outcome, flag, one, several, value, verbose};
 use crate::crm::cib::words::truth;
 use crate::crm::cib::{Cib, Edit, Element};
 use crate::crm::protocol::code;
-use clap::{Arg, ArgAction, ArgGroup, ArgMatches, Command};
+use clap::{ArgGroup, ArgMatches, Command};
 use std::fmt::Write;
 
 const DEEDS: [&str; 13] = [
@@ -68,19 +68,8 @@ fn command() -> Command {
         .group(ArgGroup::new("one").args(DEEDS.into_iter().filter(|d| *d != "set-attr")))
 }
 
-/// A word that may come several times.
-fn several(name: &'static str, short: char, word: &'static str, help: &'static str) -> Arg {
-    Arg::new(name)
-        .long(name)
-        .short(short)
-        .value_name(word)
-        .action(ArgAction::Append)
-        .allow_hyphen_values(true)
-        .help(help)
-}
-
 pub fn run(args: &[String], mut access: Access) -> Outcome {
-    tool::run(command(), args, |m, out| ticket(m, &mut access, out))
+    tool::run(command(), args, |m, out| ticket(m, &mut access, &mut out.text))
 }
 
 fn states(cib: &Cib) -> impl Iterator<Item = &Element> {

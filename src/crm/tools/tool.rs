@@ -1,13 +1,14 @@
 //! What all tools of the crm have in common: options, what they print, how they end.
 
 use super::client::{Access, AccessError};
-use crate::base::time::Wall;
-use crate::crm::cib::Cib;
+use super::output::{self, Format, Output};
+use crate::base::time::{Duration, Wall};
+use crate::crm::cib::{Cib, Element, words, xml};
 use crate::crm::language::values;
 use crate::crm::protocol::code;
 use crate::crm::status::layout::View;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::process::ExitCode;
 
 /// What is to be printed, and the number to end with.
@@ -83,17 +84,19 @@ pub fn main(program: &str, tool: Tool) -> ExitCode {
 pub fn run(
     command: Command,
     args: &[String],
-    body: impl FnOnce(&ArgMatches, &mut String) -> Result<u8, Failure>,
+    body: impl FnOnce(&ArgMatches, &mut Output) -> Result<u8, Failure>,
 ) -> Outcome {
     let program = command.get_name().to_owned();
     // The short form of the version is that of `verbose`.
     let version = Arg::new("version")
         .long("version")
+        .short('$')
         .action(ArgAction::Version)
         .help("print the version");
     let command = command
         .version(env!("CARGO_PKG_VERSION"))
         .disable_version_flag(true)
+        .args_override_self(true)
         .arg(version);
     let words = std::iter::once(program.clone()).chain(args.iter().cloned());
     let matches = match command.try_get_matches_from(words) {
@@ -113,42 +116,76 @@ pub fn run(
             };
         }
     };
-    let mut out = String::new();
-    match body(&matches, &mut out) {
-        Ok(code) => Outcome {
-            code,
-            out,
-            ..Outcome::default()
-        },
-        Err(failure) => Outcome {
-            code: failure.code,
-            out,
-            err: match failure.bare {
-                true => format!("{}\n", failure.text),
-                false => format!("{program}: {}\n", failure.text),
-            },
-        },
+    let mut out = Output::new(&matches, format!("{program} {}", args.join(" ")));
+    let (mut code, error) = match body(&matches, &mut out) {
+        Ok(code) => (code, None),
+        Err(failure) if failure.bare => (failure.code, Some(failure.text)),
+        Err(failure) => (failure.code, Some(format!("{program}: {}", failure.text))),
+    };
+    // A file keeps its last answer when there is no new one.
+    if code != code::OK && out.text.is_empty() && out.format != Format::Xml {
+        (out.format, out.file) = (Format::None, None);
     }
+    let mut text = out.render(code, error.as_deref().filter(|_| code != code::OK));
+    let mut err = out.warnings;
+    err.extend(error.filter(|_| out.format != Format::Xml).map(|e| e + "\n"));
+    if let Some(file) = out.file
+        && let Err(failure) = output::write_file(&file, &std::mem::take(&mut text))
+    {
+        err += &format!("{program}: {}\n", failure.text);
+        code = failure.code;
+    }
+    Outcome { code, out: text, err }
+}
+
+pub fn long_flag(name: &'static str, help: &'static str) -> Arg {
+    Arg::new(name).long(name).action(ArgAction::SetTrue).help(help)
 }
 
 pub fn flag(name: &'static str, short: char, help: &'static str) -> Arg {
-    Arg::new(name)
-        .long(name)
-        .short(short)
-        .action(ArgAction::SetTrue)
-        .help(help)
+    long_flag(name, help).short(short)
 }
 
 /// The last one counts when it is given twice, as with the classic programs.
-pub fn value(name: &'static str, short: char, word: &'static str, help: &'static str) -> Arg {
+pub fn long_value(name: &'static str, word: &'static str, help: &'static str) -> Arg {
     Arg::new(name)
         .long(name)
-        .short(short)
         .value_name(word)
         .action(ArgAction::Set)
-        .overrides_with(name)
         .allow_hyphen_values(true)
         .help(help)
+}
+
+pub fn value(name: &'static str, short: char, word: &'static str, help: &'static str) -> Arg {
+    long_value(name, word, help).short(short)
+}
+
+/// An option of which every use counts.
+pub fn several(name: &'static str, short: char, word: &'static str, help: &'static str) -> Arg {
+    value(name, short, word, help).action(ArgAction::Append)
+}
+
+/// The option, also without its value: that is empty then.
+pub fn optional(option: Arg) -> Arg {
+    option
+        .num_args(0..=1)
+        .allow_hyphen_values(false)
+        .default_missing_value("")
+}
+
+/// An option of Pacemaker that is refused, with what to do instead.
+pub fn unsupported(name: &'static str, short: char, instead: &'static str) -> Arg {
+    let refuse = move |_: &str| Err::<String, _>(format!("this option is not supported: {instead}"));
+    optional(value(name, short, "VALUE", ""))
+        .hide(true)
+        .value_parser(refuse)
+}
+
+/// For a tool whose `-h` means something else.
+pub fn with_other_help(command: Command) -> Command {
+    command
+        .disable_help_flag(true)
+        .arg(flag("help", '?', "print the options").action(ArgAction::Help))
 }
 
 /// `-V`: accepted by all, as often as one likes.
@@ -164,6 +201,51 @@ pub fn verbose() -> Arg {
 pub fn one<'m>(matches: &'m ArgMatches, name: &str) -> Option<&'m str> {
     matches.get_one::<String>(name).map(String::as_str)
 }
+
+/// The texts given with an option that may be repeated.
+pub fn all<'m>(matches: &'m ArgMatches, name: &str) -> Vec<&'m str> {
+    matches
+        .get_many::<String>(name)
+        .into_iter()
+        .flatten()
+        .map(String::as_str)
+        .collect()
+}
+
+/// The time given with an option.
+pub fn time(matches: &ArgMatches, name: &str) -> Result<Option<Duration>, Failure> {
+    let read = |word| {
+        words::interval(word).ok_or_else(|| Failure::usage(format!("--{name} {word}: is no time: 60, 90s, 500ms")))
+    };
+    one(matches, name).map(read).transpose()
+}
+
+/// XML that was given as the value of an option.
+pub fn xml_text(option: &str, text: &str) -> Result<Element, Failure> {
+    Element::parse(text).map_err(|e| Failure::new(code::INVALID, format!("{option}: {e}")))
+}
+
+/// The XML in a file; `-` is standard input.
+pub fn xml_file(file: &str) -> Result<Element, Failure> {
+    let name = if file == "-" { "standard input" } else { file };
+    let bytes = read(file.as_ref()).map_err(|e| Failure::new(code::NO_INPUT, format!("{name}: {e}")))?;
+    let text = xml::decode(&bytes).map_err(|e| Failure::new(code::INVALID, format!("{name}: {e}")))?;
+    xml_text(name, &text)
+}
+
+/// A file, or with `-` standard input, up to the length at which XML is refused.
+pub(super) fn read(file: &std::path::Path) -> io::Result<Vec<u8>> {
+    let (mut bytes, limit) = (Vec::new(), xml::LONGEST as u64 + 1);
+    match file.as_os_str() == "-" {
+        true => io::stdin().take(limit).read_to_end(&mut bytes)?,
+        false => std::fs::File::open(file)?.take(limit).read_to_end(&mut bytes)?,
+    };
+    Ok(bytes)
+}
+
+/// Scripts know this sentence.
+pub const DANGEROUS: &str = "The supplied command is considered dangerous.  To prevent accidental destruction of the \
+                             cluster, the --force flag is required in order to proceed.";
 
 /// What was read, seen as the policy sees it now.
 pub fn view(cib: &Cib) -> View<'_> {
@@ -187,5 +269,13 @@ pub fn means_something(of: values::Of, name: &str, value: &str) -> Result<(), Fa
     match values::fault(of, name, value) {
         Some(what) => Err(Failure::new(code::BAD_DATA, format!("{what}; nothing was changed"))),
         None => Ok(()),
+    }
+}
+
+/// A word that a shell takes as it is.
+pub fn for_shell(word: &str) -> String {
+    match word.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) {
+        true => word.to_owned(),
+        false => format!("'{}'", word.replace('\'', "'\\''")),
     }
 }

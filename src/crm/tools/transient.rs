@@ -1,16 +1,14 @@
-//! What a node has until it leaves the cluster: fail counts, promotion scores, the attributes of agents. crm_failcount,
-//! crm_master and attrd_updater.
+//! What a node has until it leaves the cluster: crm_failcount for fail counts, attrd_updater for the attributes of agents.
 
-use super::attribute::{
-    Scope, deeds, delete, get, lifetime_option, missing, node_option, quiet_option, set, show, the_node,
-};
+use super::attribute::{Scope, deeds, delete, get, node_option, quiet_option, set, show, the_node};
 use super::changes::forget::forget;
 use super::client::Access;
+use super::output::{self, Output};
 use super::tool::{self, Failure, Outcome, flag, one, value, verbose};
-use crate::base::time::Duration;
-use crate::crm::cib::words;
+
+use crate::crm::cib::{Element, words};
 use crate::crm::policy::history::fail_count;
-use crate::crm::protocol::{Attribute, code};
+use crate::crm::protocol::{Attribute, Delay, code};
 use clap::{ArgMatches, Command};
 use std::fmt::Write;
 
@@ -44,7 +42,7 @@ pub fn crm_failcount(args: &[String], mut access: Access) -> Outcome {
         } else if m.get_flag("delete") {
             match (operation, access.path().is_some()) {
                 (Some(_), _) => {
-                    let mut silent = String::new();
+                    let mut silent = Output::default();
                     delete(&mut access, &cib, &scope, (None, None), &name, &mut silent)?;
                     let last = name.replacen("fail-count-", "last-failure-", 1);
                     delete(&mut access, &cib, &scope, (None, None), &last, &mut silent)?;
@@ -71,74 +69,41 @@ pub fn crm_failcount(args: &[String], mut access: Access) -> Outcome {
     })
 }
 
-pub fn crm_master(args: &[String], mut access: Access) -> Outcome {
-    let command = deeds(Command::new("crm_master"))
-        .about("Shows and changes how well a resource would do as master on a node; for resource agents")
-        .arg(value(
-            "resource",
-            'r',
-            "ID",
-            "the resource; without it $OCF_RESOURCE_INSTANCE",
-        ))
-        .arg(node_option())
-        .arg(lifetime_option())
-        .arg(value(
-            "default",
-            'd',
-            "VALUE",
-            "with -G: what to print when there is none",
-        ))
-        .arg(quiet_option())
-        .arg(verbose());
-    tool::run(command, args, |m, out| {
-        promotion(m, &mut access, one(m, "resource"), out)
-    })
-}
-
-/// The promotion score of a resource on a node, of the agent that calls this unless it is named.
-pub(super) fn promotion(
-    m: &ArgMatches,
-    access: &mut Access,
-    rsc: Option<&str>,
-    out: &mut String,
-) -> Result<u8, Failure> {
-    let instance = std::env::var("OCF_RESOURCE_INSTANCE").ok();
-    let rsc = rsc.map(str::to_owned).or(instance.filter(|i| !i.is_empty()));
-    let rsc = rsc.ok_or_else(|| {
-        Failure::usage("which resource? This is for agents, which find it in OCF_RESOURCE_INSTANCE; -r names one")
-    })?;
-    // All instances of a clone that are alike have one score a node.
-    let name = format!("master-{}", rsc.split(':').next().unwrap_or(&rsc));
-    if let Some(value) = one(m, "update")
-        && !matches!(one(m, "lifetime"), Some("forever" | "nodes"))
-    {
-        put(access, m, &name, Some(value), Duration::ZERO)?;
-        return Ok(code::OK);
-    }
-    let cib = access.cib()?;
-    let node = the_node(m, access, &cib)?;
-    // Agents mean the present life of the node unless they say otherwise.
-    let scope = match one(m, "lifetime") {
-        Some("forever" | "nodes") => Scope::Node(node),
-        _ => Scope::Status(node),
-    };
-    if let Some(value) = one(m, "update") {
-        set(access, &cib, &scope, &name, value)?;
-    } else if m.get_flag("delete") {
-        let mut silent = String::new();
-        delete(access, &cib, &scope, (None, None), &name, &mut silent)?;
-    } else {
-        let default = one(m, "default").map(str::to_owned);
-        let value = get(&cib, &scope, &name)?.or(default).ok_or_else(missing)?;
-        show(out, m.get_flag("quiet"), scope.word(), &name, &value);
-    }
-    Ok(code::OK)
-}
-
 pub fn attrd_updater(args: &[String], mut access: Access) -> Outcome {
     let command = Command::new("attrd_updater")
         .about("Shows and changes attributes that a node has until it leaves the cluster")
-        .arg(value("name", 'n', "NAME", "the attribute").required(true))
+        .arg(value("name", 'n', "NAME", "the attribute").required_unless_present("refresh"))
+        .arg(value(
+            "update-both",
+            'B',
+            "VALUE",
+            "set it, and keep -d for later values; a new delay writes it at once",
+        ))
+        .arg(
+            flag(
+                "update-delay",
+                'Y',
+                "keep -d for later values, and write a value that waits",
+            )
+            .requires("delay"),
+        )
+        .arg(flag(
+            "private",
+            'p',
+            "a new attribute is known to all nodes, but is not in the CIB",
+        ))
+        .arg(
+            value(
+                "lifetime",
+                'l',
+                "TIME",
+                "reboot, status or state: there is no other lifetime here",
+            )
+            .value_parser(["reboot", "status", "state"])
+            .visible_alias("section")
+            .visible_short_alias('S'),
+        )
+        .args(output::options())
         .arg(value("update", 'U', "VALUE", "set it; VALUE++ and VALUE+=N count on").visible_short_alias('v'))
         .arg(flag("delete", 'D', "delete it"))
         .arg(flag("query", 'Q', "show it"))
@@ -163,64 +128,90 @@ pub fn attrd_updater(args: &[String], mut access: Access) -> Outcome {
         .arg(verbose())
         .group(
             clap::ArgGroup::new("deed")
-                .args(["update", "delete", "query", "refresh"])
+                .args(["update", "update-both", "update-delay", "delete", "query", "refresh"])
+                .multiple(true)
                 .required(true),
         );
     tool::run(command, args, |m, out| {
-        let name = one(m, "name").unwrap_or_default();
-        let dampen = one(m, "delay").map(|word| {
-            let bad = || Failure::usage(format!("-d {word}: is no time: 5s, 500ms"));
-            words::interval(word).ok_or_else(bad)
-        });
-        let dampen = dampen.transpose()?.unwrap_or(Duration::ZERO);
-        if m.get_flag("refresh") {
-            return Ok(code::OK);
+        // Of several the last one counts: a fence agent says `-Q -U VALUE`.
+        let deed = m
+            .get_many::<clap::Id>("deed")
+            .and_then(Iterator::last)
+            .map_or("", clap::Id::as_str);
+        match deed {
+            "refresh" => drop(access.cluster()?),
+            "query" => query(m, &mut access, out)?,
+            "update" => put(m, &mut access, one(m, deed), Delay::This)?,
+            "update-both" => put(m, &mut access, one(m, deed), Delay::ThisAndLater)?,
+            "update-delay" => put(m, &mut access, None, Delay::Later)?,
+            _ => put(m, &mut access, None, Delay::This)?,
         }
-        let value = one(m, "update");
-        if !m.get_flag("query") && value.is_none_or(|v| !v.starts_with("value+")) {
-            put(&mut access, m, name, value, dampen)?;
-            return Ok(code::OK);
-        }
-        let cib = access.cib()?;
-        if m.get_flag("query") {
-            let nodes = match (m.get_flag("all"), one(m, "node")) {
-                (true, None) => {
-                    let all = cib.section("nodes").into_iter().flat_map(|s| s.children_named("node"));
-                    all.map(|n| n.get("uname").unwrap_or(n.id()).to_owned()).collect()
-                }
-                _ => vec![the_node(m, &mut access, &cib)?],
-            };
-            let before = out.len();
-            for node in nodes {
-                if let Some(value) = get(&cib, &Scope::Status(node.clone()), name)? {
-                    let _ = writeln!(out, "name=\"{name}\" host=\"{node}\" value=\"{value}\"");
-                }
-            }
-            return match out.len() > before {
-                true => Ok(code::OK),
-                false => Err(Failure::new(
-                    code::NO_SUCH_OBJECT,
-                    format!("Could not query value of {name}: attribute does not exist"),
-                )),
-            };
-        }
-        let node = the_node(m, &mut access, &cib)?;
-        let now = get(&cib, &Scope::Status(node), name)?;
-        let value = counted(value.unwrap_or_default(), now.as_deref());
-        put(&mut access, m, name, Some(&value), dampen)?;
         Ok(code::OK)
     })
 }
 
-/// A transient attribute, without a look at the CIB: agents call it with every monitor.
-fn put(access: &mut Access, m: &ArgMatches, name: &str, value: Option<&str>, dampen: Duration) -> Result<(), Failure> {
-    let set = m.try_get_one::<String>("set").ok().flatten().cloned();
+/// The nodes meant that have the attribute, each with its newest value.
+fn values(m: &ArgMatches, access: &mut Access, of_all: bool) -> Result<Vec<(String, String)>, Failure> {
+    let name = one(m, "name").unwrap_or_default();
+    let (unwritten, cib) = (access.unwritten(name)?, access.cib()?);
+    let nodes = match of_all {
+        true => super::node::nodes(&cib)
+            .iter()
+            .map(|(_, name)| (*name).to_owned())
+            .collect(),
+        false => vec![the_node(m, access, &cib)?],
+    };
+    let mut all = Vec::new();
+    for node in nodes {
+        let value = match unwritten
+            .iter()
+            .find(|u| u.get("host").is_some_and(|h| h.eq_ignore_ascii_case(&node)))
+        {
+            Some(newer) => newer.get("value").map(str::to_owned),
+            None => get(&cib, &Scope::Status(node.clone()), name)?,
+        };
+        all.extend(value.map(|v| (node, v)));
+    }
+    Ok(all)
+}
+
+fn query(m: &ArgMatches, access: &mut Access, out: &mut Output) -> Result<(), Failure> {
+    let name = one(m, "name").unwrap_or_default();
+    let all = values(m, access, m.get_flag("all") && one(m, "node").is_none())?;
+    if all.is_empty() {
+        return Err(Failure::new(
+            code::NO_SUCH_OBJECT,
+            format!("Could not query value of {name}: attribute does not exist"),
+        ));
+    }
+    for (node, value) in all {
+        out.line(format!("name=\"{name}\" host=\"{node}\" value=\"{value}\""));
+        out.xml.push(
+            Element::new("attribute")
+                .with("name", name)
+                .with("value", value)
+                .with("host", node),
+        );
+    }
+    Ok(())
+}
+
+/// Without a look at the CIB, unless it counts on: agents call it with every monitor.
+fn put(m: &ArgMatches, access: &mut Access, value: Option<&str>, delay: Delay) -> Result<(), Failure> {
+    let word = one(m, "delay").unwrap_or("0");
+    let dampen = words::interval(word).ok_or_else(|| Failure::usage(format!("-d {word}: is no time: 5s, 500ms")))?;
+    let now = match value {
+        Some(value) if value.starts_with("value+") => values(m, access, false)?.pop().map(|(_, now)| now),
+        Some(_) | None => None,
+    };
     Ok(access.set_transient(Attribute {
-        name: name.to_owned(),
-        value: value.map(str::to_owned),
+        name: one(m, "name").unwrap_or_default().to_owned(),
+        value: value.map(|v| counted(v, now.as_deref())),
         node: one(m, "node").map(str::to_owned),
         dampen,
-        set,
+        set: one(m, "set").map(str::to_owned),
+        delay,
+        private: m.get_flag("private"),
     })?)
 }
 

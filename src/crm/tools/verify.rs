@@ -30,6 +30,7 @@ fn command() -> Command {
         .arg(flag("xml-pipe", 'p', "the configuration on standard input"))
         .arg(value("xml-text", 'X', "XML", "this configuration"))
         .arg(value("save-xml", 'S', "FILE", "write what was looked at to FILE"))
+        .args(super::output::options())
         .arg(verbose())
 }
 
@@ -50,11 +51,11 @@ impl Findings {
 }
 
 /// Whether a CIB may name this schema. Ours takes what any of them takes.
-fn is_schema(name: &str) -> bool {
+pub(super) fn is_schema(name: &str) -> bool {
     let number = |n: &str| !n.is_empty() && n.bytes().all(|b| b.is_ascii_digit());
     let version = name.strip_prefix("pacemaker-").and_then(|v| v.split_once('.'));
     matches!(name, "none" | "pacemaker-next" | "transitional-0.6")
-        || version.is_some_and(|(a, b)| number(a) && number(b))
+        || version.is_some_and(|(a, b)| ["0", "1", "2", "3", "4"].contains(&a) && number(b))
 }
 
 /// Everything that is wrong with a CIB.
@@ -97,16 +98,10 @@ pub fn findings(cib: &Cib, view: &View<'_>) -> Findings {
 }
 
 pub fn run(args: &[String], access: Access) -> Outcome {
-    let outcome = tool::run(command(), args, |matches, found| check(matches, access, found));
-    if outcome.code == code::OK {
-        return outcome;
-    }
     // What is wrong is no answer that somebody reads from a pipe.
-    Outcome {
-        err: outcome.out + &outcome.err,
-        out: String::new(),
-        ..outcome
-    }
+    tool::run(command(), args, |matches, out| {
+        check(matches, access, &mut out.warnings)
+    })
 }
 
 fn check(matches: &ArgMatches, mut access: Access, err: &mut String) -> Result<u8, Failure> {

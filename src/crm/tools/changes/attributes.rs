@@ -50,11 +50,16 @@ pub struct Owner<'a> {
 impl Owner<'_> {
     /// All pairs of that name, in their order.
     pub fn find(&self, name: &str) -> Vec<Pair> {
+        let same = |a: &str| a == name || self.kind == Kind::Property && a.replace('_', "-") == name.replace('_', "-");
+        self.pairs().into_iter().filter(|p| same(&p.name)).collect()
+    }
+
+    /// All pairs, in their order.
+    pub fn pairs(&self) -> Vec<Pair> {
         let sets = self.element.children_named(self.kind.element());
         let sets = sets.filter(|s| self.set.is_none_or(|wanted| s.id() == wanted));
-        let same = |a: &str| a == name || self.kind == Kind::Property && a.replace('_', "-") == name.replace('_', "-");
         let all = sets.flat_map(|s| s.children_named("nvpair").map(move |p| (s, p)));
-        all.filter(|(_, p)| p.get("name").is_some_and(same) && self.pair.is_none_or(|id| p.id() == id))
+        all.filter(|(_, p)| self.pair.is_none_or(|id| p.id() == id))
             .map(|(s, p)| Pair {
                 set: s.id().to_owned(),
                 id: p.id().to_owned(),

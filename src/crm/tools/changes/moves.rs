@@ -2,7 +2,7 @@
 
 use crate::base::time::Wall;
 use crate::crm::cib::{Cib, Edit, Element, Score};
-use crate::crm::policy::rules::iso_text;
+use crate::crm::policy::rules::{iso_text, when};
 
 /// What a constraint of ours is for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,7 +51,7 @@ impl Move<'_> {
             Some(until) => {
                 let named = |part: &str| match self.wish {
                     Wish::Prefer => format!("cli-{word}-{part}-{}", self.rsc),
-                    Wish::Ban => format!("cli-{word}-{part}-{}-on-{}", self.rsc, self.node),
+                    Wish::Ban => format!("{id}-{}", part.trim_end_matches("-end")),
                 };
                 base.holding(
                     Element::new("rule")
@@ -86,6 +86,55 @@ impl Move<'_> {
     }
 }
 
+/// The change that stops a resource until then at the latest, on one node or on all, and the one that ends that.
+pub fn pause(cib: &Cib, rsc: &str, node: Option<&str>, until: Wall) -> [Edit; 2] {
+    let id = format!("cli-restart-{rsc}");
+    let part = |name: &str| Element::new(name).with("id", format!("{id}-{name}"));
+    let rule = part("rule").with("score", Score::BANNED).holding(
+        part("date_expression")
+            .with("operation", "lt")
+            .with("end", iso_text(until)),
+    );
+    let primitive = super::attributes::resource(cib, rsc).filter(|r| r.name == "primitive");
+    let (section, inner, xml) = match primitive {
+        // A ban of a member would stop its whole group.
+        Some(_) => {
+            let role = part("nvpair").with("name", "target-role").with("value", "Stopped");
+            let set = part("meta_attributes")
+                .with("score", Score::INFINITY)
+                .holding(rule)
+                .holding(role);
+            (
+                "resources",
+                part("meta_attributes"),
+                Element::new("primitive").with("id", rsc).holding(set),
+            )
+        }
+        None => {
+            let on = part("expression")
+                .with("attribute", "#uname")
+                .with("operation", node.map_or("defined", |_| "eq"))
+                .with_some("value", node);
+            (
+                "constraints",
+                part("rsc_location"),
+                part("rsc_location").with("rsc", rsc).holding(rule.holding(on)),
+            )
+        }
+    };
+    [
+        Edit::Modify {
+            section: section.to_owned(),
+            xml,
+            or_create: primitive.is_none(),
+        },
+        Edit::Delete {
+            section: section.to_owned(),
+            xml: inner,
+        },
+    ]
+}
+
 /// The constraints that commands have made for a resource; with a node, only those about that one.
 pub fn made<'a>(cib: &'a Cib, rsc: &str, node: Option<&str>) -> Vec<&'a Element> {
     let prefer = format!("cli-prefer-{rsc}");
@@ -102,6 +151,13 @@ pub fn made<'a>(cib: &'a Cib, rsc: &str, node: Option<&str>) -> Vec<&'a Element>
         .filter(|c| c.id() == prefer || c.id() == standby || c.id().starts_with(&ban) && c.get("rsc") == Some(rsc))
         .filter(|c| node.is_none_or(|n| about(c, n)))
         .collect()
+}
+
+/// Whether the lifetime of such a constraint is over.
+pub fn has_expired(constraint: &Element, now: Wall) -> bool {
+    constraint
+        .walk()
+        .any(|e| e.name == "date_expression" && when(e, now).is_some_and(|w| w.is_gt()))
 }
 
 /// The change that takes a constraint away.

@@ -1,0 +1,225 @@
+//! crm_rule: whether a rule is in effect at a date. iso8601: how a date is understood.
+
+use super::client::Access;
+use super::output::{self, Output};
+use super::tool::{self, Failure, Outcome, flag, one, several, value, verbose};
+use crate::base::time::Wall;
+use crate::crm::cib::Element;
+use crate::crm::cib::calendar::{Form, Moment, SECONDS_BEFORE_1970, Span};
+use crate::crm::policy::rules;
+use crate::crm::protocol::code;
+use clap::{ArgGroup, ArgMatches, Command};
+use std::cmp::Ordering;
+
+pub fn crm_rule(args: &[String], mut access: Access) -> Outcome {
+    let command = Command::new("crm_rule")
+        .about("Says whether a rule with a date is in effect")
+        .arg(flag("check", 'c', "check the rules of -r"))
+        .arg(several("rule", 'r', "ID", "a rule; can be repeated"))
+        .arg(value("date", 'd', "DATE", "at this date instead of now"))
+        .arg(value(
+            "xml-text",
+            'X',
+            "XML",
+            "this CIB instead of the cluster's; - reads standard input",
+        ))
+        .args(output::options())
+        .arg(verbose());
+    tool::run(command, args, |m, out| {
+        if !m.get_flag("check") {
+            return Err(Failure::usage("No mode operation given"));
+        }
+        if !m.contains_id("rule") {
+            return Err(Failure::usage("--check requires use of --rule="));
+        }
+        let now = match one(m, "date") {
+            Some(text) => Wall(
+                moment(text)
+                    .ok_or_else(|| invalid("date/time", text))?
+                    .seconds
+                    .try_into()
+                    .unwrap_or(0),
+            ),
+            None => crate::sys::wall(),
+        };
+        let root = match one(m, "xml-text") {
+            Some("-") => tool::xml_file("-"),
+            Some(text) => tool::xml_text("-X", text),
+            None => Ok(access.cib()?.root().clone()),
+        };
+        let root = root.map_err(|e| Failure::new(code::BAD_DATA, e.text))?;
+        let (mut last, mut errors) = (code::OK, Vec::new());
+        for id in tool::all(m, "rule") {
+            let (code, words) = judge(&root, id, now);
+            match code {
+                code::NO_SUCH_OBJECT | code::UNIMPLEMENTED => errors.push(format!(
+                    "Could not determine whether rule {id} is in effect: Rule {words}"
+                )),
+                _ => out.line(format!("Rule {id} {words}")),
+            }
+            out.xml
+                .push(Element::new("rule-check").with("rule-id", id).with("rc", code));
+            last = if code == code::OK { last } else { code };
+        }
+        if errors.is_empty() {
+            Ok(last)
+        } else {
+            Err(Failure::bare(last, errors.join("\n")))
+        }
+    })
+}
+
+/// The exit status for a rule, and what is said of it.
+fn judge(root: &Element, id: &str, now: Wall) -> (u8, &'static str) {
+    let Some(rule) = root.walk().find(|e| e.name == "rule" && e.id() == id) else {
+        return (code::NO_SUCH_OBJECT, "not found");
+    };
+    let date = match rule.walk().filter(|e| e.name == "date_expression").collect::<Vec<_>>()[..] {
+        [] => return (code::UNIMPLEMENTED, "does not have a date expression"),
+        [date] => date,
+        _ => return (code::UNIMPLEMENTED, "has more than one date expression"),
+    };
+    let spec = date.child("date_spec");
+    if spec.is_some_and(|s| s.get("years").is_none() || s.get("moon").is_some()) {
+        return (
+            code::UNIMPLEMENTED,
+            "must either not use date_spec, or use date_spec with years= but not moon=",
+        );
+    }
+    match rules::when(date, now) {
+        Some(Ordering::Less) => (code::NOT_YET, "has not yet taken effect"),
+        Some(Ordering::Equal) if spec.is_some() => (code::OK, "satisfies conditions"),
+        Some(Ordering::Equal) => (code::OK, "is still in effect"),
+        Some(Ordering::Greater) => (code::EXPIRED, "is expired"),
+        None => (code::UNSATISFIED, "does not satisfy conditions"),
+    }
+}
+
+fn invalid(what: &str, text: &str) -> Failure {
+    Failure::new(code::BAD_PARAMETER, format!("Invalid {what} specified: {text}"))
+}
+
+fn moment(text: &str) -> Option<Moment> {
+    let (moment, exists) = Moment::read(if text == "epoch" { "1970-01-01" } else { text })?;
+    exists.then_some(moment)
+}
+
+/// `START/END`, of which one may be a length; a length alone begins now.
+fn period(text: &str) -> Option<(Moment, Moment)> {
+    let from = |start: Moment, length| Some((start, start.moved(Span::read(length)?, 1)));
+    let Some((first, second)) = text.split_once('/') else {
+        return from(crate::sys::wall().into(), text);
+    };
+    match (moment(first), moment(second)) {
+        (Some(start), Some(end)) => Some((start, end)),
+        (Some(start), None) => from(start, second),
+        (None, end) => Some((end?.moved(Span::read(first)?, -1), end?)),
+    }
+}
+
+/// With the blanks of Pacemaker's program, since `-E` compares them.
+fn span_text(span: Span) -> String {
+    let counted = |n: i64, width: usize, unit: &str| format!("{n:width$} {unit}{}", if n == 1 { "" } else { "s" });
+    let days = [
+        (span.years, 4, "year"),
+        (span.months, 2, "month"),
+        (span.days, 2, "day"),
+    ];
+    let mut text: String = days
+        .iter()
+        .filter(|p| p.0 != 0)
+        .map(|p| counted(p.0, p.1, p.2) + " ")
+        .collect();
+    if span.seconds != 0 || text.is_empty() {
+        text += &counted(span.seconds, 0, "second");
+    }
+    let all = span.seconds.abs();
+    if all >= 60 {
+        let clock = [(all / 3600, "hour"), (all / 60 % 60, "minute"), (all % 60, "second")];
+        let parts: Vec<String> = clock
+            .iter()
+            .filter(|p| p.0 != 0)
+            .map(|p| counted(p.0, 0, p.1))
+            .collect();
+        text += &format!(" ({})", parts.join(" "));
+    }
+    text
+}
+
+pub fn iso8601(args: &[String], _access: Access) -> Outcome {
+    let command = Command::new("iso8601")
+        .about("Shows how the crm understands a date or a length of time")
+        .arg(flag("now", 'n', "the present moment").conflicts_with("date"))
+        .arg(value(
+            "date",
+            'd',
+            "DATE",
+            "a date, as 2026-11-21 08:00:00Z, 2026-325 or 2026-W47-6",
+        ))
+        .arg(value(
+            "duration",
+            'D',
+            "LENGTH",
+            "a length of time, as P1M; with -d or -n also its end",
+        ))
+        .arg(value("period", 'p', "START/END", "two dates, or a date and a length"))
+        .arg(value(
+            "expected",
+            'E',
+            "TEXT",
+            "end with 1 unless the last result is this",
+        ))
+        .arg(flag("seconds", 's', "print seconds since the year 1"))
+        .arg(flag("epoch", 'S', "print seconds since 1970"))
+        .arg(flag("local", 'L', "print a date in the zone that it was given in"))
+        .arg(flag("ordinal", 'O', "print the day of the year"))
+        .arg(flag("week", 'W', "print the week and its day"))
+        .arg(verbose())
+        .group(
+            ArgGroup::new("what")
+                .args(["now", "date", "duration", "period"])
+                .multiple(true)
+                .required(true),
+        );
+    tool::run(command, args, show)
+}
+
+fn show(m: &ArgMatches, out: &mut Output) -> Result<u8, Failure> {
+    let in_zone = |at: Moment| match () {
+        () if m.get_flag("seconds") => (at.seconds + SECONDS_BEFORE_1970).to_string(),
+        () if m.get_flag("epoch") => at.seconds.to_string(),
+        () if m.get_flag("week") => at.text(Form::Weeks),
+        () if m.get_flag("ordinal") => at.text(Form::Ordinal),
+        () => at.text(Form::Months),
+    };
+    let text = |at: Moment| in_zone(if m.get_flag("local") { at } else { at.in_utc() });
+    let date = one(m, "date")
+        .map(|t| moment(t).ok_or_else(|| invalid("date/time", t)))
+        .transpose()?;
+    let label = if date.is_some() { "Date" } else { "Current date/time" };
+    let date = date.or_else(|| m.get_flag("now").then(|| crate::sys::wall().into()));
+    let span = one(m, "duration")
+        .map(|t| Span::read(t).ok_or_else(|| invalid("duration", t)))
+        .transpose()?;
+    let period = one(m, "period")
+        .map(|t| period(t).ok_or_else(|| invalid("interval", t)))
+        .transpose()?;
+    let end = date.zip(span).map(|(date, span)| date.moved(span, 1));
+    let period = period.map(|(start, end)| format!("{} to {}", text(start), text(end)));
+    let last = end.or(date).map(text).or(period.clone()).or(span.map(span_text));
+    for (label, result) in [
+        (label, date.map(text)),
+        ("Duration", span.map(span_text)),
+        ("Period", period),
+        ("Duration ends at", end.map(in_zone)),
+    ] {
+        if let Some(result) = result {
+            out.line(format!("{label}: {result}"));
+        }
+    }
+    Ok(if one(m, "expected").is_none_or(|e| Some(e) == last.as_deref()) {
+        code::OK
+    } else {
+        code::ERROR
+    })
+}

@@ -1,0 +1,72 @@
+//! crm_diff: the difference of two CIBs, and a CIB with a difference applied.
+
+use super::client::Access;
+use super::difference;
+use super::tool::{self, Failure, Outcome, flag, one, unsupported, value, verbose};
+use crate::crm::protocol::code;
+use clap::{ArgGroup, Command};
+
+/// As diff(1).
+pub(super) const DIFFERENT: u8 = 1;
+
+pub fn run(args: &[String], _access: Access) -> Outcome {
+    let command = Command::new("crm_diff")
+        .about("Prints the difference of two CIBs, or applies one")
+        .arg(value("original", 'o', "FILE", "the old CIB"))
+        .arg(value("original-string", 'O', "XML", "the old CIB as text"))
+        .arg(value("new", 'n', "FILE", "the new CIB"))
+        .arg(value("new-string", 'N', "XML", "the new CIB as text"))
+        .arg(value(
+            "patch",
+            'p',
+            "FILE",
+            "print the old CIB with this difference applied",
+        ))
+        .arg(flag("cib", 'c', "with the versions of both, which is the default"))
+        .arg(
+            flag(
+                "no-version",
+                'u',
+                "without versions: it fits a CIB that has changed meanwhile",
+            )
+            .conflicts_with("cib"),
+        )
+        .arg(unsupported("stdin", 's', "give - as the name of one file"))
+        .arg(verbose())
+        .group(
+            ArgGroup::new("first")
+                .args(["original", "original-string"])
+                .required(true),
+        )
+        .group(
+            ArgGroup::new("second")
+                .args(["new", "new-string", "patch"])
+                .required(true),
+        );
+    tool::run(command, args, |m, out| {
+        let read = |group| {
+            let option = m.get_one::<clap::Id>(group).map_or("", clap::Id::as_str);
+            let given = one(m, option).unwrap_or_default();
+            let xml = if option.ends_with("-string") {
+                tool::xml_text(option, given)
+            } else {
+                tool::xml_file(given)
+            };
+            xml.map_err(|e| Failure::new(code::BAD_DATA, e.text))
+        };
+        let (mut old, other) = (read("first")?, read("second")?);
+        if m.contains_id("patch") {
+            difference::apply(&mut old, &other).map_err(|e| Failure::new(code::ERROR, e))?;
+            out.line(old.to_indented().trim_end());
+        } else if old.name != other.name {
+            return Err(Failure::new(
+                code::BAD_DATA,
+                format!("an element {} cannot become an element {}", old.name, other.name),
+            ));
+        } else if let Some(found) = difference::between(&old, &other, !m.get_flag("no-version")) {
+            out.line(found.to_indented().trim_end());
+            return Ok(DIFFERENT);
+        }
+        Ok(code::OK)
+    })
+}

@@ -1,0 +1,296 @@
+//! crm_resource and the agents of this machine: which there are, and running one past the cluster.
+
+use super::error;
+use super::local::Local;
+use super::output::{Output, with_text};
+use super::tool::{self, Failure, one};
+use crate::base::time::Duration;
+use crate::crm::agents::operation::{META, Order, digest_of};
+use crate::crm::agents::{environment, status};
+use crate::crm::cib::Element;
+use crate::crm::language::parse::resources::agent as agent_words;
+use crate::crm::lrmd::places::Surroundings;
+use crate::crm::policy::input::{Primitive, R};
+use crate::crm::protocol::code;
+use crate::crm::status::layout::View;
+use crate::crm::status::words;
+use crate::scripts::agent::{Agent, Class};
+use crate::scripts::job::Exit;
+use crate::scripts::runner::{Program, run_program};
+use clap::ArgMatches;
+use std::collections::BTreeMap;
+
+pub(super) const LISTS: [&str; 5] = [
+    "list-standards",
+    "list-ocf-providers",
+    "list-ocf-alternatives",
+    "list-agents",
+    "show-metadata",
+];
+/// Bytes of an agent's output that are shown.
+const LONGEST: usize = 1 << 20;
+
+/// One of [`LISTS`].
+pub(super) fn list(m: &ArgMatches, deed: &str, out: &mut Output) -> Result<(), Failure> {
+    let (local, what) = (Local::new(), || one(m, deed).unwrap_or_default());
+    let (providers, provider) = (Element::new("providers"), Element::new("provider"));
+    match deed {
+        "list-standards" => out.list(
+            "standards",
+            None,
+            &["ocf", "lsb", "service", "heartbeat", "stonith"].map(str::to_owned),
+        ),
+        "list-ocf-providers" => out.each(providers.with("standard", "ocf"), &provider, &local.providers()),
+        "list-ocf-alternatives" => out.each(providers.with("for", what()), &provider, &local.providers_of(what())),
+        "list-agents" => {
+            let (class, provider) = what().split_once(':').map_or((what(), None), |(c, p)| (c, Some(p)));
+            let all = Class::parse(class)
+                .map(|class| local.agents(class, provider))
+                .unwrap_or_default();
+            if all.is_empty() {
+                return Err(Failure::new(
+                    code::ERROR,
+                    format!("No agents found for standard '{}'", what()),
+                ));
+            }
+            out.each(
+                Element::new("agents")
+                    .with("standard", class)
+                    .with_some("provider", provider),
+                &Element::new("agent"),
+                &all,
+            );
+        }
+        _ => {
+            let agent = agent_words(what()).and_then(|(class, provider, kind)| Agent::new(class, provider, kind).ok());
+            let missing = format!("Metadata query for {} failed: there is no such agent", what());
+            out.text = agent
+                .and_then(|agent| local.meta(&agent))
+                .ok_or(Failure::new(code::NO_SUCH_OBJECT, missing))?
+                .to_xml();
+            out.xml.push(with_text(Element::new("metadata"), &out.text));
+        }
+    }
+    Ok(())
+}
+
+/// The operation of the agent, for a deed that runs one.
+pub(super) fn operation(deed: &str) -> Option<&str> {
+    match deed {
+        "validate" => Some("validate-all"),
+        "force-check" => Some("monitor"),
+        _ => deed.strip_prefix("force-"),
+    }
+}
+
+fn pairs(m: &ArgMatches, option: &str) -> Result<BTreeMap<String, String>, Failure> {
+    let pair = |word: &str| match word.split_once('=') {
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
+        Some(_) | None => Err(Failure::usage(format!("{word}: is not NAME=VALUE"))),
+    };
+    tool::all(m, option).into_iter().map(pair).collect()
+}
+
+/// The primitive that a resource is, or is a clone of.
+fn primitive<'v>(view: &'v View<'_>, r: R) -> Result<(R, &'v Primitive), Failure> {
+    let input = &view.input;
+    let instance = input
+        .clone_of(r)
+        .filter(|(clone, _)| *clone == r)
+        .and_then(|(_, c)| c.instances.first().copied())
+        .unwrap_or(r);
+    let group = || {
+        Failure::new(
+            code::UNIMPLEMENTED,
+            format!(
+                "{}: has no agent of its own: name one of its members",
+                input.resources[r].id
+            ),
+        )
+    };
+    Ok((instance, input.primitive(instance).ok_or_else(group)?))
+}
+
+pub(super) fn digests(m: &ArgMatches, view: &View<'_>, r: R, node: &str, out: &mut Output) -> Result<(), Failure> {
+    let mut params = primitive(view, r)?.1.params.clone();
+    params.extend(pairs(m, "option")?.into_iter().chain(pairs(m, "override")?));
+    let interval = params.remove("CRM_meta_interval").unwrap_or_else(|| "0".to_owned());
+    params.retain(|name, _| !name.starts_with(META) || name == "CRM_meta_timeout" && interval != "0");
+    let hash = digest_of(params.iter().map(|(name, value)| (&**name, &**value)));
+    out.line(format!("{hash} (all parameters)"));
+    let all = Element::new("digests")
+        .with("resource", &view.input.resources[r].id)
+        .with("node", node)
+        .with("task", "start")
+        .with("interval", interval + "ms");
+    out.xml
+        .push(all.holding(Element::new("digest").with("type", "all").with("hash", hash)));
+    Ok(())
+}
+
+/// With the agent of `--agent`.
+pub(super) fn run_named(m: &ArgMatches, deed: &str, out: &mut Output) -> Result<(), Failure> {
+    let [class, provider, kind] =
+        ["class", "provider", "agent"].map(|name| one(m, name).unwrap_or_default().to_owned());
+    run(
+        m,
+        deed,
+        None,
+        Primitive {
+            class,
+            provider,
+            kind,
+            ..Primitive::default()
+        },
+        out,
+    )
+}
+
+pub(super) fn run_configured(
+    m: &ArgMatches,
+    deed: &str,
+    view: &View<'_>,
+    r: R,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    let (r, primitive) = primitive(view, r)?;
+    let (rsc, mut primitive) = (&view.input.resources[r], primitive.clone());
+    let active = view.is_active(view.input.clone_of(r).map_or(r, |(clone, _)| clone));
+    if ["force-start", "force-promote", "force-demote"].contains(&deed) && active && !m.get_flag("force") {
+        return Err(Failure::new(
+            code::UNSAFE,
+            format!("{}: runs in the cluster: stop it first, or give -f", rsc.plain),
+        ));
+    }
+    let mut meta = rsc.meta.clone();
+    if let Some((_, clones)) = view.input.clone_of(r) {
+        let masters = clones
+            .promotable
+            .into_iter()
+            .flat_map(|(all, here)| [("master-max", all), ("master-node-max", here)]);
+        meta.extend(
+            masters
+                .chain([("clone-max", clones.max), ("clone-node-max", clones.per_node)])
+                .map(|(name, n)| (name.to_owned(), n.to_string())),
+        );
+    }
+    primitive
+        .params
+        .extend(meta.into_iter().map(|(name, value)| (format!("{META}{name}"), value)));
+    run(m, deed, Some(&rsc.plain), primitive, out)
+}
+
+fn run(m: &ArgMatches, deed: &str, rsc: Option<&str>, primitive: Primitive, out: &mut Output) -> Result<(), Failure> {
+    let provider = Some(&*primitive.provider).filter(|p| !p.is_empty());
+    let agent = Agent::new(&primitive.class, provider, &primitive.kind).map_err(|e| Failure::usage(e.to_string()))?;
+    let op = operation(deed).unwrap_or(deed).to_owned();
+    let (mut params, overrides) = (primitive.params.clone(), pairs(m, "override")?);
+    params.extend(pairs(m, "option")?.into_iter().chain(overrides.clone()));
+    let level = one(m, "validate")
+        .or(one(m, "force-check"))
+        .filter(|level| !level.is_empty());
+    if let Some(level) = level {
+        let (name, value) = level.split_once('=').unwrap_or(("OCF_CHECK_LEVEL", level));
+        params.insert(name.to_owned(), value.to_owned());
+    }
+    let configured = primitive
+        .operations
+        .iter()
+        .find(|o| o.name == op)
+        .and_then(|o| o.timeout);
+    let timeout = tool::time(m, "timeout")?.or(configured).unwrap_or_default();
+    let (rc, said) = call(&Order {
+        id: 0,
+        rsc: rsc.unwrap_or("test").to_owned(),
+        agent,
+        op,
+        interval: Duration::ZERO,
+        timeout,
+        start_delay: Duration::ZERO,
+        params,
+        key: String::new(),
+    })?;
+    let (of, meaning) = (
+        rsc.map(|id| format!(" for {id}")).unwrap_or_default(),
+        words::modern_rc(rc),
+    );
+    out.line(format!(
+        "Operation {deed}{of} ({}) returned {rc} ({meaning})",
+        primitive.agent()
+    ));
+    said.lines().for_each(|line| out.line(line));
+    let overrides = overrides
+        .iter()
+        .map(|(name, value)| Element::new("override").with("name", name).with("value", value));
+    let result = Element::new("agent-status")
+        .with("code", rc)
+        .with("message", meaning)
+        .with("execution_code", 0)
+        .with("execution_message", "complete");
+    let command = Element::new("command")
+        .with("code", rc)
+        .holding(with_text(Element::new("output").with("source", "stderr"), &said));
+    out.xml.push(
+        Element::new("resource-agent-action")
+            .with("action", deed)
+            .with("class", &primitive.class)
+            .with("type", &primitive.kind)
+            .with_some("rsc", rsc)
+            .with_some("provider", provider)
+            .holding(Element::new("overrides").holding_all(overrides))
+            .holding(result)
+            .holding_all((!said.is_empty()).then_some(command)),
+    );
+    match u8::try_from(rc).unwrap_or(code::ERROR) {
+        code::OK => Ok(()),
+        code => Err(Failure::new(
+            code,
+            format!("Error performing operation: {}", error::of_exit(code)),
+        )),
+    }
+}
+
+/// As lrmd would: the result, and what the agent has printed.
+fn call(order: &Order) -> Result<(i32, String), Failure> {
+    let (places, agent) = (Surroundings::here(), &order.agent);
+    if matches!(agent.class, Class::Stonith | Class::Systemd) || !status::can(agent.class, &order.op) {
+        return Err(Failure::new(
+            code::UNIMPLEMENTED,
+            format!("{agent}: {} cannot be run from here for this class", order.op),
+        ));
+    }
+    let Some(path) = Local::new().program(agent) else {
+        return Ok((status::of_missing().0, format!("{agent}: there is no such agent")));
+    };
+    // Parameters may stand in the environment. And with CIB_shadow the agent's calls of tools must not reach the cluster.
+    let given = std::env::vars_os().map(|(n, v)| (n.display().to_string(), v.display().to_string()));
+    let mut env = places.env;
+    env.extend(given.filter(|(name, _)| name.starts_with("CIB_") || name.starts_with("OCF_")));
+    env.extend(environment::variables(order, &places.node));
+    let env = env.into_iter().collect();
+    let ended = run_program(Program {
+        title: format!("{agent} {}", order.op),
+        path,
+        args: environment::arguments(order),
+        env,
+        limit: order.limit(),
+        quiet: true,
+        keep: LONGEST,
+        ..Program::default()
+    });
+    let (code, why) = match ended.exit {
+        Exit::Code(code) => {
+            return Ok((
+                status::of_exit(agent.class, status::Asked::of(&order.op), code, &ended.output),
+                status::readable(&ended.output),
+            ));
+        }
+        Exit::TimedOut => (
+            code::TIMEOUT,
+            format!("did not end within {} s: -T gives it longer", order.limit().as_secs()),
+        ),
+        Exit::Signal(signal) => (code::ERROR, format!("was ended by signal {signal}")),
+        Exit::CannotRun(why) | Exit::NotStarted(why) => (code::ERROR, why),
+    };
+    Err(Failure::new(code, format!("{agent} {}: {why}", order.op)))
+}

@@ -1,0 +1,169 @@
+//! crm_shadow: copies of the CIB to try things with. They are those of `crm cib`.
+
+use super::client::{Access, copy_in_use};
+use super::file::{copy, is_copy_name, read_file, status_edit};
+use super::output::Output;
+use super::tool::{self, Failure, Outcome, flag, one, value, verbose};
+use super::{admin, diff, difference};
+use crate::crm::cib::Cib;
+use crate::crm::language::draft::Draft;
+use crate::crm::protocol::code;
+use clap::{ArgGroup, ArgMatches, Command};
+use std::{io, process};
+
+const PROGRAM: &str = "crm_shadow";
+/// About the copy of `CIB_shadow`.
+const IN_USE: [&str; 5] = ["which", "display", "edit", "diff", "file"];
+const NAMED: [&str; 6] = ["create", "create-empty", "commit", "delete", "reset", "switch"];
+
+pub fn run(args: &[String], _access: Access) -> Outcome {
+    let command = Command::new(PROGRAM)
+        .about("Makes copies of the CIB to try things with, and commits them")
+        .arg(value(
+            "create",
+            'c',
+            "NAME",
+            "make a copy of the cluster's CIB, and use it",
+        ))
+        .arg(value("create-empty", 'e', "NAME", "make an empty copy, and use it"))
+        .arg(value(
+            "reset",
+            'r',
+            "NAME",
+            "make a copy anew; needs -f unless it is in use",
+        ))
+        .arg(value("switch", 's', "NAME", "use a copy"))
+        .arg(value(
+            "commit",
+            'C',
+            "NAME",
+            "give the cluster the configuration of a copy; needs -f",
+        ))
+        .arg(value("delete", 'D', "NAME", "delete a copy; needs -f"))
+        .arg(flag("which", 'w', "print the name of the copy in use"))
+        .arg(flag("file", 'F', "print the name of its file"))
+        .arg(flag("display", 'p', "print it"))
+        .arg(flag(
+            "diff",
+            'd',
+            "print how its configuration differs from the cluster's",
+        ))
+        .arg(flag("edit", 'E', "open it with the program in EDITOR"))
+        .arg(flag("batch", 'b', "start no shell: print what to type instead"))
+        .arg(flag("all", 'a', "with -C into CIB_file: the status, too"))
+        .arg(value(
+            "validate-with",
+            'v',
+            "SCHEMA",
+            "with -e: the schema that it names",
+        ))
+        .arg(flag("force", 'f', "do it all the same"))
+        .arg(verbose())
+        .group(ArgGroup::new("deed").args(IN_USE).args(NAMED).required(true));
+    tool::run(command, args, |m, out| {
+        match m.get_one::<clap::Id>("deed").map_or("", clap::Id::as_str) {
+            deed if IN_USE.contains(&deed) => in_use(deed, out),
+            deed => named(m, deed, out),
+        }
+    })
+}
+
+fn read(name: &str) -> Result<Cib, Failure> {
+    read_file(&copy(name)).map_err(|e| match e.code() {
+        code::NO_INPUT => Failure::new(code::NO_SUCH_OBJECT, format!("{e}: crm_shadow -c makes a copy")),
+        _ => e.into(),
+    })
+}
+
+fn in_use(deed: &str, out: &mut Output) -> Result<u8, Failure> {
+    let name =
+        copy_in_use().ok_or_else(|| Failure::new(code::NO_SUCH_OBJECT, "no copy is in use: CIB_shadow is not set"))?;
+    match deed {
+        "which" => out.line(name),
+        "file" => out.line(copy(&name).display()),
+        "display" => out.text = read(&name)?.root().to_indented(),
+        "edit" => {
+            return wait_for(
+                process::Command::new("sh")
+                    .args(["-c", "${EDITOR:-vi} \"$0\""])
+                    .arg(copy(&name)),
+            );
+        }
+        _ => {
+            let bare = |cib: Cib| crate::crm::cib::Element::new("cib").holding(cib.configuration().clone());
+            let (old, new) = (bare(Access::original(PROGRAM).cib()?), bare(read(&name)?));
+            if let Some(found) = difference::between(&old, &new, false) {
+                out.text = found.to_indented();
+                return Ok(diff::DIFFERENT);
+            }
+        }
+    }
+    Ok(code::OK)
+}
+
+fn named(m: &ArgMatches, deed: &str, out: &mut Output) -> Result<u8, Failure> {
+    let name = one(m, deed).filter(|name| is_copy_name(name));
+    let name =
+        name.ok_or_else(|| Failure::usage("a copy has a name of letters, digits, - _ and ., other than live"))?;
+    let (path, force, used) = (copy(name), m.get_flag("force"), copy_in_use().as_deref() == Some(name));
+    let failed = |e: io::Error| Failure::new(code::CANNOT_CREATE, format!("{}: {e}", path.display()));
+    let write =
+        |cib: Cib| crate::sys::files::put(&path, cib.root().to_indented().as_bytes(), 0o600, true).map_err(failed);
+    match deed {
+        "commit" | "delete" if !force => return Err(Failure::usage(tool::DANGEROUS)),
+        "reset" if !force && !used => return Err(Failure::usage(tool::DANGEROUS)),
+        "create" | "create-empty" if !force && path.exists() => {
+            return Err(Failure::new(
+                code::CANNOT_CREATE,
+                format!("copy {name} exists already: -f replaces it"),
+            ));
+        }
+        "commit" => return commit(&read(name)?, m.get_flag("all")),
+        "delete" => {
+            if path.exists() {
+                std::fs::remove_file(&path).map_err(failed)?;
+            }
+            if used {
+                out.line("The copy is gone. To work on the cluster again, type:\n  unset CIB_shadow");
+            }
+            return Ok(code::OK);
+        }
+        "create-empty" => write(admin::empty(one(m, "validate-with").unwrap_or_default())?)?,
+        "switch" => drop(read(name)?),
+        _ => write(Access::original(PROGRAM).cib()?)?,
+    }
+    if m.get_flag("batch") || used {
+        out.line(format!(
+            "The copy is ready. To work on it, type:\n  CIB_shadow={name} ; export CIB_shadow"
+        ));
+        return Ok(code::OK);
+    }
+    let program = std::env::var("SHELL").unwrap_or_else(|_| "/bin/sh".to_owned());
+    let mut shell = process::Command::new(&program);
+    if program.ends_with("bash") {
+        // Its files would set another prompt.
+        shell.args(["--norc", "--noprofile"]);
+    }
+    out.warnings = format!("The shell for copy {name} has ended: commands no longer work on that copy.\n");
+    wait_for(shell.env("CIB_shadow", name).env("PS1", format!("shadow[{name}] # ")))
+}
+
+fn commit(copy: &Cib, with_status: bool) -> Result<u8, Failure> {
+    let mut original = Access::original(PROGRAM);
+    if with_status && original.path().is_none() {
+        return Err(Failure::usage("-a: a cluster keeps its own status: commit without it"));
+    }
+    let mut edits = Draft::new(original.cib()?).edits_to(copy.configuration());
+    edits.extend(with_status.then(|| status_edit(copy.status())));
+    if !edits.is_empty() {
+        original.apply(&edits)?;
+    }
+    Ok(code::OK)
+}
+
+fn wait_for(command: &mut process::Command) -> Result<u8, Failure> {
+    let ended = command
+        .status()
+        .map_err(|e| Failure::new(code::ERROR, format!("{}: {e}", command.get_program().display())))?;
+    Ok(if ended.success() { code::OK } else { code::ERROR })
+}

@@ -1,0 +1,388 @@
+//! crm_simulate: what the crm would do with a CIB. It needs no daemon.
+
+use super::client::Access;
+use super::output::{self, Format, Output};
+use super::tool::{self, Failure, flag, long_flag, one, several, unsupported, value};
+use crate::base::time::Wall;
+use crate::crm::cib::{Cib, Element, schema, words};
+use crate::crm::policy::apply::{self, Outcome};
+use crate::crm::policy::input::Input;
+use crate::crm::policy::plan::{Plan, plan};
+use crate::crm::policy::rules::{iso_text, iso_time};
+use crate::crm::policy::{show, summary};
+use crate::crm::protocol::code;
+use crate::crm::status::choice::Choice;
+use crate::crm::status::layout::{Options, View};
+use crate::crm::status::{modern, status_xml};
+use clap::{ArgGroup, ArgMatches, Command};
+
+fn command() -> Command {
+    Command::new("crm_simulate")
+        .about("Shows what the crm would do with a CIB")
+        .arg(value("xml-file", 'x', "FILE", "the CIB"))
+        .arg(flag("live-check", 'L', "the CIB of the cluster that runs"))
+        .arg(flag("xml-pipe", 'p', "the CIB on standard input"))
+        .group(ArgGroup::new("source").args(["xml-file", "live-check", "xml-pipe"]))
+        .arg(flag(
+            "simulate",
+            'S',
+            "carry the plan out on paper and show what it leads to",
+        ))
+        .arg(flag(
+            "show-scores",
+            's',
+            "show the scores of each resource on each node",
+        ))
+        .arg(flag("run", 'R', "show what would be done"))
+        .arg(value("save-output", 'O', "FILE", "write the CIB that results to FILE"))
+        .arg(value(
+            "save-input",
+            'I',
+            "FILE",
+            "write the CIB that is looked at to FILE",
+        ))
+        .arg(flag(
+            "in-place",
+            'X',
+            "as -S, and write the CIB that results to the file that was read",
+        ))
+        .arg(value("quorum", 'q', "0|1", "with (1) or without (0) quorum"))
+        .arg(value(
+            "set-datetime",
+            't',
+            "TIME",
+            "at that time: 2026-11-21 08:00:00Z, or in seconds since 1970",
+        ))
+        .arg(several("node-up", 'u', "NODE", "as if NODE were online"))
+        .arg(several("node-down", 'd', "NODE", "as if NODE were offline"))
+        .arg(several(
+            "node-fail",
+            'f',
+            "NODE",
+            "as if NODE were lost with all that it runs",
+        ))
+        .arg(several("ticket-grant", 'g', "TICKET", "as if the site held TICKET"))
+        .arg(several("ticket-revoke", 'r', "TICKET", "as if it did not hold it"))
+        .arg(several("ticket-standby", 'b', "TICKET", "as if TICKET were in standby"))
+        .arg(several("ticket-activate", 'e', "TICKET", "as if it were not"))
+        .arg(several(
+            "op-inject",
+            'i',
+            "OP",
+            "RESOURCE_OPERATION_MS@NODE=RC has happened",
+        ))
+        .arg(several(
+            "op-fail",
+            'F',
+            "OP",
+            "RESOURCE_OPERATION_MS@NODE=RC will happen",
+        ))
+        .arg(flag("show-attrs", 'A', "show the attributes of nodes"))
+        .arg(flag("show-failcounts", 'c', "show fail counts and failed actions"))
+        .arg(flag(
+            "show-utilization",
+            'U',
+            "show the capacity of each node, and what the plan leaves of it",
+        ))
+        .arg(value(
+            "save-dotfile",
+            'D',
+            "FILE",
+            "write the actions and their order to FILE, for Graphviz",
+        ))
+        .arg(unsupported(
+            "save-graph",
+            'G',
+            "--json and -D have the actions and their order",
+        ))
+        .arg(unsupported(
+            "all-actions",
+            'a',
+            "-D has the actions that are carried out",
+        ))
+        .arg(unsupported("watchdog", 'w', "a watchdog does not count as fencing"))
+        .arg(unsupported("profile", 'P', "time(1) measures a run"))
+        .arg(long_flag("json", "for programs"))
+        .arg(flag("quiet", 'Q', "print nothing"))
+        .args(output::options())
+        .arg(tool::verbose())
+}
+
+pub fn run(args: &[String], access: Access) -> tool::Outcome {
+    tool::run(command(), args, |m, out| simulate(m, access, out).map(|()| code::OK))
+}
+
+fn failed(why: String) -> Failure {
+    Failure::new(code::ERROR, why)
+}
+
+/// The CIB, if it is valid, and its file.
+fn read(m: &ArgMatches, mut access: Access) -> Result<(Cib, Option<String>), Failure> {
+    let cib = match one(m, "xml-file").or(m.get_flag("xml-pipe").then_some("-")) {
+        Some(file) => {
+            access = Access::file("crm_simulate", file);
+            access.cib().map_err(|e| failed(e.to_string()))?
+        }
+        None if m.get_flag("live-check") || access.path().is_some() => access.cib()?,
+        None => {
+            return Err(Failure::usage(
+                "which CIB? -L is the cluster's, -x names a file, -p reads standard input",
+            ));
+        }
+    };
+    let file = access.path().map(|p| p.display().to_string());
+    super::admin::check_root(cib.root())?;
+    if let Some(file) = &file
+        && cib.root().get("validate-with").is_some_and(|s| s != "none")
+        && let Some(fault) = schema::check(&cib).first()
+    {
+        return Err(Failure::new(code::INVALID, format!("{file}:{fault}")));
+    }
+    Ok((cib, file.filter(|f| f != "-")))
+}
+
+fn simulate(m: &ArgMatches, access: Access, out: &mut Output) -> Result<(), Failure> {
+    let is = |name: &str| m.get_flag(name);
+    let (cib, file) = read(m, access)?;
+    let in_place = is("in-place")
+        .then(|| {
+            file.as_deref()
+                .ok_or_else(|| Failure::usage("-X needs a file: name it with -x"))
+        })
+        .transpose()?;
+    let now = crate::sys::wall();
+    let cib = changed(m, cib, now).map_err(failed)?;
+    let save = |file: &str, text: String| std::fs::write(file, text).map_err(|e| failed(format!("{file}: {e}")));
+    if let Some(file) = one(m, "save-input") {
+        save(file, cib.root().to_indented())?;
+    }
+    let view = View::new(&cib, now);
+    let plan = plan(&view.input, &view.state);
+    if let Some(file) = one(m, "save-dotfile") {
+        save(file, summary::dot(&view.input, &plan))?;
+    }
+    let outcomes = outcomes(m, "op-fail").map_err(failed)?;
+    // What follows from the plan takes as long as the plan: only for who asked.
+    let simulate = is("simulate") || is("in-place");
+    let after =
+        (simulate || m.contains_id("save-output")).then(|| apply::apply_failing(&cib, &view.input, &plan, &outcomes));
+    for file in one(m, "save-output").into_iter().chain(in_place) {
+        save(
+            file,
+            after
+                .as_ref()
+                .expect("who wants it written wants it")
+                .root()
+                .to_indented(),
+        )?;
+    }
+    match (is("quiet"), is("json")) {
+        (true, _) => {}
+        (false, true) => out.line(summary::json(&view.input, &plan)),
+        (false, false) => report(
+            m,
+            &view,
+            &plan,
+            after.as_ref().filter(|_| simulate).map(|a| View::new(a, now)),
+            out,
+        )?,
+    }
+    // The process ends here: the kernel takes the memory of all this in one piece, and at once.
+    std::mem::forget((view, plan));
+    std::mem::forget(cib);
+    Ok(())
+}
+
+fn report(
+    m: &ArgMatches,
+    view: &View<'_>,
+    plan: &Plan,
+    then: Option<View<'_>>,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    let (is, View { cib, input, state }) = (|name: &str| m.get_flag(name), view);
+    let mut choice = Choice::of(Options {
+        inactive: true,
+        no_header: true,
+        attributes: is("show-attrs"),
+        ..Options::default()
+    });
+    choice
+        .change("failures,failcounts", is("show-failcounts"))
+        .map_err(failed)?;
+    let (xml, now) = (out.format == Format::Xml, input.settings.now);
+    let status = |view: &View<'_>, title: &str, name: &str, out: &mut Output| match xml {
+        true => out
+            .xml
+            .push(Element::new(name).holding_all(status_xml::status(view, &choice, &[], now, &tool::date).children)),
+        false => {
+            let lists: Vec<String> = modern::sections(view, &choice, &[], now, &tool::date)
+                .iter()
+                .map(|s| show::nested(s))
+                .collect();
+            out.text += &format!("{title}:\n{}", lists.join("\n"));
+        }
+    };
+    let date = cib
+        .root()
+        .get("execution-date")
+        .filter(|_| !m.contains_id("set-datetime"));
+    if let Some(date) = date.and_then(|v| v.parse().ok()) {
+        out.line(format!(
+            "Using the original execution date of: {}",
+            iso_text(Wall(date))
+        ));
+    }
+    status(view, "Current cluster status", "cluster_status", out);
+    if xml && (is("show-scores") || is("show-utilization")) {
+        return Err(Failure::usage(
+            "-s and -U are printed as text only: leave --output-as=xml out",
+        ));
+    }
+    if is("show-scores") {
+        out.text += &format!("\nAllocation scores:\n{}", summary::scores(input, plan));
+    }
+    if is("show-utilization") {
+        out.text += &format!("\n{}", utilization(input, plan));
+    }
+    if is("run") || then.is_some() || is("show-scores") {
+        out.text += &format!("\nTransition Summary:\n{}", summary::transition(input, state, plan));
+        out.xml.extend(xml.then(|| summary::transition_xml(input, state, plan)));
+    }
+    if let Some(then) = then {
+        out.text += &format!("\nExecuting Cluster Transition:\n{}\n", summary::actions(input, plan));
+        out.xml.extend(xml.then(|| summary::actions_xml(input, plan)));
+        status(&then, "Revised Cluster Status", "revised_cluster_status", out);
+    }
+    out.warnings
+        .extend(plan.complaints.iter().map(|c| format!("crm_simulate: {c}\n")));
+    Ok(())
+}
+
+fn utilization(input: &Input, plan: &Plan) -> String {
+    let mut lines = Vec::new();
+    for (word, planned) in [("Original", false), ("Remaining", true)] {
+        for (n, node) in input.nodes.iter().enumerate() {
+            let here = (0..input.resources.len())
+                .filter(|r| planned && plan.places.node[*r] == Some(n) && input.primitive(*r).is_some());
+            let left = |(name, all): (&String, &i64)| {
+                let taken = here.clone().filter_map(|r| input.resources[r].utilization.get(name));
+                format!(" {name}={}", taken.fold(*all, |left, used| left.saturating_sub(*used)))
+            };
+            lines.push(format!(
+                "{word}: {} capacity:{}",
+                node.uname,
+                node.capacity.iter().map(left).collect::<String>()
+            ));
+        }
+    }
+    modern::list("Utilization Information", lines)
+}
+
+fn outcomes(matches: &ArgMatches, name: &str) -> Result<Vec<Outcome>, String> {
+    let words = matches.get_many::<String>(name).into_iter().flatten();
+    words.map(|w| w.parse().map_err(|e| format!("--{name}: {e}"))).collect()
+}
+
+/// The CIB as the options want it to be looked at.
+fn changed(matches: &ArgMatches, cib: Cib, now: Wall) -> Result<Cib, String> {
+    let one = |name: &str| matches.get_one::<String>(name);
+    let changes = ["quorum", "set-datetime", "op-inject"];
+    let others = NODES
+        .iter()
+        .map(|(name, _)| name)
+        .chain(TICKETS.iter().map(|(name, ..)| name));
+    if !changes.iter().chain(others).any(|name| matches.contains_id(name)) {
+        return Ok(cib);
+    }
+    let mut root = cib.root().clone();
+    if let Some(quorum) = one("quorum") {
+        let yes = words::truth(quorum).ok_or_else(|| format!("--quorum: {quorum}: is neither 1 nor 0"))?;
+        root.set("have-quorum", u8::from(yes));
+    }
+    if let Some(date) = one("set-datetime") {
+        let time = date.parse().ok().map(Wall).or_else(|| iso_time(date));
+        let time = time.ok_or_else(|| format!("--set-datetime: {date}: is no time like 2026-11-21 08:00:00Z"))?;
+        root.set("execution-date", time.0);
+    }
+    for (name, what, value) in TICKETS {
+        for ticket in matches.get_many::<String>(name).into_iter().flatten() {
+            set_ticket(&mut root, ticket, what, value);
+        }
+    }
+    for node in tool::all(matches, "node-up") {
+        let nodes = root.child_or_new("configuration").child_or_new("nodes");
+        if super::changes::attributes::node(&cib, node).is_none() && nodes.children.iter().all(|n| n.id() != node) {
+            nodes
+                .children
+                .push(Element::new("node").with("id", node).with("uname", node));
+        }
+    }
+    let cib = Cib::from_element(root.clone()).map_err(|e| e.to_string())?;
+    let look = View::new(&cib, now);
+    for (name, words) in NODES {
+        for node in matches.get_many::<String>(name).into_iter().flatten() {
+            let n = look
+                .input
+                .node(node)
+                .ok_or_else(|| format!("--{name}: node {node}: is not in this CIB"))?;
+            set_node(&mut root, &look.input.nodes[n].id, &look.input.nodes[n].uname, *words);
+        }
+    }
+    for outcome in outcomes(matches, "op-inject")? {
+        if look.input.node(&outcome.node).is_none() || look.input.resource(&outcome.rsc).is_none() {
+            return Err(format!(
+                "--op-inject: {}@{}: there is no such resource or node",
+                outcome.rsc, outcome.node
+            ));
+        }
+        apply::inject(&mut root, &look.input, &outcome);
+    }
+    Cib::from_element(root).map_err(|e| e.to_string())
+}
+
+/// What each option makes of a node: in the membership, its crmd, whether it has joined, whether it should be there.
+const NODES: &[(&str, [&str; 4])] = &[
+    ("node-up", ["true", "online", "member", "member"]),
+    ("node-down", ["false", "offline", "down", "down"]),
+    ("node-fail", ["false", "offline", "down", "member"]),
+];
+
+/// What each option makes of a ticket.
+const TICKETS: &[(&str, &str, &str)] = &[
+    ("ticket-grant", "granted", "true"),
+    ("ticket-revoke", "granted", "false"),
+    ("ticket-standby", "standby", "true"),
+    ("ticket-activate", "standby", "false"),
+];
+
+fn set_ticket(root: &mut Element, ticket: &str, what: &str, value: &str) {
+    let tickets = root.child_or_new("status").child_or_new("tickets");
+    let at = tickets
+        .children
+        .iter()
+        .position(|t| t.id() == ticket)
+        .unwrap_or_else(|| {
+            tickets.children.push(Element::new("ticket_state").with("id", ticket));
+            tickets.children.len() - 1
+        });
+    tickets.children[at].set(what, value);
+}
+
+fn set_node(root: &mut Element, id: &str, uname: &str, words: [&str; 4]) {
+    let status = root.child_or_new("status");
+    let at = status.children.iter().position(|e| e.id() == id).unwrap_or_else(|| {
+        status
+            .children
+            .push(Element::new("node_state").with("id", id).with("uname", uname));
+        status.children.len() - 1
+    });
+    let state = &mut status.children[at];
+    for (name, value) in ["in_ccm", "crmd", "join", "expected"].iter().zip(words) {
+        state.set(name, value);
+    }
+    if words[3] == "down" {
+        // It has left: what it ran, it runs no more.
+        state.children.clear();
+    }
+}
