@@ -63,7 +63,7 @@ impl Guest {
         let mut args: Vec<String> = Vec::new();
         let mut add = |words: &str| args.extend(words.split(' ').map(str::to_owned));
         // The same everywhere: a machine that offers /dev/kvm inside another virtual machine may not keep the promise.
-        add("-M pc,usb=off -nodefaults -no-user-config -accel tcg,tb-size=128 -cpu Nehalem -smp 1 -m 256");
+        add("-M pc,usb=off -nodefaults -no-user-config -accel tcg,tb-size=128 -cpu Nehalem -smp 1 -m 512");
         add("-display none -no-reboot");
         add(&format!(
             "-chardev file,id=console,path={}",

@@ -14,7 +14,12 @@ const MODULES: [&str; 10] = [
     "sch_netem",
 ];
 /// The rest is busybox.
-const TOOLS: [&str; 10] = [
+const TOOLS: [&str; 15] = [
+    "/usr/bin/bash",
+    "/usr/bin/sed",
+    "/usr/bin/grep",
+    "/usr/bin/date",
+    "/usr/bin/flock",
     "/usr/sbin/drbdadm",
     "/usr/sbin/drbdsetup",
     "/usr/sbin/drbdmeta",
@@ -239,7 +244,13 @@ fn programs(archive: &mut Archive, busybox: &Path) -> Result<(), String> {
             archive.link(&format!("usr/bin/{applet}"), "busybox");
         }
     }
-    for file in ["/etc/drbd.conf", "/etc/mke2fs.conf"] {
+    for file in [
+        "/etc/drbd.conf",
+        "/etc/mke2fs.conf",
+        "/usr/lib/drbd/crm-fence-peer.sh",
+        "/usr/lib/drbd/crm-fence-peer.9.sh",
+        "/usr/lib/ocf/resource.d/linbit/drbd.shellfuncs.sh",
+    ] {
         if Path::new(file).exists() {
             archive.tree(Path::new(file), file)?;
         }
@@ -275,15 +286,7 @@ fn installation(archive: &mut Archive) -> Result<(), String> {
         .flatten()
     {
         let name = entry.file_name().to_string_lossy().into_owned();
-        let unused = [
-            "cibadmin",
-            "attrd_updater",
-            "lrmd",
-            "stonith_admin",
-            "hb_vrrp",
-            "hb_lab",
-        ];
-        if name.starts_with("crm") || unused.contains(&name.as_str()) {
+        if ["hb_vrrp", "hb_lab"].contains(&name.as_str()) {
             let _ = fs::remove_file(entry.path());
         }
     }

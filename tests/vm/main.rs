@@ -8,6 +8,7 @@ mod balancer;
 mod cpio;
 mod crash;
 mod devices;
+mod fence_peer;
 mod guest;
 mod image;
 mod lab;
