@@ -36,6 +36,7 @@
 //! | [`crm::transition`] | yes | the crm's acting: a plan in, orders to nodes out, and what came of them |
 //! | [`crm::agents`] | yes | how agents are called, what they say of themselves, what their exit codes mean; who runs when |
 //! | [`crm::language`] | yes | the language of the crm shell: a line as an element of the CIB, an element as lines |
+//! | [`crm::fencing`] | yes | what is known of a fencing |
 //! | [`crm::status`] | yes | the state of a cluster as crm_mon shows it |
 //! | [`drbd`] | yes | what DRBD says of its devices, and what follows: promotion, split brain |
 //! | [`drbd::dopd`] | yes | DRBD's fence-peer handler: whose data are to be marked outdated, and what came of it |

@@ -6,7 +6,8 @@
 //!
 //! An action is confirmed by the status: its line in the history carries the key that it was sent out with. So whoever
 //! wrote the line, and whichever way it came, the status and the transition agree. As soon as something happens that the
-//! plan did not foresee, nothing new goes out; when what is on its way is over, the transition is, and a new plan is due.
+//! plan did not foresee, nothing new goes out but the notifications of steps that were made; when what is on its way is
+//! over, the transition is, and a new plan is due.
 
 pub mod history;
 mod notify;
