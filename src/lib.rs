@@ -57,6 +57,10 @@
 //! | [`gui::http`] | yes | the head of a request, and answers |
 //! | [`gui::door`] | yes | who may ask: names, other sites, the token |
 //! | [`gui::deed`] | yes | what can be done from the page, as a table of commands |
+//! | [`gui::job`] | yes | a command, and how a person would type it |
+//! | [`gui::configure::form`] | yes | an object of the crm as text and as a form |
+//! | [`gui::configure::objects`] | yes | what a text changes among the objects of the crm |
+//! | [`gui::configure::groups`] | yes | both for haresources |
 //! | [`gui::plan`] | yes | what would come of a command |
 //! | [`lab`] | no | a cluster on one machine: namespaces, faults, the client that watches |
 //!
@@ -90,7 +94,7 @@
 //! | what waits for the scripts of hb_vrrp; mails that wait ([`vrrp::run`]) | 1000; 64 | the oldest is lost |
 //! | addresses known during a flood | 32 | addresses are not looked at |
 //! | changes kept for `cl_status` | 64 | the oldest is forgotten |
-//! | connections of hb_gui ([`gui`]); header and body of a request | 32; 8 KiB, 64 KiB | refused |
+//! | connections of hb_gui ([`gui`]); header and body of a request | 32; 8 KiB, 64 KiB (with the token 1 MiB) | refused |
 //! | commands that hb_gui remembers; what each of them has said | 200; 16 KiB | the oldest is forgotten; lost |
 
 pub mod address;

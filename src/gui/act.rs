@@ -1,17 +1,24 @@
 //! Plans what the page asks for, and runs it when the plan is still the one that was shown.
 
 use super::board::{Board, Of};
+use super::configure::stored::{self, Stored};
+use super::configure::{agents, form, groups};
 use super::deed::Deed;
 use super::http::Answer;
+use super::job::Job;
 use super::plan::{self, Plan};
 use super::programs::{self, Running};
 use super::watcher;
 use crate::base::json::{Json, object};
 use crate::base::paths;
+use crate::crm::cib::Cib;
 use crate::crm::tools::client::Access;
 use crate::sys;
 use crate::sys::process;
 use std::sync::Arc;
+
+/// A request that only those may make who may change the cluster.
+pub type Question = fn(&Actor, &Json) -> Result<Answer, Answer>;
 
 #[derive(Debug)]
 pub struct Actor {
@@ -21,105 +28,137 @@ pub struct Actor {
 }
 
 impl Actor {
-    /// What would come of it.
-    pub fn plan(&self, body: &str) -> Answer {
-        let planned = self.read(body).and_then(|deed| plan_of(&deed));
-        planned.map_or_else(|refusal| refusal, |plan| Answer::json(200, &plan.to_json()))
-    }
-
-    /// Begins it, if the plan is the one with that digest; else it is the answer, and nothing is done.
-    pub fn run(&self, body: &str) -> Answer {
-        self.begin(body)
-            .map_or_else(|refusal| refusal, |()| Answer::json(202, &object([])))
-    }
-
-    fn read(&self, body: &str) -> Result<Deed, Answer> {
+    pub fn answer(&self, question: Question, body: &str) -> Answer {
         if self.read_only {
-            return Err(Answer::no(403, "hb_gui was started to show only"));
+            return Answer::no(403, "hb_gui was started to show only");
         }
-        let request = Json::parse(body).map_err(|_| Answer::no(400, "this is no JSON"))?;
+        if !self.has_crm() && !process::is_root() {
+            return Answer::no(403, "only root can change what haresources starts");
+        }
+        match Json::parse(body) {
+            Ok(request) => question(self, &request).unwrap_or_else(|refusal| refusal),
+            Err(_) => Answer::no(400, "this is no JSON"),
+        }
+    }
+
+    pub fn configuration(&self, _: &Json) -> Result<Answer, Answer> {
+        Ok(Answer::json(200, &self.stored()?.to_json()))
+    }
+
+    pub fn agent(&self, name: &Json) -> Result<Answer, Answer> {
+        understood(agents::described(name.text()))
+    }
+
+    pub fn form(&self, text: &Json) -> Result<Answer, Answer> {
+        understood(match self.has_crm() {
+            true => form::of_text(text.text()),
+            false => groups::of_text(text.text()),
+        })
+    }
+
+    pub fn text(&self, form: &Json) -> Result<Answer, Answer> {
+        understood(match self.has_crm() {
+            true => form::to_text(form).map(Json::Text),
+            false => Ok(Json::Text(groups::to_text(form))),
+        })
+    }
+
+    /// What would come of it.
+    pub fn plan(&self, request: &Json) -> Result<Answer, Answer> {
+        Ok(Answer::json(200, &self.planned(request)?.to_json()))
+    }
+
+    /// Begins it, if the plan is the one with that digest; else that plan is the answer, and nothing is done.
+    pub fn run(&self, request: &Json) -> Result<Answer, Answer> {
+        let plan = self.planned(request)?;
+        if request.get("plan").text() != plan.digest() || plan.refused.is_some() {
+            return Err(Answer::json(409, &plan.to_json()));
+        }
+        let mut begun = Ok(0);
+        let seen = request.get("after").number();
+        self.board.commands(|all| begun = all.begin(&plan.job, seen));
+        let number = begun.map_err(|why| Answer::no(409, &why))?;
+        let (board, user) = (Arc::clone(&self.board), self.user.clone());
+        if let Err(e) = std::thread::Builder::new().spawn(move || carry_out(&board, &user, &plan.job)) {
+            self.board
+                .commands(|all| all.end(false, &format!("it could not be run: {e}")));
+        }
+        Ok(Answer::json(202, &object([("number", number.into())])))
+    }
+
+    fn has_crm(&self) -> bool {
+        watcher::has_crm(&self.board.part(Of::Heartbeat).json)
+    }
+
+    fn stored(&self) -> Result<Stored, Answer> {
+        match self.has_crm() {
+            true => Ok(Stored::crm(cib()?)),
+            false => Stored::haresources(self.board.part(Of::Heartbeat).json).map_err(|why| Answer::no(503, &why)),
+        }
+    }
+
+    fn planned(&self, request: &Json) -> Result<Plan, Answer> {
         let (heartbeat, cluster) = (self.board.part(Of::Heartbeat), self.board.part(Of::Crm));
         if heartbeat.trouble.is_some() || cluster.trouble.is_some() {
             return Err(Answer::no(503, "nothing can be done until heartbeat answers"));
         }
-        let deed = Deed::read(&request, &heartbeat.json, &cluster.json).map_err(|why| Answer::no(400, &why))?;
-        if !deed.kind.crm && !process::is_root() {
-            return Err(Answer::no(403, "only root can move what haresources starts"));
+        if request.get("do").text() == "configure" {
+            return Ok(self.stored()?.plan(request));
         }
-        Ok(deed)
-    }
-
-    fn begin(&self, body: &str) -> Result<(), Answer> {
-        let deed = self.read(body)?;
-        let plan = plan_of(&deed)?;
-        let confirmed = Json::parse(body).is_ok_and(|r| r.get("plan").text() == plan.digest());
-        if !confirmed || plan.refused.is_some() {
-            return Err(Answer::json(409, &plan.to_json()));
-        }
-        let words = deed.command();
-        let mut other = None;
-        self.board.commands(|all| match all.running() {
-            Some(running) => other = Some(running.to_owned()),
-            None => all.begin(&words),
-        });
-        if let Some(other) = other {
-            return Err(Answer::no(409, &format!("one after the other: {other} has not ended")));
-        }
-        let (board, user) = (Arc::clone(&self.board), self.user.clone());
-        let started = std::thread::Builder::new().spawn(move || carry_out(&board, &user, &words));
-        started.map(drop).map_err(|e| {
-            self.board
-                .commands(|all| all.end(false, &format!("it could not be run: {e}")));
-            Answer::no(503, &format!("it could not be run: {e}"))
-        })
+        plan_of(&Deed::read(request, &heartbeat.json, &cluster.json).map_err(|why| Answer::no(400, &why))?)
     }
 }
 
-fn carry_out(board: &Board, user: &str, words: &[String]) {
-    watcher::log(&format!("{user}: {}", words.join(" ")));
-    let ended =
-        Running::start(words, None).and_then(|running| running.follow(|said| board.commands(|all| all.say(said))));
+fn understood(result: Result<Json, String>) -> Result<Answer, Answer> {
+    result
+        .map(|json| Answer::json(200, &json))
+        .map_err(|why| Answer::no(400, &why))
+}
+
+fn cib() -> Result<Cib, Answer> {
+    let read = Access::at(watcher::PROGRAM, &paths::state()).cib();
+    read.map_err(|e| Answer::no(503, &e.to_string()))
+}
+
+fn carry_out(board: &Board, user: &str, job: &Job) {
+    watcher::log(user, &job.logged());
+    let run = || {
+        if let Some((path, content)) = &job.file {
+            stored::replace(path, content).map_err(|e| format!("{} cannot be written: {e}", path.display()))?;
+        }
+        let ended = Running::start(job, None).and_then(|r| r.follow(|said| board.commands(|all| all.say(said))));
+        ended.map_err(|e| format!("it could not be run: {e}"))
+    };
+    let ended = run();
+    // The pages get the end of the command together with what came of it.
+    board.ask_again();
     board.commands(|all| match &ended {
         Ok(good) => all.end(*good, ""),
-        Err(e) => all.end(false, &format!("it could not be run: {e}")),
+        Err(why) => all.end(false, why),
     });
 }
 
 /// From the state as it is now, not as it was last shown.
 fn plan_of(deed: &Deed) -> Result<Plan, Answer> {
-    let silent = |e: String| Answer::no(503, &e);
-    let words = deed.command();
+    let job = Job::of(&deed.command());
+    let mut tried = job.clone();
     if !deed.kind.crm {
-        let dry = ["--dry-run", "--json"].map(str::to_owned);
-        let asked: Vec<String> = words.iter().cloned().chain(dry).collect();
-        return Ok(match programs::said(&asked) {
-            Ok(said) => match Json::parse(&said) {
-                Ok(plan) => plan::of_groups(words, &plan),
-                Err(e) => refused(words, format!("its plan cannot be read: {e}")),
-            },
-            Err(why) => refused(words, why),
+        tried.words.extend(["--dry-run", "--json"].map(str::to_owned));
+        return Ok(match programs::said(&tried, None).map(|said| Json::parse(&said)) {
+            Ok(Ok(plan)) => plan::of_groups(job, &plan),
+            Ok(Err(e)) => Plan::refused(job, &format!("its plan cannot be read: {e}")),
+            Err(why) => Plan::refused(job, &why),
         });
     }
-    let before = Access::at(watcher::PROGRAM, &paths::state())
-        .cib()
-        .map_err(|e| silent(e.to_string()))?;
+    let before = cib()?;
     // A restart leaves the configuration as it was: its first half is tried, and taken back.
     let restart = deed.kind.name == "restart";
-    let mut tried = words.clone();
     if restart {
-        "stop".clone_into(&mut tried[2]);
+        "stop".clone_into(&mut tried.words[2]);
     }
     Ok(match programs::try_on(&before, &tried) {
-        Ok(after) if restart => plan::of_restart(words, &before, &after, sys::wall()),
-        Ok(after) => plan::of_crm(words, &before, &after, sys::wall()),
-        Err(why) => refused(words, why),
+        Ok((after, _)) if restart => plan::of_restart(job, &before, &after, sys::wall()),
+        Ok((after, _)) => plan::of_crm(job, &before, &after, sys::wall()),
+        Err(why) => Plan::refused(job, &why),
     })
-}
-
-fn refused(command: Vec<String>, why: String) -> Plan {
-    Plan {
-        command,
-        refused: Some(why),
-        ..Plan::default()
-    }
 }

@@ -1,4 +1,4 @@
-//! What all pages see: the last known state of heartbeat and of the crm, with a number that grows when something changes.
+//! What all pages see: the last known state of each daemon, with a number that grows when something changes.
 
 use super::commands::Commands;
 use crate::base::json::{Json, object};
@@ -56,6 +56,7 @@ impl Part {
 pub enum Of {
     Heartbeat,
     Crm,
+    Vrrp,
 }
 
 #[derive(Debug)]
@@ -63,11 +64,12 @@ struct Known {
     number: u64,
     heartbeat: Part,
     crm: Part,
+    vrrp: Part,
     commands: Commands,
     waiting: usize,
     /// When the last page asked.
     asked: Instant,
-    /// Both were asked since there are pages again: what was known before may be hours old.
+    /// Both were asked since a page came or a command ended: what was known before may be hours old.
     heartbeat_is_new: bool,
     crm_is_new: bool,
 }
@@ -78,6 +80,7 @@ impl Default for Known {
             number: 0,
             heartbeat: Part::unknown(),
             crm: Part::unknown(),
+            vrrp: Part::unknown(),
             commands: Commands::default(),
             waiting: 0,
             asked: sys::now(),
@@ -88,6 +91,18 @@ impl Default for Known {
 }
 
 impl Known {
+    fn part(&mut self, of: Of) -> &mut Part {
+        match of {
+            Of::Heartbeat => &mut self.heartbeat,
+            Of::Crm => &mut self.crm,
+            Of::Vrrp => &mut self.vrrp,
+        }
+    }
+
+    fn outdate(&mut self) {
+        (self.heartbeat_is_new, self.crm_is_new) = (false, false);
+    }
+
     fn has_pages(&self) -> bool {
         self.waiting > 0 || sys::now() < self.asked + LINGER
     }
@@ -110,32 +125,36 @@ impl Board {
 
     /// Takes in what a daemon said. Only what is more than a figure that always changes wakes the pages.
     pub fn put(&self, of: Of, part: Part) {
-        let mut news = false;
         self.known.update(|known| {
-            let (place, is_new) = match of {
-                Of::Heartbeat => (&mut known.heartbeat, &mut known.heartbeat_is_new),
-                Of::Crm => (&mut known.crm, &mut known.crm_is_new),
-            };
-            *is_new = true;
-            news = is_news(place, &part);
-            *place = part;
-            known.number += u64::from(news);
+            known.heartbeat_is_new |= of == Of::Heartbeat;
+            known.crm_is_new |= of == Of::Crm;
+            known.number += u64::from(is_news(known.part(of), &part));
+            *known.part(of) = part;
         });
     }
 
     pub fn part(&self, of: Of) -> Part {
-        let known = self.known.lock();
-        match of {
-            Of::Heartbeat => known.heartbeat.clone(),
-            Of::Crm => known.crm.clone(),
-        }
+        self.known.lock().part(of).clone()
+    }
+
+    /// Has the daemons asked at once.
+    pub fn ask_again(&self) {
+        self.known.update(Known::outdate);
+    }
+
+    /// Blocks between two questions to a daemon.
+    pub fn rest(&self, of: Of, most: Duration) {
+        self.known.wait_while(most, |known| match of {
+            Of::Heartbeat | Of::Vrrp => known.heartbeat_is_new,
+            Of::Crm => known.crm_is_new,
+        });
     }
 
     /// The state, as soon as it is newer than `after`.
     pub fn wait(&self, after: u64) -> Json {
         self.known.update(|known| {
-            if !known.has_pages() {
-                (known.heartbeat_is_new, known.crm_is_new) = (false, false);
+            if after == 0 || !known.has_pages() {
+                known.outdate();
             }
             known.waiting += 1;
         });
@@ -161,6 +180,8 @@ impl Board {
             ),
             ("crm", known.crm.json.clone()),
             ("crm_trouble", known.crm.trouble.as_ref().map(Trouble::to_json).into()),
+            ("vrrp", known.vrrp.json.clone()),
+            ("vrrp_trouble", known.vrrp.trouble.as_ref().map(Trouble::to_json).into()),
             ("commands", known.commands.to_json()),
         ])
     }

@@ -1,5 +1,6 @@
 //! What was run from the page, and what came of it. One function runs commands, and it keeps them all.
 
+use super::job::Job;
 use crate::base::json::{Json, list, object};
 use crate::base::secret;
 use crate::base::time::{Duration, Instant, Wall};
@@ -11,9 +12,12 @@ const KEPT: usize = 200;
 
 #[derive(Clone, Debug)]
 struct Entry {
+    /// From 1.
+    number: u64,
     at: Wall,
     began: Instant,
     command: String,
+    afterwards: String,
     said: String,
     /// Whether it went well, and how long it took.
     ended: Option<(bool, Duration)>,
@@ -25,23 +29,35 @@ pub struct Commands {
 }
 
 impl Commands {
-    /// The command that has not ended yet.
-    pub fn running(&self) -> Option<&str> {
-        let last = self.all.back().filter(|e| e.ended.is_none())?;
-        Some(&last.command)
-    }
-
-    pub fn begin(&mut self, command: &[String]) {
+    /// Gives the number of the command. `seen` is that of the last one which the page knows: a request that a browser or a
+    /// proxy sends again is not run again, and no plan is run that was made before another command.
+    pub fn begin(&mut self, job: &Job, seen: u64) -> Result<u64, String> {
+        let number = match self.all.back() {
+            None => 1,
+            Some(last) if last.ended.is_none() => {
+                return Err(format!("one after the other: this has not ended: {}", last.command));
+            }
+            Some(last) if last.number != seen => {
+                return Err(format!(
+                    "nothing more was done, because this was run meanwhile: {}",
+                    last.command
+                ));
+            }
+            Some(last) => last.number + 1,
+        };
         if self.all.len() == KEPT {
             self.all.pop_front();
         }
         self.all.push_back(Entry {
+            number,
             at: sys::wall(),
             began: sys::now(),
-            command: command.join(" "),
+            command: job.typed.clone(),
+            afterwards: job.afterwards.clone(),
             said: String::new(),
             ended: None,
         });
+        Ok(number)
     }
 
     /// All that the last one has said so far.
@@ -62,8 +78,10 @@ impl Commands {
     pub fn to_json(&self) -> Json {
         list(&self.all, |e| {
             object([
+                ("number", e.number.into()),
                 ("time", e.at.0.into()),
                 ("command", e.command.as_str().into()),
+                ("afterwards", e.afterwards.as_str().into()),
                 ("said", (&*secret::hide(&e.said)).into()),
                 ("ok", e.ended.map(|(ok, _)| ok).into()),
                 (
@@ -84,11 +102,11 @@ mod tests {
     #[test]
     fn one_runs_at_a_time_and_the_oldest_are_forgotten() {
         let mut all = Commands::default();
-        for n in 0..=KEPT {
-            all.begin(&[n.to_string()]);
-            assert_eq!(all.running(), Some(&*n.to_string()));
+        for n in 0..=KEPT as u64 {
+            assert_eq!(all.begin(&Job::of(&[n.to_string()]), n), Ok(n + 1));
+            assert!(all.begin(&Job::of(&["another"]), n + 1).is_err());
             all.end(true, "");
-            assert_eq!(all.running(), None);
+            assert!(all.begin(&Job::of(&["again"]), n).is_err());
         }
         assert_eq!((all.all.len(), &*all.all[0].command), (KEPT, "1"));
     }

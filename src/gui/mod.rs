@@ -4,7 +4,8 @@
 //! * [`server`]: connections, each with an end;
 //! * [`board`]: what all pages see, and their waiting for news;
 //! * [`watcher`]: the threads that ask heartbeat and the crm;
-//! * [`deed`], [`plan`]: the table of what can be done, and what would come of it (pure);
+//! * [`deed`], [`job`], [`plan`]: the table of what can be done, its command, and what would come of it (pure);
+//! * [`configure`]: the configuration as forms and as text;
 //! * [`act`], [`programs`], [`commands`]: planning and running it with the installed tools, and the list of what was run;
 //! * [`page`]: the page itself, put together from the files of `page/`;
 //! * [`run`]: the program.
@@ -14,9 +15,11 @@
 pub mod act;
 pub mod board;
 pub mod commands;
+pub mod configure;
 pub mod deed;
 pub mod door;
 pub mod http;
+pub mod job;
 pub mod page;
 pub mod plan;
 pub mod programs;

@@ -4,14 +4,22 @@
 use sha2::{Digest, Sha256};
 
 const FRAME: &str = include_str!("page/page.html");
-const STYLE: &str = concat!(include_str!("page/page.css"), include_str!("page/sheet.css"));
+const STYLE: &str = concat!(
+    include_str!("page/page.css"),
+    include_str!("page/sheet.css"),
+    include_str!("page/configure.css")
+);
 /// One script, in an order in which each part knows those before it.
 const SCRIPT: &str = concat!(
     include_str!("page/elements.js"),
     include_str!("page/model.js"),
     include_str!("page/history.js"),
     include_str!("page/status.js"),
+    include_str!("page/vrrp.js"),
     include_str!("page/sheet.js"),
+    include_str!("page/commands.js"),
+    include_str!("page/forms.js"),
+    include_str!("page/configure.js"),
     include_str!("page/main.js"),
 );
 

@@ -1,9 +1,11 @@
 //! What would come of a command: which services move, which steps are taken. What is confirmed is this, by its digest.
 
+use super::job::Job;
 use crate::base::json::{Json, list, object};
+use crate::base::secret;
 use crate::base::time::Wall;
 use crate::crm::cib::Cib;
-use crate::crm::policy::input::{Role, Shape};
+use crate::crm::policy::input::{R, Role, Shape};
 use crate::crm::policy::plan::{Plan as Transition, Task, What, plan};
 use crate::crm::policy::{apply, input::Input};
 use crate::crm::status::layout::View;
@@ -13,14 +15,20 @@ use std::collections::BTreeSet;
 /// A failure that ends lets more follow: so many plans, one after the other, are looked at.
 const TRANSITIONS: usize = 6;
 
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Plan {
-    pub command: Vec<String>,
+    pub job: Job,
     pub moves: Vec<Move>,
     /// In their order: `vip stops on node1`.
     pub steps: Vec<String>,
     /// What the command itself says against it; then it is not offered.
     pub refused: Option<String>,
+    /// Lines of the configuration, each behind `-` or `+`.
+    pub changes: String,
+    /// What should be known, and does not forbid it.
+    pub notes: Vec<String>,
+    /// What somebody else has made of the object meanwhile.
+    pub theirs: Option<String>,
 }
 
 /// Where a service runs now and where it would run. Nowhere is an empty list.
@@ -32,10 +40,18 @@ pub struct Move {
 }
 
 impl Plan {
+    pub fn refused(job: Job, why: &str) -> Self {
+        Self {
+            job,
+            refused: Some(secret::hide(why).into_owned()),
+            ..Self::default()
+        }
+    }
+
     fn body(&self) -> Json {
         let names = |names: &[String]| list(names, |n| n.as_str().into());
         object([
-            ("command", names(&self.command)),
+            ("command", self.job.typed.as_str().into()),
             (
                 "moves",
                 list(&self.moves, |m| {
@@ -48,6 +64,10 @@ impl Plan {
             ),
             ("steps", names(&self.steps)),
             ("refused", self.refused.as_deref().into()),
+            ("changes", self.changes.as_str().into()),
+            ("notes", names(&self.notes)),
+            ("afterwards", self.job.afterwards.as_str().into()),
+            ("theirs", self.theirs.as_deref().into()),
         ])
     }
 
@@ -66,46 +86,42 @@ impl Plan {
     }
 }
 
-/// Where each service of a cluster runs: of a group its last member, of a master the node in that role first.
-fn places(view: &View<'_>) -> Vec<(String, Vec<String>)> {
-    let shown = view.input.tops.iter().copied().filter(|r| view.is_shown(*r));
-    let of = |r| {
-        let parts = view.input.primitives(r);
-        let parts = match view.input.resources[r].shape {
-            Shape::Group(_) => &parts[parts.len().saturating_sub(1)..],
-            Shape::Primitive(_) | Shape::Clone(_) => &parts[..],
-        };
-        let mut nodes = BTreeSet::new();
-        for part in parts {
-            for n in view.state.running_on(*part) {
-                let name = &view.input.nodes[n].uname;
-                nodes.insert(match view.state.role(*part, n) {
-                    Role::Master => format!("{name} (master)"),
-                    Role::Started | Role::Slave | Role::Stopped => name.clone(),
-                });
-            }
-        }
-        (view.input.resources[r].id.clone(), nodes.into_iter().collect())
+/// Where a service runs: a group where its last member does.
+fn places(view: &View<'_>, r: R) -> Vec<String> {
+    let parts = view.input.primitives(r);
+    let parts = match view.input.resources[r].shape {
+        Shape::Group(_) => &parts[parts.len().saturating_sub(1)..],
+        Shape::Primitive(_) | Shape::Clone(_) => &parts[..],
     };
-    shown.map(of).collect()
+    let mut nodes = BTreeSet::new();
+    for part in parts {
+        for n in view.state.running_on(*part) {
+            let name = &view.input.nodes[n].uname;
+            nodes.insert(match view.state.role(*part, n) {
+                Role::Master => format!("{name} (master)"),
+                Role::Started | Role::Slave | Role::Stopped => name.clone(),
+            });
+        }
+    }
+    nodes.into_iter().collect()
 }
 
 /// What the policy makes of a CIB that a command has changed, when all that it orders succeeds.
-pub fn of_crm(command: Vec<String>, before: &Cib, after: &Cib, now: Wall) -> Plan {
+pub fn of_crm(job: Job, before: &Cib, after: &Cib, now: Wall) -> Plan {
     let mut steps = Vec::new();
     let end = settled(after.clone(), now, &mut steps);
-    compared(command, before, &end, steps, now)
+    compared(job, before, &end, steps, now)
 }
 
 /// The same of a restart: `stopped` is what its first half makes of the CIB, the second one takes that back. What has
 /// stopped may start elsewhere.
-pub fn of_restart(command: Vec<String>, before: &Cib, stopped: &Cib, now: Wall) -> Plan {
+pub fn of_restart(job: Job, before: &Cib, stopped: &Cib, now: Wall) -> Plan {
     let mut steps = Vec::new();
     let mut root = settled(stopped.clone(), now, &mut steps).root().clone();
     *root.child_or_new("configuration") = before.configuration().clone();
     let again = Cib::from_element(root).expect("it was one before, and its outermost element is the same");
     let end = settled(again, now, &mut steps);
-    compared(command, before, &end, steps, now)
+    compared(job, before, &end, steps, now)
 }
 
 /// The CIB when the policy has nothing left to order.
@@ -127,19 +143,33 @@ fn settled(mut cib: Cib, now: Wall, steps: &mut Vec<String>) -> Cib {
     cib
 }
 
-fn compared(command: Vec<String>, before: &Cib, end: &Cib, steps: Vec<String>, now: Wall) -> Plan {
-    let new = places(&View::new(end, now));
-    let to = |service: &str| new.iter().find(|(s, _)| s == service).map(|(_, nodes)| nodes.clone());
-    let old = places(&View::new(before, now)).into_iter();
-    let moves = old.filter_map(|(service, from)| {
-        let to = to(&service).unwrap_or_default();
-        (from != to).then_some(Move { service, from, to })
+fn compared(job: Job, before: &Cib, end: &Cib, steps: Vec<String>, now: Wall) -> Plan {
+    let (old, new) = (View::new(before, now), View::new(end, now));
+    let moves = new.input.tops.iter().filter_map(|r| {
+        let service = new.input.resources[*r].id.clone();
+        // A new group or clone is where its last member was.
+        let member = || {
+            old.input
+                .resource(&new.input.resources[*new.input.primitives(*r).last()?].plain)
+        };
+        let from = old
+            .input
+            .resource(&service)
+            .or_else(member)
+            .map(|was| places(&old, was));
+        let to = places(&new, *r);
+        // A new service is told even if it would run nowhere.
+        (from.as_ref() != Some(&to)).then(|| Move {
+            service,
+            from: from.unwrap_or_default(),
+            to,
+        })
     });
     Plan {
-        command,
+        job,
         moves: moves.collect(),
         steps,
-        refused: None,
+        ..Plan::default()
     }
 }
 
@@ -180,7 +210,7 @@ fn told(input: &Input, transition: &Transition) -> Vec<String> {
 }
 
 /// What the daemon says to a dry run of `hb_standby` or `hb_takeover`: a list of `group`, `from`, `to` and `why`.
-pub fn of_groups(command: Vec<String>, dry_run: &Json) -> Plan {
+pub fn of_groups(job: Job, dry_run: &Json) -> Plan {
     let all = dry_run.items();
     let names = |node: &Json| match node.text() {
         "" => Vec::new(),
@@ -194,10 +224,10 @@ pub fn of_groups(command: Vec<String>, dry_run: &Json) -> Plan {
     let moves: Vec<Move> = moves.collect();
     let stays = all.first().filter(|_| moves.is_empty());
     Plan {
-        command,
+        job,
         refused: stays.map(|m| format!("{} would stay: {}", m.get("group").text(), m.get("why").text())),
         moves,
-        steps: Vec::new(),
+        ..Plan::default()
     }
 }
 
@@ -207,7 +237,7 @@ mod tests {
 
     #[test]
     fn a_dry_run_is_told_and_another_one_has_another_digest() {
-        let plan = |text: &str| of_groups(vec!["hb_standby".to_owned()], &Json::parse(text).unwrap());
+        let plan = |text: &str| of_groups(Job::of(&["hb_standby"]), &Json::parse(text).unwrap());
         let moves =
             plan(r#"[{"group":"a","from":"n1","to":"n2","why":""},{"group":"b","from":null,"to":null,"why":"x"}]"#);
         assert_eq!(

@@ -1,6 +1,7 @@
 //! The installed tools as child processes: argument by argument, without a shell or a terminal, in an environment that says
 //! nothing but where the files of this heartbeat are.
 
+use super::job::Job;
 use crate::base::paths;
 use crate::base::time::Duration;
 use crate::crm::cib::Cib;
@@ -11,7 +12,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command};
 
 /// Of what a command says while a page looks on; what is beyond it is lost.
 const SHOWN: usize = 16 << 10;
@@ -39,7 +40,6 @@ fn command(words: &[String]) -> Command {
     let mut command = Command::new(find(&program));
     command
         .args(args)
-        .stdin(Stdio::null())
         .env_clear()
         .env("PATH", FOLDERS)
         .env("LANG", "C.UTF-8");
@@ -61,9 +61,10 @@ pub struct Running {
 }
 
 impl Running {
-    pub fn start(words: &[String], copy: Option<&Path>) -> io::Result<Self> {
+    pub fn start(job: &Job, copy: Option<&Path>) -> io::Result<Self> {
         let said = File::from(files::in_memory("said", b"")?);
-        let mut command = command(words);
+        let mut command = command(&job.words);
+        command.stdin(files::in_memory("input", job.input.as_bytes())?);
         if let Some(copy) = copy {
             command.env("CIB_file", copy);
         }
@@ -105,12 +106,17 @@ impl Running {
     }
 }
 
-/// A folder that only this user can enter, for as long as it is needed.
+/// A file in a folder that only this user can enter, for as long as it is needed.
 #[derive(Debug)]
 pub struct Scratch(PathBuf);
 
 impl Scratch {
-    pub fn new() -> io::Result<Self> {
+    pub fn with(content: &[u8]) -> Result<Self, String> {
+        let made = Self::folder().and_then(|made| std::fs::write(made.file(), content).map(|()| made));
+        made.map_err(|e| format!("nothing can be tried in {}: {e}", std::env::temp_dir().display()))
+    }
+
+    fn folder() -> io::Result<Self> {
         use std::os::unix::fs::DirBuilderExt;
         let mut word = [0; 8];
         files::random(&mut word)?;
@@ -119,8 +125,8 @@ impl Scratch {
         Ok(Self(path))
     }
 
-    pub fn path(&self) -> &Path {
-        &self.0
+    pub fn file(&self) -> PathBuf {
+        self.0.join("copy")
     }
 }
 
@@ -130,36 +136,34 @@ impl Drop for Scratch {
     }
 }
 
-/// What a question to the daemon is answered. `Err` is what the command says against it.
-pub fn said(words: &[String]) -> Result<String, String> {
-    let ended = Running::start(words, None).and_then(Running::end);
-    ended.map_err(|e| format!("{}: {e}", words.join(" ")))?
+/// All that a command says; `Err` when it fails. `copy` is a file that it takes for the CIB.
+pub fn said(job: &Job, copy: Option<&Path>) -> Result<String, String> {
+    let ended = Running::start(job, copy).and_then(Running::end);
+    ended.map_err(|e| format!("{}: {e}", job.words.join(" ")))?
 }
 
-/// What the command makes of a copy of the CIB: the command itself, not something like it. `Err` is what it says against it.
-pub fn try_on(cib: &Cib, words: &[String]) -> Result<Cib, String> {
-    let failed = |e: io::Error| format!("nothing can be tried in {}: {e}", std::env::temp_dir().display());
-    let scratch = Scratch::new().map_err(failed)?;
-    let file = scratch.path().join("cib.xml");
-    std::fs::write(&file, cib.root().to_indented()).map_err(failed)?;
-    let ended = Running::start(words, Some(&file)).and_then(Running::end);
-    ended.map_err(|e| format!("{}: {e}", words.join(" ")))??;
-    Access::file("hb_gui", &file).cib().map_err(|e| e.to_string())
+/// What the command makes of a copy of the CIB, and what it says: the command itself, not something like it.
+pub fn try_on(cib: &Cib, job: &Job) -> Result<(Cib, String), String> {
+    let copy = Scratch::with(cib.root().to_indented().as_bytes())?;
+    let said = said(job, Some(&copy.file()))?;
+    let after = Access::file("hb_gui", copy.file()).cib().map_err(|e| e.to_string())?;
+    Ok((after, said))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn words(script: &str) -> Vec<String> {
-        ["sh", "-c", script].map(str::to_owned).to_vec()
+    fn words(script: &str) -> Job {
+        Job::of(&["sh", "-c", script])
     }
 
     #[test]
     fn what_ends_a_terminal_does_not_reach_a_command() {
-        let group = said(&words(
-            "read pid name state parent group rest </proc/$$/stat; echo $pid $group",
-        ))
+        let group = said(
+            &words("read pid name state parent group rest </proc/$$/stat; echo $pid $group"),
+            None,
+        )
         .unwrap();
         let (pid, group) = group.split_once(' ').unwrap();
         assert_eq!(pid, group);
@@ -168,11 +172,11 @@ mod tests {
     #[test]
     fn an_answer_is_whole_and_a_page_has_its_beginning() {
         let long = words("head -c 100000 /dev/zero | tr '\\0' x");
-        assert_eq!(said(&long).map(|s| s.len()), Ok(100_000));
+        assert_eq!(said(&long, None).map(|s| s.len()), Ok(100_000));
         let mut shown = 0;
         let running = Running::start(&long, None).unwrap();
         assert!(running.follow(|text| shown = text.len()).unwrap());
         assert_eq!(shown, SHOWN);
-        assert_eq!(said(&words("echo no >&2; exit 3")), Err("no".to_owned()));
+        assert_eq!(said(&words("echo no >&2; exit 3"), None), Err("no".to_owned()));
     }
 }

@@ -8,6 +8,7 @@ use super::page::Page;
 use super::server::{self, Site};
 use super::watcher;
 use crate::base::json::{Json, object};
+use crate::base::paths;
 use crate::base::time::Duration;
 use crate::sys::mailbox::Mailbox;
 use crate::sys::{files, process};
@@ -21,8 +22,10 @@ use std::sync::Arc;
 pub const PORT: u16 = 5560;
 /// After the last page was closed: a forgotten hb_gui ends.
 const IDLE: Duration = Duration::from_secs(15 * 60);
-/// For everything but a configuration.
+/// Of a request without the token.
 const BODY: usize = 64 << 10;
+/// Of one with the token, which may carry a configuration.
+const LONG_BODY: usize = 1 << 20;
 /// In a file of `--token-file`: as long as those that are made here.
 const SHORTEST_TOKEN: usize = 32;
 
@@ -112,10 +115,10 @@ impl Site for Gui {
 
     fn room(&self, head: &Head) -> Result<usize, Answer> {
         self.door.knows(head)?;
-        if !["/", "/api/open"].contains(&&*head.path) {
-            self.door.admits(head)?;
+        if ["/", "/api/open"].contains(&&*head.path) {
+            return Ok(BODY);
         }
-        Ok(BODY)
+        self.door.admits(head).map(|()| LONG_BODY)
     }
 
     fn answer(&self, head: &Head, body: &str) -> Answer {
@@ -130,8 +133,12 @@ impl Site for Gui {
                 let after = head.query.strip_prefix("after=").and_then(|n| n.parse().ok());
                 Answer::json(200, &self.board.wait(after.unwrap_or(0)))
             }
-            ("POST", "/api/plan") => self.actor.plan(body),
-            ("POST", "/api/run") => self.actor.run(body),
+            ("POST", "/api/configuration") => self.actor.answer(Actor::configuration, body),
+            ("POST", "/api/agent") => self.actor.answer(Actor::agent, body),
+            ("POST", "/api/form") => self.actor.answer(Actor::form, body),
+            ("POST", "/api/text") => self.actor.answer(Actor::text, body),
+            ("POST", "/api/plan") => self.actor.answer(Actor::plan, body),
+            ("POST", "/api/run") => self.actor.answer(Actor::run, body),
             ("GET" | "POST", _) => Answer::no(404, "there is no such page"),
             _ => Answer::no(405, "only GET and POST are understood"),
         }
@@ -179,6 +186,7 @@ pub fn run(options: &Options) -> Result<(), Failure> {
         ("user", user.as_str().into()),
         ("host", host.as_str().into()),
         ("root", process::is_root().into()),
+        ("has_ha_cf", paths::ha_cf().exists().into()),
         ("read_only", options.read_only.into()),
     ]);
     let board = Arc::new(Board::new(about));
@@ -208,7 +216,7 @@ pub fn run(options: &Options) -> Result<(), Failure> {
         }
     }
     say(&format!(
-        "{}\n\nFrom another machine, first: ssh -L {port}:localhost:{port} {user}@{host}",
+        "{}\n\nFrom another machine, first: ssh -C -L {port}:localhost:{port} {user}@{host}",
         gui.link(port)?
     ));
     if io::stdin().is_terminal() {

@@ -11,8 +11,9 @@ use crate::crm::tools::client::Access;
 use crate::ipc::client::{Client, ClientError};
 use crate::sys;
 use crate::tools::last_state::LastState;
+use crate::vrrp;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 
 const EVERY: Duration = Duration::from_secs(1);
 /// A daemon that lives answers within a few milliseconds.
@@ -38,6 +39,7 @@ pub fn start(board: &Arc<Board>) -> io::Result<()> {
 fn watch_heartbeat(board: &Board) {
     let mut client = None;
     while board.idle() < EVERY * 10 {
+        board.put(Of::Vrrp, instances(board.part(Of::Vrrp).json));
         match ask(&mut client) {
             Ok(json) => board.put(Of::Heartbeat, Part { json, trouble: None }),
             Err(trouble) => {
@@ -47,7 +49,18 @@ fn watch_heartbeat(board: &Board) {
                 board.put(Of::Heartbeat, Part { json, trouble });
             }
         }
-        std::thread::sleep(EVERY);
+        board.rest(Of::Heartbeat, EVERY);
+    }
+}
+
+/// Those of hb_vrrp. Where it was never seen, nothing is missing.
+fn instances(old: Json) -> Part {
+    match vrrp::run::status::running() {
+        Some(json) => Part { json, trouble: None },
+        None => Part {
+            trouble: (old != Json::Null).then(|| Trouble::new("stopped", "hb_vrrp is not running")),
+            json: old,
+        },
     }
 }
 
@@ -63,11 +76,13 @@ fn ask(client: &mut Option<Client>) -> Result<Json, Trouble> {
     Json::parse(answer.get(field::JSON).unwrap_or("")).map_err(|e| Trouble::new("silent", e))
 }
 
-/// A line for the log of heartbeat. Without the right to it nothing is lost: the daemons log what they are told to do.
-pub fn log(text: &str) {
+/// A command for the log of heartbeat. Without the right to it nothing is lost: the daemons log what they are told to do.
+pub fn log(user: &str, typed: &str) {
     let id = sys::process::thread_id().to_string();
     if let Ok(mut client) = Client::connect_as(&paths::state(), &id, PATIENCE) {
-        let _ = client.log(log::Level::Info, &format!("{PROGRAM}: {text}"));
+        let _ = typed
+            .lines()
+            .try_for_each(|line| client.log(log::Level::Info, &format!("{PROGRAM}: {user}: {line}")));
     }
 }
 
@@ -91,28 +106,34 @@ fn newest(seen: Json, written: Option<LastState>) -> Json {
 }
 
 /// The crm runs where heartbeat has started crmd.
-fn has_crm(heartbeat: &Json) -> bool {
+pub fn has_crm(heartbeat: &Json) -> bool {
     let clients = heartbeat.get("clients").items();
     clients.iter().any(|c| c.get("command").text().ends_with("/crmd"))
 }
 
 fn watch_crm(board: &Board) {
     let mut access = Access::at(PROGRAM, &paths::state());
+    let silent = |why: String| Part {
+        trouble: Some(Trouble::new("silent", why)),
+        ..board.part(Of::Crm)
+    };
+    let late = || {
+        board.put(
+            Of::Crm,
+            silent(format!("crmd has not answered within {} s", PATIENCE.as_secs())),
+        )
+    };
     while board.idle() < EVERY * 10 {
         board.wait_for_heartbeat();
-        let old = board.part(Of::Crm);
         if has_crm(&board.part(Of::Heartbeat).json) {
-            let part = match access.cib() {
+            let part = match impatiently(|| access.cib(), late) {
                 Ok(cib) => Part {
                     json: json::status(&cib, sys::wall()),
                     trouble: None,
                 },
                 Err(e) => {
                     access.disconnect();
-                    Part {
-                        trouble: Some(Trouble::new("silent", e)),
-                        ..old
-                    }
+                    silent(e.to_string())
                 }
             };
             board.put(Of::Crm, part);
@@ -120,8 +141,22 @@ fn watch_crm(board: &Board) {
             let json = Json::Null;
             board.put(Of::Crm, Part { json, trouble: None });
         }
-        std::thread::sleep(EVERY);
+        board.rest(Of::Crm, EVERY);
     }
+}
+
+/// Calls `late` when `work` takes too long, and waits on: the client of crmd has more patience than a person.
+fn impatiently<T>(work: impl FnOnce() -> T, late: impl FnOnce() + Send) -> T {
+    std::thread::scope(|scope| {
+        let (_working, ended) = mpsc::channel::<()>();
+        // Without a thread it is told when the client gives up.
+        let _ = std::thread::Builder::new().spawn_scoped(scope, move || {
+            if ended.recv_timeout(PATIENCE) == Err(mpsc::RecvTimeoutError::Timeout) {
+                late();
+            }
+        });
+        work()
+    })
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ from pathlib import Path
 from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
+from selenium.webdriver.common.keys import Keys
 
 PROGRAMS = Path(os.environ.get("HA_TEST_PROGRAMS", Path(__file__).parents[2] / "target/release")).resolve()
 CLONE_NEWNET = 0x40000000
@@ -20,15 +21,15 @@ HOME = os.open("/proc/self/ns/net", os.O_RDONLY)
 
 
 def until(what, condition, seconds=30):
-    """Looks until `condition` gives something true, and gives that."""
+    """Looks until `condition` gives something true, and gives that. `what` may be a function, which is asked at the end."""
     end = time.monotonic() + seconds
     while True:
         found = condition()
         if found:
             return found
         if time.monotonic() > end:
-            raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(0.1)
+            raise AssertionError(f"not within {seconds} s: {what() if callable(what) else what}")
+        time.sleep(0.05)
 
 
 def enter(network):
@@ -36,30 +37,46 @@ def enter(network):
         raise OSError(ctypes.get_errno(), "setns")
 
 
-class Lab:
-    """Nodes of hb_lab. `haresources` replaces its one line; scripts named in it always work, but for those in `broken`."""
+def network(process):
+    """The network of the node in which `Lab.spawn` has started that process."""
+    children = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
+    return os.open(f"/proc/{(children or [process.pid])[-1]}/ns/net", os.O_RDONLY)
 
-    def __init__(self, name, nodes=2, crm=False, haresources=None, scripts=()):
+
+def end(process):
+    process.terminate()
+    process.wait(20)
+
+
+class Lab:
+    """Nodes of hb_lab. `haresources` replaces its one line; scripts named in it always work. `patient` is for tests
+    without dead nodes: a busy machine makes none."""
+
+    def __init__(self, name, nodes=2, crm=False, haresources=None, scripts=(), patient=False, start=True):
         self.name = f"gui-{name}-{os.getpid()}"
         self.nodes = [f"node{n + 1}" for n in range(nodes)]
         self.hb_lab("up", "-n", str(nodes), *(["--crm"] if crm else []), self.name)
         self.root = Path("/run/hb_lab") / self.name
         for node in self.nodes:
             folder = self.root / node / "ha.d"
+            if patient:
+                times = (folder / "ha.cf").read_text().replace("deadtime 500ms", "deadtime 5").replace("warntime 300ms", "warntime 3")
+                times = times.replace("keepalive 100ms", "keepalive 500ms")
+                (folder / "ha.cf").write_text(times)
             if haresources:
                 (folder / "haresources").write_text(haresources)
             for script in scripts:
                 self.script(node, script)
-        for node in self.nodes:
+        for node in self.nodes if start else []:
             self.hb_lab("start", "-l", self.name, node)
 
     def script(self, node, name, fails=False):
-        """A service that is a file; `fails` has its start fail."""
+        """A service that is a file; `fails` has its start fail. The start waits while /run/hold is there."""
         path = self.root / node / "ha.d/resource.d" / name
         path.parent.mkdir(exist_ok=True)
         mark = f"/run/{name}.runs"
-        start = "echo 'no disk' >&2; exit 1" if fails else f"touch {mark}"
-        path.write_text(f'#!/bin/sh\ncase $1 in\nstart) {start} ;;\nstop) rm -f {mark} ;;\n'
+        start = "echo 'no disk' >&2; exit 1" if fails else f"while [ -e /run/hold ]; do sleep 0.1; done; touch {mark}"
+        path.write_text(f'#!/bin/sh\nfor verb; do :; done\ncase $verb in\nstart) {start} ;;\nstop) rm -f {mark} ;;\n'
                         f'status) if [ -e {mark} ]; then echo running; else echo stopped; exit 3; fi ;;\nesac\n')
         path.chmod(0o755)
 
@@ -74,6 +91,9 @@ class Lab:
 
     def run(self, node, *words, check=True):
         return self.hb_lab("exec", "-l", self.name, node, "--", *map(str, words), check=check)
+
+    def spawn(self, node, *words, **more):
+        return subprocess.Popen([PROGRAMS / "hb_lab", "exec", "-l", self.name, node, "--", *words], text=True, **more)
 
     def processes(self, node, program):
         """The numbers, inside the node, of the processes that run this program."""
@@ -97,10 +117,14 @@ class Gui:
     def __init__(self, lab, *options, node="node1", user=None, port=5560):
         words = [PROGRAMS / "hb_gui", "--port", str(port), *options]
         if user:
-            words = ["setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups", *words]
-        command = [PROGRAMS / "hb_lab", "exec", "-l", lab.name, node, "--", *words]
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        self.link = self.next_link()
+            words = ["setpriv", f"--reuid={user}", "--regid=haclient", "--clear-groups", self.reachable(lab), *words[1:]]
+        self.process = lab.spawn(node, *words, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.link = self.process.stdout.readline() if "--token-file" in options else self.next_link()
+
+    def reachable(self, lab):
+        """The build may lie where only root gets."""
+        lab.run("node1", "sh", "-c", 'mkdir -p /run/programs && mount --bind "$0" /run/programs', PROGRAMS)
+        return "/run/programs/hb_gui"
 
     def next_link(self):
         for line in self.process.stdout:
@@ -115,14 +139,11 @@ class Gui:
         return self.next_link()
 
     def network(self):
-        """The network of the node, seen from outside."""
-        children = Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().split()
-        return os.open(f"/proc/{(children or [self.process.pid])[-1]}/ns/net", os.O_RDONLY)
+        return network(self.process)
 
     def end(self):
         self.process.stdin.close()
-        self.process.terminate()
-        self.process.wait(20)
+        end(self.process)
         self.process.stdout.close()
 
 
@@ -135,9 +156,12 @@ class Browser:
         self.folder = tempfile.mkdtemp(prefix="hb-gui-test-")
         chosen = webdriver.ChromeOptions()
         for option in ["--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--no-first-run",
-                       "--disable-background-networking", "--disable-component-update", "--disable-sync",
+                       "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-proxy-server",
+                       "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 10.77.0.1",
                        f"--user-data-dir={self.folder}", f"--window-size={size[0]},{size[1]}", *options]:
             chosen.add_argument(option)
+        # No start page: a lab has no name server, and Chromium would wait for one.
+        chosen.add_experimental_option("prefs", {"session.restore_on_startup": 4, "session.startup_urls": ["about:blank"]})
         chosen.binary_location = "/usr/bin/chromium"
         chosen.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         self.driver = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=chosen)
@@ -159,7 +183,7 @@ class Browser:
         return " ".join(self.texts(selector))
 
     def sees(self, words, selector="body", seconds=15):
-        return until(f"{words!r} in {selector}: {self.text(selector)!r}", lambda: words in self.text(selector), seconds)
+        return until(lambda: f"{words!r} in {selector}: {self.text(selector)!r}", lambda: words in self.text(selector), seconds)
 
     def headline(self, words, seconds=15):
         self.sees(words, "h1", seconds)
@@ -167,8 +191,39 @@ class Browser:
     def click(self, selector, words=""):
         script = ("const e = [...document.querySelectorAll(arguments[0])].find((e) => !e.disabled && "
                   "(e.innerText + (e.ariaLabel || '')).includes(arguments[1])); if (e) e.click(); return !!e")
-        until(f"{words!r} to click in {selector}: {self.texts(selector)}",
+        until(lambda: f"{words!r} to click in {selector}: {self.texts(selector)}",
               lambda: self.driver.execute_script(script, selector, words))
+
+    def js(self, script, *values):
+        return self.driver.execute_script(script, *values)
+
+    def devtools(self, command, **values):
+        return self.driver.execute_cdp_cmd(command, values)
+
+    def ask(self, path, body):
+        """As the page does, with the page's token."""
+        status, text = self.js("return ask(...arguments).then(async (a) => [a.status, await a.text()])", path, body)
+        return status, json.loads(text) if text.startswith("{") else text
+
+    def press(self, *keys):
+        webdriver.ActionChains(self.driver).send_keys(*keys).perform()
+
+    def focus(self):
+        """The name of the control that has the focus, or the tag of anything else."""
+        return self.js("const e = document.activeElement; "
+                       "return e.tabIndex < 0 ? e.tagName : e.ariaLabel || (e.labels?.[0] || e).innerText")
+
+    def reach(self, words, key=Keys.TAB):
+        """Presses a key until the focus is on the control whose name begins with these words."""
+        way = []
+        while not (name := self.focus()).startswith(words):
+            way.append(name)
+            assert len(way) < 200, f"the keyboard does not reach {words!r}: {way[-30:]}"
+            self.press(key)
+
+    def use(self, words):
+        self.reach(words)
+        self.press(Keys.ENTER)
 
     def errors(self):
         logs = [e for e in self.driver.get_log("browser") if e["level"] == "SEVERE"]

@@ -1,13 +1,7 @@
-"""Actions by click: what was shown is what happens, and the command in the list does the same."""
+"""Actions, with the keyboard alone: what was shown is what happens, and the command in the list does the same."""
 
-import json
-import os
-import random
-import unittest
-
-from lab import Browser, Gui, Lab, until
-from test_crm import configure, crm, places
-from test_status import GROUPS, SCRIPTS
+from lab import Keys, until
+from story import GROUPS, LONG, SCRIPTS, Story, configure, crm, places, settled
 
 SERVICES = """
 property stonith-enabled=false
@@ -22,137 +16,166 @@ clone proxies proxy
 """
 
 
-class Actions(unittest.TestCase):
-    """What both kinds of cluster have in common."""
-
-    def tearDown(self):
-        self.assertEqual(self.browser.errors(), [])
-
-    def sheet(self, name, action):
-        """Opens the actions of a row or a node and chooses one; gives the moves that it shows."""
-        self.browser.click("main button", f"Actions for {name}")
-        self.browser.click("dialog label", action)
-        until("a plan", lambda: self.browser.all("dialog .main:not(:disabled)"))
-        return [line.split() for line in self.browser.texts(".moves li")]
-
-    def confirm(self):
-        self.browser.click("dialog .main")
-        until("the sheet closed", lambda: not self.browser.all("dialog[open]"))
-        self.browser.sees("done in", ".doing", 60)
-        return self.browser.texts(".doing code")[0]
+def after(before, moves):
+    """The places that the lines `web node1 → node2` promise."""
+    ends = {line.split()[0]: line.split(" → ")[1] for line in moves}
+    return {**before, **{name: [] if end == "nowhere" else end.split(", ") for name, end in ends.items()}}
 
 
-class Haresources(Actions):
+class Haresources(Story):
     @classmethod
     def setUpClass(cls):
-        cls.lab = Lab("give", haresources=GROUPS, scripts=SCRIPTS)
-        cls.addClassCleanup(cls.lab.down)
-        cls.gui = Gui(cls.lab)
-        cls.addClassCleanup(cls.gui.end)
-        cls.browser = Browser(cls.gui.network())
-        cls.addClassCleanup(cls.browser.end)
-        cls.browser.open(cls.gui.link)
-        cls.browser.headline("All 3 services run.")
+        cls.twin = cls.new_lab("give-twin", haresources=GROUPS, scripts=SCRIPTS, patient=True)
+        cls.begin("give", haresources=GROUPS, scripts=SCRIPTS, patient=True)
 
-    def test_a_group_moves_alone_and_comes_back(self):
-        self.assertEqual(self.sheet("website", "Move to node2"), [["website", "node1", "→", "node2"]])
-        self.browser.picture("sheet")
-        self.assertEqual(self.confirm(), "hb_standby 10.77.0.100")
-        until("moved", lambda: self.lab.owners() == {"10.77.0.100": ["node2"], "10.77.0.101": ["node2"], "10.77.0.102": ["node1"]})
-        self.assertEqual(self.sheet("website", "Move to node1"), [["website", "node2", "→", "node1"]])
-        self.assertEqual(self.confirm(), "hb_takeover 10.77.0.100")
-        until("back", lambda: self.lab.owners()["10.77.0.100"] == ["node1"])
-        self.browser.click("nav a", "Commands")
+    def setUp(self):
+        self.visit()
+        self.browser.headline("All 3 services run.")
+
+    def test_each_action_ends_as_shown_and_its_command_does_the_same_in_a_second_lab(self):
+        def owners(lab):
+            return dict(zip(SCRIPTS, lab.owners().values()))
+        until("two equal labs", lambda: owners(self.twin) == owners(self.lab))
+        for name, action, command in [("website", "Move to node2", "hb_standby 10.77.0.100"), ("website", "Move to node1", "hb_takeover 10.77.0.100"),
+                                      ("node1", "Move all", "hb_standby"), ("node2", "Move all", "hb_takeover")]:
+            before = owners(self.lab)
+            want = after(before, self.sheet(f"Actions for {name}", action))
+            self.assertNotEqual(want, before)
+            self.assertEqual(self.confirm(), command)
+            self.twin.run("node1", "sh", "-c", command)
+            until(want, lambda: owners(self.lab) == owners(self.twin) == want)
+        self.browser.use("Commands")
         self.browser.sees("hb_takeover 10.77.0.100", ".log")
-        self.browser.click("nav a", "Status")
-        log = self.lab.run("node1", "cat", "/var/log/ha-log")
-        self.assertIn("hb_gui: root: hb_standby 10.77.0.100", log)
+        self.look("commands")
+        self.assertIn("hb_gui: root: hb_standby 10.77.0.100", self.lab.run("node1", "cat", "/var/log/ha-log"))
+
+    def test_escape_returns_to_the_button_one_came_from(self):
+        self.assertEqual(self.sheet("Actions for website", "Move to node2"), ["website node1 → node2"])
+        self.look("sheet")
+        self.browser.press(Keys.ESCAPE)
+        until("the focus back", lambda: self.browser.focus() == "Actions for website")
+
+    def test_move_that_fails_is_told_then_refused_and_can_be_tried_again(self):
+        self.lab.script("node2", "backup", fails=True)
+        self.sheet("Actions for backup", "Move to node2")
+        self.browser.use("Move backup")
+        self.browser.sees("node2", ".doing.bad .said", 60)
+        self.browser.sees("and runs on node1", ".verdict", 60)
+        self.look("failed-move")
+        self.browser.use("Actions for backup")
+        self.browser.sees("would stay", "dialog .note.bad")
+        self.assertTrue(self.browser.all("dialog .main:disabled"))
+        self.browser.press(Keys.ESCAPE)
+        self.lab.run("node2", "hb_monitor", "--clear")
+        self.lab.script("node1", "backup", fails=True)
+        self.lab.run("node2", "hb_takeover", "10.77.0.102", check=False)
+        self.browser.sees("no disk", ".verdict", 60)
+        self.assertEqual(self.sheet("Try again", "Try again"), ["backup nowhere → node1"])
+        # As late as can be: heartbeat tries again by itself, too.
+        self.lab.script("node1", "backup")
+        self.confirm()
+        self.browser.headline("All 3 services run.")
+
+    def test_move_that_takes_long_leaves_the_page_usable_and_allows_no_second_one(self):
+        self.lab.run("node2", "touch", "/run/hold")
+        before = len(self.commands())
+        self.sheet("Actions for website", "Move to node2")
+        self.browser.js("const b = document.querySelector('dialog .main'); b.click(); b.click()")
+        self.browser.sees("runs for", ".doing")
+        self.assert_times_are_not_announced()
+        self.browser.use("Actions for mail")
+        self.browser.sees("Still running: hb_standby 10.77.0.100", "dialog")
+        self.assertTrue(self.browser.all("dialog .main:disabled"))
+        self.browser.press(Keys.ESCAPE)
+        self.browser.use("History")
+        self.browser.sees("Who ran what")
+        if LONG:
+            self.browser.sees("runs for 1 min", ".doing", 90)
+        self.lab.run("node2", "rm", "/run/hold")
+        self.browser.sees("done in", ".doing")
+        self.assertEqual(len(self.commands()), before + 1)
+
+    def test_who_may_only_look_has_no_buttons_and_requests_by_hand_are_refused(self):
+        for gui in (self.another_gui("--read-only"), self.another_gui(user="nobody")):
+            self.visit(gui=gui)
+            self.browser.headline("All 3 services run.")
+            self.assertEqual(self.browser.texts("main button"), [])
+            self.assertNotIn("Configure", self.browser.texts("nav a"))
+            for path in ("run", "plan", "configuration", "agent", "form", "text"):
+                self.assertEqual(self.browser.ask(f"api/{path}", {"do": "give-all"})[0], 403, path)
 
 
-class Crm(Actions):
+class Crm(Story):
     @classmethod
     def setUpClass(cls):
-        cls.lab = Lab("act", nodes=3, crm=True)
-        cls.addClassCleanup(cls.lab.down)
-        until("a DC", lambda: cls.lab.run("node1", "crm_mon", "--json", check=False).startswith("{") and crm(cls.lab)["dc"])
-        configure(cls.lab, SERVICES)
-        cls.gui = Gui(cls.lab)
-        cls.addClassCleanup(cls.gui.end)
-        cls.browser = Browser(cls.gui.network())
-        cls.addClassCleanup(cls.browser.end)
-        cls.browser.open(cls.gui.link)
-        cls.browser.headline("All 4 services run.")
+        cls.twin = cls.new_lab("act-twin", nodes=3, crm=True, patient=True)
+        cls.begin("act", nodes=3, crm=True, patient=True)
+        for lab in (cls.lab, cls.twin):
+            configure(lab, SERVICES + "".join(f"location {s}-{n} {s} {10 * ((i + j) % 3 + 1)}: {n}\n"
+                                              for i, s in enumerate(["web", "mail", "db"]) for j, n in enumerate(lab.nodes)))
 
-    def ask(self, path, body):
-        """As the page does, with the page's token."""
-        script = ("const done = arguments[2]; ask(arguments[0], arguments[1]).then(async (a) => "
-                  "done([a.status, await a.text()]))")
-        status, text = self.browser.driver.execute_async_script(script, path, body)
-        return status, json.loads(text) if text.startswith("{") else text
+    def setUp(self):
+        settled(self.lab)
+        self.visit()
+        self.browser.headline("All 4 services run.")
 
-    def settled(self):
-        until("nothing under way", lambda: not any(c["ok"] is None for c in self.browser.driver.execute_script("return view.state.commands")), 60)
-        until("nothing left to do", lambda: not json.loads(self.lab.run("node1", "crm_simulate", "-L", "--json"))["actions"], 60)
+    def test_each_action_ends_as_shown_and_its_command_does_the_same_in_a_second_lab(self):
+        def marks(lab):
+            state = crm(lab)
+            return state["maintenance"], len(state["failures"]), [(r["maintenance"], r["ordered"]) for r in state["resources"]]
+        for lab in (self.lab, self.twin):
+            lab.run("node1", "crm_resource", "--fail", "-r", "mail", "-N", settled(lab)["mail"][0])
+            until("the failure", lambda: crm(lab)["failures"])
+        for button, action, command in [
+            ("Actions for mail", "Forget", "resource cleanup mail"),
+            ("Actions for web", "Move to node1", "resource migrate web node1"),
+            ("Actions for web", "Let the cluster", "resource unmigrate web"),
+            ("Actions for db", "Stop", "resource stop db"),
+            ("Actions for db", "Start", "resource start db"),
+            ("Actions for db", "Restart", "resource restart db"),
+            ("Actions for db", "Leave it", "resource maintenance db on"),
+            ("Actions for db", "Look after", "resource maintenance db off"),
+            ("Maintenance", "Begin", "configure property maintenance-mode=true"),
+            ("Maintenance", "End", "configure property maintenance-mode=false"),
+            ("Actions for node2", "Free", "node standby node2"),
+            ("Actions for node2", "Let node2", "node online node2"),
+        ]:
+            want = after(settled(self.lab), self.sheet(button, action))
+            self.assertEqual(self.confirm(), f"crm {command}")
+            self.twin.run("node1", "sh", "-c", f"crm {command}")
+            self.assertEqual((settled(self.lab), settled(self.twin)), (want, want), command)
+            self.assertEqual(marks(self.lab), marks(self.twin), command)
 
-    def test_a_service_moves_by_click_as_it_was_shown(self):
-        here = places(self.lab)["web"][0]
-        there = next(n for n in self.lab.nodes if n != here)
-        self.assertIn(["web", here, "→", there], self.sheet("web", f"Move to {there}"))
-        self.browser.picture("sheet-crm")
-        self.assertEqual(self.confirm(), f"crm resource migrate web {there}")
-        until("moved", lambda: places(self.lab)["web"] == [there])
+    def test_member_of_haclient_acts_on_the_resource_manager(self):
+        self.visit(gui=self.another_gui(user="nobody"))
+        self.browser.sees("nobody on node1", "header")
+        self.assertEqual(self.sheet("Actions for web", "Move to node2"), ["web node3 → node2"])
+        self.look("sheet-crm")
+        self.confirm()
+        self.assertEqual(settled(self.lab)["web"], ["node2"])
 
-    def test_a_plan_that_is_outdated_does_nothing_and_the_new_one_is_shown(self):
-        self.settled()
-        here = places(self.lab)["db"][0]
-        request = {"do": "stop", "resource": "db", "node": ""}
-        status, plan = self.ask("api/plan", request)
-        self.assertEqual((status, plan["moves"]), (200, [{"service": "db", "from": [here], "to": []}]))
-        there = next(n for n in self.lab.nodes if n != here)
-        self.lab.run("node1", "crm", "-w", "resource", "migrate", "db", there)
-        status, new = self.ask("api/run", {**request, "plan": plan["digest"]})
-        self.assertEqual((status, new["moves"]), (409, [{"service": "db", "from": [there], "to": []}]))
-        self.assertEqual(places(self.lab)["db"], [there])
+    def test_plan_that_is_outdated_does_nothing_and_the_new_one_is_shown(self):
+        request = {"do": "stop", "resource": "db"}
+        self.assertEqual(self.sheet("Actions for db", "Stop"), ["db node1 → nowhere"])
+        plan = self.browser.ask("api/plan", request)[1]
+        self.lab.run("node1", "crm", "-w", "resource", "migrate", "db", "node2")
+        status, new = self.browser.ask("api/run", {**request, "plan": plan["digest"]})
+        self.assertEqual((status, new["moves"]), (409, [{"service": "db", "from": ["node2"], "to": []}]))
+        self.assertEqual(places(self.lab)["db"], ["node2"])
+        self.browser.sees("db node2 → nowhere", ".moves")
+        self.browser.sees("This is the new plan.", "dialog")
+
+    def test_request_that_arrives_twice_is_run_once(self):
+        before = len(self.commands())
+        request = {"do": "restart", "resource": "mail", "after": before}
+        request["plan"] = self.browser.ask("api/plan", request)[1]["digest"]
+        self.assertEqual(self.browser.ask("api/run", request)[0], 202)
+        until("its end", lambda: any(c["ok"] for c in self.commands()[before:]))
+        settled(self.lab)
+        self.assertEqual(self.browser.ask("api/run", request),
+                         (409, "nothing more was done, because this was run meanwhile: crm resource restart mail\n"))
 
     def test_what_is_not_in_the_table_or_the_state_is_refused(self):
         for request in ({"do": "crm resource stop db"}, {"do": "stop", "resource": "nothing"}, {"do": "stop", "resource": "-F"},
                         {"do": "migrate", "resource": "db", "node": "node9"}, {"do": "give-all"}):
-            self.assertEqual(self.ask("api/plan", request)[0], 400, request)
-
-    def test_random_actions_end_as_their_plans_said(self):
-        """HA_TEST_COUNT=50 plays that many."""
-        seed = int(os.environ.get("HA_TEST_SEED", random.randrange(10**6)))
-        chance, names = random.Random(seed), ["mail", "web", "db", "proxies"]
-        for step in range(int(os.environ.get("HA_TEST_COUNT", 8))):
-            what = chance.choice(["migrate", "unmigrate", "stop", "start", "cleanup", "standby", "online", "restart"])
-            request = {"do": what, "resource": chance.choice(names[:3] if what == "migrate" else names), "node": chance.choice(self.lab.nodes)}
-            with self.subTest(seed=seed, step=step, request=request):
-                self.settled()
-                before = places(self.lab)
-                status, plan = self.ask("api/plan", request)
-                self.assertEqual(status, 200, plan)
-                if plan["refused"]:
-                    continue
-                self.assertEqual(self.ask("api/run", {**request, "plan": plan["digest"]})[0], 202)
-                until("it is in the list", lambda: self.browser.driver.execute_script("return view.state.commands.length") > 0)
-                self.settled()
-                want = {**before, **{m["service"]: sorted(m["to"]) for m in plan["moves"]}}
-                until(f"{want}, not {places(self.lab)}", lambda: places(self.lab) == want, 15)
-
-
-class OthersThanRoot(unittest.TestCase):
-    def test_who_may_only_look_has_no_buttons_and_requests_by_hand_are_refused(self):
-        lab = Lab("look", haresources=GROUPS, scripts=SCRIPTS)
-        self.addCleanup(lab.down)
-        gui = Gui(lab, "--read-only")
-        self.addCleanup(gui.end)
-        browser = Browser(gui.network())
-        self.addCleanup(browser.end)
-        browser.open(gui.link)
-        browser.headline("All 3 services run.")
-        self.assertEqual(browser.texts("main button"), [])
-        script = "const done = arguments[0]; ask('api/run', { do: 'give-all' }).then((a) => done(a.status))"
-        self.assertEqual(browser.driver.execute_async_script(script), 403)
-
-
-del Actions
+            self.assertEqual(self.browser.ask("api/plan", request)[0], 400, request)

@@ -5,21 +5,14 @@ import json
 import socket
 import unittest
 
-from lab import Browser, Gui, Lab, enter, until
-
-GROUPS = "node1 10.77.0.100 website\nnode2 10.77.0.101 mail\nnode1 10.77.0.102 backup\n"
-SCRIPTS = ("website", "mail", "backup")
+from lab import HOME, Browser, Gui, Lab, enter, until
+from story import GROUPS, LOOK, SCRIPTS, Story
 
 
-class Haresources(unittest.TestCase):
+class Haresources(Story):
     @classmethod
     def setUpClass(cls):
-        cls.lab = Lab("status", haresources=GROUPS, scripts=SCRIPTS)
-        cls.addClassCleanup(cls.lab.down)
-        cls.gui = Gui(cls.lab)
-        cls.addClassCleanup(cls.gui.end)
-        cls.browser = Browser(cls.gui.network())
-        cls.addClassCleanup(cls.browser.end)
+        cls.begin("status", haresources=GROUPS, scripts=SCRIPTS)
 
     def setUp(self):
         self.lab.do("heal")
@@ -31,11 +24,8 @@ class Haresources(unittest.TestCase):
         self.browser.open(self.gui.new_link())
         self.browser.headline("All 3 services run.")
 
-    def tearDown(self):
-        self.assertEqual(self.browser.errors(), [])
-
     def test_all_run(self):
-        self.browser.picture("well")
+        self.look("well")
         # Heartbeat remembers a failure of an earlier test.
         self.assertRegex(self.browser.driver.title, "^[✓!] All 3 services run. node1$")
         self.assertEqual(self.browser.texts("tbody .name"), ["website", "mail", "backup"])
@@ -44,6 +34,7 @@ class Haresources(unittest.TestCase):
         for node in self.lab.nodes:
             self.lab.script(node, "mail", fails=True)
         self.addCleanup(lambda: [self.lab.script(n, "mail") for n in self.lab.nodes])
+        self.browser.reach("Actions for mail")
         self.lab.do("off", "node2")
         # The deadtime of the lab is half a second.
         self.browser.headline("mail runs nowhere.", 4)
@@ -52,15 +43,19 @@ class Haresources(unittest.TestCase):
         self.browser.sees("Nobody can take over from node1.")
         self.browser.sees("dead for", "thead")
         self.assertEqual(self.browser.texts("tbody .name"), ["mail", "website", "backup"])
-        self.browser.picture("failed")
+        self.assertEqual(self.browser.focus(), "Actions for mail")
+        self.look("failed")
 
     def test_a_daemon_that_is_frozen_or_ended_is_told_and_comes_back(self):
         daemons = self.lab.processes("node1", "heartbeat")
         self.addCleanup(lambda: self.lab.run("node1", "kill", "-CONT", *daemons, check=False))
+        self.browser.reach("Actions for mail")
         self.lab.run("node1", "kill", "-STOP", *daemons)
         self.browser.headline("Heartbeat does not answer.", 6)
         self.browser.sees("ran", "table.old")
-        self.browser.picture("frozen")
+        self.assertEqual(self.browser.texts("main button"), [])
+        self.assertNotEqual(self.browser.focus(), "BODY")
+        self.look("frozen")
         self.lab.run("node1", "kill", "-CONT", *daemons)
         self.browser.headline("run.")
         self.lab.do("stop", "node1")
@@ -74,6 +69,38 @@ class Haresources(unittest.TestCase):
         self.browser.sees("node2 is dead or cut off")
         owners = {node: set(sum(self.lab.owners(node).values(), [])) for node in self.lab.nodes}
         self.assertEqual(owners["node1"], {"node1"})
+        other = Gui(self.lab, node="node2")
+        self.addCleanup(other.end)
+        self.addCleanup(enter, self.browser.network)
+        browser = Browser(other.network())
+        self.addCleanup(browser.end)
+        browser.open(other.link)
+        browser.sees("node1 is dead or cut off")
+        browser.sees("root on node2", "header")
+        until("all in the column of node2", lambda: len(browser.all("tbody td.runs:nth-child(3)")) == 3)
+
+    def test_a_screen_reader_gets_the_table_and_each_headline_once_but_no_times(self):
+        tree = self.roles()
+        self.assertIn("All 3 services run.", tree["heading"])
+        self.assertEqual(tree["table"], ["Which service runs on which node"])
+        self.assertEqual([name.split()[0] for name in tree["columnheader"]], ["Service", "node1", "node2"])
+        self.assertEqual([name.split()[0] for name in tree["rowheader"]], list(SCRIPTS))
+        self.assertIn("Actions for mail", tree["button"])
+        self.listen()
+        self.lab.do("stop", "node1")
+        self.browser.headline("Heartbeat is not running on node1.")
+        self.assertEqual(self.announced().count("Heartbeat is not running on node1."), 1)
+        self.lab.do("start", "node1")
+        self.browser.headline("All 3 services run.")
+        self.assert_times_are_not_announced()
+
+    def test_the_checks_of_the_look_find_faults(self):
+        faults = self.browser.js(LOOK + """
+            const bad = el("p", {}, "pale");
+            bad.style.cssText = "color: #999; width: 3000px";
+            document.body.append(bad);
+            return faults()""")
+        self.assertEqual([fault.split()[0] for fault in faults], ["contrast", "sideways"])
 
     def test_names_are_shown_as_they_are(self):
         history = self.browser.driver.execute_script(
@@ -85,8 +112,9 @@ class Haresources(unittest.TestCase):
     def test_history_has_lanes_and_events(self):
         self.browser.click("nav a", "History")
         self.browser.sees("Who ran what")
-        self.browser.sees("mail runs on node2", ".events")
-        self.browser.picture("history")
+        self.assertRegex(self.browser.text(".events"), "mail( and backup)? runs? on node2")
+        self.assertRegex(self.browser.all(".lane")[1].accessible_name, r"node2 from [\d: -]+ to now")
+        self.look("history")
 
     def test_a_link_works_once_and_the_page_says_how_to_get_another(self):
         link = self.gui.new_link()
@@ -127,6 +155,7 @@ class Requests(unittest.TestCase):
         cls.gui = Gui(cls.lab, "--name", "ha.example")
         cls.addClassCleanup(cls.gui.end)
         enter(cls.gui.network())
+        cls.addClassCleanup(enter, HOME)
         cls.code = cls.gui.link.split("#")[1]
         cls.token = json.loads(cls.ask("POST", "/api/open", body=json.dumps(cls.code))[1])
 
@@ -165,6 +194,9 @@ class Requests(unittest.TestCase):
             (415, "POST", "/api/open", {"body": code, "kind": "text/plain"}),
             (404, "GET", "/api/nothing", bearer),
             (405, "PUT", "/api/state", bearer),
+            (401, "POST", "/api/configuration", {"body": "null"}),
+            (400, "POST", "/api/plan", {**bearer, "body": " " * 2**20}),
+            (413, "POST", "/api/plan", {**bearer, "body": "", "Content_Length": str(2**20 + 1)}),
             (413, "POST", "/api/open", {"body": " " * 65537}),
         ]
         for want, method, path, more in table:

@@ -8,7 +8,7 @@ function el(tag, properties, ...children) {
     if (name.startsWith("on") || name === "value" || name === "checked" || name === "disabled") element[name] = value;
     else element.setAttribute(name, value === true ? "" : value);
   }
-  element.append(...children.flat(9).filter((child) => child != null && child !== false));
+  element.append(...children.flat(9).filter((child) => child != null && child !== false && child !== ""));
   return element;
 }
 
@@ -31,7 +31,7 @@ function icon(name) {
 
 // Makes `old` look like `next` and keeps what stays the same element: focus, scrolling and unfolded parts live there.
 // Children with data-key are found again wherever they have moved.
-const HANDLERS = ["onclick", "onchange", "oninput"];
+const HANDLERS = ["onclick", "onchange", "oninput", "onfocus"];
 function patch(old, next) {
   if (old.nodeName !== next.nodeName) return old.replaceWith(next);
   if (old.nodeType === Node.TEXT_NODE) {
@@ -39,7 +39,7 @@ function patch(old, next) {
     return;
   }
   for (const { name } of [...old.attributes])
-    if (!next.hasAttribute(name) && name !== "open" && name !== "style") old.removeAttribute(name);
+    if (!next.hasAttribute(name) && !["open", "style", "tabindex"].includes(name)) old.removeAttribute(name);
   for (const { name, value } of next.attributes)
     if (name !== "style" && old.getAttribute(name) !== value) old.setAttribute(name, value);
   // Set as a property: the page's policy allows no style attributes.
@@ -47,6 +47,7 @@ function patch(old, next) {
   for (const handler of HANDLERS) old[handler] = next[handler];
   if ("disabled" in old) old.disabled = next.disabled;
   if (old.type === "radio") old.checked = next.checked;
+  const { value } = next;
   const keyed = new Map([...old.children].filter((c) => c.dataset.key).map((c) => [c.dataset.key, c]));
   let place = old.firstChild;
   for (const child of [...next.childNodes]) {
@@ -76,10 +77,22 @@ function patch(old, next) {
     place = place.nextSibling;
     rest.remove();
   }
+  if (old.matches("input, select, textarea") && old.value !== value) old.value = value;
+}
+
+// When `redraw` takes away what has the focus, the nearest part around it gets it: Tab goes on from there.
+function keepingFocus(redraw) {
+  const around = [];
+  for (let e = document.activeElement; e && e !== document.body; e = e.parentElement) around.push(e);
+  redraw();
+  const heir = around.find((e) => e.isConnected && !e.matches(":disabled") && e.checkVisibility());
+  if (!heir || heir === document.activeElement) return;
+  if (heir.tabIndex < 0) heir.tabIndex = -1;
+  heir.focus({ preventScroll: true });
 }
 
 const list = (words) => (words.length < 2 ? words.join("") : `${words.slice(0, -1).join(", ")} and ${words.at(-1)}`);
-const sentence = (text) => (text ? `${text[0].toUpperCase()}${text.slice(1)}.` : "");
+const sentence = (text) => (text ? `${text[0].toUpperCase()}${text.slice(1).replace(/\.$/, "")}.` : "");
 const unique = (items) => [...new Set(items)];
 const some = (count, one, many) => (count === 1 ? one : many);
 

@@ -52,10 +52,9 @@ function stays(m, s) {
   for (const e of beat.transitions) {
     if (e.kind === "node" && e.text === "is dead") end(e.subject, e.time);
     if (e.kind !== "group" || e.subject !== s.key) continue;
-    const node = e.text.startsWith("runs here") ? m.here : e.text.match(/^runs on (\S+)/)?.[1];
-    if (node) {
+    if (e.owner) {
       end(null, e.time);
-      all.push({ node, from: e.time, to: null });
+      all.push({ node: e.owner, from: e.time, to: null });
     } else if (/^(failed|released|stopped)/.test(e.text)) end(m.here, e.time);
   }
   return all;
@@ -98,7 +97,7 @@ function gaps(stays, now, least) {
 
 const historyPage = (m) => ({
   title: `History ${m.here}`,
-  body: el("section", { class: "wide" }, el("h2", {}, "Who ran what"), lanes(m),
+  body: el("section", { class: "wide" }, el("h1", {}, "Who ran what"), lanes(m),
     m.crm && el("p", { class: "soft" }, "Grey: not known. The cluster remembers only the last start and stop."),
     el("h2", {}, "What happened"), eventList(m, events(m))),
 });

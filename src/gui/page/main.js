@@ -1,7 +1,7 @@
 // The conversation with hb_gui, and drawing what it says.
 
 const KEY = "hb_gui token";
-const WAIT = 40; // seconds: hb_gui answers within 25
+const WAIT = 30; // seconds: hb_gui answers within 25
 const view = { state: null, at: 0, lost: null, closed: null, sheet: null, read: null };
 
 // The link of the terminal has a code for one use behind its #. It is changed for a token that this tab keeps.
@@ -18,9 +18,13 @@ function ask(path, body, seconds = WAIT) {
   const token = sessionStorage.getItem(KEY);
   const headers = { ...(token && { Authorization: `Bearer ${token}` }), ...(body !== undefined && { "Content-Type": "application/json" }) };
   const signal = AbortSignal.timeout(seconds * 1000);
-  return fetch(path, { method: body === undefined ? "GET" : "POST", headers, signal, cache: "no-store", credentials: "omit",
+  return fetch(path, { method: body === undefined ? "GET" : "POST", headers, signal, cache: "no-store",
     body: body === undefined ? undefined : JSON.stringify(body) });
 }
+
+// The `value` that hb_gui answers, or the `trouble` in words.
+const answerTo = (path, body) => ask(path, body).then(async (a) => (a.ok ? { value: await a.json() } : { trouble: (await a.text()).trim() }))
+  .catch(() => ({ trouble: "no answer has come from hb_gui" }));
 
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
@@ -28,7 +32,7 @@ const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 async function listen() {
   for (let tries = 0; ; ) {
     try {
-      const answer = await ask(`api/state?after=${view.state ? view.state.number : 0}`);
+      const answer = await ask(`api/state?after=${view.state && !tries ? view.state.number : 0}`);
       if (answer.status === 401) {
         sessionStorage.removeItem(KEY);
         view.closed = view.closed || (await answer.text());
@@ -37,38 +41,34 @@ async function listen() {
       if (!answer.ok) throw new Error(await answer.text());
       [view.state, view.at, view.lost, tries] = [await answer.json(), performance.now(), null, 0];
       draw();
-    } catch {
+    } catch (error) {
       // Twice at once is an accident of the way; from then on the page says so.
       tries += 1;
-      if (tries > 2 && !view.lost) view.lost = true;
+      if (tries > 2 || error.name === "TimeoutError") view.lost = true;
       draw();
       await pause(tries > 2 ? 2000 : 300);
     }
   }
 }
 
-const PAGES = { status: ["Status", statusPage], history: ["History", historyPage], commands: ["Commands", commandsPage] };
-const chosen = () => (PAGES[location.hash.slice(1)] ? location.hash.slice(1) : "status");
-
-function message(tone, text, ...lines) {
-  return el("div", { class: `verdict ${tone}` }, el("div", { class: "wide" }, icon(tone),
-    el("div", {}, el("h1", { role: "status" }, text), el("ul", {}, lines.filter(Boolean).map((l) => el("li", {}, l))))));
-}
+const pages = (m) => ({ status: ["Status", statusPage], ...(allowed(m) && { configure: ["Configure", configurePage] }),
+  ...(!m.router && { history: ["History", historyPage], commands: ["Commands", commandsPage] }) });
+const chosen = (m) => Object.keys(pages(m)).find((key) => key === location.hash.slice(1)) || "status";
 
 function content(model) {
   if (view.closed) {
-    return { title: "hb_gui", body: message("warn", "This page needs its link.",
+    return { title: "hb_gui", body: band("warn", "This page needs its link.", [
       "Press Enter in the terminal where hb_gui runs: it prints a new link. A link works once.",
-      "hb_gui is not running any more? Start it again, as root, on a node of the cluster.") };
+      "hb_gui is not running any more? Start it again, as root, on a node of the cluster."]) };
   }
   if (!model) return { title: "hb_gui", body: el("p", { class: "wide soft" }, view.lost ? "hb_gui does not answer." : "One moment…") };
-  const page = PAGES[chosen()][1](model);
+  const page = pages(model)[chosen(model)][1](model);
   if (!view.lost) return page;
   const seen = model.clock(model.now, true);
-  return { title: `✗ hb_gui has ended ${model.here}`, body: [message("bad", "hb_gui has ended.",
+  return { title: `✗ hb_gui has ended ${model.here}`, body: [band("bad", "hb_gui has ended.", [
     `It was started on ${model.here} and no longer answers, or the way there is cut. What is below was seen at ${seen}.`,
-    "This page tries again by itself. If hb_gui was started anew, open the link that it prints.")].concat(chosen() === "status"
-    ? el("section", { class: "wide" }, matrix(model)) : []) };
+    "This page tries again by itself. If hb_gui was started anew, open the link that it prints."]),
+    chosen(model) === "status" ? tables(model) : page.body] };
 }
 
 function draw() {
@@ -77,25 +77,25 @@ function draw() {
     // Time goes on between two answers, but not for what nobody vouches for.
     const passed = view.lost ? 0 : (performance.now() - view.at) / 1000;
     model = build({ ...view.state, time: view.state.time + passed });
-    if (view.lost) model.silent = { text: "" };
+    if (view.lost || view.closed) model.silent = { text: "" };
   }
   const page = content(model), about = view.state?.about, beat = view.state?.heartbeat;
   const body = el("body", {},
     el("header", { "data-key": "header" }, el("div", { class: "wide" }, el("strong", {}, "heartbeat"),
-      model && el("nav", { class: "pages", "aria-label": "Pages" }, Object.entries(PAGES).map(([key, [name]]) =>
-        el("a", { href: `#${key}`, "aria-current": key === chosen() && "page" }, name))),
-      about && el("span", { class: "who" }, `${about.user} on ${model.here}`))),
-    model && progress(model),
-    el("main", { "data-key": "main" }, page.body),
+      model && el("nav", { class: "pages", "aria-label": "Pages" }, Object.entries(pages(model)).map(([key, [name]]) =>
+        el("a", { href: `#${key}`, "aria-current": key === chosen(model) && "page" }, name))),
+      about && el("span", { class: "who" }, `${about.user} on ${model.here}`, model.crm && !model.silent && (model.quorum ? ", with quorum" : ", no quorum")))),
+    el("div", { role: "status", "data-key": "doing" }, model && progress(model)),
+    el("main", { "data-key": "main", tabindex: -1 }, page.body),
     el("footer", { "data-key": "footer" }, beat && el("div", { class: "wide" }, el("span", {}, `heartbeat ${beat.version}`),
       el("span", {}, `a beat every ${beat.keepalive_ms / 1000} s, dead after ${beat.deadtime_ms / 1000} s`),
       el("span", {}, `seen at ${model.clock(view.state.time, true)}`))),
     el("dialog", { "data-key": "sheet", "aria-labelledby": "sheet-title" }, model && view.sheet && sheetBody(model)));
-  patch(document.body, body);
+  keepingFocus(() => patch(document.body, body));
   if (document.title !== page.title) document.title = page.title;
 }
 
-addEventListener("hashchange", () => (/^#[0-9a-f]{32}$/.test(location.hash) ? location.reload() : (draw(), scrollTo(0, 0))));
+addEventListener("hashchange", () => (/^#[0-9a-f]{32}$/.test(location.hash) ? location.reload() : ((editor.number = null), draw(), scrollTo(0, 0))));
 phone.addEventListener("change", draw);
 setInterval(() => document.visibilityState === "visible" && view.state && draw(), 1000);
 open().catch(() => {}).finally(listen);

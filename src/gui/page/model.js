@@ -2,9 +2,11 @@
 
 function build(state) {
   const beat = state.heartbeat || {}, crm = state.crm, now = state.time;
-  const silent = state.heartbeat_trouble || state.crm_trouble;
+  // A machine with hb_vrrp alone misses no heartbeat.
+  const router = !!state.vrrp && !state.heartbeat && !state.about.has_ha_cf;
+  const silent = !router && (state.heartbeat_trouble || state.crm_trouble);
   const model = {
-    state, now, crm: !!crm, here: beat.node || state.about.host, silent,
+    state, now, crm: !!crm, here: beat.node || state.about.host, silent, router, instances: instances(state),
     // What is old is as of then.
     seen: state.heartbeat_trouble ? beat.time : state.crm_trouble ? crm?.time : now,
     quorum: !crm || crm.quorum, maintenance: !!crm?.maintenance,
@@ -13,8 +15,8 @@ function build(state) {
   model.clock = (time, seconds) => clock(time, { zone: state.zone, now, seconds });
   model.nodes = (beat.nodes || []).filter((n) => n.kind === "normal").map((n) => node(n, beat, crm));
   model.services = (crm ? crmServices(crm) : groups(beat)).sort((a, b) => rank(a) - rank(b));
-  const named = (name) => model.services.filter((s) => s.name === name).length;
-  for (const service of model.services) if (named(service.name) > 1) service.name = service.key;
+  const namesakes = model.services.filter((s) => model.services.some((other) => other !== s && other.name === s.name));
+  for (const service of namesakes) service.name = service.key;
   return model;
 }
 
@@ -31,7 +33,7 @@ function node(node, beat, crm) {
   const quiet = node.links.filter((l) => l.status !== "up");
   const state = node.status !== "active" ? node.status : mode === "online" ? "up" : mode.toLowerCase();
   return {
-    name: node.name, state, quiet, links: node.links, late: node.late_beats,
+    name: node.name, state, quiet, links: node.links, differs: node.haresources_differ.length > 0,
     dead: node.status === "dead", standby: mode.startsWith("standby"),
     since: beat.time - node.since_ms / 1000,
   };

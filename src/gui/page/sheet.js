@@ -1,16 +1,25 @@
 // Actions: first what would happen, then the command, then the button that says what it does.
 
 // What may be done, by the user of hb_gui. The server refuses the rest as well.
-const may = (m) => !m.silent && !m.state.about.read_only && (m.crm || m.state.about.root);
+const allowed = (m) => !m.router && !m.state.about.read_only && (m.crm || m.state.about.root);
+const may = (m) => allowed(m) && !m.silent;
 
 const open_sheet = (what, wanted) => () => {
   view.sheet = { ...what, wanted, chosen: null, plan: null, said: null };
   draw();
   const dialog = document.querySelector("dialog");
-  dialog.onclose = () => ((view.sheet = null), draw());
+  dialog.onclose = () => dialog.open || closeSheet();
   dialog.showModal();
   (dialog.querySelector("input:checked") || dialog.querySelector(".x")).focus();
 };
+
+function closeSheet() {
+  document.querySelector("dialog").close();
+  view.sheet = null;
+  draw();
+  // The button that opened it may have gone.
+  if (document.activeElement.matches("body, dialog")) document.querySelector("main").focus({ preventScroll: true });
+}
 
 const serviceButton = (m, s) => may(m) && actions(m, { service: s.key }).length > 0 &&
   el("button", { class: "button", "aria-label": `Actions for ${s.name}`, onclick: open_sheet({ service: s.key }) }, "Actions");
@@ -24,7 +33,8 @@ const remedy = (m, s) => {
 };
 
 // `deed` is what the button says, with the name in it.
-function actions(m, { service, node, cluster }) {
+function actions(m, { service, node, cluster, draft }) {
+  if (draft) return [{ do: "configure", label: "Apply", deed: m.crm ? "Apply" : `Apply on ${m.here}`, key: draft.key, was: draft.was, text: draft.text }];
   if (cluster) return m.maintenance
     ? [{ do: "manage-all", label: "End the maintenance", deed: "End the maintenance" }]
     : [{ do: "leave-all", label: "Begin a maintenance", deed: "Begin a maintenance", later: "Services run on, and nobody looks after them until you end it." }];
@@ -76,16 +86,21 @@ function groupActions(m, s) {
   return move("take", [{ name: m.here }]);
 }
 
-const request = (a, more) => ({ do: a.do, resource: a.resource || "", node: a.node || "", ...more });
+const request = (a) => ({ do: a.do, resource: a.resource, node: a.node, key: a.key, was: a.was, text: a.text });
+const CHANGED = "The cluster has changed meanwhile, and nothing was done. This is the new plan.";
 
-// Asked anew whenever the state has changed: what is shown is what would happen now.
-async function preview(action) {
-  const sheet = view.sheet;
-  [sheet.asked, sheet.number] = [action, view.state.number];
-  const answer = await ask("api/plan", request(action), 20).then(async (a) => (a.ok ? { plan: await a.json() } : { said: await a.text() }),
-    () => ({ said: "hb_gui does not answer." }));
-  if (view.sheet !== sheet || sheet.asked !== action) return;
-  Object.assign(sheet, { plan: null, said: null }, answer);
+// Asked anew whenever the state has changed: what is shown is what would happen now. One question is under way at a time.
+async function preview(sheet, action) {
+  const asked = JSON.stringify(request(action)), { number, commands } = view.state;
+  if (sheet.asked !== asked) Object.assign(sheet, { asked, number: null, plan: null, said: null, trouble: null });
+  if (sheet.number === number || sheet.asking || sheet.busy) return;
+  Object.assign(sheet, { number, asking: true });
+  const { value, trouble } = await answerTo("api/plan", request(action));
+  sheet.asking = false;
+  if (sheet.asked === asked && !sheet.busy) {
+    if (value && sheet.plan && value.digest !== sheet.plan.digest) sheet.said ||= CHANGED;
+    Object.assign(sheet, { plan: value, trouble, after: commands.at(-1)?.number });
+  }
   draw();
 }
 
@@ -94,36 +109,39 @@ async function carry_out(action) {
   if (sheet.busy) return;
   sheet.busy = true;
   draw();
-  const answer = await ask("api/run", request(action, { plan: sheet.plan.digest }), 20).catch(() => null);
-  sheet.busy = false;
-  if (answer?.status === 202) return document.querySelector("dialog").close();
-  const is_plan = answer?.headers.get("Content-Type") === "application/json";
-  if (is_plan) Object.assign(sheet, { plan: await answer.json(), said: "The cluster has changed meanwhile, and nothing was done. This is the new plan." });
-  else sheet.said = answer ? await answer.text() : "hb_gui did not answer: look at the commands before you try again.";
+  try {
+    const answer = await ask("api/run", { ...request(action), plan: sheet.plan.digest, after: sheet.after });
+    if (answer.status === 202) {
+      const { number } = await answer.json();
+      if (sheet.draft) [sheet.draft.command, editor.number] = [number, null];
+      if (view.sheet === sheet) closeSheet();
+    } else if (answer.headers.get("Content-Type") === "application/json") Object.assign(sheet, { plan: await answer.json(), said: CHANGED });
+    else sheet.said = sentence((await answer.text()).trim());
+  } catch {
+    sheet.said = "hb_gui did not answer: look at the commands before you try again.";
+  }
+  Object.assign(sheet, { busy: false, number: null });
   draw();
 }
 
 function sheetBody(m) {
-  const sheet = view.sheet, close = () => document.querySelector("dialog").close();
+  const sheet = view.sheet;
   const s = m.services.find((x) => x.key === sheet.service), n = m.nodes.find((x) => x.name === sheet.node);
   const all = may(m) ? actions(m, sheet) : [];
   // With its label, which says to which node. One that is no longer possible is not replaced by another under the finger.
   const key = (a) => `${a.do} ${a.label}`;
   if (!sheet.chosen && all.length) sheet.chosen = key(all.find((a) => a.label === sheet.wanted) || all[0]);
   const chosen = all.find((a) => key(a) === sheet.chosen);
-  if (chosen && (!sheet.asked || key(sheet.asked) !== key(chosen) || sheet.number !== m.state.number)) {
-    if (sheet.asked && key(sheet.asked) !== key(chosen)) [sheet.plan, sheet.said] = [null, null];
-    if (!sheet.busy) preview(chosen);
-  }
+  if (chosen) preview(sheet, chosen);
   const { plan } = sheet, running = (m.state.commands || []).find((c) => c.ok === null);
   const lost = plan && !chosen?.stops ? plan.moves.filter((x) => !x.to.length) : [];
   const idle = chosen?.moves && plan && !plan.moves.length;
   const name = (service) => m.services.find((x) => x.key === service)?.name || service;
   const row = (word, text) => text && [el("dt", {}, word), el("dd", {}, text)];
-  const failed = s?.failed.at(-1);
-  return el("div", { class: "sheet" },
-    el("div", { class: "top" }, el("h2", { id: "sheet-title" }, s?.name || n?.name || "Maintenance"),
-      el("button", { class: "x", "aria-label": "Close", onclick: close }, "×")),
+  const failed = s && lastFailure(s);
+  return el("div", { class: sheet.draft ? "sheet broad" : "sheet" },
+    el("div", { class: "top" }, el("h2", { id: "sheet-title" }, s?.name || n?.name || (sheet.draft ? editor.chosen : "Maintenance")),
+      el("button", { class: "x", "aria-label": "Close", onclick: closeSheet }, "×")),
     el("dl", {},
       s && row("Runs on", s.places.length ? s.places.map((p) => p.node + (p.since ? `, since ${m.clock(p.since)}` : "")).join("; ") : "nowhere"),
       s && row("Starts", s.members.length > 1 && !s.copies && s.members.join(", then ")),
@@ -131,56 +149,39 @@ function sheetBody(m) {
       failed && row("Failed", `on ${failed.node} at ${m.clock(failed.time)}${failed.why ? `: ${failed.why}` : ""}`),
       n && row("State", `${n.state}, for ${span(m.now - n.since)}`),
       n && row("Links", n.links.map((l) => `${l.name} ${l.status}${l.packets_missed ? `, lost ${l.packets_missed} of ${l.packets_expected}` : ""}`).join("; "))),
-    all.length > 0 && el("fieldset", {}, el("legend", {}, "Action"), all.map((a) => el("label", { class: "pick", "data-key": key(a) },
+    all.length > 0 && !sheet.draft && el("fieldset", { "data-key": "actions" }, el("legend", {}, "Action"), all.map((a) => el("label", { class: "pick", "data-key": key(a) },
       el("input", { type: "radio", name: "action", checked: a === chosen, onchange: () => ((sheet.chosen = key(a)), draw()) }), a.label))),
-    chosen && el("div", { class: "plan", "aria-live": "polite" },
+    chosen && el("div", { class: "plan", "data-key": "plan", "aria-live": "polite" },
       el("h3", {}, "What would happen"),
       sheet.said && el("p", { class: "note" }, sheet.said),
-      !plan && !sheet.said && el("p", { class: "soft" }, "One moment…"),
+      !plan && el("p", { class: sheet.trouble ? "note" : "soft" }, sentence(sheet.trouble) || "One moment…"),
       plan && planBody(m, plan, name, { lost, idle, s, chosen })),
     !chosen && all.length > 0 && el("p", { class: "note" }, "What you had chosen is no longer possible. Choose another action, if it is still needed."),
     !all.length && el("p", {}, m.silent ? "Nothing can be done until heartbeat answers." : "There is nothing to do here now."),
-    running && el("p", { class: "note" }, `Still running: ${running.command}`),
-    el("div", { class: "end" }, chosen && el("button", { class: `button main ${lost.length ? "danger" : ""}`,
+    running && el("p", { class: "note" }, `Still running: ${brief(running.command)}`),
+    el("div", { class: "end", "data-key": "end" }, chosen && el("button", { class: `button main ${lost.length ? "danger" : ""}`,
       disabled: !plan || !!plan.refused || idle || sheet.busy || !!running, onclick: () => carry_out(chosen) },
       chosen.deed + (lost.length ? " all the same" : "")),
-      el("button", { class: "button", onclick: close }, chosen ? "Cancel" : "Close")));
+      el("button", { class: "button", "data-key": "close", onclick: closeSheet }, chosen ? "Cancel" : "Close")));
 }
 
 function planBody(m, plan, name, { lost, idle, s, chosen }) {
   const nodes = (all) => (all.length ? all.join(", ") : "nowhere");
+  const lines = (title, text) => text && [el("h3", {}, title), el("code", { class: "command" }, text)];
   const blocked = s?.failed.find((f) => f.node === chosen.node);
   return [
     el("ul", { class: "moves" }, plan.moves.map((x) => el("li", {}, el("b", {}, name(x.service)), " ", el("span", { class: "soft" }, nodes(x.from)),
-      el("span", { "aria-label": "to" }, " → "), el("span", { class: lost.includes(x) ? "bad" : "" }, nodes(x.to))))),
+      el("span", { role: "img", "aria-label": "to" }, " → "), el("span", { class: lost.includes(x) ? "bad" : "" }, nodes(x.to))))),
     plan.steps.length > 0 && el("ol", {}, plan.steps.map((step) => el("li", {}, step))),
     plan.refused && el("p", { class: "note bad" }, plan.refused),
     idle && !plan.refused && el("p", { class: "note" }, blocked ? `Nothing would move: ${s.name} has failed too often on ${blocked.node}. Forget its failures first.` : "Nothing would move."),
     lost.length > 0 && el("p", { class: "note bad" }, `${list(lost.map((x) => name(x.service)))} would run nowhere.`),
     !plan.refused && el("p", { class: "soft" }, plan.moves.length ? "Everything else stays where it is." : !idle && !plan.steps.length && "No service moves or stops."),
-    el("h3", {}, "You could also type"), el("code", { class: "command" }, plan.command.join(" ")),
+    plan.notes.map((note) => el("p", { class: "note" }, note)),
+    plan.theirs !== null && bothVersions(view.sheet.draft, plan.theirs),
+    lines("What changes", plan.changes), lines("You could also type", plan.command),
+    hasStars(plan.command) && el("p", { class: "note" }, `If you type it: ${STARS}`), lines("Then type, for the other nodes", plan.afterwards),
+    plan.afterwards && el("p", { class: "soft" }, "The plan holds when all nodes have the file. Until then the status says that the files differ."),
     chosen.later && !idle && el("p", { class: "soft" }, chosen.later),
   ];
-}
-
-// The last command, on every page, until it is read.
-function progress(m) {
-  const last = (m.state.commands || []).at(-1);
-  if (!last || view.read >= last.time + last.command) return null;
-  const lines = last.said.trim().split("\n");
-  const text = last.ok === null ? `runs for ${span(m.now - last.time)}` : last.ok ? `done in ${(last.ms / 1000).toFixed(1)} s` : "failed";
-  return el("div", { class: `doing ${last.ok === false ? "bad" : ""}`, role: "status", "data-key": "doing" }, el("div", { class: "wide" },
-    el("code", {}, last.command), el("span", {}, text), last.ok !== true && last.said && el("span", { class: "said" }, lines.slice(-4).join("\n")),
-    last.ok !== null && el("button", { class: "link", onclick: () => ((view.read = last.time + last.command), draw()) }, "Close")));
-}
-
-function commandsPage(m) {
-  const all = (m.state.commands || []).toReversed();
-  const script = () => navigator.clipboard.writeText(`#!/bin/sh\n${all.toReversed().map((c) => c.command).join("\n")}\n`);
-  return { title: `Commands ${m.here}`, body: el("section", { class: "wide" }, el("h2", {}, "What you clicked is what you could have typed"),
-    el("p", { class: "soft" }, "The newest is first. They are kept while hb_gui runs, and stand in the log of heartbeat. What others type is not here: what came of it is in the history."),
-    el("ol", { class: "log" }, all.map((c) => el("li", {}, el("time", { class: "soft" }, m.clock(c.time, true)), el("code", {}, c.command),
-      el("span", { class: c.ok === false ? "bad" : "soft" }, c.ok === null ? "runs" : c.ok ? `done in ${c.ms} ms` : "failed"),
-      c.said && el("details", { open: c.ok === false }, el("summary", {}, "What it said"), el("pre", {}, c.said))))),
-    all.length ? el("p", {}, el("button", { class: "button", onclick: script }, "Copy as a script")) : el("p", {}, "Nothing yet.")) };
 }

@@ -11,13 +11,15 @@ function verdict(m) {
     return { tone: "bad", text, lines: [sentence(m.silent.text), ...seen] };
   }
   const { services } = m, of = (state) => services.filter((s) => s.state === state);
-  const [double, down, partly, off, up] = ["double", "down", "partly", "off", "ok"].map(of);
-  const wanted = services.length - off.length;
-  const names = (all) => list(all.map((s) => s.name));
+  const [double, down, partly, off] = ["double", "down", "partly", "off"].map(of), vrrp = vrrpVerdict(m);
+  const up = [...of("ok"), ...m.instances.filter((i) => i.runs && !m.state.vrrp_trouble)];
+  const wanted = services.length + m.instances.length - off.length;
+  const names = (all) => (all.length > 6 ? `${all.length} services` : list(all.map((s) => s.name)));
   const lines = [];
   let tone = "good", text = wanted === 0 ? "No service is to run." : wanted === 1 ? `${names(up)} runs.` : `All ${wanted} services run.`;
-  if (!services.length) text = "No services are configured.";
+  if (!wanted && !off.length) text = "No services are configured.";
   if (of("starting").length) [tone, text] = ["warn", `${names(of("starting"))} ${some(of("starting").length, "is", "are")} starting.`];
+  if (vrrp.text) ({ tone, text } = vrrp);
   if (partly.length) [tone, text] = ["bad", `${names(partly)} ${some(partly.length, "runs", "run")} only in part.`];
   if (down.length > 2) [tone, text] = ["bad", `${down.length} of ${wanted} services run nowhere.`];
   else if (down.length) [tone, text] = ["bad", `${names(down)} ${some(down.length, "runs", "run")} nowhere.`];
@@ -27,35 +29,41 @@ function verdict(m) {
     lines.push("Without quorum nothing is started here. Whether the services run on the other nodes cannot be seen from here.");
   }
   for (const s of [...double, ...down, ...partly]) lines.push(complaint(m, s, double.length + down.length + partly.length > 1));
+  lines.push(...vrrp.lines);
   if (tone === "bad" && up.length && m.quorum) lines.push(`${names(up)} ${some(up.length, "runs", "run")}.`);
   const dead = m.nodes.filter((n) => n.dead), alive = m.nodes.filter((n) => n.state === "up");
   for (const n of dead) lines.push([el("b", {}, `${n.name} is dead`), ` or cut off since ${m.clock(n.since)}. `,
     alive.length === 1 && `Nobody can take over from ${alive[0].name}.`]);
-  for (const s of [...up, ...of("starting")]) {
-    const last = s.failed.at(-1);
+  for (const s of [...of("ok"), ...of("starting")]) {
+    const last = lastFailure(s);
     if (last) lines.push([el("b", {}, s.name), ` failed on ${list(unique(s.failed.map((f) => f.node)))} at ${m.clock(last.time)}`,
       s.places.length > 0 && ` and runs on ${list(s.places.map((p) => p.node))}`, `: ${last.why || `the log of ${last.node} says why`}.`]);
     for (const note of s.notes) lines.push([el("b", {}, `${s.name}: `), note]);
   }
+  for (const n of m.nodes.filter((n) => n.differs)) lines.push(el("b", {}, `The haresources of ${m.here} and ${n.name} differ.`));
   for (const p of m.problems) lines.push(sentence(p.text));
   if (m.maintenance) lines.push("Maintenance: the cluster leaves all services alone, also those that fail.");
   for (const n of m.nodes.filter((n) => !n.dead && n.state !== "up")) lines.push(`${n.name} is in state ${n.state}.`);
   if (off.length) lines.push(`${names(off)} ${some(off.length, "is", "are")} stopped by hand.`);
   const calm = m.nodes.length === 2 ? "Both nodes are up." : `All ${m.nodes.length} nodes are up.`;
   if (!lines.length && m.nodes.length > 1) lines.push(calm);
-  else if (tone === "good" && (dead.length || m.problems.length || up.some((s) => s.failed.length) || m.maintenance)) tone = "warn";
+  else if (tone === "good" && (dead.length || m.problems.length || vrrp.lines.length || of("ok").some((s) => s.failed.length) || m.maintenance)) tone = "warn";
   return { tone, text, lines };
 }
 
+// A node knows the reason of its own failures only.
+const lastFailure = (s) => s.failed.findLast((f) => f.why) || s.failed.at(-1);
+
 function complaint(m, s, several) {
-  const failed = s.failed.at(-1), nodes = unique(s.failed.map((f) => f.node)).sort();
+  const failed = lastFailure(s), nodes = unique(s.failed.map((f) => f.node)).sort();
   const home = m.nodes.find((n) => n.name === s.home);
-  const said = new Set(nodes);
+  const said = new Set(nodes), alike = nodes.filter((n) => s.failed.some((f) => f.node === n && f.why === failed.why));
   return [
     several && el("b", {}, `${s.name}: `),
     s.state === "double" && `on ${list(s.places.map((p) => p.node))}. `,
     s.state !== "double" && s.since && `Since ${m.clock(s.since)}, for ${span(m.now - s.since)}. `,
-    failed && [el("b", {}, `On ${list(nodes)}: `), failed.why || `the log of ${failed.node} says why`, ". "],
+    failed && [el("b", {}, `On ${list(alike)}: `), failed.why || `the log of ${failed.node} says why`, ". "],
+    alike.length < nodes.length && `It failed on ${list(nodes.filter((n) => !alike.includes(n)))} too. `,
     s.whyNot?.map((why) => `${sentence(why)} `),
     s.notOn?.filter((n) => !said.has(n.node) && !m.nodes.find((x) => x.name === n.node)?.dead).map((n) => `Not on ${n.node}: ${n.why}. `),
     home?.dead && `${home.name}, its home, is dead. `,
@@ -64,15 +72,18 @@ function complaint(m, s, several) {
   ];
 }
 
+// Only the headline is announced: the lines have times in them.
+const band = (tone, text, lines) => el("div", { class: `verdict ${tone}`, "data-key": "verdict" }, el("div", { class: "wide" }, icon(tone),
+  el("div", {}, el("div", { role: "status" }, el("h1", {}, text)), el("ul", {}, lines.map((l) => el("li", {}, l))))));
+const tables = (m) => [m.services.length > 0 && el("section", { class: "wide", "data-key": "services" }, matrix(m), clusterButton(m)), vrrpTable(m)];
+
 function statusPage(m) {
   const { tone, text, lines } = verdict(m);
   return {
     title: `${{ good: "✓", warn: "!", bad: "✗" }[tone]} ${text} ${m.here}`,
     body: [
-      el("div", { class: `verdict ${tone}` }, el("div", { class: "wide" }, icon(tone),
-        el("div", {}, el("h1", { role: "status" }, text), el("ul", {}, lines.map((l) => el("li", {}, l)))))),
-      m.services.length > 0 && el("section", { class: "wide" }, matrix(m), clusterButton(m)),
-      el("section", { class: "wide" }, el("h2", {}, "Lately"), eventList(m, events(m).slice(0, 6))),
+      band(tone, text, lines), tables(m),
+      !m.router && el("section", { class: "wide", "data-key": "lately" }, el("h2", {}, "Lately"), eventList(m, events(m).slice(0, 6))),
     ],
   };
 }
@@ -87,8 +98,7 @@ function matrix(m) {
     el("thead", {}, el("tr", {}, el("th", { scope: "col" }, el("span", { class: "hidden" }, "Service")),
       m.nodes.map((n) => nodeHead(m, n)), el("td", {}))),
     el("tbody", {}, m.services.map((s) => el("tr", { "data-key": s.key },
-      el("th", { scope: "row" }, el("span", { class: "name" }, s.name), s.detail && el("small", {}, s.detail)),
-      m.nodes.map((n) => cell(m, s, n)), el("td", { class: "do" }, serviceButton(m, s))))));
+      rowHead(s.name, s.detail), m.nodes.map((n) => cell(m, s, n)), el("td", { class: "do" }, serviceButton(m, s))))));
 }
 
 function nodeHead(m, n) {
@@ -100,11 +110,13 @@ function nodeHead(m, n) {
     el("div", { class: `state ${m.silent ? "" : tone}` }, m.silent ? "not known" : text), nodeButton(m, n));
 }
 
+const rowHead = (name, detail) => el("th", { scope: "row" }, el("bdi", { class: "name" }, name), detail && el("small", {}, detail));
+const box = (kind, node, word, more) => el("td", { class: kind }, el("div", { class: "cell" }, el("b", { class: "on" }, node),
+  word && el("b", { class: "here" }, word), el("span", {}, word && el("span", { class: "on" }, `${word} `), more || null)));
+
 function cell(m, s, n) {
   const place = s.places.find((p) => p.node === n.name), failed = s.failed.filter((f) => f.node === n.name).at(-1);
-  const draw = (kind, word, time) => el("td", { class: kind + (n.dead ? " gone" : "") },
-    el("div", { class: "cell" }, el("b", { class: "on" }, n.name), word && el("b", { class: "here" }, word),
-      el("span", {}, time && word && el("span", { class: "on" }, `${word} `), time)));
+  const draw = (kind, word, time) => box(kind + (n.dead ? " gone" : ""), n.name, word, time);
   if (place) {
     const word = m.silent ? "ran" : place.master ? "master" : "runs";
     return draw("runs", word, place.since && !m.silent && `for ${span(m.now - place.since)}`);

@@ -31,7 +31,7 @@ pub(super) fn fixed_before() -> BTreeSet<IpAddr> {
 }
 
 /// The instances of the hb_vrrp that runs here.
-fn running() -> Option<Json> {
+pub fn running() -> Option<Json> {
     let status = read()?;
     let name = fs::read_to_string(format!("/proc/{}/comm", status.get("pid").number())).ok()?;
     let instances = status.get("instances").clone();

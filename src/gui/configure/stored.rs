@@ -1,0 +1,163 @@
+//! The configuration where it is kept, in the CIB or in haresources: reading it, and trying a change on a copy.
+
+use super::{agents, groups, objects};
+use crate::base::json::{Json, list, object};
+use crate::base::{paths, secret};
+use crate::conf::{Complaint, Severity};
+use crate::crm::cib::Cib;
+use crate::crm::language::draft::Draft;
+use crate::crm::language::{complete, print, values};
+use crate::gui::job::{self, Job};
+use crate::gui::plan::{self, Plan};
+use crate::gui::programs::{self, Scratch};
+use crate::heartbeat::check::{self, Files};
+use crate::sys::{self, files};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::{fs, io};
+
+/// Behind the name of a file that was replaced.
+const OLD: &str = ".old";
+
+#[derive(Debug)]
+pub enum Stored {
+    Crm(Box<Draft>),
+    /// With the status of heartbeat.
+    Haresources(Vec<u8>, Json),
+}
+
+impl Stored {
+    pub fn crm(cib: Cib) -> Self {
+        Self::Crm(Box::new(Draft::new(cib)))
+    }
+
+    pub fn haresources(status: Json) -> Result<Self, String> {
+        let path = paths::haresources();
+        let file = fs::read(&path).map_err(|e| format!("{}: {e}", path.display()))?;
+        Ok(Self::Haresources(file, status))
+    }
+
+    /// haresources is one object.
+    fn objects(&self) -> Json {
+        match self {
+            Self::Crm(draft) => objects::all(draft),
+            Self::Haresources(file, _) => Json::List(vec![object([
+                ("key", "haresources".into()),
+                ("text", groups::shown(file).as_str().into()),
+            ])]),
+        }
+    }
+
+    /// The objects, and what forms offer.
+    pub fn to_json(&self) -> Json {
+        let setting = |name: &str| object([("name", name.into()), ("default", values::default(name).into())]);
+        match self {
+            Self::Crm(_) => object([
+                ("objects", self.objects()),
+                ("agents", agents::all()),
+                ("properties", list(complete::PROPERTIES, setting)),
+                ("meta", list(complete::META, setting)),
+            ]),
+            Self::Haresources(..) => object([("objects", self.objects())]),
+        }
+    }
+
+    /// The request has the `key` of the object that was opened, what it `was` then, and the new `text`.
+    pub fn plan(&self, request: &Json) -> Plan {
+        let [key, was, text] = ["key", "was", "text"].map(|name| request.get(name).text());
+        let all = self.objects();
+        let now = all.items().iter().find(|o| o.get("key").text() == key);
+        let now = now.map_or("", |o| o.get("text").text());
+        if now != was {
+            return Plan {
+                theirs: Some(now.to_owned()),
+                ..Plan::refused(
+                    Job::default(),
+                    &format!("somebody else has changed {key} since you opened it"),
+                )
+            };
+        }
+        let planned = match self {
+            Self::Crm(draft) => of_crm(draft, key, text),
+            Self::Haresources(file, status) => of_haresources(file, status, text),
+        };
+        planned.unwrap_or_else(|why| Plan::refused(Job::default(), &why))
+    }
+}
+
+fn of_crm(before: &Draft, key: &str, text: &str) -> Result<Plan, String> {
+    let job = objects::job(before, key, text)?;
+    let (after, said) = programs::try_on(before.base(), &job)?;
+    Ok(Plan {
+        changes: before.difference(&Draft::new(after.clone()), &print::masked),
+        notes: secret::hide(&said).lines().map(str::to_owned).collect(),
+        ..plan::of_crm(job, before.base(), &after, sys::wall())
+    })
+}
+
+fn of_haresources(old: &[u8], status: &Json, text: &str) -> Result<Plan, String> {
+    let new = groups::restored(text, old)?;
+    if new == old {
+        return Err("nothing would change".to_owned());
+    }
+    let mut plan = checked(&new, status)?;
+    let (path, shown) = (paths::haresources(), groups::shown(&new));
+    let (file, mut reload) = (job::quoted(&path.to_string_lossy()), Job::of(&["heartbeat", "-R"]));
+    let nodes = status.get("nodes").items().iter();
+    for other in nodes.filter(|n| n.get("kind").text() == "normal" && n.get("name") != status.get("node")) {
+        let node = job::quoted(other.get("name").text());
+        reload.afterwards += &format!("scp -p {file} {node}:{file}\nssh {node} {}\n", reload.typed);
+    }
+    plan.changes = groups::difference(&groups::shown(old), &shown);
+    let lines = job::here_document(&shown);
+    plan.job = Job {
+        typed: format!("cp -p {file} {file}{OLD} && cat >{file} {lines}\n{}", reload.typed),
+        file: Some((path, new)),
+        ..reload
+    };
+    Ok(plan)
+}
+
+/// With the checks of `heartbeat -t`: its errors refuse the file, its warnings are notes of the plan.
+fn checked(new: &[u8], status: &Json) -> Result<Plan, String> {
+    let copy = Scratch::with(new)?;
+    let files = Files {
+        haresources: copy.file(),
+        ..Files::installed()
+    };
+    let loaded = files.load(&check::node_name().map_err(|e| e.to_string())?);
+    let mut all = [loaded.complaints.clone(), loaded.misused()].concat();
+    all.extend(check::stops_all(!status.get("groups").items().is_empty(), &loaded));
+    all.extend(check::monitors::complaints(
+        loaded.cf.as_ref(),
+        loaded.haresources.as_ref(),
+    ));
+    let (mut errors, mut notes) = (Vec::new(), Vec::new());
+    for complaint in all {
+        let ours = [copy.file(), paths::haresources()].contains(&complaint.file);
+        let file = if ours { "haresources".into() } else { complaint.file };
+        let complaint = Complaint { file, ..complaint };
+        let said = secret::hide(&complaint.to_string()).into_owned();
+        match complaint.severity {
+            Severity::Error => errors.push(said),
+            Severity::Warning => notes.extend(ours.then_some(said)),
+        }
+    }
+    let usable = loaded.haresources.filter(|_| errors.is_empty());
+    let mut plan = groups::plan(status, &usable.ok_or_else(|| errors.join("\n"))?)?;
+    plan.notes.extend(notes);
+    Ok(plan)
+}
+
+/// The old content stays beside the file. Each of the two is whole after a power cut, and a link stays a link.
+pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    let was = fs::metadata(path)?;
+    let put = |path: &Path, content: &[u8]| {
+        files::put(path, content, was.mode() & 0o777, true)?;
+        std::os::unix::fs::chown(path, Some(was.uid()), Some(was.gid()))
+    };
+    let mut beside = path.as_os_str().to_owned();
+    beside.push(OLD);
+    put(beside.as_ref(), &fs::read(path)?)?;
+    put(&fs::canonicalize(path)?, content)
+}

@@ -1,0 +1,31 @@
+// The instances of hb_vrrp. A router knows its own state, and of the others only the address of the master.
+
+const instances = (state) => (state.vrrp || []).map((i) => ({ ...i,
+  runs: i.state === "MASTER" || !!i.master, waits: !i.master && ["BACKUP", "INIT"].includes(i.state) }));
+
+// What the first line makes of them: nothing but `lines` while all have a master.
+function vrrpVerdict(m) {
+  if (m.state.vrrp_trouble) return { tone: "bad", text: `hb_vrrp is not running on ${m.here}.`,
+    lines: [`Whether another router has ${list(m.instances.map((i) => i.name))} cannot be seen without hb_vrrp.`] };
+  const [waiting, faulty] = [m.instances.filter((i) => i.waits), m.instances.filter((i) => !i.runs && !i.waits)];
+  const say = (i, text) => [el("b", {}, `${i.name}: `), text];
+  const lines = [...faulty.map((i) => say(i, `${i.fault || i.state}. Whether another router has it cannot be seen from here.`)),
+    ...m.instances.filter((i) => i.refused).map((i) => say(i, `another router is not followed: ${i.refused}.`))];
+  if (faulty.length) return { tone: "bad", text: `${list(faulty.map((i) => i.name))} cannot run on ${m.here}.`, lines };
+  if (waiting.length) return { tone: "warn", text: `No master is known for ${list(waiting.map((i) => i.name))}.`, lines };
+  return { lines };
+}
+
+function vrrpTable(m) {
+  const old = view.lost || m.state.vrrp_trouble, runs = old ? "ran" : "runs";
+  const here = (i) => (i.state === "MASTER" ? box("runs", m.here, runs, `as master, priority ${i.priority}`)
+    : i.fault ? box("failed", m.here, "cannot run:", i.fault) : box("idle", m.here, null, `${i.state.toLowerCase()}, priority ${i.priority}`));
+  const other = (i) => (i.master ? box("runs", "another router", runs, `on ${i.master}`) : box("idle", "", null, !i.runs && "not known"));
+  return m.instances.length > 0 && el("section", { class: "wide vrrp", "data-key": "vrrp" },
+    el("table", { class: `${phone.matches ? "stack" : ""} ${old ? "old" : ""}` },
+      el("caption", { class: "hidden" }, "Which VRRP instance runs on which router"),
+      el("thead", {}, el("tr", {}, el("th", { scope: "col", class: "soft" }, "VRRP"),
+        [m.here, "another router"].map((name) => el("th", { scope: "col" }, el("div", { class: "name" }, name))), el("td"))),
+      el("tbody", {}, m.instances.map((i) => el("tr", {}, rowHead(i.name, `${i.addresses.join(", ")} on ${i.interface}`),
+        here(i), other(i), el("td", { class: "do" }))))));
+}
