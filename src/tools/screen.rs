@@ -238,9 +238,10 @@ fn resources(status: &Json, face: &Face) -> Section {
 fn why_here(group: &Json, owners: &[&str], face: &Face) -> String {
     let failed = group.get("failed").items();
     if failed.is_empty() || owners.is_empty() {
-        let lease = match group.get("lease_s") {
-            Json::Number(0) => "; its address has no lease".to_owned(),
-            Json::Number(seconds) => format!("; lease {seconds} s"),
+        let lease = match (group.get("lease_s"), group.get("gate_ms")) {
+            (_, Json::Number(ms)) => format!("; lease {ms} ms by nf_tables"),
+            (Json::Number(0), _) => "; its address has no lease".to_owned(),
+            (Json::Number(seconds), _) => format!("; lease {seconds} s"),
             _ => String::new(),
         };
         return format!("{}{lease}", group.get("last").text());

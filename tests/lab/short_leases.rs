@@ -27,6 +27,9 @@ fn after_a_kill_nobody_finds_two_owners_and_nothing_stays_but_the_rules_of_the_s
         return;
     };
     c.wait_log("hello", "addresses are served for 1485 ms");
+    c.wait("the kind is shown", || {
+        c.status("hello").get("groups").items()[0].get("gate_ms").number() == 1485
+    });
     let watcher = c.watch(VIP);
     c.wait_owner(&watcher, "hello", 0);
     // A site saves and loads its rules with ours among them, and loads others without.

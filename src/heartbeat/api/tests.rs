@@ -114,6 +114,7 @@ pub(crate) fn with_view(test: impl FnOnce(&View<'_>)) {
             medium("serial", "/dev/ttyS0", Some("no such device")),
         ],
         groups: vec![GroupView {
+            gate: None,
             key: "IPaddr::10.0.0.1".parse().unwrap(),
             resources: vec!["IPaddr::10.0.0.1".parse().unwrap(), "httpd".parse().unwrap()],
             preferred: "n1".parse().unwrap(),

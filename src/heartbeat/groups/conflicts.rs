@@ -13,6 +13,7 @@ impl Groups {
         let heard_by_nobody = self.peers.values().all(|p| !p.alive || p.hears != Hears::Us);
         for i in 0..self.groups.len() {
             let Some(mine) = self.groups[i].wanted_claim() else {
+                self.groups[i].contested &= !self.groups[i].is_stopped();
                 continue;
             };
             let (key, preferred) = (self.groups[i].key(), &self.groups[i].spec.node);

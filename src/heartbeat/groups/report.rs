@@ -111,6 +111,10 @@ impl Groups {
                     owned_since: self.owned_since(g, owners.first(), now),
                     failed: self.failed(g),
                     lease: self.lease_of(g),
+                    gate: self
+                        .lease_of(g)
+                        .filter(|l| !l.is_zero())
+                        .and_then(|_| self.leases.length?.gate),
                     owners,
                     since: now.mono - g.since,
                     unserved: g.unserved.map(|since| now.mono - since),

@@ -68,7 +68,10 @@ fn for_master(said: &ToMaster) -> Waits {
 pub fn for_lookout(ask: &AddressRequest) -> Waits {
     match ask {
         AddressRequest::Watch { .. } => Waits::Newest("watch"),
-        AddressRequest::Whether { .. } | AddressRequest::Announce { .. } | AddressRequest::Tickle { .. } => Waits::Once,
+        AddressRequest::Whether { .. }
+        | AddressRequest::Announce { .. }
+        | AddressRequest::Tickle { .. }
+        | AddressRequest::Search { .. } => Waits::Once,
     }
 }
 

@@ -16,8 +16,8 @@ use crate::sys::pair::End;
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// The time between two texts without a change, so that the figures in the file are not old.
 const TELL_EVERY: Duration = Duration::from_secs(10);
-/// What fits into a message to the master, with room to spare; some hundred groups.
-const MAX: usize = 200 * 1024;
+/// What fits into a message to the master, with room to spare.
+const MAX: usize = sys::pair::MAX - 1024;
 
 #[derive(Debug, Default)]
 pub struct StatusReport {
@@ -65,6 +65,7 @@ impl StatusReport {
                 log::warn!("the status has {} bytes, too many for the status file", text.len());
             }
             self.too_long = true;
+            self.again = now + TELL_EVERY;
             return;
         }
         say::to_master(master, &ToMaster::Status { text });
