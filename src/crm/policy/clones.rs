@@ -106,15 +106,21 @@ fn distribute(placer: &mut Placer<'_>, clone: R, clones: &Clones) {
     let kept = surplus.iter().filter(stays).count();
     let mut counts: BTreeMap<N, usize> = BTreeMap::new();
     let mut placed = 0;
-    for &i in &order {
-        if placed >= clones.max {
-            break;
+    // An instance that was drawn to a better node stays after all when the one that runs there has filled it.
+    loop {
+        let before = placed;
+        for &i in &order {
+            if placed < clones.max
+                && placer.assigned[i].is_none()
+                && let Some(n) = current(placer, i)
+                && !failed(placer, i, n)
+                && one(placer, clone, i, Some(n), all, evenly, &mut counts)
+            {
+                placed += 1;
+            }
         }
-        if let Some(n) = current(placer, i)
-            && !failed(placer, i, n)
-            && one(placer, clone, i, Some(n), all, evenly, &mut counts)
-        {
-            placed += 1;
+        if placed == before {
+            break;
         }
     }
     for &i in &order {
