@@ -196,8 +196,8 @@ fn span(duration: &Element) -> Span {
     let of = |name: &str| {
         duration
             .get(name)
-            .and_then(|v| v.parse::<u32>().ok())
-            .map_or(0, i64::from)
+            .and_then(|v| v.parse::<u64>().ok())
+            .map_or(0, |n| u32::try_from(n).unwrap_or(u32::MAX).into())
     };
     Span {
         years: of("years"),

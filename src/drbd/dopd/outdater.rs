@@ -245,7 +245,11 @@ mod tests {
 
     #[test]
     fn arguments_as_in_heartbeat_3_0_6() {
-        let full = |name: &str| Some(if name == "DRBD_PEER" { "node9" } else { "r9" }.to_owned());
+        let full = |name: &str| match name {
+            "DRBD_PEER" => Some("node9".to_owned()),
+            "DRBD_RESOURCE" => Some("r9".to_owned()),
+            _ => None,
+        };
         let empty = |_: &str| None;
         #[rustfmt::skip]
         let good = [

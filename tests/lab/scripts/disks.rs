@@ -261,9 +261,8 @@ fn users_of_the_mount_are_asked_to_end_and_then_killed() {
     let script = Script::new(&c, &["Filesystem", &disk.device, &place, "ext4"]);
     script.good("start");
     // One that ends when it is asked and writes its last word; one that does not listen; one that only stands there.
-    let polite =
-        format!("trap 'echo bye >{place}/polite; exit' TERM; exec 3>{place}/open; while :; do sleep 0.1 3>&-; done");
-    let deaf = format!("trap '' TERM; exec 3>{place}/other; while :; do sleep 0.1 3>&-; done");
+    let polite = format!("trap 'echo bye >{place}/polite; exit' TERM; sleep 1000 & exec 3>{place}/open; wait");
+    let deaf = format!("trap '' TERM; sleep 1000 & exec 3>{place}/other; wait");
     let standing = format!("cd {place}; exec sleep 1000");
     let mut users: Vec<_> = [polite, deaf, standing]
         .iter()
