@@ -168,7 +168,7 @@ has_lib64() {
 
 # Most commands are links to one program; see there.
 is_tool() { # NAME
-	grep -q "^    [a-z_]* \"$1\" " "$source_dir/bin/hb_tools.rs"
+	grep -q "^    [a-z0-9_]* \"$1\" " "$source_dir/bin/hb_tools.rs"
 }
 
 put_program() { # NAME
