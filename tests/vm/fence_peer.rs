@@ -28,7 +28,7 @@ fn old_data_are_not_promoted(ending: &str, told: [&str; 2]) {
             n,
             &format!("ln -s /usr/lib/drbd/crm-fence-peer.{ending} /root/crm-unfence-peer.{ending}"),
         );
-        lab.good(n, "syslogd -s 0 -O /var/log/ha-log");
+        lab.good(n, "syslogd -O /var/log/ha-log");
     }
     lab.new_r0();
     lab.start_heartbeat();
