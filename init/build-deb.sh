@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes a Debian package of what init/install.sh installs, after `cargo build --release`.
+# Makes a Debian package of what init/install.sh installs, after init/build.sh.
 #
 #   init/build-deb.sh [OPTION...]    into target/debian/heartbeat_2%3aVERSION-1_ARCH.deb
 #
@@ -113,6 +113,7 @@ debian_forms
 links_of_etc >"$work/links"
 {
 	foreign cluster-glue /usr/sbin/meatclient /usr/share/man/man8/meatclient.8.gz /usr/lib/heartbeat/lrmd
+	foreign cluster-glue /usr/sbin/hb_report /usr/share/man/man8/hb_report.8.gz
 	foreign resource-agents /usr/libexec/heartbeat/send_arp
 	foreign drbd-utils /usr/share/man/man8/drbddisk.8.gz
 } >"$work/foreign"

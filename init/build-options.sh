@@ -6,7 +6,7 @@ usage() {
 	sed -n '2,/^set/s/^# \{0,1\}//p' "$0"
 	cat <<-END
 
-		  --from DIR      other programs than those of target/release
+		  --from DIR      other programs than those that were built last
 		  --to DIR        another directory for the package
 		  --revision 2    another number of this package of the same version
 
@@ -37,7 +37,9 @@ absolute() { # PATH
 	esac
 }
 
-from=$source_dir/target/release
+# shellcheck source=programs.sh
+. "$source_dir/init/programs.sh"
+from=$(built)
 revision=1
 while [ $# -gt 0 ]; do
 	case $1 in

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes an rpm of what init/install.sh installs, after `cargo build --release`.
+# Makes an rpm of what init/install.sh installs, after init/build.sh.
 #
 #   init/build-rpm.sh [OPTION...]    into target/rpm/heartbeat-VERSION-1.ARCH.rpm
 #

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Installs heartbeat from its source tree, after `cargo build --release`; run it again to upgrade.
+# Installs heartbeat from its source tree, after init/build.sh; run it again to upgrade.
 #
 #   sudo init/install.sh                      programs to /usr/lib/heartbeat, commands to /usr/bin and /usr/sbin
 #   PREFIX=/usr/local init/install.sh         another place
 #   DESTDIR=/tmp/package init/install.sh      into a directory tree, to make a package of
-#   init/install.sh --from target/debug       other programs than those of target/release
+#   init/install.sh --from target/debug       other programs than those that were built last
 #   init/install.sh --uninstall               removes what was installed
 #
 # ha.cf, haresources and authkeys are never touched; of the other files in /etc those that somebody has changed are kept.
@@ -21,7 +21,9 @@ DESTDIR=${DESTDIR:-}
 SYSCONFDIR=${SYSCONFDIR:-/etc}
 STATEDIR=${STATEDIR:-/var/lib/heartbeat}
 source_dir=$(cd "$(dirname "$0")/.." && pwd)
-from=$source_dir/target/release
+# shellcheck source=programs.sh
+. "$source_dir/init/programs.sh"
+from=$(built)
 what=install
 while [ $# -gt 0 ]; do
 	case $1 in
@@ -156,19 +158,9 @@ link_program() { # TARGET PATH
 	link "$1" "$2"
 }
 
-programs() {
-	awk '/^\[\[bin\]\]/ { bin = 1; next } /^\[/ { bin = 0 } bin && $1 == "name" { gsub(/"/, "", $3); print $3 }' \
-		"$source_dir/Cargo.toml"
-}
-
 # Where Red Hat and SUSE have the programs of their 64-bit packages. Debian has only the loader there.
 has_lib64() {
 	[ -d "$DESTDIR$PREFIX/lib64" ] && [ ! -L "$DESTDIR$PREFIX/lib64" ] && [ ! -e "$DESTDIR$SYSCONFDIR/debian_version" ]
-}
-
-# Most commands are links to one program; see there.
-is_tool() { # NAME
-	grep -q "^    [a-z0-9_]* \"$1\" " "$source_dir/bin/hb_tools.rs"
 }
 
 put_program() { # NAME
@@ -179,7 +171,7 @@ put_program() { # NAME
 		strip --strip-unneeded -R .comment -R .note -o "$new.1" "$from/$1" 2>/dev/null || cp "$from/$1" "$new.1"
 		put 755 "$new.1" "$libdir/$1"
 	else
-		say "$from/$1 is missing: run cargo build --release first" >&2
+		say "$from/$1 is missing: run init/build.sh first" >&2
 		exit 1
 	fi
 }

@@ -724,3 +724,33 @@ fn the_init_script_reads_a_default_file_that_was_saved_on_windows() {
         other => panic!("{other:?}"),
     }
 }
+
+/// dpkg refuses a package with a file of another one, and after it has stopped the old heartbeat.
+#[test]
+fn what_the_packages_beside_ours_have_too_is_put_aside() {
+    let tree = Tree::new("foreign");
+    tree.install();
+    let script = std::fs::read_to_string(root().join("init/build-deb.sh")).unwrap();
+    for package in [
+        "cluster-glue",
+        "resource-agents",
+        "pacemaker-resource-agents",
+        "drbd-utils",
+    ] {
+        let Ok(theirs) = std::fs::read_to_string(format!("/var/lib/dpkg/info/{package}.list")) else {
+            println!("SKIPPED: files of {package}: Debian's package is not installed");
+            continue;
+        };
+        let is_ours = |path: &str| {
+            tree.path(path.trim_end_matches(".gz"))
+                .symlink_metadata()
+                .is_ok_and(|m| !m.is_dir())
+        };
+        for path in theirs.lines().filter(|path| path.starts_with("/usr/") && is_ours(path)) {
+            assert!(
+                script.split_whitespace().any(|word| word == path),
+                "init/build-deb.sh lacks: foreign {package} {path}"
+            );
+        }
+    }
+}

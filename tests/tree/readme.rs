@@ -64,7 +64,7 @@ fn the_readme_begins_with_what_works_and_is_short() {
     let readme = read("README.md");
     for command in [
         "    cargo build --release && target/release/hb_lab demo",
-        "    cargo build --release && init/build-deb.sh",
+        "    init/build.sh && init/build-deb.sh",
     ] {
         assert!(readme.lines().any(|l| l.trim() == command.trim()), "{command}");
     }
