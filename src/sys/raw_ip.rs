@@ -81,27 +81,20 @@ impl RawListener {
     }
 
     /// The next packet from its IP header on; `None` when none waits. The header of IPv6 is made anew from what is told of it.
-    pub fn receive(&self) -> io::Result<Option<Vec<u8>>> {
-        let mut buffer = vec![0; 2048];
-        let got = if self.v6 {
-            self.receive6(&mut buffer)
-        } else {
-            self.receive4(&mut buffer)
+    #[inline(always)]
+    pub fn receive<'a>(&self, buffer: &'a mut [u8]) -> io::Result<Option<&'a [u8]>> {
+        let got = match self.v6 {
+            true => self.receive6(buffer),
+            false => recv(self.fd.as_raw_fd(), buffer, MsgFlags::MSG_DONTWAIT),
         };
         match got {
-            Ok(()) => Ok(Some(buffer)),
+            Ok(length) => Ok(Some(&buffer[..length])),
             Err(Errno::EAGAIN) => Ok(None),
             Err(e) => Err(e.into()),
         }
     }
 
-    fn receive4(&self, buffer: &mut Vec<u8>) -> nix::Result<()> {
-        let length = recv(self.fd.as_raw_fd(), buffer, MsgFlags::MSG_DONTWAIT)?;
-        buffer.truncate(length);
-        Ok(())
-    }
-
-    fn receive6(&self, buffer: &mut Vec<u8>) -> nix::Result<()> {
+    fn receive6(&self, buffer: &mut [u8]) -> nix::Result<usize> {
         const HEADER: usize = 40;
         let mut control = nix::cmsg_space!(libc::in6_pktinfo, libc::c_int);
         let mut parts = [IoSliceMut::new(&mut buffer[HEADER..])];
@@ -125,7 +118,6 @@ impl RawListener {
         (buffer[6], buffer[7]) = (self.protocol, hops);
         buffer[8..24].copy_from_slice(&from.octets());
         buffer[24..40].copy_from_slice(&to.octets());
-        buffer.truncate(HEADER + length);
-        Ok(())
+        Ok(HEADER + length)
     }
 }

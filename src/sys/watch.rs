@@ -1,17 +1,23 @@
 //! Waiting for many descriptors that seldom change: what waiting costs does not grow with them.
 
 use super::now;
-use crate::base::time::Instant;
+use super::poll::{self, Want};
+use crate::base::time::{Duration, Instant};
 use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use std::io;
-use std::os::fd::BorrowedFd;
+use std::os::fd::{AsFd, BorrowedFd};
 
 /// What is told at a time; the rest is told at the next call.
 const AT_ONCE: usize = 64;
+/// Waited for in nanoseconds.
+const LAST_STRETCH: Duration = Duration::from_millis(8);
 
 #[derive(Debug)]
-pub struct Watch(Epoll);
+pub struct Watch {
+    epoll: Epoll,
+    ready: Vec<usize>,
+}
 
 impl Watch {
     /// Each descriptor is known by its place in the list. One that is closed is forgotten.
@@ -20,12 +26,15 @@ impl Watch {
         for (place, fd) in (0..).zip(fds) {
             epoll.add(fd, EpollEvent::new(EpollFlags::EPOLLIN, place))?;
         }
-        Ok(Self(epoll))
+        Ok(Self {
+            epoll,
+            ready: Vec::new(),
+        })
     }
 
     /// The places of descriptors that have something to read or are hung up. None: the deadline has come, or a signal.
     #[inline(always)]
-    pub fn wait(&self, deadline: Instant) -> io::Result<Vec<usize>> {
+    pub fn wait(&mut self, deadline: Instant) -> io::Result<&[usize]> {
         let timeout = if deadline == Instant::NEVER {
             EpollTimeout::NONE
         } else {
@@ -33,13 +42,29 @@ impl Watch {
             EpollTimeout::try_from(i32::try_from(ms).unwrap_or(i32::MAX)).unwrap_or(EpollTimeout::MAX)
         };
         let mut events = [EpollEvent::empty(); AT_ONCE];
-        match self.0.wait(&mut events, timeout) {
-            Ok(0) => Ok(Vec::new()),
+        let count = match self.epoll.wait(&mut events, timeout) {
             // After SIGCONT: what came meanwhile must be read before a timer is believed.
-            Err(Errno::EINTR) => self.wait(now()),
-            Ok(count) => Ok(events[..count].iter().map(|e| e.data() as usize).collect()),
-            Err(e) => Err(e.into()),
+            Err(Errno::EINTR) => self.epoll.wait(&mut events, EpollTimeout::ZERO)?,
+            other => other?,
+        };
+        self.ready.clear();
+        for event in &events[..count] {
+            self.ready.push(event.data() as usize);
         }
+        Ok(&self.ready)
+    }
+
+    /// The same for a deadline that must be kept to a tenth of a millisecond: the kernel may end a wait up to a two-hundredth
+    /// late. So this one ends early, and is to be repeated.
+    #[inline(always)]
+    pub fn approach(&mut self, deadline: Instant) -> io::Result<&[usize]> {
+        let now = now();
+        let left = deadline - now;
+        if left > LAST_STRETCH {
+            return self.wait(now + (left - left / 128 - LAST_STRETCH / 2));
+        }
+        poll::wait(&[Want::read(self.epoll.0.as_fd())], deadline)?;
+        self.wait(now)
     }
 }
 
@@ -47,15 +72,14 @@ impl Watch {
 mod tests {
     use super::*;
     use std::io::Write;
-    use std::os::fd::AsFd;
+
     use std::os::unix::net::UnixStream;
-    use std::time::Duration;
 
     #[test]
     fn places_of_what_is_ready_are_told() {
         let (mut a, b) = UnixStream::pair().unwrap();
         let (c, d) = UnixStream::pair().unwrap();
-        let watch = Watch::new([b.as_fd(), d.as_fd()]).unwrap();
+        let mut watch = Watch::new([b.as_fd(), d.as_fd()]).unwrap();
         assert_eq!(watch.wait(now() + Duration::from_millis(2)).unwrap(), []);
         a.write_all(b"x").unwrap();
         assert_eq!(watch.wait(Instant::NEVER).unwrap(), [0]);

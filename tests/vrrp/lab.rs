@@ -449,3 +449,24 @@ fn suspended_checks_begin_when_the_address_comes() {
         says(":81 is DOWN: Connection refused")
     });
 }
+
+/// Its timer is over when it goes on, and the adverts of the master wait in its socket.
+#[test]
+fn a_backup_that_stood_still_stays_a_backup() {
+    let Some(pair) = Pair::up("stood", [Program::Ours; 2]) else {
+        return;
+    };
+    let _first = pair.start(0, &KINDS[0].file(0, ""));
+    pair.owner(0, "10.77.0.100");
+    let _second = pair.start(1, &KINDS[0].file(1, ""));
+    pair.wait("it hears the master", || {
+        pair.shell(1, "cl_status status").contains("the master is 10.77.0.1")
+    });
+    pair.signal(1, "STOP");
+    pair.shell(1, "sleep 5");
+    pair.signal(1, "CONT");
+    pair.signal(1, "TERM");
+    pair.wait("it has ended", || pair.lab.log(NODES[1]).contains("Stopped"));
+    let log = pair.lab.log(NODES[1]);
+    assert!(!log.contains("Entering MASTER STATE"), "{log}");
+}

@@ -143,6 +143,9 @@ impl Node {
         match &mut self.program {
             Some(Program::Ours { machine, is_master }) => {
                 let interface = "eth0";
+                if bytes.is_some_and(|bytes| machine.hear_again(now, interface, bytes)) {
+                    return Vec::new();
+                }
                 let event = bytes.map_or(Event::Timer, |bytes| Event::Packet { interface, bytes });
                 let mut repeated = Repeated(Vec::new());
                 if bytes.is_none() {
@@ -385,7 +388,7 @@ fn two_masters_that_hear_each_other_are_one_within_an_interval() {
 
 #[test]
 fn a_backup_takes_over_after_three_intervals_and_its_skew() {
-    // Priority 100: 3 s + 156/256 s.
+    // Priority 100: 3 s + 156/256 s, in whole milliseconds.
     let text = "vrrp_instance V {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.0.0.99\n}\n}";
     let mut node = Node {
         config: config(text),
@@ -397,5 +400,5 @@ fn a_backup_takes_over_after_three_intervals_and_its_skew() {
     };
     node.start(Instant::from_millis(0));
     let patience = Duration::from_secs(3) + Duration::from_secs(1) * 156 / 256;
-    assert_eq!(node.deadline(), (Instant::from_millis(0) + patience).as_millis());
+    assert_eq!(node.deadline(), patience.as_millis() as u64);
 }

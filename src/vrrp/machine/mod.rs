@@ -161,11 +161,7 @@ impl Machine {
         // Others may wait behind it, and say that nothing is due.
         let heard = matches!(event, Event::Packet { .. });
         match event {
-            Event::Packet { interface, bytes } => {
-                if let Some(packet) = Packet::read(bytes) {
-                    self.packet(now, interface, &packet, &mut out);
-                }
-            }
+            Event::Packet { interface, bytes } => self.packet(now, interface, bytes, &mut out),
             Event::Interfaces(interfaces) => {
                 self.statuses
                     .retain(|source, _| !matches!(source, Source::Interface(_)));
@@ -333,7 +329,8 @@ impl Machine {
         }
     }
 
-    fn packet(&mut self, now: Instant, interface: &str, packet: &Packet<'_>, out: &mut Vec<Action>) {
+    fn packet(&mut self, now: Instant, interface: &str, bytes: &[u8], out: &mut Vec<Action>) {
+        let Some(packet) = Packet::read(bytes) else { return };
         for n in 0..self.running.len() {
             let i = &self.config.instances[n];
             let running = &mut self.running[n];
@@ -356,6 +353,7 @@ impl Machine {
                     running.counts.received += 1;
                     running.counts.zero_received += u64::from(heard.priority == 0);
                     self.heard(now, n, heard, out);
+                    self.note_usual(n, &heard, bytes);
                 }
                 Err(why) => self.changed |= running.refuse(now, &i.name, packet.from, why),
             }
@@ -443,7 +441,9 @@ impl Machine {
 
     /// Priorities and faults, after something has changed that they depend on.
     fn judge_all(&mut self, now: Instant, out: &mut Vec<Action>) {
-        self.running.iter_mut().for_each(|running| running.routine = None);
+        for running in &mut self.running {
+            (running.routine, running.usual) = (None, None);
+        }
         if now < self.begins {
             return;
         }
@@ -550,7 +550,7 @@ impl Machine {
         let running = &mut self.running[n];
         running.counts.became_master += 1;
         running.master_interval = i.interval;
-        running.master = None;
+        (running.master, running.usual) = (None, None);
         running.state = State::Master {
             advert: now + i.interval,
             renew: now + renew_every(i),

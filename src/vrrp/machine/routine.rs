@@ -1,13 +1,13 @@
-//! What a master does while nothing happens: the same advert and the same renewal, for months.
+//! What instances do while nothing happens: a master sends the same advert and a backup hears it, for months.
 //!
 //! After a second of sleep the processor's caches are cold, and each page of code or data costs. So the packets are made once
 //! and lent to the driver, and what is called on this way is inlined into one loop. `tests/bench/vrrp` measures it.
 
-use super::running::{State, renew_every};
+use super::running::{Running, State, renew_every};
 use super::{Machine, targets};
 use crate::base::time::{Duration, Instant};
 use crate::vrrp::conf::{Authentication, Instance};
-use crate::vrrp::packet::{self, Numbers};
+use crate::vrrp::packet::{self, Heard, Numbers};
 use std::net::IpAddr;
 
 #[derive(Clone, Debug)]
@@ -39,7 +39,44 @@ pub trait Again {
     fn renew(&mut self, now: Instant, ip: IpAddr) -> bool;
 }
 
+/// Whether two packets differ only in the number and the checksum of their IPv4 header, which the kernel has checked.
+#[inline(always)]
+fn are_alike(a: &[u8], b: &[u8]) -> bool {
+    let varies = |at: usize| a[0] >> 4 == 4 && matches!(at, 4 | 5 | 10 | 11);
+    a.len() == b.len() && (0..a.len()).all(|at| a[at] == b[at] || varies(at))
+}
+
 impl Machine {
+    /// Takes the advert that a backup has followed last, once more. False: it takes an [`Event::Packet`](super::Event::Packet).
+    #[inline(always)]
+    pub fn hear_again(&mut self, now: Instant, interface: &str, bytes: &[u8]) -> bool {
+        for (i, running) in self.config.instances.iter().zip(&mut self.running) {
+            let is_usual = running.usual.as_ref().is_some_and(|usual| are_alike(usual, bytes));
+            if is_usual && i.interface.bytes().eq(interface.bytes()) {
+                running.counts.received += 1;
+                running.state = running.backup(i, now);
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Notes an advert that instance `n` has just heard, if the same again would only put off its takeover.
+    pub(super) fn note_usual(&mut self, n: usize, heard: &Heard, bytes: &[u8]) {
+        let (i, running) = (&self.config.instances[n], &mut self.running[n]);
+        let follows = heard.priority >= running.priority || (heard.priority > 0 && !i.preempt);
+        let is_alone = self.config.instances.iter().filter(|other| other.id == i.id).count() == 1;
+        let is_usual = follows && is_alone && heard.sequence.is_none() && matches!(running.state, State::Backup { .. });
+        running.usual = is_usual.then(|| bytes.to_vec());
+    }
+
+    /// When the first backup stops waiting for its master. Of all deadlines only this one keeps clients waiting.
+    #[inline(always)]
+    pub fn next_takeover(&self) -> Option<Instant> {
+        let backups = self.running.iter().filter(|r| matches!(r.state, State::Backup { .. }));
+        backups.map(Running::deadline).min()
+    }
+
     /// Does the adverts and renewals that are due and the same as last time. The rest stays due for the next event.
     #[inline(always)]
     pub fn repeat(&mut self, now: Instant, driver: &mut impl Again) {

@@ -101,6 +101,8 @@ pub(super) struct Running {
     pub counts: Counts,
     /// `None` after everything that may change an advert.
     pub routine: Option<Routine>,
+    /// The advert that a backup follows. `None` after everything that may change its meaning.
+    pub usual: Option<Vec<u8>>,
 }
 
 impl Running {
@@ -116,6 +118,7 @@ impl Running {
             faults: Vec::new(),
             counts: Counts::default(),
             routine: None,
+            usual: None,
         }
     }
 
@@ -128,14 +131,14 @@ impl Running {
         }
     }
 
-    /// The higher the priority, the earlier a backup takes over.
+    /// The higher the priority, the earlier a backup takes over. In whole milliseconds, rounded down.
     pub fn skew(&self, i: &Instance) -> Duration {
         let unit = if i.version == 2 {
             Duration::from_secs(1)
         } else {
             self.master_interval
         };
-        unit * (256 - u32::from(self.priority)) / 256
+        Duration::from_millis((unit * (256 - u32::from(self.priority)) / 256).as_millis() as u64)
     }
 
     /// For how long a master may be silent.

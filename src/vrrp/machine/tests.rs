@@ -35,6 +35,13 @@ impl Play {
     }
 
     fn event(&mut self, event: Event<'_>) {
+        if let Event::Packet { interface, bytes } = event
+            && self
+                .machine
+                .hear_again(Instant::from_millis(self.now), interface, bytes)
+        {
+            return;
+        }
         let actions = self.machine.handle(Instant::from_millis(self.now), event);
         self.note(actions);
     }

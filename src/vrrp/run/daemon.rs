@@ -4,7 +4,7 @@ use super::addresses::Addresses;
 use super::files::Loaded;
 use super::heir::Heir;
 use super::interfaces::Interfaces;
-use super::ports::Ports;
+use super::ports::{LONGEST, Ports};
 use super::status;
 use super::vmacs::Vmacs;
 use super::worker::{News, Order, Worker};
@@ -183,9 +183,8 @@ impl Daemon {
             };
             // Only what has something to say is read: a question to the kernel costs more than all that is decided here.
             let ready = self.wait(looks.min(heir));
-            let due = sys::now() >= self.machine.deadline();
             // What was heard counts before what is due: this process may have stood still.
-            for (interface, bytes) in self.ports.receive(&ready.ports, due) {
+            for (interface, bytes) in self.ports.receive(&ready.ports) {
                 self.event(Event::Packet {
                     interface: &interface,
                     bytes: &bytes,
@@ -312,20 +311,36 @@ impl Daemon {
         }
     }
 
-    /// Masters do their routine until there is something to read, something else is due, or `until` has come.
-    fn repeat_until(&mut self, until: Instant) -> io::Result<Vec<usize>> {
+    /// Instances do their routine until there is something else to read, something else is due, or `until` has come.
+    fn repeat_until(&mut self, until: Instant, first_port: usize) -> io::Result<Vec<usize>> {
         let watch = self.watch.take().map_or_else(|| self.watch(), Ok)?;
         let watch = self.watch.insert(watch);
-        let mut next = self.machine.deadline().min(until);
+        let mut buffer = [0; LONGEST];
         loop {
-            let ready = watch.wait(next)?;
-            if !ready.is_empty() {
-                return Ok(ready);
-            }
+            let next = self.machine.deadline().min(until);
+            let ready = match self.machine.next_takeover() == Some(next) {
+                true => watch.approach(next)?,
+                false => watch.wait(next)?,
+            };
             let now = sys::now();
-            self.machine.repeat(now, &mut (&mut self.ports, &mut self.addresses));
-            next = self.machine.deadline().min(until);
-            if now >= next {
+            let packet = match *ready {
+                [] => {
+                    self.machine.repeat(now, &mut (&mut self.ports, &mut self.addresses));
+                    if now < self.machine.deadline().min(until) {
+                        continue;
+                    }
+                    None
+                }
+                [place] if place >= first_port && now < next => self.ports.next(place - first_port, &mut buffer),
+                _ => None,
+            };
+            let Some((interface, bytes)) = packet else {
+                return Ok(ready.to_vec());
+            };
+            if !self.machine.hear_again(now, interface, bytes) {
+                let ready = ready.to_vec();
+                let actions = self.machine.handle(now, Event::Packet { interface, bytes });
+                self.perform(actions);
                 return Ok(ready);
             }
         }
@@ -333,7 +348,7 @@ impl Daemon {
 
     fn wait(&mut self, until: Instant) -> Ready {
         let heir = usize::from(self.heir.is_some());
-        let waited = self.repeat_until(until).unwrap_or_else(|e| {
+        let waited = self.repeat_until(until, 3 + heir).unwrap_or_else(|e| {
             log::error!("the kernel cannot wait for packets: {e}");
             std::thread::sleep(Duration::from_millis(100));
             Vec::new()

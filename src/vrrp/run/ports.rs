@@ -9,8 +9,10 @@ use std::io;
 use std::net::IpAddr;
 use std::os::fd::BorrowedFd;
 
-/// Packets that are read at a time when a timer is due: what was heard before counts, but a flood must not keep it waiting.
+/// Packets that are read at a time: what was heard counts before a timer, but a flood must not keep it waiting.
 const AT_ONCE: usize = 64;
+/// Bytes of a packet.
+pub const LONGEST: usize = 2048;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Place {
@@ -90,20 +92,25 @@ impl Ports {
         self.open.values().map(|port| port.listener.fd())
     }
 
-    /// What has come in, with its interface; `ready` says where something waits, by places in [`Ports::fds`]. While no timer is
-    /// `due` one packet is enough: the kernel says at once that there are more.
-    pub fn receive(&self, ready: &[usize], due: bool) -> Vec<(String, Vec<u8>)> {
+    /// What has come in, with its interface; `ready` says where something waits, by places in [`Ports::fds`].
+    pub fn receive(&self, ready: &[usize]) -> Vec<(String, Vec<u8>)> {
+        let mut buffer = [0; LONGEST];
         let mut got = Vec::new();
-        for (place, port) in ready.iter().filter_map(|at| self.open.iter().nth(*at)) {
-            for _ in 0..if due { AT_ONCE } else { 1 } {
-                match port.listener.receive() {
-                    Ok(Some(packet)) => got.push((place.interface.clone(), packet)),
-                    // An interface that goes down is an error once.
-                    Ok(None) | Err(_) => break,
-                }
-            }
+        for at in ready {
+            let next = || {
+                self.next(*at, &mut buffer)
+                    .map(|(interface, bytes)| (interface.to_owned(), bytes.to_vec()))
+            };
+            got.extend(std::iter::from_fn(next).take(AT_ONCE));
         }
         got
+    }
+
+    /// One packet of one place. An interface that goes down is an error once.
+    #[inline(always)]
+    pub fn next<'a>(&self, at: usize, buffer: &'a mut [u8; LONGEST]) -> Option<(&str, &'a [u8])> {
+        let (place, port) = self.open.iter().nth(at)?;
+        Some((&place.interface, port.listener.receive(buffer).ok()??))
     }
 
     #[inline(always)]
