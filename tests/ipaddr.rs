@@ -572,6 +572,25 @@ fn the_nodes_own_address_and_routes_outlive_a_service_address_that_is_the_first_
 }
 
 #[test]
+fn routes_outlive_host_addresses_that_all_go_at_once() {
+    on_a_node(|_| {
+        sh("ip addr del 10.66.0.1/24 dev eth0");
+        let all = [1, 2, 3, 4].map(|n| format!("10.67.0.{n}/32/eth0"));
+        all.iter().for_each(|address| start(address));
+        sh("ip route add 203.0.113.7 dev eth0 scope link");
+        sh("ip route add default via 203.0.113.7 dev eth0");
+        let before = sh("ip -4 route show");
+        thread::scope(|scope| {
+            for address in &all {
+                scope.spawn(move || assert_eq!(ipaddr(&format!("{address} stop")).0, 0));
+            }
+        });
+        assert!(!addresses().contains("10.67."), "{}", addresses());
+        assert_eq!(sh("ip -4 route show"), before);
+    });
+}
+
+#[test]
 fn an_ipv6_service_address_is_not_the_source_of_what_the_node_sends_by_itself() {
     on_a_node(|_| {
         let source = || sh("ip -6 route get 2001:db8::77");

@@ -19,6 +19,8 @@ const NOT_PERMITTED: u8 = 4;
 const NOT_CONFIGURED: u8 = 6;
 const NOT_RUNNING: u8 = 7;
 
+const STOPPED: &str = "INFO:  Resource is stopped\n";
+
 /// In the environment of resource scripts: how long an address lives that nobody renews.
 pub const LEASE_SECONDS: &str = "HA_VIP_LEASE";
 
@@ -86,34 +88,34 @@ impl Agent<'_> {
                 let text = meta_data(self.name);
                 self.print(&text)
             }
-            [spec, action] => match (spec.parse(), Action::from_word(action)) {
-                // As the classic: 1 for everything that is wrong with the arguments.
-                (_, None) => self.fail(&format!("{action}: unknown action; see {} --help", self.name), FAILED),
-                (Err(e), _) => self.fail(&bad(&e), FAILED),
-                (Ok(spec), Some(action)) => self.act(&spec, action),
-            },
-            [action] => {
-                let Some(action) = Action::from_word(action) else {
-                    let code = if action.contains(['.', ':', '/']) {
-                        FAILED
-                    } else {
-                        NOT_IMPLEMENTED
-                    };
-                    return self.fail(&format!("{action}: not an action; see {} --help", self.name), code);
-                };
-                match self.parameters() {
-                    Ok(spec) => self.act(&spec, action),
-                    Err(sentence) => self.fail(&sentence, NOT_CONFIGURED),
+            _ => match self.asked(args) {
+                Ok((spec, action)) => self.act(&spec, action),
+                Err((sentence, code)) => {
+                    // No start takes these arguments. Unless `status` says so, the stop that fails leaves the group stuck.
+                    if words.last() == Some(&"status") {
+                        self.print(STOPPED);
+                    }
+                    self.fail(&sentence, code)
                 }
-            }
-            _ => {
-                let sentence = format!(
-                    "{} arguments given, 1 or 2 wanted; see {} --help",
-                    words.len(),
-                    self.name
-                );
-                self.fail(&sentence, FAILED)
-            }
+            },
+        }
+    }
+
+    /// What the arguments and the environment ask for; else what is wrong with them, and the exit status.
+    pub fn asked(&self, args: &[String]) -> Result<(Spec, Action), (String, u8)> {
+        let wrong = |what: String, code| Err((format!("{what}; see {} --help", self.name), code));
+        match args {
+            // As the classic: 1 for everything that is wrong with the arguments.
+            [spec, word] => match Action::from_word(word) {
+                Some(action) => Ok((spec.parse().map_err(|e| (bad(&e), FAILED))?, action)),
+                None => wrong(format!("{word}: unknown action"), FAILED),
+            },
+            [word] => match Action::from_word(word) {
+                Some(action) => Ok((self.parameters().map_err(|why| (why, NOT_CONFIGURED))?, action)),
+                None if word.contains(['.', ':', '/']) => wrong(format!("{word}: not an action"), FAILED),
+                None => wrong(format!("{word}: not an action"), NOT_IMPLEMENTED),
+            },
+            _ => wrong(format!("{} arguments given, 1 or 2 wanted", args.len()), FAILED),
         }
     }
 
@@ -137,6 +139,12 @@ impl Agent<'_> {
         };
         let mut tell = |held: &Held| announce::start(held.link.index, spec.ip);
         let code = self.act_with(&mut Survey::new(&mut netlink), spec, action, &mut tell);
+        self.leave_gate(spec, action, code);
+        code
+    }
+
+    /// An address that was set or removed outside the master is no longer behind its gate.
+    pub fn leave_gate(&mut self, spec: &Spec, action: Action, code: u8) {
         if code == DONE
             && matches!(action, Action::Start | Action::Stop)
             && let Some(Err(e)) = Gate::found().map(|gate| gate.forget(&[spec.ip]))
@@ -146,7 +154,6 @@ impl Agent<'_> {
                 spec.ip
             ));
         }
-        code
     }
 
     pub(super) fn act_with(&mut self, survey: &mut Survey<'_>, spec: &Spec, action: Action, tell: Announce<'_>) -> u8 {
@@ -215,7 +222,7 @@ impl Agent<'_> {
 
     fn stop(&mut self, survey: &mut Survey<'_>, spec: &Spec) -> Result<u8, Error> {
         let mut text = String::new();
-        if survey.find(spec)?.is_some() {
+        if !survey.idle.contains(&spec.ip) && survey.find(spec)?.is_some() {
             match sockets::reset(spec.ip) {
                 Ok(0) => {}
                 Ok(n) => text = format!("INFO:  Reset {n} TCP connection(s) of {}\n", spec.ip),
@@ -233,7 +240,7 @@ impl Agent<'_> {
         Ok(match survey.find(spec)? {
             Some(held) => self.print(&format!("INFO:  Running OK: {}\n", describe(&held))),
             None => {
-                self.print("INFO:  Resource is stopped\n");
+                self.print(STOPPED);
                 NOT_RUNNING
             }
         })
@@ -269,8 +276,8 @@ impl Agent<'_> {
 
 /// Parses and finds a place, changes nothing.
 fn validate(survey: &mut Survey<'_>, spec: &Spec) -> Result<u8, Error> {
-    let (links, routes) = survey.links_and_routes(spec.ip)?;
-    find_place(&as_listed(spec), links, routes).map_err(Error::NoPlace)?;
+    let (links, routes) = survey.links_and_routes(spec)?;
+    find_place(&as_listed(spec, links), links, routes).map_err(Error::NoPlace)?;
     Ok(DONE)
 }
 
@@ -383,14 +390,15 @@ mod tests {
     #[test]
     fn arguments_and_exit_statuses() {
         const IP: &str = "198.51.100.77";
-        const STOPPED: &str = "INFO:  Resource is stopped\n";
         #[rustfmt::skip]
-        let table: [(Words<'_>, Pairs<'_>, u8, &str, &str); 12] = [
+        let table: [(Words<'_>, Pairs<'_>, u8, &str, &str); 14] = [
             (&[],                       &[], 1, "", "IPaddr: 0 arguments given, 1 or 2 wanted; see IPaddr --help\n"),
             (&[IP],                     &[], 1, "", "IPaddr: 198.51.100.77: not an action; see IPaddr --help\n"),
             (&[IP, "x", "start"],       &[], 1, "", "IPaddr: 3 arguments given, 1 or 2 wanted; see IPaddr --help\n"),
             (&[IP, "jump"],             &[], 1, "", "IPaddr: jump: unknown action; see IPaddr --help\n"),
             (&["web", "start"],         &[], 1, "", "IPaddr: \"web\" is not an IP address\n"),
+            (&["web", "status"],        &[], 1, STOPPED, "IPaddr: \"web\" is not an IP address\n"),
+            (&[IP, "24", "status"],     &[], 1, STOPPED, "IPaddr: 3 arguments given, 1 or 2 wanted; see IPaddr --help\n"),
             (&[IP, "status"],           &[], 7, STOPPED, ""),
             (&[IP, "monitor"],          &[], 7, "", ""),
             (&[IP, "stop"],             &[], 0, "", ""),

@@ -3,9 +3,11 @@
 //! With `promote_secondaries` the next address of the network takes the place of the first one, and everything stays. Without
 //! it, the kernel's default, the others go with the first, and with the last one all routes over the interface.
 
+use super::Survey;
 use super::place::same_network;
 use crate::base::wire::route::{Address, SECONDARY, Stored};
 use crate::sys::netlink::Netlink;
+use std::collections::HashSet;
 use std::fs;
 use std::io;
 
@@ -17,24 +19,22 @@ pub(super) struct Around {
 }
 
 impl Around {
-    /// What may go with `address`; nothing when it is not the first one of its network.
-    pub fn of(netlink: &mut Netlink, address: &Address) -> io::Result<Self> {
-        if address.ip.is_ipv6() || address.flags & SECONDARY != 0 {
-            return Ok(Self {
-                addresses: Vec::new(),
-                routes: Vec::new(),
-            });
+    /// What may go with `address`. `None` when it goes alone.
+    pub fn of(survey: &mut Survey<'_>, address: &Address) -> io::Result<Option<Self>> {
+        if goes_alone(survey, address)? {
+            return Ok(None);
         }
+        let netlink = &mut *survey.netlink;
         let is_sibling = |a: &Address| {
             let same = a.index == address.index && a.prefix == address.prefix;
             same && a.ip != address.ip && same_network(a.ip, address.ip, a.prefix)
         };
         let mut addresses = netlink.stored_addresses()?;
         addresses.retain(|stored| stored.address().is_some_and(|a| is_sibling(&a)));
-        Ok(Self {
+        Ok(Some(Self {
             addresses,
             routes: netlink.stored_routes()?,
-        })
+        }))
     }
 
     /// Sets again what is missing. Routes that cannot be without the address stay away.
@@ -51,7 +51,7 @@ impl Around {
                 netlink.put(lost)?;
             }
         }
-        let there = netlink.stored_routes()?;
+        let there: HashSet<Stored> = netlink.stored_routes()?.into_iter().collect();
         let mut lost: Vec<&Stored> = self.routes.iter().filter(|r| !there.contains(r)).collect();
         // One may lead over another: again as long as that helps.
         loop {
@@ -62,6 +62,20 @@ impl Around {
             }
         }
     }
+}
+
+/// The address is neither the first one of an IPv4 network nor the last one of its interface.
+fn goes_alone(survey: &mut Survey<'_>, address: &Address) -> io::Result<bool> {
+    if address.ip.is_ipv6() || address.flags & SECONDARY != 0 {
+        return Ok(true);
+    }
+    if address.prefix < 32 || address.peer.is_some() {
+        return Ok(false);
+    }
+    // Of two that go at the same time, one must see that it is the last.
+    survey.lock();
+    let stays = |a: &Address| a.index == address.index && a.ip != address.ip;
+    Ok(survey.addresses(address.ip)?.iter().any(stays))
 }
 
 /// Has the next address of a network take the place of the first one when that goes: a lease may end while nobody is there to

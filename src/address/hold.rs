@@ -5,10 +5,10 @@
 
 use super::around::{Around, keep_others};
 use super::own_routes;
-use super::place::{NoPlace, choose_label, find_place, same_network};
+use super::place::{NoPlace, find_place, same_network};
 use super::spec::Spec;
 use super::survey::Survey;
-use crate::base::wire::route::{Address, DUPLICATE, Existing, Link, NO_DUPLICATE_CHECK, SECONDARY};
+use crate::base::wire::route::{Address, DUPLICATE, Existing, Link, NO_DUPLICATE_CHECK};
 use crate::sys::files::interface_name;
 use crate::sys::netlink::Netlink;
 use std::fmt;
@@ -129,8 +129,9 @@ pub(super) fn seconds(ip: IpAddr, lease: Option<Duration>) -> Result<Option<u32>
 }
 
 /// An interface may have several names; the kernel lists one.
-pub fn as_listed(spec: &Spec) -> Spec {
-    let listed = spec.interface.as_deref().and_then(interface_name);
+pub fn as_listed(spec: &Spec, links: &[Link]) -> Spec {
+    let is_other = |name: &&str| links.iter().all(|link| link.name != *name);
+    let listed = spec.interface.as_deref().filter(is_other).and_then(interface_name);
     Spec {
         interface: listed.or_else(|| spec.interface.clone()),
         ..spec.clone()
@@ -143,9 +144,9 @@ pub fn add(netlink: &mut Netlink, spec: &Spec, lease: Option<Duration>) -> Resul
 }
 
 pub(super) fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duration>) -> Result<Added, Error> {
-    let spec = &as_listed(spec);
     let valid = seconds(spec.ip, lease)?;
     survey.lock();
+    let spec = &as_listed(spec, survey.links()?);
     for unusable in survey.all(spec)?.iter().filter(|h| h.address.flags & DUPLICATE != 0) {
         survey.netlink.delete(&unusable.address)?;
         survey.forget();
@@ -169,14 +170,12 @@ pub(super) fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duratio
             warnings: Vec::new(),
         });
     }
-    let (links, routes) = survey.links_and_routes(spec.ip)?;
+    let (links, routes) = survey.links_and_routes(spec)?;
     let place = find_place(spec, links, routes).map_err(Error::NoPlace)?;
-    let all = survey.addresses(spec.ip)?;
-    let there = || all.iter().filter(|a| a.index == place.link.index);
-    let is_first = there().next().is_none();
+
     let mut warnings = Vec::new();
     let label = if spec.ip.is_ipv4() {
-        let label = choose_label(&place.link.name, spec.label.as_deref(), all);
+        let label = survey.labels()?.choose(&place.link.name, spec.label.as_deref());
         label
             .map_err(|long| {
                 warnings.push(format!(
@@ -188,8 +187,12 @@ pub(super) fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duratio
     } else {
         None
     };
+    let all = survey.addresses(spec.ip)?;
+    let there = || all.iter().filter(|a| a.index == place.link.index);
+    let is_first = there().next().is_none();
     let sibling = there().find(|a| a.prefix == place.prefix && same_network(a.ip, spec.ip, a.prefix));
-    let has_sibling = sibling.is_some();
+    let is_host = place.prefix == if spec.ip.is_ipv4() { 32 } else { 128 };
+    let brings_network = sibling.is_none() && !is_host;
     let held = Held {
         address: Address {
             index: place.link.index,
@@ -208,7 +211,9 @@ pub(super) fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duratio
         link: place.link,
     };
     if spec.ip.is_ipv4() {
-        warnings.extend(keep_others(&held.link.name).err());
+        if survey.keeping.insert(held.link.index) {
+            warnings.extend(keep_others(&held.link.name).err());
+        }
         if is_first && let Err(e) = own_routes::note(survey.netlink, &held.link) {
             warnings.push(format!(
                 "{}: the routes over it cannot be noted ({e}): they go with {} when heartbeat is killed",
@@ -217,9 +222,9 @@ pub(super) fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duratio
         }
     }
     set(survey.netlink, &held, Existing::Refuse)?;
-    match has_sibling && held.link.is_up() {
-        true => survey.addresses(spec.ip)?.push(held.address.clone()),
-        // It brings a route.
+    match !brings_network && held.link.is_up() {
+        true => survey.came(held.address.clone()),
+        // There are new routes.
         false => survey.forget(),
     }
     if !held.link.is_up() {
@@ -250,8 +255,8 @@ pub fn remove(netlink: &mut Netlink, spec: &Spec) -> Result<Vec<Held>, Error> {
 pub(super) fn remove_in(survey: &mut Survey<'_>, spec: &Spec) -> Result<Vec<Held>, Error> {
     let everywhere = survey.all(spec)?;
     for held in &everywhere {
+        let around = Around::of(survey, &held.address)?;
         let netlink = &mut *survey.netlink;
-        let around = Around::of(netlink, &held.address)?;
         match netlink.delete(&held.address) {
             // Its lease ran out in between.
             Err(e) if e.raw_os_error() == Some(EADDRNOTAVAIL) => {}
@@ -262,14 +267,13 @@ pub(super) fn remove_in(survey: &mut Survey<'_>, spec: &Spec) -> Result<Vec<Held
                 source,
             })?,
         }
-        around.put_back(netlink)?;
-        if spec.ip.is_ipv6() || held.address.flags & SECONDARY != 0 {
-            survey
-                .addresses(spec.ip)?
-                .retain(|a| (a.ip, a.index) != (spec.ip, held.link.index));
-        } else {
-            own_routes::forget(netlink, &held.link)?;
-            survey.forget();
+        match around {
+            None => survey.went(&held.address),
+            Some(around) => {
+                around.put_back(netlink)?;
+                own_routes::forget(netlink, &held.link)?;
+                survey.forget();
+            }
         }
     }
     if everywhere.is_empty() {

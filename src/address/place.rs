@@ -3,6 +3,7 @@
 use super::spec::{NAME_MAX, Spec};
 use crate::base::wire::route::{Address, Link, MAIN_TABLE, Route};
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -98,28 +99,39 @@ pub fn find_place(spec: &Spec, links: &[Link], routes: &[Route]) -> Result<Place
     })
 }
 
-/// The label under which `ifconfig` shows the address: the one asked for, or the first free `eth0:N` from 0. `Err` has the
-/// label that would be longer than the kernel allows.
-pub fn choose_label(interface: &str, wanted: Option<&str>, taken: &[Address]) -> Result<String, String> {
-    let label = match wanted {
-        Some(suffix) => format!("{interface}:{suffix}"),
-        None => {
-            let number = |a: &Address| {
-                a.label
-                    .as_ref()?
-                    .strip_prefix(interface)?
-                    .strip_prefix(':')?
-                    .parse::<usize>()
-                    .ok()
-            };
-            let mut used = vec![false; taken.len()];
-            for n in taken.iter().filter_map(number).filter(|n| *n < taken.len()) {
-                used[n] = true;
-            }
-            format!("{interface}:{}", used.iter().take_while(|used| **used).count())
+/// The labels that are taken.
+#[derive(Debug)]
+pub struct Labels {
+    taken: BTreeSet<String>,
+    /// By interface: no number below this one is free.
+    next: BTreeMap<String, usize>,
+}
+
+impl Labels {
+    pub fn of(addresses: &[Address]) -> Self {
+        Self {
+            taken: addresses.iter().filter_map(|a| a.label.clone()).collect(),
+            next: BTreeMap::new(),
         }
-    };
-    if label.len() <= NAME_MAX { Ok(label) } else { Err(label) }
+    }
+
+    /// The label under which `ifconfig` shows the address: the one asked for, or the first free `eth0:N` from 0. `Err` has the
+    /// label that would be longer than the kernel allows.
+    pub fn choose(&mut self, interface: &str, wanted: Option<&str>) -> Result<String, String> {
+        let next = self.next.entry(interface.to_owned()).or_default();
+        let label = match wanted {
+            Some(suffix) => format!("{interface}:{suffix}"),
+            None => loop {
+                let label = format!("{interface}:{next}");
+                *next += 1;
+                if !self.taken.contains(&label) {
+                    break label;
+                }
+            },
+        };
+        self.taken.insert(label.clone());
+        if label.len() <= NAME_MAX { Ok(label) } else { Err(label) }
+    }
 }
 
 #[cfg(test)]
@@ -271,12 +283,15 @@ mod tests {
             ("eth0",            None,             Ok("eth0:1")),
             ("eth1",            None,             Ok("eth1:0")),
             ("eth0",            Some("web"),      Ok("eth0:web")),
+            ("eth0",            Some("3"),        Ok("eth0:3")),
+            ("eth0",            None,             Ok("eth0:4")),
             ("thirteen-char",   None,             Ok("thirteen-char:0")),
             ("fourteen-chars",  None,             Err("fourteen-chars:0")),
             ("eth0",            Some("elevenchars"), Err("eth0:elevenchars")),
         ];
+        let mut labels = Labels::of(&taken);
         for (interface, wanted, expected) in table {
-            let got = choose_label(interface, wanted, &taken);
+            let got = labels.choose(interface, wanted);
             assert_eq!(
                 got,
                 expected.map(str::to_owned).map_err(str::to_owned),

@@ -2,6 +2,7 @@
 
 use crate::base::wire::inet_diag::State;
 use crate::sys::inet_diag::Connections;
+use std::collections::BTreeSet;
 use std::io;
 use std::net::IpAddr;
 
@@ -12,9 +13,17 @@ const MOST: usize = 100_000;
 /// gone, and the client would wait for its timeouts. Says how many there were.
 pub fn reset(ip: IpAddr) -> io::Result<usize> {
     let mut connections = Connections::open()?;
-    let all = connections.of(ip, State::Connected, MOST)?;
+    let all = connections.of(&[ip].into(), State::Connected, MOST)?;
     for connection in &all {
         connections.end(connection)?;
     }
     Ok(all.len())
+}
+
+/// Those of these addresses that are known to have no connection.
+pub(super) fn idle(addresses: &BTreeSet<IpAddr>) -> BTreeSet<IpAddr> {
+    match Connections::open().and_then(|mut c| c.of(addresses, State::Connected, MOST)) {
+        Ok(all) if all.len() < MOST => addresses - &all.iter().map(|c| c.local.ip()).collect(),
+        Ok(_) | Err(_) => BTreeSet::new(),
+    }
 }

@@ -4,6 +4,7 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 /// Why a name was refused.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,7 +32,7 @@ macro_rules! name_type {
     ($(#[$doc:meta])* $type:ident, $what:literal, $max:expr, $clean:expr) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub struct $type(String);
+        pub struct $type(Arc<str>);
 
         impl $type {
             pub fn as_str(&self) -> &str {
@@ -53,7 +54,7 @@ macro_rules! name_type {
                     return bad("it holds a blank or a control character");
                 }
                 let clean: fn(&str) -> String = $clean;
-                Ok(Self(clean(s)))
+                Ok(Self(clean(s).into()))
             }
         }
 
@@ -71,7 +72,7 @@ macro_rules! name_type {
 
         impl PartialEq<str> for $type {
             fn eq(&self, other: &str) -> bool {
-                self.0 == other
+                *self.0 == *other
             }
         }
     };

@@ -3,7 +3,7 @@
 //! * [`ids`]: names and numbers that must not be mixed up; [`time`]: clocks and time words; [`paths`]: where the files are;
 //! * [`msg`]: the messages, and the words of the client API; [`auth`]: signing and checking them;
 //! * [`wire`]: bytes of the kernel and of the network; [`json`]: reading and writing JSON; [`record`]: values as bytes;
-//! * [`secret`]: what must not be shown.
+//! * [`secret`]: what must not be shown; [`spelling`]: what a misspelt word stands for.
 
 pub mod auth;
 pub mod ids;
@@ -12,5 +12,6 @@ pub mod msg;
 pub mod paths;
 pub mod record;
 pub mod secret;
+pub mod spelling;
 pub mod time;
 pub mod wire;

@@ -28,8 +28,12 @@ impl Add<Duration> for Instant {
     type Output = Self;
     /// Rounds the duration up to a millisecond: a timer is never early.
     fn add(self, d: Duration) -> Self {
-        let ms = d.as_nanos().div_ceil(1_000_000);
-        Self(self.0.saturating_add(u64::try_from(ms).unwrap_or(u64::MAX)))
+        let part = u64::from(d.subsec_nanos().div_ceil(1_000_000));
+        Self(
+            self.0
+                .saturating_add(d.as_secs().saturating_mul(1000))
+                .saturating_add(part),
+        )
     }
 }
 

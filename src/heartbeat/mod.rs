@@ -3,16 +3,18 @@
 //!
 //! * [`messaging`], [`groups`], [`api`]: the three parts; [`report`]: their state as it may be shown;
 //! * [`process`]: the processes around this machine; [`media`], [`check`]: its links, its files;
-//! * `notices`: what goes to the scripts of rc.d.
+//! * `news`: what goes to connected programs and the list of changes; `notices`: to the scripts of rc.d.
 //!
 //! Pure. Everything that happens is an [`Event`]; everything to be done is an [`Action`]. The same machine runs in the
 //! daemon (`heartbeat::process::core`), in unit tests and as one of several nodes in the simulator.
 
 pub mod api;
 pub mod check;
+mod event;
 pub mod groups;
 pub mod media;
 pub mod messaging;
+mod news;
 mod notices;
 pub mod process;
 pub mod report;
@@ -22,133 +24,24 @@ mod shown;
 #[cfg(test)]
 mod tests;
 
-use crate::base::auth::Keyring;
-use crate::base::ids::{ClientId, JobId, MediumId, NodeName};
+use crate::base::ids::{ClientId, MediumId, NodeName};
 use crate::base::msg::request::{self, Identity, field};
-use crate::base::msg::{Message, Value, fields};
+use crate::base::msg::{Message, fields};
 use crate::base::time::{Duration, Instant, Now};
-use crate::conf::{HaCf, Haresources};
 use crate::heartbeat::api::order::Order as ClientOrder;
 use crate::heartbeat::api::{Answer, Class, Clients};
 use crate::heartbeat::groups::lease::Found;
 use crate::heartbeat::groups::lookout::AddressEvent;
 use crate::heartbeat::groups::{Groups, Order, Task};
-use crate::heartbeat::messaging::{ClusterEvent, Messaging, NodeStatus, Packet, PacketVerdict, Table, ping};
+use crate::heartbeat::messaging::{ClusterEvent, Messaging, NodeStatus, PacketVerdict, Table};
 use crate::heartbeat::report::findings::Findings;
-use crate::heartbeat::report::logged::Row;
 use crate::heartbeat::report::transitions::{Kind, Transition, Transitions};
 use crate::heartbeat::report::view::{ClientReport, View};
-use crate::scripts::job::Outcome;
+pub use event::{Action, Event};
 use notices::Notices;
 pub use settings::Settings;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::Arc;
-
-#[derive(Clone, Debug)]
-pub enum Event {
-    /// A datagram, or one message of a serial line, as it came.
-    Received {
-        medium: MediumId,
-        bytes: Vec<u8>,
-    },
-    /// A medium cannot be opened, read or written.
-    MediumBroken {
-        medium: MediumId,
-        why: String,
-    },
-    MediumMended {
-        medium: MediumId,
-    },
-    /// From the command FIFO: scripts, hb_standby, hb_takeover.
-    Local {
-        message: Message,
-    },
-    JobEnded {
-        job: JobId,
-        outcome: Outcome,
-    },
-    /// What became of a [`Task::Renew`]. An event for a number answers those before it too.
-    Renewed {
-        number: u64,
-        found: Vec<(String, Found)>,
-    },
-    /// What the lookout has seen.
-    Sighted {
-        seen: AddressEvent,
-    },
-    /// A message of a connected program, the sign-on included.
-    Request {
-        client: ClientId,
-        who: Identity,
-        message: Message,
-    },
-    /// `why` in the words of the API: `EOF`, `badclient`, …
-    ClientGone {
-        client: ClientId,
-        why: &'static str,
-    },
-    /// The line of /proc/loadavg, for the `ld` field.
-    Load {
-        line: String,
-    },
-    /// The files were read again and are good.
-    Reload {
-        cf: Box<HaCf>,
-        haresources: Haresources,
-        keys: Keyring,
-    },
-    /// The state of the programs of `respawn` lines.
-    Programs {
-        clients: Vec<ClientReport>,
-    },
-    /// Files that cannot be written and disks without room: a sentence each.
-    FileFaults {
-        faults: Vec<String>,
-    },
-    /// The problems that only the log tells.
-    Logged {
-        rows: Vec<Row>,
-    },
-    /// The types of message that rc.d has a script for.
-    Scripts {
-        types: Vec<String>,
-    },
-    /// SIGTERM: release everything, tell the peers, end.
-    Stop,
-    /// All that waited in the sockets when this node woke up was read, see [`Daemon::must_catch_up`].
-    CaughtUp,
-    /// `Daemon::deadline()` has come; calling early or twice does nothing.
-    Timer,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Action {
-    /// One whole message on one medium.
-    Send { medium: MediumId, bytes: Arc<[u8]> },
-    /// For the master process.
-    Do(Task),
-    /// To a connected program.
-    Reply { client: ClientId, message: Message },
-    /// Whatever is written to this program is to be followed by this signal; 0 for none.
-    Signal { client: ClientId, pid: u32, signal: u8 },
-    /// This program is to be disconnected (after its replies).
-    DropClient { client: ClientId },
-    /// What should be on disk about the nodes now.
-    RememberNodes { table: Table },
-    /// After a reload: media may have come or gone; open and close to match the new ha.cf.
-    MediaChanged,
-    /// A message or a change that rc.d has a script for.
-    Notice { message: Message },
-    /// The orderly stop is complete; the process may end.
-    Stopped,
-}
-
-impl From<Packet> for Action {
-    fn from(Packet { medium, bytes }: Packet) -> Self {
-        Self::Send { medium, bytes }
-    }
-}
 
 /// The machine. `handle` consumes one event and says what the world must do.
 #[derive(Debug)]
@@ -415,163 +308,6 @@ impl Daemon {
                 .with(fields::INFO, info);
             self.tell_clients(now, &event);
         }
-    }
-
-    /// The list of changes for `cl_status status`.
-    fn note(&mut self, now: Now, up: &ClusterEvent) {
-        let good =
-            |kind, subject: &dyn ToString, text: &str| Transition::good(now.wall, kind, subject.to_string(), text);
-        let bad = |kind, subject: &dyn ToString, text: &str| Transition::bad(now.wall, kind, subject.to_string(), text);
-        let transition = match up {
-            ClusterEvent::Message { .. } | ClusterEvent::Aside { .. } | ClusterEvent::Overdue { .. } => return,
-            // A ping node has one link, which says the same as its status.
-            ClusterEvent::Link { node, .. } if self.messaging.ping_info(node).is_some() => return,
-            ClusterEvent::Status { node, status } => match status {
-                NodeStatus::Dead if self.messaging.ping_info(node).is_some() => {
-                    bad(Kind::Node, node, "does not answer")
-                }
-                NodeStatus::Ping => good(Kind::Node, node, "answers"),
-                NodeStatus::Dead => bad(Kind::Node, node, "is dead"),
-                NodeStatus::Init | NodeStatus::Up => good(Kind::Node, node, "is starting"),
-                NodeStatus::Active => good(Kind::Node, node, "is active"),
-            },
-            ClusterEvent::Returned { node } => bad(
-                Kind::Node,
-                node,
-                "is heard again: the network between us was dead, not the node",
-            ),
-            ClusterEvent::Restarted { node } => good(Kind::Node, node, "was started again"),
-            ClusterEvent::Joined { node } => good(Kind::Node, node, "is a node of the cluster from now on"),
-            ClusterEvent::Left { node } => good(Kind::Node, node, "was removed from the cluster"),
-            ClusterEvent::Link { node, link, up } => {
-                let subject = format!("{link} to {node}");
-                match up {
-                    true => good(Kind::Link, &subject, "is up"),
-                    false => bad(Kind::Link, &subject, "is dead"),
-                }
-            }
-            ClusterEvent::Woke { asleep } => {
-                let text = format!("did nothing for {} ms: suspended or starved", asleep.as_millis());
-                bad(Kind::Node, self.messaging.me(), &text)
-            }
-        };
-        self.transitions.add(transition);
-    }
-
-    fn note_medium(&mut self, now: Now, medium: MediumId, bad: bool, text: String) {
-        let Some((kind, link, _)) = self.messaging.media().nth(medium.0) else {
-            return;
-        };
-        let subject = format!("{kind} {link}");
-        self.transitions.add(Transition {
-            bad,
-            ..Transition::good(now.wall, Kind::Medium, subject, text)
-        });
-    }
-
-    /// What connected programs hear of an event of the message layer.
-    fn publish(&mut self, now: Now, event: ClusterEvent) {
-        let event = match event {
-            ClusterEvent::Message { from, message, .. } if message.kind() == request::QUERY_CSTATUS => {
-                // A flood of questions must not use up our numbers. The node that asked gets no answer and asks again.
-                if from != *self.messaging.me()
-                    && self.messaging.room_for_clients(now) > 0
-                    && let Some(answer) = self.clients.answer_query(&message)
-                {
-                    self.messaging.send(now, answer);
-                }
-                return;
-            }
-            _ if self.clients.is_empty() => {
-                self.changed.clear();
-                return;
-            }
-            event => event,
-        };
-        match event {
-            ClusterEvent::Message { from, message, .. }
-                if from == *self.messaging.me() && !self.is_for_me(&message) => {}
-            ClusterEvent::Message {
-                from,
-                generation,
-                seq,
-                message,
-            } => match message.kind() {
-                request::CLSTAT => self.order.hold(from, generation, seq, message),
-                "status" => {
-                    let news = self.changed.remove(&from);
-                    let answers = match news {
-                        true => self.clients.publish(&message),
-                        false => self.clients.publish_as(Class::NoChange, &message),
-                    };
-                    self.answer(now, answers);
-                }
-                _ => self.tell_clients(now, &message),
-            },
-            ClusterEvent::Status {
-                node,
-                status: NodeStatus::Dead,
-            } => self.tell_status(now, &node, NodeStatus::Dead.as_str()),
-            ClusterEvent::Status { node, .. } => drop(self.changed.insert(node)),
-            ClusterEvent::Link { node, link, up } => {
-                let message = Message::new("ifstat")
-                    .with(fields::NODE, node.as_str())
-                    .with(fields::IFNAME, link.as_str())
-                    .with(fields::STATUS, if up { "up" } else { "dead" });
-                self.tell_clients(now, &message);
-            }
-            ClusterEvent::Left { node } => {
-                let message = Message::new("delnode").with(fields::NODE, node.as_str());
-                self.tell_clients(now, &message);
-            }
-            ClusterEvent::Joined { .. }
-            | ClusterEvent::Returned { .. }
-            | ClusterEvent::Restarted { .. }
-            | ClusterEvent::Woke { .. }
-            | ClusterEvent::Aside { .. }
-            | ClusterEvent::Overdue { .. } => {}
-        }
-    }
-
-    /// Joins and leaves that had to wait for messages before them, and changes of status that no message has told.
-    fn publish_late(&mut self, now: Now) {
-        if !self.order.is_empty() {
-            let messaging = &self.messaging;
-            let ready = self
-                .order
-                .release(|node, generation, seq| messaging.misses_before(node, generation, seq));
-            for message in ready {
-                self.tell_clients(now, &message);
-            }
-        }
-        while let Some(node) = self.changed.pop_first() {
-            if let Some(status) = self.messaging.nodes().iter().find(|n| n.name == node).map(|n| n.status) {
-                self.tell_status(now, &node, status.as_str());
-            }
-        }
-    }
-
-    fn tell_status(&mut self, now: Now, node: &NodeName, status: &str) {
-        let message = match self.messaging.ping_info(node) {
-            // What its echo brought.
-            Some(info) if status == NodeStatus::Ping.as_str() => Message::new(ping::NS_STATUS)
-                .with(fields::STATUS, ping::ALIVE)
-                .with(fields::INFO, info)
-                .with(fields::SRC, node.as_str())
-                .with(fields::TS, Value::hex(now.wall.0)),
-            ping_info => {
-                let notice = Message::new("status")
-                    .with(fields::SEQ, "1")
-                    .with(fields::TS, Value::hex(now.wall.0))
-                    .with(fields::SRC, node.as_str())
-                    .with(fields::STATUS, status);
-                match ping_info {
-                    Some(_) => notice.with(fields::INFO, ping::ALIVE),
-                    None => notice,
-                }
-            }
-        };
-        self.tell_clients(now, &message);
     }
 
     fn is_for_me(&self, message: &Message) -> bool {

@@ -4,6 +4,7 @@ use super::*;
 use crate::base::ids::Generation;
 use crate::base::msg::request;
 use crate::base::time::{Duration, Wall};
+use crate::conf::Haresources;
 use crate::conf::{authkeys, ha_cf};
 use std::path::Path;
 

@@ -52,6 +52,22 @@ pub struct Outcome {
     pub took: Duration,
 }
 
+impl Outcome {
+    /// For work that a daemon has done in the place of a script: the lines that the script would have got.
+    pub fn log_as_script(&self, title: &str, script: &std::path::Path, arguments: &str) {
+        let Exit::Code(code) = self.exit else { return };
+        for line in self.output.lines() {
+            log::info!("{title}: {line}");
+        }
+        let level = if code == 0 { log::Level::Info } else { log::Level::Warn };
+        let (script, took) = (script.display(), self.took.as_secs_f32());
+        log::log!(
+            level,
+            "{title}: {script} {arguments}: exit code {code} after {took:.3} s"
+        );
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FenceVerb {
     /// Its output is the list of nodes that the device can reset.

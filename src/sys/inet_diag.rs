@@ -5,6 +5,7 @@ use crate::base::wire::inet_diag::{self, Connection, State, families};
 use crate::base::wire::netlink::{DONE, ERROR, messages};
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, SockProtocol, send};
+use std::collections::BTreeSet;
 use std::io;
 use std::net::IpAddr;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
@@ -22,15 +23,17 @@ impl Connections {
         Ok(Self { fd, sequence: 0 })
     }
 
-    /// The connections whose local end is `ip`, at most `most` of them. Everybody may ask.
-    pub fn of(&mut self, ip: IpAddr, state: State, most: usize) -> io::Result<Vec<Connection>> {
+    /// The connections whose local end is one of `addresses`, at most `most` of them. Everybody may ask. The kernel walks
+    /// its whole table for each question, so one is put for all.
+    pub fn of(&mut self, addresses: &BTreeSet<IpAddr>, state: State, most: usize) -> io::Result<Vec<Connection>> {
         let mut found = Vec::new();
-        let mut answers = false;
-        for family in families(ip) {
+        let mut answers = addresses.is_empty();
+        let questions = inet_diag::networks(addresses).flat_map(|net| families(net.0).iter().map(move |f| (f, net)));
+        for (family, network) in questions {
             let result = self.ask(
-                |sequence| inet_diag::list(sequence, *family, ip, state),
+                |sequence| inet_diag::list(sequence, *family, network, state),
                 |connection| {
-                    if found.len() < most {
+                    if found.len() < most && addresses.contains(&connection.local.ip()) {
                         found.push(connection);
                     }
                 },
@@ -120,7 +123,9 @@ mod tests {
             let mut client = TcpStream::connect((ip, port)).expect("connected");
             let (_server, _) = listener.accept().expect("accepted");
             let mut connections = Connections::open().expect("everybody may ask");
-            let found = connections.of(ip, State::Established, 10_000).expect("listed");
+            let found = connections
+                .of(&[ip].into(), State::Established, 10_000)
+                .expect("listed");
             let client_end = client.local_addr().expect("connected");
             let ours = found
                 .iter()

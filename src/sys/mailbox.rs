@@ -1,7 +1,7 @@
 //! State that one thread leaves for another: a mutex with its condition variable.
 
 use crate::base::time::Duration;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError, TryLockError};
 
 /// Code that holds the lock must not panic half-way: the state counts as whole even if a thread died with it.
 #[derive(Debug, Default)]
@@ -13,6 +13,15 @@ pub struct Mailbox<T> {
 impl<T> Mailbox<T> {
     pub fn lock(&self) -> MutexGuard<'_, T> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// `None` while another thread has it. For a thread that must not wait for one of a lower priority.
+    pub fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
+        match self.state.try_lock() {
+            Ok(state) => Some(state),
+            Err(TryLockError::Poisoned(e)) => Some(e.into_inner()),
+            Err(TryLockError::WouldBlock) => None,
+        }
     }
 
     /// Changes the state and wakes all waiting threads.

@@ -190,17 +190,26 @@ pub fn lock_memory() -> io::Result<()> {
     Ok(())
 }
 
-/// Takes out of memory what of this program is needed no more; says where it was. Should it be needed after all, it is read
-/// anew.
+/// Takes out of memory what of this program and its libraries is needed no more; says where it was. Should it be needed
+/// after all, it is read anew.
 pub fn forget_idle() -> Vec<Range<usize>> {
     let program = std::fs::read_link("/proc/self/exe").unwrap_or_default();
     let program = program.to_string_lossy();
-    let sections = super::sections::idle();
+
     let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
     let mut idle = Vec::new();
-    for file in maps.lines().filter_map(file_mapping) {
-        if file.path == program && !file.is_changed {
-            idle.extend(sections.iter().filter_map(|section| file.pages_of(section)));
+    let files: Vec<_> = maps
+        .lines()
+        .filter_map(file_mapping)
+        .filter(|file| !file.is_changed)
+        .collect();
+    for parts in files.chunk_by(|a, b| a.path == b.path) {
+        let sections = match parts[0].path {
+            path if path == program => super::sections::of_program(),
+            path => super::sections::of_library(path),
+        };
+        for part in parts {
+            idle.extend(sections.iter().filter_map(|section| part.pages_of(section)));
         }
     }
     for range in &idle {
@@ -265,7 +274,7 @@ fn lock_whole(range: Range<usize>) -> bool {
 
 /// A panic of the first thread ends this process at once, as `panic = "abort"` does, but without a core file, whose disk
 /// may hang. Unwinding would read tables that are not locked in memory, and the process that waits for this one would wait
-/// for them. `tell` logs the panic. Other threads end alone.
+/// for them. `tell` logs the panic. Other threads end alone, except in the profile `dist`, which does not unwind.
 pub fn end_when_panicking(tell: impl Fn(&str) + Send + Sync + 'static) {
     const EXIT_CODE: libc::c_int = 101;
     let usual = std::panic::take_hook();

@@ -1,4 +1,4 @@
-//! The parts of this program's file that are read only when it is loaded, and those that are read only when a panic unwinds
+//! The parts of a program's files that are read only when it is loaded, and those that are read only when a panic unwinds
 //! the stack. In a daemon that ends at once when it panics neither need be in memory: they are a quarter of the program.
 
 use std::fs::File;
@@ -24,12 +24,21 @@ fn number(bytes: &[u8], at: usize, length: usize) -> Option<u64> {
 }
 
 /// Their places in the file. Empty for a file without a list of sections, and for one that is not 64-bit little-endian.
-pub fn idle() -> Vec<Range<u64>> {
-    let found = File::open("/proc/self/exe").and_then(|file| of(&file));
+pub fn of_program() -> Vec<Range<u64>> {
+    places("/proc/self/exe", &[&LOADING[..], &UNWINDING].concat())
+}
+
+/// A library may still bind its calls long after it was loaded.
+pub fn of_library(path: &str) -> Vec<Range<u64>> {
+    places(path, &UNWINDING)
+}
+
+fn places(path: &str, idle: &[&str]) -> Vec<Range<u64>> {
+    let found = File::open(path).and_then(|file| of(&file, idle));
     found.unwrap_or_default()
 }
 
-fn of(file: &File) -> io::Result<Vec<Range<u64>>> {
+fn of(file: &File, idle: &[&str]) -> io::Result<Vec<Range<u64>>> {
     let none = || io::Error::from(io::ErrorKind::InvalidData);
     let mut header = [0; HEADER];
     file.read_exact_at(&mut header, 0)?;
@@ -57,7 +66,7 @@ fn of(file: &File) -> io::Result<Vec<Range<u64>>> {
     let is_idle = |section: &&&[u8]| {
         let name = number(section, 0, 4).and_then(|at| text.get(at as usize..));
         let name = name.and_then(|n| n.split(|b| *b == 0).next()).unwrap_or_default();
-        LOADING.iter().chain(&UNWINDING).any(|idle| idle.as_bytes() == name)
+        idle.iter().any(|idle| idle.as_bytes() == name)
     };
     Ok(sections.iter().filter(is_idle).filter_map(|s| place(s)).collect())
 }
@@ -68,7 +77,7 @@ mod tests {
 
     #[test]
     fn tables_of_this_program_are_found_and_nothing_else() {
-        let idle = idle();
+        let idle = of_program();
         assert!(idle.len() >= 2, "{idle:?}");
         let length = std::fs::metadata("/proc/self/exe").unwrap().len();
         assert!(idle.iter().all(|r| r.start < r.end && r.end <= length), "{idle:?}");
@@ -98,7 +107,7 @@ mod tests {
         far.truncate(HEADER + 10);
         for bytes in [&b"#!/bin/sh\n"[..], &short, &no_sections, &far] {
             std::fs::write(&path, bytes).unwrap();
-            let found = of(&File::open(&path).unwrap());
+            let found = of(&File::open(&path).unwrap(), &UNWINDING);
             assert!(found.is_err(), "{bytes:?} {found:?}");
         }
         std::fs::remove_file(&path).unwrap();

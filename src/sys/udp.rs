@@ -242,8 +242,8 @@ pub fn stamp_receipt(fd: BorrowedFd<'_>) -> io::Result<()> {
     Ok(setsockopt(&fd, sockopt::ReceiveTimestampns, &true)?)
 }
 
-/// Reads up to `limit` datagrams into the room; how many. None waiting is the error `WouldBlock`.
-pub fn receive(fd: BorrowedFd<'_>, room: &mut Room, limit: usize) -> io::Result<usize> {
+/// Reads up to `limit` datagrams into the room; whether more may wait. None waiting is the error `WouldBlock`.
+pub fn receive(fd: BorrowedFd<'_>, room: &mut Room, limit: usize) -> io::Result<bool> {
     room.got.clear();
     let count = limit.min(PLACES);
     // SAFETY: plain numbers and null pointers, for which zero is a value.
@@ -284,7 +284,7 @@ pub fn receive(fd: BorrowedFd<'_>, room: &mut Room, limit: usize) -> io::Result<
             stamp: stamp_of(&header.msg_hdr),
         });
     }
-    Ok(got)
+    Ok(got == count)
 }
 
 fn address_of(name: &libc::sockaddr_storage) -> Option<IpAddr> {

@@ -326,11 +326,11 @@ fn nodes_that_are_not_one_cluster_say_why_in_the_first_lines() {
                         "hostname hello; echo $(($(date +%s) + 1000)) >$HA_VARLIB/hb_generation",
                     )
                 },
-                // The one with the higher generation takes the other's packets for recordings of its own earlier start.
+
                 later: NOTHING,
                 says: &[
                     ("hello", "another machine sends as node hello"),
-                    ("web", "address 10.77.0.100 is also on another machine"),
+                    ("web", "another machine sends as node hello"),
                 ],
             },
             Mistake {

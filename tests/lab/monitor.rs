@@ -28,7 +28,7 @@ fn make(test: &str, setup: Setup, monitors: &str) -> Option<Cluster> {
         ..setup
     };
     let c = setup.make(test)?;
-    for node in NODES {
+    for node in &setup.nodes {
         let text = monitors.replace("DIR", &c.lab.files(node).state().display().to_string());
         c.lab.write(node, "ha.d/monitors", &text).expect("written");
     }
@@ -46,9 +46,9 @@ fn start(c: &Cluster) {
     }
 }
 
-/// Puts a resource script for nginx on both nodes: it serves the name of its node, and notes its calls like a recorder.
-fn nginx(c: &Cluster) {
-    for node in NODES {
+/// Puts a resource script for nginx on these nodes: it serves the name of its node, and notes its calls like a recorder.
+fn nginx(c: &Cluster, nodes: &[&str]) {
+    for node in nodes {
         let (state, run) = (c.lab.files(node).state(), c.lab.files(node).run());
         let (state, run) = (state.display(), run.display());
         let conf = format!(
@@ -131,7 +131,7 @@ fn s4_01_nginx_that_died_is_restarted_in_place_and_one_that_cannot_start_moves_t
                  10.77.0.100 http every=500ms timeout=10s expect=200 http://10.77.0.100/\n\
                  10.77.0.100 repair restarts=3 within=600s grace=200ms\n";
     let Some(c) = make("s4-01", setup, lines) else { return };
-    nginx(&c);
+    nginx(&c, &NODES);
     start(&c);
     let watcher = c.watch(VIP);
     c.wait_owner(&watcher, "hello", 0);
@@ -377,10 +377,15 @@ fn a_broken_nginx_on_the_standby_is_not_given_the_page_until_it_is_mended() {
     }
     let line =
         "10.77.0.100 script every=500ms timeout=10s on=standby /usr/sbin/nginx -t -e DIR/nginx.log -c DIR/nginx.conf\n";
-    let Some(c) = make("broken-standby", Setup::haresources("hello 10.77.0.100 nginx\n"), line) else {
+    let nodes = ["hello", "web", "db"];
+    let setup = Setup {
+        nodes: nodes.to_vec(),
+        ..Setup::haresources("hello 10.77.0.100 nginx\n")
+    };
+    let Some(c) = make("broken-standby", setup, line) else {
         return;
     };
-    nginx(&c);
+    nginx(&c, &nodes);
     break_nginx(&c, "hello", true);
     c.start("web");
     c.wait("web serves the page", || page(&c) == "web");
@@ -389,6 +394,18 @@ fn a_broken_nginx_on_the_standby_is_not_given_the_page_until_it_is_mended() {
     c.wait("web knows it", || failed(&c, "web") == ["hello"]);
     assert_eq!(c.run("web", &["hb_standby"]).code, Some(1));
     assert_eq!((page(&c), c.calls("hello")), ("web".to_owned(), vec![]));
+    c.start("db");
+    c.wait_log("db", "this node is ready for it again");
+    c.wait("web knows it", || failed(&c, "web") == ["hello"]);
+    c.stop("web");
+    c.wait("an orderly stop passes hello by", || page(&c) == "db");
+    assert_eq!(c.calls("hello"), [""; 0]);
     break_nginx(&c, "hello", false);
+    let mended = std::time::Instant::now();
+    c.wait_log("hello", "this node is ready for it again");
+    println!(
+        "ready {:?} after it was mended, at an interval of 500 ms",
+        mended.elapsed()
+    );
     c.wait("the page is at home", || page(&c) == "hello");
 }

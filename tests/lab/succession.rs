@@ -393,3 +393,15 @@ esac
     c.stable(&["hello", "web"]);
     assert_eq!(c.owners("web", "10.77.0.100"), ["hello"]);
 }
+
+/// Monitoring counts processes by their name, and scripts end them by it.
+#[test]
+fn every_process_is_called_heartbeat() {
+    let Some(c) = Setup::default().started("names") else {
+        return;
+    };
+    for title in [MASTER, CORE, HEIR, LOOKOUT] {
+        let name = c.shell("hello", &format!("cat /proc/{}/comm", c.processes("hello", title)[0]));
+        assert_eq!(name.out, "heartbeat\n", "{title}");
+    }
+}

@@ -2,7 +2,7 @@
 //!
 //! `cargo test --release --test sim -- --ignored --nocapture a_hundred_thousand`
 //!
-//! (`SIM_COUNT` and `SIM_FIRST` say how many and from which on, `SIM_KIND` which of them, `SIM_ENOUGH` how many may fail.) What fails is made smaller and printed as one line, with
+//! (`SIM_COUNT` and `SIM_FIRST` say how many and from which on, `SIM_KIND` makes all of one kind, `SIM_ENOUGH` how many may fail.) What fails is made smaller and printed as one line, with
 //! which it can be played again, with the log of the daemons when `SIM_LOG` is set:
 //!
 //! `SIM_SCHEDULE='17 3 fenced: 4 7/2' cargo test --release --test sim -- --ignored --nocapture one_schedule`
@@ -28,9 +28,16 @@ fn schedules_that_once_failed_pass() {
         ("73427 2 fenced: 2 5/6 7 8/6", "the same, by hb_takeover on both"),
         ("88345 4 fenced: 0 1/4 2/6", "what a node handed to a third one before it was fenced, unheard, was started again"),
         ("35767 5 fenced: 1/2 2/6", "the same; nobody had heard the third node yet"),
+        ("20765 5 fenced: 1/6 2/6 3/6 4/2 5 6/6 7 9/4", "a node that became active behind a fresh cut was no longer waited for: both started"),
+        ("75926 3 fenced", "a node that was cut off before it had told what it has counted as empty a second before it counted as dead"),
         ("29580 7 anything: 1 5/1", "a node that woke up asked once a packet for what it had missed, and could not be heard: a storm"),
         ("77034 2 classic: 6 8/2", "that a classic begins to release was said late, after newer news, and not believed"),
         ("45834 2 classic: 2 3/6 4 6/1 7/6", "a classic that was asked twice released twice, and then said that it had what it had not"),
+        ("45834 2 classic: 0/1 1 2 4 6/1 7/6 9/2", "a classic whose failback was lost said for ever that it had what it had given"),
+        ("45834 2 classic", "the same; it was given up during its next failback, and won the conflict after that"),
+        ("1248 2 classic: 9/1 10/6", "a classic that was stuck in a move was asked for a failback without end"),
+        ("998 2 classic", "we stopped while a classic released a group for us: it took over what it was stopping"),
+        ("95884 2 classic: 0/6 1 3 4/1 5/6 6/6 7 8 9", "that a classic had its own groups came late, after mach_down, and was not believed: two owners"),
         ("16474 2 classic: 3 4 5/6 6 7 8/6", "a classic that asked to give while we did was kept waiting, and said for ever that it had all"),
         ("27944 2 classic: 0 3/6 4/6 5 7 8/1 9 11 12", "failed at the first release"),
         ("51974 2 classic: 0/1 2/1 3 6 7 8/2 9/6", "failed at the first release"),
@@ -59,8 +66,8 @@ fn play(numbers: std::ops::Range<u64>, only: Option<Kind>, enough: usize) -> Vec
             if n.is_multiple_of(1000) && n > numbers.start {
                 eprintln!("{n} schedules were begun");
             }
-            let schedule = Schedule::number(n);
-            if only.is_none_or(|kind| kind == schedule.kind) && schedule.play().is_err() {
+            let schedule = only.map_or_else(|| Schedule::number(n), |kind| Schedule::of_kind(n, kind));
+            if schedule.play().is_err() {
                 let small = schedule.shrunk(|s| s.play().is_err());
                 let why = small.play().err().unwrap_or_default();
                 eprintln!(
@@ -81,6 +88,12 @@ fn play(numbers: std::ops::Range<u64>, only: Option<Kind>, enough: usize) -> Vec
 #[test]
 fn no_promise_is_broken_in_two_thousand_schedules() {
     let bad = play(0..2000, None, 1);
+    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+}
+
+#[test]
+fn no_promise_is_broken_with_short_leases() {
+    let bad = play(0..300, Some(Kind::Fast), 1);
     assert!(bad.is_empty(), "{}", bad.join("\n\n"));
 }
 
@@ -121,7 +134,7 @@ fn a_hundred_thousand_schedules() {
     let first = number("SIM_FIRST", 0);
     let count = number("SIM_COUNT", 100_000);
     let only = std::env::var("SIM_KIND").ok();
-    let only = only.map(|word| Kind::parse(&word).expect("SIM_KIND is anything, planned, fenced or classic"));
+    let only = only.map(|word| Kind::parse(&word).expect("SIM_KIND is anything, planned, fenced, classic or fast"));
     let bad = play(first..first + count, only, number("SIM_ENOUGH", 20) as usize);
     assert!(bad.is_empty(), "{}", bad.join("\n\n"));
     eprintln!("{count} schedules, all promises kept");

@@ -3,6 +3,7 @@
 use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
 use ha::base::time::Duration;
+use ha::heartbeat::groups::Set;
 
 /// So often is looked at who has the address.
 const LOOK: Duration = Duration::from_millis(10);
@@ -129,5 +130,22 @@ fn an_address_that_is_deleted_again_and_again_goes_to_another_node_whoever_notic
         });
         run(&mut sim, Duration::from_secs(20));
         assert_eq!(sim.owners(0), [1], "the sixth in a minute; seen by the lookout: {seen}");
+    }
+}
+
+/// It has addresses from its first moment, and so may beat in step with its peer before it has had a timer.
+#[test]
+fn a_daemon_that_replaces_another_during_a_move_becomes_active() {
+    for millis in (0..450).step_by(10) {
+        let mut config = Config::fast(2);
+        config.groups.truncate(1);
+        let mut sim = Sim::started(millis, config);
+        run(&mut sim, Duration::from_millis(10_000 + millis));
+        sim.fault(Fault::Standby(0, Set::ALL));
+        run(&mut sim, Duration::from_millis(5));
+        let back_after = Duration::from_millis(5);
+        sim.fault(Fault::DaemonDies { node: 0, back_after });
+        run(&mut sim, Duration::from_secs(5));
+        sim.check_settled().unwrap_or_else(|why| panic!("{why}"));
     }
 }

@@ -107,7 +107,7 @@ impl Keyring {
     /// lets no such ring pass).
     pub fn sign(&self, bytes: &[u8]) -> Option<String> {
         let key = self.keys.get(&self.active)?;
-        Some(format!("{} {}", self.active, key.sign(bytes)))
+        Some([&self.active.to_string(), " ", &key.sign(bytes)].concat())
     }
 
     /// Tokens for `bytes` with every key but the active one, separated by blanks; `None` when there is no other key.

@@ -5,7 +5,7 @@
 //! the key that `auth` names there, and needs to believe no other one. A key that was left in the file opens no door.
 
 use super::{Keyring, Method, Refusal};
-use crate::base::msg::{Message, classic, fields, netstring};
+use crate::base::msg::{Field, Message, classic, fields, netstring};
 use std::borrow::Cow;
 
 /// Ours: the signatures with the keys that do not sign, `NUM HEX` each. They cover what the classic signature covers, but
@@ -28,7 +28,8 @@ pub struct Opened {
 pub fn seal_netstring(message: &Message, keys: &Keyring, inner: bool) -> Vec<u8> {
     let message = with_others(message, keys);
     let mut packet = if inner {
-        netstring::encode(&with_auth(&message, keys))
+        let others = message.fields().iter().filter(|f| f.name != fields::AUTH);
+        netstring::encode_fields(others.chain(&auth_field(&message, keys)))
     } else {
         netstring::encode(&message)
     };
@@ -40,7 +41,12 @@ pub fn seal_netstring(message: &Message, keys: &Keyring, inner: bool) -> Vec<u8>
 
 /// Classic text with its `auth` field last.
 pub fn seal_classic(message: &Message, keys: &Keyring) -> Vec<u8> {
-    classic::encode(&with_auth(&with_others(message, keys), keys))
+    let mut message = with_others(message, keys).into_owned();
+    message.remove(fields::AUTH);
+    if let Some(Field { name, value }) = auth_field(&message, keys) {
+        message.push(name, value);
+    }
+    classic::encode(&message)
 }
 
 /// Adds the signatures with the keys that do not sign, where there are such.
@@ -57,13 +63,11 @@ fn with_others<'a>(message: &'a Message, keys: &Keyring) -> Cow<'a, Message> {
     Cow::Owned(message)
 }
 
-fn with_auth(message: &Message, keys: &Keyring) -> Message {
-    let mut message = message.clone();
-    message.remove(fields::AUTH);
-    if let Some(token) = keys.sign(&classic::signed_part(&message)) {
-        message.push(fields::AUTH, token);
-    }
-    message
+fn auth_field(message: &Message, keys: &Keyring) -> Option<Field> {
+    Some(Field {
+        name: fields::AUTH.into(),
+        value: keys.sign(&classic::signed_part(message))?.into(),
+    })
 }
 
 /// Reads and checks a packet of either form. The message has no field of signatures any more: they have done their work.

@@ -9,7 +9,7 @@ use super::{Field, Message, MsgError, Value};
 const START: &[u8] = b"###\n";
 const END: &[u8] = b"%%%\n";
 /// Room for a message that tells claims, with its signature.
-const USUAL: usize = 480;
+pub(super) const USUAL: usize = 480;
 
 /// A netstring datagram taken apart.
 #[derive(Debug)]
@@ -31,9 +31,14 @@ pub struct Frame<'a> {
 
 /// `###\n` … `%%%\n`, without signature.
 pub fn encode(message: &Message) -> Vec<u8> {
+    encode_fields(message.fields().iter())
+}
+
+/// The same for fields that are not in one message.
+pub(crate) fn encode_fields<'a>(fields: impl Iterator<Item = &'a Field>) -> Vec<u8> {
     let mut out = Vec::with_capacity(USUAL);
     out.extend_from_slice(START);
-    for Field { name, value } in message.fields() {
+    for Field { name, value } in fields {
         let (kind, value): (&[u8], &[u8]) = match value {
             Value::Text(text) => (b"(0)", text),
             Value::Binary(bytes) => (b"(1)", bytes),

@@ -1,6 +1,7 @@
 //! The kernel's list of TCP connections, and the order to end one (sock_diag(7)).
 
 use super::netlink::{ACK, DUMP, Malformed, Message, REQUEST, Request};
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 const BY_FAMILY: u16 = 20;
@@ -43,8 +44,22 @@ pub fn families(ip: IpAddr) -> &'static [u8] {
     }
 }
 
-/// Lists the connections whose local end is `ip`; the kernel leaves out the others.
-pub fn list(sequence: u32, family: u8, ip: IpAddr, state: State) -> Vec<u8> {
+/// The smallest network of IPv4 and that of IPv6 that have all of these addresses.
+pub fn networks(addresses: &BTreeSet<IpAddr>) -> impl Iterator<Item = (IpAddr, u8)> {
+    [false, true].into_iter().filter_map(|v6| {
+        let mut all = addresses.iter().copied().filter(|ip| ip.is_ipv6() == v6);
+        let first = all.next()?;
+        let bits = match (first, all.next_back().unwrap_or(first)) {
+            (IpAddr::V4(a), IpAddr::V4(b)) => (a.to_bits() ^ b.to_bits()).leading_zeros(),
+            (IpAddr::V6(a), IpAddr::V6(b)) => (a.to_bits() ^ b.to_bits()).leading_zeros(),
+            _ => 0,
+        };
+        Some((first, bits as u8))
+    })
+}
+
+/// Lists the connections whose local end begins with the first `bits` of `ip`; the kernel leaves out the others.
+pub fn list(sequence: u32, family: u8, (ip, bits): (IpAddr, u8), state: State) -> Vec<u8> {
     let states = match state {
         State::Established => ESTABLISHED,
         State::Connected => CONNECTED,
@@ -52,9 +67,9 @@ pub fn list(sequence: u32, family: u8, ip: IpAddr, state: State) -> Vec<u8> {
     let mut head = vec![family, TCP, 0, 0];
     head.extend(states.to_ne_bytes());
     head.extend([0; NAME]);
-    let (kind, bits, address) = match ip {
-        IpAddr::V4(ip) => (INET, 32, ip.octets().to_vec()),
-        IpAddr::V6(ip) => (INET6, 128, ip.octets().to_vec()),
+    let (kind, address) = match ip {
+        IpAddr::V4(ip) => (INET, ip.octets().to_vec()),
+        IpAddr::V6(ip) => (INET6, ip.octets().to_vec()),
     };
     // One test of its own length; behind it is "yes", four bytes further "no". Port -1 is any.
     let length = 12 + address.len();
@@ -109,10 +124,24 @@ mod tests {
     use crate::base::wire::netlink::messages;
     use proptest::prelude::*;
 
+    #[test]
+    fn addresses_are_asked_for_by_the_network_that_they_share() {
+        let table: [(&str, &[u8]); 4] = [
+            ("", &[]),
+            ("10.0.0.1", &[32]),
+            ("10.0.1.1 10.0.0.9 10.0.0.1", &[23]),
+            ("10.0.0.1 192.0.2.1 ::2 ::3", &[0, 127]),
+        ];
+        for (text, want) in table {
+            let all = text.split_whitespace().map(|ip| ip.parse().unwrap()).collect();
+            assert_eq!(networks(&all).map(|(_, bits)| bits).collect::<Vec<_>>(), want, "{text}");
+        }
+    }
+
     #[cfg(target_endian = "little")]
     #[test]
     fn a_question_byte_by_byte() {
-        let bytes = list(3, INET, Ipv4Addr::new(10, 66, 0, 240).into(), State::Established);
+        let bytes = list(3, INET, (Ipv4Addr::new(10, 66, 0, 240).into(), 32), State::Established);
         #[rustfmt::skip]
         let expected = [
             92, 0, 0, 0,  20, 0,  1, 3,  3, 0, 0, 0,  0, 0, 0, 0,

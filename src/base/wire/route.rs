@@ -153,7 +153,7 @@ pub struct Route {
 }
 
 /// An address or a route as the kernel has listed it, to be set again as it was.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Stored {
     kind: u16,
     body: Vec<u8>,

@@ -1,5 +1,6 @@
 //! Every directive that heartbeat 3.0.6 knows, and ours.
 
+use crate::base::spelling::distance;
 /// How the rest of a line is read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Shape {
@@ -136,22 +137,6 @@ pub(super) fn unknown(word: &str) -> String {
         Some((_, d)) => format!("\"{shown}\" is not a directive: did you mean `{}`?", d.usage),
         None => format!("\"{shown}\" is not a directive: ha.cf(5) lists them; remove the line or put # before it"),
     }
-}
-
-/// Letters to insert, delete or exchange to get from one word to the other.
-fn distance(a: &str, b: &str) -> usize {
-    let (a, b): (Vec<char>, Vec<char>) = (a.chars().take(60).collect(), b.chars().collect());
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, ca) in a.iter().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, cb) in b.iter().enumerate() {
-            let replaced = diagonal + usize::from(ca != cb);
-            diagonal = row[j + 1];
-            row[j + 1] = replaced.min(diagonal + 1).min(row[j] + 1);
-        }
-    }
-    row[b.len()]
 }
 
 #[cfg(test)]

@@ -45,6 +45,10 @@ pub fn run(args: &[String], out: &mut dyn Write) -> u8 {
         ["-h" | "--help"] => return u8::from(out.write_all(USAGE.as_bytes()).is_err()),
         [verb @ ("start" | "stop" | "status")] => ("all", verb),
         [name, verb @ ("start" | "stop" | "status")] => (name, verb),
+        [_, _, .., verb @ ("start" | "stop" | "status")] => {
+            wrong_arguments(verb, "more than one resource: write drbddisk::RESOURCE for each", out);
+            return 1;
+        }
         _ => {
             let _ = out.write_all(USAGE.as_bytes());
             return 1;
@@ -59,7 +63,10 @@ pub fn run(args: &[String], out: &mut dyn Write) -> u8 {
         // A machine without drbd-utils runs no DRBD.
         Err(_) if verb == "stop" && !look::is_loaded() => return 0,
         Err(why) => {
-            say(out, &format!("ERROR: {why}"));
+            match name {
+                "all" => say(out, &format!("ERROR: {why}")),
+                _ => wrong_arguments(verb, &why, out),
+            }
             return if verb == "status" { NOT_KNOWN } else { 1 };
         }
         Ok(resources) => resources,
@@ -71,6 +78,14 @@ pub fn run(args: &[String], out: &mut dyn Write) -> u8 {
         _ => status(r, out),
     });
     each.collect::<Vec<_>>().into_iter().max().unwrap_or(0)
+}
+
+/// No start takes these arguments. Unless `status` says so, the stop that fails leaves the group stuck.
+fn wrong_arguments(verb: &str, why: &str, out: &mut dyn Write) {
+    if verb == "status" {
+        say(out, "stopped");
+    }
+    say(out, &format!("ERROR: {why}"));
 }
 
 fn say(out: &mut dyn Write, line: &str) {
@@ -223,6 +238,27 @@ fn status(resource: &DrbdName, out: &mut dyn Write) -> u8 {
             // The word "running" is in it: heartbeat must take it for running.
             say(out, "cannot determine status, may be running (Unknown)");
             NOT_KNOWN
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scripts::status::says_stopped;
+
+    #[test]
+    fn what_no_start_takes_is_refused_and_counts_as_stopped() {
+        for arguments in ["r0 r1", "r0;r1"] {
+            let ran = |verb: &str| {
+                let words: Vec<String> = arguments.split(' ').chain([verb]).map(str::to_owned).collect();
+                let mut out = Vec::new();
+                (run(&words, &mut out), String::from_utf8(out).unwrap())
+            };
+            let (code, said) = ran("start");
+            assert!(code == 1 && said.starts_with("ERROR: "), "{arguments}: {said}");
+            let (code, said) = ran("status");
+            assert!(says_stopped(code.into(), &said), "{arguments}: {said}");
         }
     }
 }

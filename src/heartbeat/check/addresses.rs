@@ -7,7 +7,8 @@ use super::read::complain;
 use crate::address::place::{NoPlace, find_place};
 use crate::address::{Spec, as_listed};
 use crate::base::wire::route::{Address, Family, Link, Route};
-use crate::conf::{Complaint, HaCf, Haresources, MediumKind, Severity};
+use crate::conf::{Complaint, HaCf, Haresources, MediumKind, ResourceSpec, Severity};
+use crate::heartbeat::groups::group::ADDRESS_SCRIPTS;
 use crate::ipc::pid_file;
 use crate::sys::netlink::Netlink;
 use std::io;
@@ -167,20 +168,32 @@ fn misused_on(files: &Files, cf: &HaCf, groups: &Haresources, machine: &Machine)
         );
         complain(&mut all, &files.ha_cf, line, Severity::Warning, message);
     }
-    if !machine.links.is_empty() {
-        for (line, resource) in resources.filter(|(_, r)| r.script.starts_with("IP") && r.script != "IPsrcaddr") {
-            let spec = resource.args.first().and_then(|word| word.parse::<Spec>().ok());
-            if let Some(Err(why)) = spec.map(|spec| find_place(&as_listed(&spec), &machine.links, &machine.routes)) {
-                let what = match why {
-                    NoPlace::UnknownInterface(name) => format!("there is no interface {name} on this machine"),
-                    NoPlace::NoRoute(_) | NoPlace::NoRouteOn { .. } => why.to_string(),
-                };
-                let message = format!("{}: cannot be set here: {what}", resource.name);
-                complain(&mut all, &files.haresources, line, Severity::Warning, message);
-            }
+    for (line, resource) in resources.filter(|(_, r)| ADDRESS_SCRIPTS.contains(&r.script.as_str())) {
+        if let Err(why) = try_to_place(resource, machine) {
+            let message = format!("{}: cannot be set here: {why}", resource.name);
+            complain(&mut all, &files.haresources, line, Severity::Warning, message);
         }
     }
     all
+}
+
+/// What a start would refuse.
+fn try_to_place(resource: &ResourceSpec, machine: &Machine) -> Result<(), String> {
+    let [word] = &resource.args[..] else {
+        return Err(format!(
+            "one argument is wanted: write {}::ADDRESS/MASK/INTERFACE",
+            resource.script
+        ));
+    };
+    let spec = word.parse::<Spec>().map_err(|e| e.to_string())?;
+    if machine.links.is_empty() {
+        return Ok(());
+    }
+    match find_place(&as_listed(&spec, &machine.links), &machine.links, &machine.routes) {
+        Ok(_) => Ok(()),
+        Err(NoPlace::UnknownInterface(name)) => Err(format!("there is no interface {name} on this machine")),
+        Err(why @ (NoPlace::NoRoute(_) | NoPlace::NoRouteOn { .. })) => Err(why.to_string()),
+    }
 }
 
 #[cfg(test)]
@@ -255,6 +268,8 @@ mod tests {
             ("bcast eth0",                                 "n1 10.0.0.0/24/eth0",   true,  vec!["haresources:1 address 10.0.0.0: it is the name of the network 10.0.0.0/24"]),
             ("bcast eth0",                                 "n1 10.0.0.50 web\nn2 IPaddr::10.0.0.50/24 db", true, vec!["haresources:2 address 10.0.0.50: line 1 has it too"]),
             ("bcast eth0",                                 "n1 192.168.9.9",        true,  vec!["haresources:1 192.168.9.9: cannot be set here: 192.168.9.9: no route fits"]),
+            ("bcast eth0",                                 "n1 IPaddr::10.0.0.50::24", true, vec!["haresources:1 IPaddr::10.0.0.50::24: cannot be set here: one argument is wanted"]),
+            ("bcast eth0",                                 "n1 IPv6addr::web",      true,  vec!["haresources:1 IPv6addr::web: cannot be set here: \"web\" is not an IP address"]),
         ];
         let me = "n1".parse().unwrap();
         for (cf, lines, runs, said) in table {

@@ -7,6 +7,7 @@ use super::manager::{Groups, Order, Phase};
 use super::peer::{Claim, ClaimState, Claims, read_claims, write_claims};
 use crate::base::ids::{Generation, NodeName, ResourceName, Seq};
 use crate::base::msg::{Message, Value};
+use crate::base::time::Duration;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -20,6 +21,8 @@ const SUM: &str = "hb_sum";
 pub(super) const READS: &str = "hb_reads_changes";
 /// Up to here all claims fit into one packet.
 pub(super) const FEW: usize = 16;
+/// A taker that has heard of a group claims it within this time.
+const CLAIMED_WITHIN: Duration = Duration::from_millis(200);
 
 /// The same in any order.
 fn sum<'a>(claims: impl Iterator<Item = (&'a ResourceName, &'a Claim)>) -> u64 {
@@ -68,6 +71,8 @@ impl Groups {
             .with(DROPPED, dropped.join(" "))
             .with(SUM, Value::hex(sum(claims.iter().map(|(key, claim)| (key, claim)))));
         self.orders.push(Order::Send(message));
+        let waits = claims.iter().any(|(_, claim)| claim.is_moving());
+        self.told.overdue_at = waits.then(|| self.scripts.now.mono + CLAIMED_WITHIN);
         self.told.claims = claims;
         true
     }
@@ -81,7 +86,7 @@ impl Groups {
             return;
         };
         peer.newest = number;
-        peer.claims_text.clear();
+        peer.claims_text = None;
         let changed = message.get(CHANGED).and_then(read_claims).unwrap_or_default();
         let replace = |(key, claim): (&ResourceName, &Claim)| {
             Some((key.clone(), peer.claims.insert(key.clone(), claim.clone())?))
@@ -93,5 +98,13 @@ impl Groups {
         }
         peer.incomplete = message.hex(SUM) != Some(sum(peer.claims.iter()));
         self.note_claims(from, &before, &changed);
+        let gives = self.moves.is_releasing() || self.phase == Phase::Stopping;
+        let is_awaited = |claim: &Claim| match &claim.state {
+            ClaimState::Moving(to) => *to == self.me,
+            state => gives && *state == ClaimState::Running,
+        };
+        if changed.values().any(is_awaited) {
+            self.hurry();
+        }
     }
 }

@@ -24,6 +24,11 @@ const GIVES_UP_WITHIN: Duration = Duration::from_secs(6);
 /// The longest that this node waits before it ends, for one that still takes over. That one never gives back what it
 /// takes from a node that starts again meanwhile. Two nodes of 3.0.6 never meet that, as its own stop takes 3 s.
 const TAKES_ALL_WITHIN: Duration = Duration::from_secs(6);
+/// The longest that a stop waits for one that releases something for us. Told of our end meanwhile, it takes over what it
+/// is stopping, and claims it for ever.
+const RELEASES_WITHIN: Duration = Duration::from_secs(20);
+/// One that calls off so many failbacks is stuck in an earlier move, for an hour.
+const FAILBACKS: u32 = 3;
 
 /// What a node of heartbeat 3.0.6 has said.
 #[derive(Debug, Default)]
@@ -37,8 +42,12 @@ pub struct Classic {
     gives_up: Option<Instant>,
     /// It has finished its takeover of everything.
     has_all: bool,
+    /// The number of the message that said so. That one adds `foreign`, and is silent about `local`.
+    took_over: (Generation, Seq),
     /// When it was last asked what it holds.
     asked_at: Instant,
+    /// Until then our stop waits for its `done`.
+    releases_until: Instant,
 }
 
 impl Peer {
@@ -107,6 +116,13 @@ impl Peer {
         }
     }
 
+    /// `done` of a move.
+    pub fn classic_is_done(&mut self) {
+        if let Some(classic) = self.classic_mut() {
+            classic.releases_until = Instant::default();
+        }
+    }
+
     /// It has said that it holds something, whatever that is.
     pub fn may_hold_a_set(&self) -> bool {
         self.classic().is_some_and(|c| c.set != Set::NONE)
@@ -118,16 +134,23 @@ impl Peer {
     }
 }
 
-/// With `auto_failback on`, what prefers this node comes home once after its start.
+/// With `auto_failback on`, what prefers this node is asked for once after its start, and after each conflict.
 #[derive(Debug)]
 pub(super) struct Homecoming {
     /// Everything was asked for, or came without.
     over: bool,
+    called_off: u32,
 }
 
 impl Homecoming {
     pub fn new(over: bool) -> Self {
-        Self { over }
+        Self { over, called_off: 0 }
+    }
+
+    /// It tries a failback once only, so it is asked again.
+    pub fn was_called_off(&mut self) {
+        self.called_off += 1;
+        self.over &= self.called_off >= FAILBACKS;
     }
 }
 
@@ -145,7 +168,10 @@ impl Groups {
         if number <= peer.newest {
             return false;
         }
-        peer.newest = number;
+        let took_over = info == Some("mach_down");
+        if !took_over {
+            peer.newest = number;
+        }
         let was_stable = peer.stable;
         if let Some(stable) = message.get(fields::ISSTABLE) {
             peer.stable = stable == "1";
@@ -166,7 +192,10 @@ impl Groups {
                 foreign: had.foreign || set.foreign,
             },
         };
-        classic.has_all |= info == Some("mach_down");
+        if took_over {
+            (classic.has_all, classic.took_over) = (true, number.max(classic.took_over));
+        }
+        classic.set.foreign |= number < classic.took_over;
         if stable != was_stable || classic.set != had {
             classic.calm_since = now;
         }
@@ -184,7 +213,7 @@ impl Groups {
         let Some(set) = peer.classic().map(|c| c.set) else {
             return;
         };
-        peer.claims_text.clear();
+        peer.claims_text = None;
         for group in &self.groups {
             let key = group.key();
             if set.holds(group.spec.node == *from) {
@@ -240,6 +269,19 @@ impl Groups {
     pub(super) fn leaves_orphans(&self, peer: &Peer) -> bool {
         let calm = |c: &Classic| self.scripts.now.mono - c.calm_since >= TAKES_WITHIN;
         self.mode != AutoFailback::Legacy && peer.told && peer.stable && peer.classic().is_some_and(calm)
+    }
+
+    /// Our stop begins, perhaps after we have told it to release something.
+    pub(super) fn let_classic_finish(&mut self) {
+        let giver = self.moves.giver_at_work().and_then(|name| self.peers.get_mut(name));
+        if let Some(classic) = giver.and_then(Peer::classic_mut) {
+            classic.releases_until = self.scripts.now.mono + RELEASES_WITHIN;
+        }
+    }
+
+    pub(super) fn classic_still_releases(&self) -> bool {
+        let mut classics = self.peers.values().filter(|p| p.can_serve()).filter_map(Peer::classic);
+        classics.any(|classic| self.scripts.now.mono < classic.releases_until)
     }
 
     /// We stop: it is about to take everything over.
@@ -380,6 +422,7 @@ impl Groups {
             if peer.alive && peer.active && !peer.told {
                 at = at.min(later(classic.asked_at + self.patience(), now));
             }
+            at = at.min(later(classic.releases_until, now));
             if let Some(gives_up) = classic.gives_up {
                 at = at.min(later(gives_up, now));
             }

@@ -1,5 +1,6 @@
 //! Groups that two nodes claim: one node keeps such a group, the other stops it.
 
+use super::classic::Homecoming;
 use super::manager::Groups;
 use super::peer::{ClaimState, Hears};
 use super::place;
@@ -55,6 +56,10 @@ impl Groups {
                 let why = if unheard { "does not hear this node" } else { "keeps it" };
                 group.release(&mut self.scripts, &format!("node {other} has it too and {why}"));
                 group.homesick = unheard && group.spec.node == self.me;
+                if group.spec.node == self.me && self.peers[&other].is_classic() {
+                    // It tries a failback once only, and may even claim what it has given back before.
+                    self.homecoming = Homecoming::new(false);
+                }
             } else if group.contested && !contested {
                 log::info!(
                     "group {}: this node is the only owner again; announcing its addresses",

@@ -1,6 +1,6 @@
 //! The end of a script: what becomes of its group, and which node is to have it next.
 
-use super::group::Done;
+use super::group::{Done, Group};
 use super::manager::{Groups, MOVING_FOR, Phase};
 use super::place;
 use crate::base::ids::{JobId, NodeName};
@@ -28,6 +28,9 @@ impl Groups {
             self.drop_addresses();
         }
         let Some(done) = done else { return };
+        if !self.groups.iter().any(Group::is_busy) {
+            self.hurry();
+        }
         let last = self.groups[i].had_by.clone();
         self.note_done(i, &done);
         match done {

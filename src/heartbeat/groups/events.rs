@@ -25,7 +25,10 @@ impl Groups {
             ClusterEvent::Status {
                 node,
                 status: NodeStatus::Dead,
-            } => self.peer_died(node),
+            } => {
+                self.hurry();
+                self.peer_died(node);
+            }
             ClusterEvent::Status { node, status } => {
                 let Some(peer) = self.peers.get_mut(node) else { return };
                 let active = *status == NodeStatus::Active;

@@ -1,13 +1,16 @@
 //! Planned moves: standby, takeover and failback, by the classic's protocol in four messages: `me` (the giver asks),
 //! `other` (the taker is ready), `done` (everything is released), `done` (everything runs).
 //!
-//! One move at a time on each node; further requests wait in a queue.
+//! One move at a time on each node; further requests wait in a queue. This file has the giver's side, `taking` the other.
+
+mod taking;
 
 use super::group::Group;
 use super::manager::{Groups, Order, Phase, later};
 use super::messages::TO;
 use super::peer::{ClaimState, Peer};
 use super::place;
+use super::procession::Procession;
 use super::set::Set;
 use super::takeover::Wanted;
 use crate::base::ids::{Generation, NodeName, ResourceName, Seq};
@@ -16,6 +19,7 @@ use crate::base::time::{Duration, Instant};
 use crate::conf::AutoFailback;
 use crate::heartbeat::report::transitions::Kind;
 use std::collections::VecDeque;
+use taking::Taking;
 
 /// Time for the answer of the taker, as in heartbeat 3.0.6.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
@@ -25,8 +29,6 @@ const ASK_AGAIN: Duration = Duration::from_secs(1);
 const MOVE_WITHIN: Duration = Duration::from_secs(3600);
 /// Time that a move waits for a node of 3.0.6 that is moving something itself.
 const CALM_WITHIN: Duration = Duration::from_secs(20);
-/// Time in which a node of 3.0.6 that got no answer calls its move off, and its message arrives.
-const CALLS_OFF_WITHIN: Duration = Duration::from_secs(5);
 /// Pause before a failback that did not work is tried again.
 const FAILBACK_AGAIN: Duration = Duration::from_secs(5);
 
@@ -63,6 +65,7 @@ struct Handover {
     step: Step,
     /// The taker has said `done`.
     taker_done: bool,
+    procession: Procession,
 }
 
 impl Handover {
@@ -70,33 +73,6 @@ impl Handover {
         match self.step {
             Step::Asked { again, until } => again.min(until),
             Step::Releasing { until } | Step::Given { until } => until,
-        }
-    }
-}
-
-/// This node takes groups from another one.
-#[derive(Debug)]
-struct Taking {
-    from: NodeName,
-    /// The set from the view of the giver.
-    set: Set,
-    keys: Vec<ResourceName>,
-    /// The number of the giver's question. Older messages belong to another move.
-    asked: (Generation, Seq),
-    /// The giver has released everything.
-    begun: bool,
-    /// A giver of 3.0.6 has said that it releases the groups.
-    releases: bool,
-    /// Without that, a giver of 3.0.6 has given up at this moment, or never waited: it may ignore its own question.
-    answer_by: Instant,
-    until: Instant,
-}
-
-impl Taking {
-    fn deadline(&self, now: Instant) -> Instant {
-        match self.begun {
-            true => self.until,
-            false => self.until.min(later(self.answer_by, now)),
         }
     }
 }
@@ -142,13 +118,6 @@ impl Moves {
     /// The node that this group is being given to.
     pub fn taker_of(&self, key: &ResourceName) -> Option<&NodeName> {
         self.handover.as_ref().filter(|h| h.keys.contains(key)).map(|h| &h.to)
-    }
-
-    /// Notes whether a giver of heartbeat 3.0.6 says that it releases what we are to take.
-    pub fn giver_says(&mut self, from: &NodeName, number: (Generation, Seq), releases: bool) {
-        if let Some(taking) = self.taking.as_mut().filter(|t| t.from == *from && t.asked < number) {
-            taking.releases |= releases;
-        }
     }
 
     /// When one of them must be looked at again.
@@ -315,6 +284,7 @@ impl Groups {
             reqid: reqid.filter(|_| last_part),
             step,
             taker_done: false,
+            procession: Procession::default(),
         });
         self.go_on_with_handover();
     }
@@ -352,6 +322,16 @@ impl Groups {
                 self.say_standby(set, "me", Some(&to));
             }
             Step::Asked { .. } => {}
+            Step::Releasing { until } if now >= until => {
+                self.end_handover(Err("stopping the resources took longer than an hour".to_owned()));
+            }
+            Step::Releasing { .. } if !h.procession.has_left() => {
+                let mut procession = std::mem::take(&mut h.procession);
+                self.proceed(&mut procession);
+                if let Some(h) = &mut self.moves.handover {
+                    h.procession = procession;
+                }
+            }
             Step::Releasing { until } => {
                 let keys = h.keys.clone();
                 // A group may have failed there and been acquired here again, while others are still being stopped.
@@ -369,8 +349,6 @@ impl Groups {
                         .is_some_and(|i| self.groups[i].word() == "blocked")
                 }) {
                     self.end_handover(Err(format!("group {stuck} cannot be stopped here; see the log")));
-                } else if now >= until {
-                    self.end_handover(Err("stopping the resources took longer than an hour".to_owned()));
                 }
             }
             Step::Given { until } => {
@@ -452,6 +430,9 @@ impl Groups {
 
     /// `ask_resources` of another node.
     pub(super) fn standby_message(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
+        if let (Some(peer), Some("done")) = (self.peers.get_mut(from), message.get(fields::INFO)) {
+            peer.classic_is_done();
+        }
         if self.phase != Phase::Serving || message.get(TO).is_some_and(|to| to != self.me.as_str()) {
             return;
         }
@@ -468,82 +449,6 @@ impl Groups {
             Some("done") => self.peer_is_done(from),
             other => log::warn!("node {from}: standby message {other:?} is not known; ignored"),
         }
-    }
-
-    fn peer_gives(&mut self, from: &NodeName, asked: (Generation, Seq), set: Set) {
-        if self.fencing_blocks() {
-            log::warn!(
-                "node {from}: its standby request is not answered: a node that may have them too is not fenced yet"
-            );
-            return;
-        }
-        if let Some(h) = &self.moves.handover {
-            // When both ask at the same time, the lower name gives first. A node of 3.0.6 never waits.
-            let both = h.to == *from && matches!(h.step, Step::Asked { .. });
-            if !both || (self.me < *from && !self.peers[from].is_classic()) {
-                log::info!("node {from}: its standby request waits until ours is over");
-                return;
-            }
-            let h = self.moves.handover.take().expect("it was just looked at");
-            self.tell_phase(&h.reqid, "queued", "the other node gives first", None, None, h.set);
-            self.moves.queue.push_front(Request {
-                set: h.set,
-                keys: h.keys,
-                to: None,
-                reqid: h.reqid,
-                why: "hb_standby".to_owned(),
-                begin_by: self.scripts.now.mono,
-            });
-        }
-        let mirrored = set.mirrored();
-        match &self.moves.taking {
-            // A node of 3.0.6 that releases already ignores its own second question, but not our answer to it.
-            Some(t) if t.from != *from || t.begun || t.releases => {
-                log::info!("node {from}: its standby request waits until the present move is over");
-                return;
-            }
-            Some(_) | None => {}
-        }
-        // Its failback is over: what it gives now is to stay here.
-        let all_home = self.keys_held(|g| g.spec.node == *from).is_empty();
-        if let Some(peer) = self.peers.get_mut(from).filter(|_| all_home) {
-            peer.failback_due = false;
-        }
-        let me = self.me.clone();
-        let peer = &self.peers[from];
-        let keys: Vec<ResourceName> = self
-            .groups
-            .iter()
-            .filter(|g| mirrored.holds(g.spec.node == me) && peer.holds(g.key()))
-            .map(|g| g.key().clone())
-            .collect();
-        log::info!(
-            "standby: node {from} gives its {} resources; ready to take them",
-            set.as_str()
-        );
-        for key in &keys {
-            if let Some(i) = self.group_index(Some(key.as_str())) {
-                self.groups[i].forget_failures();
-            }
-        }
-        self.note(
-            false,
-            Kind::Move,
-            &names(&keys),
-            format!("node {from} gives it to this one"),
-        );
-        self.moves.taking = Some(Taking {
-            from: from.clone(),
-            set,
-            keys,
-            asked,
-            begun: false,
-            releases: false,
-            answer_by: self.scripts.now.mono + ANSWER_WITHIN + CALLS_OFF_WITHIN,
-            until: self.scripts.now.mono + MOVE_WITHIN,
-        });
-        self.wanted_phase("releasing", from);
-        self.say_standby(set, "other", Some(from));
     }
 
     fn peer_is_ready(&mut self, from: &NodeName) {
@@ -565,10 +470,9 @@ impl Groups {
         if set.foreign {
             self.empty.foreign = false;
         }
-        for key in &keys {
-            if let Some(i) = self.group_index(Some(key.as_str())) {
-                self.groups[i].release(&mut self.scripts, &format!("handed over to {from}"));
-            }
+        let procession = self.line_up(keys, format!("handed over to {from}"));
+        if let Some(h) = &mut self.moves.handover {
+            h.procession = procession;
         }
         self.tell(Some("standby"));
     }
@@ -581,74 +485,7 @@ impl Groups {
             h.taker_done = true;
             return;
         }
-        let Some(t) = &mut self.moves.taking else { return };
-        if t.from != *from || t.begun {
-            return;
-        }
-        t.begun = true;
-        let (keys, mirrored) = (t.keys.clone(), t.set.mirrored());
-        self.empty.local |= mirrored.local;
-        self.empty.foreign |= mirrored.foreign;
-        self.take_from_classic(from, mirrored);
-        log::info!("standby: acquire {} resources of {from}", names(&keys));
-        self.wanted_phase("acquiring", from);
-    }
-
-    pub(super) fn go_on_with_taking(&mut self) {
-        self.go_on_with_wanted();
-        let now = self.scripts.now.mono;
-        let Some(t) = &self.moves.taking else { return };
-        if now >= t.until {
-            log::warn!(
-                "standby: node {} did not finish giving its resources; forgotten",
-                t.from
-            );
-            self.end_taking();
-            return;
-        }
-        let peer = &self.peers[&t.from];
-        if !t.begun {
-            if peer.is_classic() && !t.releases && now >= t.answer_by {
-                log::info!("standby: node {} called its move off", t.from);
-                self.end_taking();
-            }
-            return;
-        }
-        let settled = |k: &ResourceName| {
-            let still_coming =
-                matches!(peer.claims.get(k).map(|c| &c.state), Some(ClaimState::Moving(to)) if *to == self.me);
-            match self.group_index(Some(k.as_str())) {
-                None => true,
-                Some(i) => {
-                    let group = &self.groups[i];
-                    let to_come = still_coming && group.is_stopped() && group.failed_at.is_none();
-                    !group.is_busy() && !to_come
-                }
-            }
-        };
-        if t.keys.iter().all(settled) {
-            let (from, set) = (t.from.clone(), t.set);
-            log::info!("standby: the move from node {from} is complete");
-            let text = format!("the move from node {from} is over");
-            let keys = names(&t.keys);
-            self.note(false, Kind::Move, &keys, text);
-            self.end_taking();
-            self.say_standby(set, "done", Some(&from));
-        }
-    }
-
-    /// Ends a move whose giver is stable and does not hand anything to us.
-    pub(super) fn giver_is_done(&mut self, from: &NodeName) {
-        let Some(t) = &self.moves.taking else { return };
-        let peer = &self.peers[from];
-        let giving = peer
-            .claims
-            .values()
-            .any(|c| c.state == ClaimState::Moving(self.me.clone()) || c.state == ClaimState::Stopping);
-        if t.from == *from && !t.begun && !peer.is_classic() && !giving {
-            log::info!("standby: node {from} called its move off");
-            self.end_taking();
-        }
+        self.giver_has_released(from);
     }
 
     /// Ends all moves. The commands that wait for them hear why.
@@ -661,11 +498,6 @@ impl Groups {
         }
         self.end_wanted(why);
         self.end_taking();
-    }
-
-    fn end_taking(&mut self) {
-        self.moves.taking = None;
-        self.wanted_move_over();
     }
 
     /// Ends the moves with a node that is gone or was started anew.

@@ -191,6 +191,9 @@ impl Groups {
     }
 
     pub(super) fn answered(&mut self, number: u64, answers: Vec<(String, Mac)>) {
+        if number == self.lookout.inquiries.number {
+            self.hurry();
+        }
         let (at, inquiries) = (self.scripts.now.mono, &mut self.lookout.inquiries);
         let all: BTreeMap<String, Mac> = answers.into_iter().collect();
         let mut asked = BTreeSet::new();

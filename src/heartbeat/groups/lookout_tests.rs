@@ -364,9 +364,9 @@ fn a_lost_address_waits_until_the_others_have_told_whoever_noticed() {
     a.groups.up(a.now, &ClusterEvent::Returned { node: b() });
     a.lost();
     // Whether a service of b runs here as well.
-    assert_eq!(a.go(4_999), ["status web"]);
-    assert_eq!(a.groups.deadline(), Instant::from_millis(5_000));
-    assert!(a.go(5_000).contains(&"start 10.0.0.2".to_owned()));
+    assert_eq!(a.go(6_999), ["status web"]);
+    assert_eq!(a.groups.deadline(), Instant::from_millis(7_000));
+    assert!(a.go(7_000).contains(&"start 10.0.0.2".to_owned()));
 }
 
 #[test]

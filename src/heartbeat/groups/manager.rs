@@ -8,6 +8,7 @@ use super::lease::Leases;
 use super::lookout::Lookout;
 use super::messages::{Digests, Told};
 use super::peer::Peer;
+use super::procession::Procession;
 use super::report::Notes;
 use super::set::Set;
 use super::strays::Strays;
@@ -83,6 +84,8 @@ pub struct Groups {
     pub(super) phase: Phase,
     pub(super) scripts: ScriptQueue,
     pub(super) moves: Moves,
+    /// What an orderly stop has still to release.
+    pub(super) last_procession: Procession,
     /// The sets of heartbeat 3.0.6 that have no group in haresources, and that we hold by name only.
     pub(super) empty: Set,
     pub(super) digests: Digests,
@@ -152,6 +155,7 @@ impl Groups {
                 orders: Vec::new(),
             },
             moves: Moves::default(),
+            last_procession: Procession::default(),
             empty: Set::NONE,
             digests: Digests::of(&haresources),
             told: Told::default(),
@@ -197,6 +201,11 @@ impl Groups {
     /// Notes that something happened that may change which node should have which group.
     pub(super) fn touch(&mut self) {
         self.calm.looks = 0;
+    }
+
+    /// Ends the pause between two looks, for an event that comes alone and that addresses wait for.
+    pub(super) fn hurry(&mut self) {
+        self.calm.pause_until = Instant::default();
     }
 
     /// The nodes that haresources prefers for a group.
@@ -290,12 +299,17 @@ impl Groups {
             Phase::Waiting | Phase::Serving => {}
         }
         log::info!("node {}: stopping; all groups are released", self.me);
+        self.let_classic_finish();
         self.end_all_moves("heartbeat is stopping");
         self.phase = Phase::Stopping;
         self.empty = Set::NONE;
-        for group in &mut self.groups {
-            group.release(&mut self.scripts, "heartbeat is stopping");
-        }
+        let held = self
+            .groups
+            .iter()
+            .filter(|g| !g.is_stopped())
+            .map(|g| g.key().clone())
+            .collect();
+        self.last_procession = self.line_up(held, "heartbeat is stopping".to_owned());
         self.tell(Some("shutdown"));
     }
 
@@ -375,7 +389,8 @@ impl Groups {
                 self.look_for_strays();
             }
             Phase::Stopping => {
-                if self.groups.iter().all(Group::is_stopped) {
+                self.go_on_with_stop();
+                if self.groups.iter().all(Group::is_stopped) && !self.classic_still_releases() {
                     log::info!("All HA resources relinquished.");
                     let shutdone = self.with_claims(Message::new("shutdone").with("st", "dead"));
                     self.orders.push(Order::Send(shutdone));
@@ -425,7 +440,7 @@ impl Groups {
 
     fn next_due(&self) -> Instant {
         let mut at = match self.phase {
-            Phase::Serving | Phase::Stopping | Phase::Leaving { .. } if !self.must_catch_up() => self.tell_at,
+            Phase::Serving | Phase::Stopping | Phase::Leaving { .. } if !self.must_catch_up() => self.tell_due(),
             _ => Instant::NEVER,
         };
         if self.phase == Phase::Waiting
@@ -464,16 +479,15 @@ impl Groups {
         }
         for peer in self.peers.values().filter(|p| p.alive && !p.told) {
             at = at.min(later(peer.silent_since + self.patience(), self.scripts.now.mono));
-            at = at.min(later(
-                peer.silent_since + self.initdead.max(self.deadtime),
-                self.scripts.now.mono,
-            ));
+            at = at.min(later(peer.silent_since + self.tells_within(), self.scripts.now.mono));
+            at = at.min(later(peer.silent_since + self.joins_within(), self.scripts.now.mono));
         }
         at = at.min(later(self.hold_off, self.scripts.now.mono));
         if let Phase::Leaving { until, .. } = self.phase {
             at = at.min(until);
         }
         at.min(self.moves.deadline(self.scripts.now.mono))
+            .min(later(self.last_procession.overdue_at(), self.scripts.now.mono))
             .min(self.classics_deadline())
             .min(self.fencing_deadline())
             .min(self.lookout_deadline())

@@ -7,7 +7,7 @@ use super::peer::{Claim, ClaimState, Claims, Hears, Speaks, read_claims, write_c
 use super::set::Set;
 use crate::base::ids::{Generation, NodeName, ResourceName, Seq};
 use crate::base::msg::{Message, fields};
-use crate::base::time::Duration;
+use crate::base::time::{Duration, Instant};
 use crate::conf::haresources::{digest, line_digests};
 use crate::conf::{AutoFailback, Haresources};
 use crate::heartbeat::report::transitions::Kind;
@@ -41,6 +41,8 @@ pub(super) struct Told {
     pub stable: bool,
     pub claims: Vec<(ResourceName, Claim)>,
     leased: Option<String>,
+    /// All claims are told then, ahead of time: the taker of a group may have missed a change.
+    pub overdue_at: Option<Instant>,
 }
 
 impl Told {
@@ -129,7 +131,7 @@ impl Groups {
         let told = self.told.set == Some(self.set())
             && self.told.stable == self.is_stable()
             && self.told.leased == self.leased_at()
-            && self.scripts.now.mono < self.tell_at;
+            && self.scripts.now.mono < self.tell_due();
         if !(told && (self.claims().eq(self.told.claims()) || self.tell_changes())) {
             let info = match self.phase {
                 Phase::Serving if self.moves.is_releasing() => Some("standby"),
@@ -138,6 +140,10 @@ impl Groups {
             };
             self.tell(info);
         }
+    }
+
+    pub(super) fn tell_due(&self) -> Instant {
+        self.tell_at.min(self.told.overdue_at.unwrap_or(Instant::NEVER))
     }
 
     pub(super) fn tell(&mut self, info: Option<&str>) {
@@ -152,6 +158,7 @@ impl Groups {
             self.told.claims = claims;
         }
         self.tell_at = self.next_tell();
+        self.told.overdue_at = None;
         // Nodes of 3.0.6 in legacy mode know no `resource` messages and complain about them.
         let mut message = match self.mode {
             AutoFailback::Legacy => Message::new("hb_claims"),
@@ -213,13 +220,13 @@ impl Groups {
         if number <= peer.newest {
             return false;
         }
-        if peer.claims_text != claims {
+        if peer.claims_text.as_deref() != Some(claims) {
             let Some(read) = read_claims(claims) else {
                 log::warn!("node {from}: its claims cannot be read; ignored");
                 return false;
             };
             let before = std::mem::replace(&mut peer.claims, read.clone());
-            claims.clone_into(&mut peer.claims_text);
+            peer.claims_text = Some(claims.to_owned());
             self.note_claims(from, &before, &read);
         }
         let Some(peer) = self.peers.get_mut(from) else {
@@ -360,7 +367,10 @@ impl Groups {
         }
         if stable && !was_stable && self.phase == Phase::Serving {
             log::info!("remote resource transition completed.");
-            self.tell(None);
+            // Heartbeat 3.0.6 answers, too. Among many nodes the answers would cost the square of their number.
+            if self.order.len() <= 2 || self.is_beside_classic() {
+                self.tell(None);
+            }
         }
         if stable {
             self.giver_is_done(from);

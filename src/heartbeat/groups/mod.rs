@@ -17,7 +17,7 @@
 //! * `report`: what it looks like from outside
 //! * `messages`: what the nodes say to each other, both ways; `changes`: the short form for many groups
 //! * `by_name`: moves of groups that a command names, and dry runs
-//! * `handover`: planned moves: standby, takeover, failback
+//! * `handover`: planned moves: standby, takeover, failback; `procession`: many addresses, a few at a time
 //! * `takeover`: `hb_takeover` of this node, until it has what it wants
 //! * `fencing`: a node that died is switched off before its groups are taken over
 //! * `readiness`: whether this node could serve what another one has
@@ -51,6 +51,7 @@ pub mod messages;
 mod orphans;
 pub mod peer;
 pub mod place;
+mod procession;
 pub mod readiness;
 pub mod repair;
 mod report;

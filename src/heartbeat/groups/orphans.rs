@@ -6,6 +6,7 @@ use super::place;
 use crate::base::ids::NodeName;
 use crate::base::time::{Duration, Instant};
 use crate::conf::AutoFailback;
+use crate::heartbeat::messaging::ASKS_FOR;
 
 impl Groups {
     /// Ends the wait of a released group when its taker has it or cannot have it, and when the time is over.
@@ -113,7 +114,13 @@ impl Groups {
     /// This node has told what it has, has nothing yet, or was given the time to tell: heartbeat 3.0.6 in legacy mode
     /// never does.
     pub(super) fn is_known(&self, peer: &Peer) -> bool {
-        peer.told || !peer.active || self.scripts.now.mono - peer.silent_since >= self.patience()
+        peer.told || !peer.active || self.scripts.now.mono - peer.silent_since >= self.tells_within()
+    }
+
+    /// By then an active node has told what it has, or its silence was noticed. It may have beaten until just before it
+    /// would have told, and been cut off then.
+    pub(super) fn tells_within(&self) -> Duration {
+        self.patience().max(TELL_EVERY + self.deadtime)
     }
 
     /// The time that an active node is given to tell what it has.
@@ -121,12 +128,17 @@ impl Groups {
         self.deadtime.max(TELL_EVERY * 2)
     }
 
+    /// The time that a starting node is waited for. By then it has said that it is active, or its silence was noticed: one
+    /// that is passed over earlier may be starting the same groups behind a cut.
+    pub(super) fn joins_within(&self) -> Duration {
+        self.initdead.max(self.deadtime) + ASKS_FOR + self.deadtime
+    }
+
     fn start_orphan(&mut self, i: usize) {
         let now = self.scripts.now.mono;
         let group = &self.groups[i];
         let key = group.key();
-        let joining =
-            |p: &Peer| p.alive && !p.active && !p.leaving && now - p.silent_since < self.initdead.max(self.deadtime);
+        let joining = |p: &Peer| p.alive && !p.active && !p.leaving && now - p.silent_since < self.joins_within();
         // Whether it failed there, or that node is only not ready for it.
         let state = |n: &NodeName| match self.peers.get(n) {
             None => (group.failed_at.is_some(), group.unready.is_some()),

@@ -146,7 +146,7 @@ pub struct Peer {
     /// Groups that it could not serve. Among its claims they have failed.
     pub unready: BTreeSet<ResourceName>,
     /// The text of `claims`. The same text need not be read again.
-    pub claims_text: String,
+    pub claims_text: Option<String>,
     /// Nothing is being moved there.
     pub stable: bool,
     pub digest: Option<String>,
@@ -174,7 +174,7 @@ impl Peer {
             said_at: Instant::default(),
             claims: Claims::new(),
             unready: BTreeSet::new(),
-            claims_text: String::new(),
+            claims_text: None,
             stable: false,
             digest: None,
             differs: Vec::new(),
@@ -185,7 +185,7 @@ impl Peer {
         self.claims.clear();
         self.incomplete = false;
         self.unready.clear();
-        self.claims_text.clear();
+        self.claims_text = None;
     }
 
     pub fn holds(&self, key: &ResourceName) -> bool {

@@ -2,7 +2,7 @@
 
 use super::group::Group;
 use super::manager::{Groups, Phase};
-use super::peer::{ClaimState, Peer};
+use super::peer::{Claim, ClaimState, Peer};
 use super::readiness::NOT_READY;
 use super::set::Set;
 use crate::base::ids::NodeName;
@@ -63,7 +63,12 @@ impl Groups {
     /// No group is being moved or about to be.
     pub fn is_stable(&self) -> bool {
         let settled = |g: &Group| !g.is_busy() || g.is_running();
-        self.phase == Phase::Serving && !self.moves.is_under_way() && self.groups.iter().all(settled)
+        // A node with many groups gives them row by row when it stops.
+        let still_gives = |p: &Peer| p.alive && p.leaving && p.reads_changes && p.claims.values().any(Claim::holds);
+        self.phase == Phase::Serving
+            && !self.moves.is_under_way()
+            && self.groups.iter().all(settled)
+            && !self.peers.values().any(still_gives)
     }
 
     /// The word for `cl_status rscstatus`.

@@ -193,11 +193,11 @@ impl Port {
         Ok(out)
     }
 
-    /// False when nothing waits.
+    /// False when nothing more waits.
     fn receive_some(&mut self, room: &mut Room, limit: usize, out: &mut Vec<Packet>) -> io::Result<bool> {
         match &mut self.way {
             Way::Datagrams { .. } | Way::Echo { .. } => match udp::receive(self.fd.as_fd(), room, limit) {
-                Ok(_) => {
+                Ok(more) => {
                     let now = sys::now();
                     for (bytes, from, waited) in room.datagrams().filter(|(bytes, ..)| !bytes.is_empty()) {
                         let Some(message) = self.way.message(bytes) else {
@@ -210,6 +210,7 @@ impl Port {
                             from,
                         });
                     }
+                    return Ok(more);
                 }
                 Err(e) => match trouble(&e) {
                     Trouble::Wait => return Ok(false),

@@ -13,6 +13,8 @@ const ASK_EVERY: Duration = Duration::from_secs(1);
 /// After so many questions without an answer we go on: the classic waits for ever, and one broken peer then keeps a
 /// good node from serving.
 const MAX_QUESTIONS: u32 = 5;
+/// A node is active at most this long after it has heard or given up all others.
+pub const ASKS_FOR: Duration = ASK_EVERY.saturating_mul(MAX_QUESTIONS);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Phase {

@@ -40,5 +40,6 @@ pub mod window;
 mod tests;
 
 pub use layer::{ClusterEvent, Messaging, Packet, PacketVerdict};
+pub use membership::ASKS_FOR;
 pub use node::NodeStatus;
 pub use table::{COMMANDS as NODE_COMMANDS, Table};

@@ -15,6 +15,9 @@ use std::net::IpAddr;
 /// A peer may announce a death time of at most this much more than ten of ours; the classic believes any number.
 const LONGEST_DT: Duration = Duration::from_secs(60);
 
+/// Two clocks that count whole seconds and are in step differ by less.
+const SAME_MOMENT: Duration = Duration::from_secs(2);
+
 /// Field of ours in `NS_ackmsg`: the generation whose numbers are acknowledged. The classic does not say it.
 const ACK_LIFE: &str = "hb_life";
 
@@ -225,12 +228,16 @@ impl Messaging {
 
     /// Our own packet came back: the medium carries. A number we never sent means that somebody has our name.
     fn hear_myself(&mut self, now: Now, at: Instant, i: usize, medium: MediumId, generation: Generation, m: &Message) {
-        let newest = self.history.newest();
-        let ours = generation == self.generation && m.hex(fields::SEQ).is_none_or(|s| Seq(s) <= newest);
-        if ours {
+        let seq = m.hex(fields::SEQ).map(Seq);
+        // A copy of this machine has its uuid, and may have its generation or a lower one. But it speaks now.
+        let is_of_now = now.mono - self.started > SAME_MOMENT * 2
+            && m.hex(fields::TS)
+                .is_some_and(|ts| ts.abs_diff(now.wall.0) < SAME_MOMENT.as_secs());
+        let was_sent = |seq: Seq| seq <= self.history.newest() && !(is_of_now && seq < self.lately.before);
+        if generation == self.generation && seq.is_none_or(was_sent) {
             self.verdict = PacketVerdict::Plain;
             self.link_heard(i, medium, at);
-        } else if generation < self.generation {
+        } else if generation < self.generation && !is_of_now {
             // Of a life of ours before this one.
             self.counters.add("stale_packets");
         } else {

@@ -2,6 +2,7 @@
 //! is most of what a beat costs.
 
 use super::layer::Messaging;
+use super::membership::Phase;
 use crate::base::time::{Duration, Instant, Now};
 
 /// This node waits so much longer than keepalive for the beat that it follows.
@@ -18,8 +19,9 @@ pub(super) struct Step {
 }
 
 impl Messaging {
+    /// Only an active node follows. One that does has no timer for its beats, and the way to `active` goes by that timer.
     pub fn follow_beats(&mut self, follows: bool) {
-        self.step.follows = follows;
+        self.step.follows = follows && self.phase == Phase::Active;
     }
 
     /// A beat of node `i` was heard.

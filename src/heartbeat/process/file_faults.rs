@@ -54,13 +54,10 @@ impl FileFaults {
         }
     }
 
-    /// A sentence each.
-    pub fn list(&self) -> Vec<String> {
-        let faults = self.0.lock();
-        faults
-            .iter()
-            .map(|(file, fault)| format!("{} {fault}", file.display()))
-            .collect()
+    /// A sentence each. `None` while a writer notes something: it may have lost the processor there.
+    pub fn list(&self) -> Option<Vec<String>> {
+        let sentence = |(file, fault): (&PathBuf, &String)| format!("{} {fault}", file.display());
+        Some(self.0.try_lock()?.iter().map(sentence).collect())
     }
 }
 
@@ -108,7 +105,7 @@ mod tests {
         faults.note(Path::new("/b"), &failed());
         faults.note(Path::new("/a"), &failed());
         assert_eq!(
-            faults.list(),
+            faults.list().unwrap(),
             [
                 "/a cannot be written: no storage space",
                 "/b cannot be written: no storage space"
@@ -116,6 +113,6 @@ mod tests {
         );
         faults.note(Path::new("/a"), &Ok(()));
         faults.note(Path::new("/b"), &Ok(7));
-        assert!(faults.list().is_empty());
+        assert!(faults.list().unwrap().is_empty());
     }
 }

@@ -206,7 +206,8 @@ impl Keeper {
             }
             (Found::Permanent, Some(lease), told) if told.is_some() || name.starts_with(LEND) => {
                 if let Ok(true) = self.with_netlink(|netlink| address::take_back(netlink, spec, lease)) {
-                    if told == Some(false) {
+                    // The agent of a program sets it for ever with each restart.
+                    if told == Some(false) && !name.starts_with(LEND) {
                         log::warn!("address {name}: somebody removed its lease; set again");
                     }
                     self.lent.insert(name.clone(), told.is_some());

@@ -1,45 +1,51 @@
 //! The way of the log's errors to the list of problems: the log writer finds them, and wakes the master, which tells the core.
+//!
+//! The writer has no real-time priority. On a busy machine it keeps a lock for tenths of a second when it loses the
+//! processor, so the master shares none with it but for the moment in which new rows are put down.
 
 use crate::heartbeat::report::logged::{Logged, Row};
 use crate::sys;
 use crate::sys::mailbox::Mailbox;
-use std::fs::File;
 use std::io::{self, Read, Write};
 use std::os::fd::{AsFd, BorrowedFd};
+use std::os::unix::net::UnixStream;
 use std::sync::OnceLock;
 
 struct Shared {
-    found: Mailbox<Found>,
-    /// A pipe that holds one byte while `changed` is true.
-    read: File,
-    write: File,
-}
-
-#[derive(Default)]
-struct Found {
-    logged: Logged,
-    changed: bool,
-    /// The core process that was told last.
-    told: Option<u32>,
+    /// The writer's own.
+    logged: Mailbox<Logged>,
+    /// The master's own: the core process that was told last.
+    told: Mailbox<Option<u32>>,
+    rows: Mailbox<Vec<Row>>,
+    /// A byte for each change of the rows.
+    read: UnixStream,
+    write: UnixStream,
 }
 
 static SHARED: OnceLock<Shared> = OnceLock::new();
 
 pub fn start() -> io::Result<()> {
-    let (read, write) = sys::files::pipe()?;
+    let (read, write) = UnixStream::pair()?;
+    read.set_nonblocking(true)?;
+    write.set_nonblocking(true)?;
     SHARED.get_or_init(|| Shared {
-        found: Mailbox::default(),
-        read: read.into(),
-        write: write.into(),
+        logged: Mailbox::default(),
+        told: Mailbox::default(),
+        rows: Mailbox::default(),
+        read,
+        write,
     });
     Ok(())
 }
 
 pub(super) fn take(line: &str) {
     let Some(shared) = SHARED.get() else { return };
-    let mut found = shared.found.lock();
-    if found.logged.take(sys::now(), line) && !found.changed {
-        found.changed = (&shared.write).write_all(&[0]).is_ok();
+    let mut logged = shared.logged.lock();
+    if logged.take(sys::now(), line) {
+        let mut rows = logged.rows().to_vec();
+        std::mem::swap(&mut *shared.rows.lock(), &mut rows);
+        // When there is no room, the master has bytes enough to read.
+        let _ = (&shared.write).write(&[0]);
     }
 }
 
@@ -51,11 +57,22 @@ pub fn fd<'a>() -> Option<BorrowedFd<'a>> {
 /// All rows, when the core process with this number does not know them.
 pub fn news(core: Option<u32>) -> Option<Vec<Row>> {
     let shared = SHARED.get()?;
-    let mut found = shared.found.lock();
-    let changed = std::mem::take(&mut found.changed);
-    if changed {
-        let _ = (&shared.read).read_exact(&mut [0]);
+    let changed = (&shared.read).read(&mut [0; 256]).is_ok();
+    let is_new = std::mem::replace(&mut *shared.told.lock(), core) != core;
+    (changed || is_new).then(|| shared.rows.lock().clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_master_gets_the_rows_while_the_writer_stands_still_in_the_next_line() {
+        start().unwrap();
+        take("ERROR: the roof leaks");
+        let _writer = SHARED.get().unwrap().logged.lock();
+        assert!(news(None).unwrap().iter().any(|row| row.text == "the roof leaks"));
+        assert_eq!(news(None), None);
+        assert!(news(Some(7)).is_some(), "another core");
     }
-    let is_new = std::mem::replace(&mut found.told, core) != core;
-    (changed || is_new).then(|| found.logged.rows().to_vec())
 }

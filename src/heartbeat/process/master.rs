@@ -276,8 +276,10 @@ impl Master {
         if let Some(rows) = log_problems::news(self.core.as_ref().map(|c| c.process.id())) {
             self.tell_core(&ToCore::Logged { rows });
         }
-        let faults = self.file_faults.list();
-        if self.core.is_some() && faults != self.faults_told {
+        if self.core.is_some()
+            && let Some(faults) = self.file_faults.list()
+            && faults != self.faults_told
+        {
             self.tell_core(&ToCore::FileFaults { faults: faults.clone() });
             self.faults_told = faults;
         }

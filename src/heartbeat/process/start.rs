@@ -44,6 +44,8 @@ pub fn role() -> Option<String> {
 /// Runs as the master, the core, the heir or the lookout.
 pub fn act(role: &str) -> ExitCode {
     process::end_when_panicking(|what| log::error!("CRIT: a fault in heartbeat itself: {what}"));
+    // The kernel calls it after /proc/self/exe.
+    process::set_name("heartbeat");
     let result = match role {
         "master" => master::run(),
         "core" => {

@@ -52,8 +52,10 @@ pub const TOLD_BY_THE_STATE: &[&str] = &[
 pub struct Condition {
     pub words: &'static str,
     pub ended_by: &'static [&'static str],
-    /// It is logged again within this time while it lasts.
+    /// It is over after this time, unless it is logged again.
     repeated: Option<Duration>,
+    /// Only a line about the same object ends it: one that begins as its own does before `words`.
+    of_one_object: bool,
 }
 
 /// Of the condition that explains a dead node.
@@ -66,6 +68,21 @@ const fn until(words: &'static str, ended_by: &'static [&'static str]) -> Condit
         words,
         ended_by,
         repeated: None,
+        of_one_object: false,
+    }
+}
+
+const fn of_object(words: &'static str, ended_by: &'static [&'static str]) -> Condition {
+    Condition {
+        of_one_object: true,
+        ..until(words, ended_by)
+    }
+}
+
+const fn once(words: &'static str) -> Condition {
+    Condition {
+        repeated: Some(SHOWN_FOR),
+        ..until(words, &[])
     }
 }
 
@@ -85,6 +102,22 @@ pub const CONDITIONS: &[Condition] = &[
     until("so no machine can have it", &[RELOADED]),
     until("the two groups may be on two nodes", &[RELOADED]),
     until("so its silence does not tell", &[RELOADED]),
+    until("there is nothing to compare; add lines", &[RELOADED]),
+    until("does not say whether the service runs", &["has changed: reading both"]),
+    until("ran here before, but haresources no longer has it", &[READ_AGAIN]),
+    until("that deadtime asks for", &[RELOADED]),
+    of_object(": its resources changed but it is in use", &[": released"]),
+    of_object(": its agent has no parameter", &[" stop", " reload"]),
+    // Warnings about what was mended at once, or passed over.
+    once("the heir died ("),
+    once("the lookout died ("),
+    once("; asking for a repair"),
+    once("somebody removed its lease"),
+    once("fails to stop but says it is not running"),
+    once("it is taken over without"),
+    once("its claims cannot be read"),
+    once(" messages were dropped"),
+    once("; it permits nothing"),
     Condition {
         repeated: Some(Duration::from_secs(90)),
         ..until(OTHER_PORT, &[" up."])
@@ -105,6 +138,22 @@ impl Row {
     /// Whether it goes on, or has happened once.
     pub fn condition(&self) -> Option<&'static Condition> {
         CONDITIONS.iter().find(|c| self.text.contains(c.words))
+    }
+
+    fn is_ended_by(&self, text: &str) -> bool {
+        let Some(condition) = self.condition() else {
+            return false;
+        };
+        let object = self
+            .text
+            .split_once(condition.words)
+            .filter(|_| condition.of_one_object);
+        condition.ended_by.iter().any(|words| match object {
+            Some((object, _)) => sentence(text)
+                .strip_prefix(object)
+                .is_some_and(|rest| rest.starts_with(words)),
+            None => text.contains(words),
+        })
     }
 }
 
@@ -129,9 +178,10 @@ impl Logged {
             return false;
         };
         let before = self.rows.len();
-        let ends = |c: &Condition| c.ended_by.iter().any(|words| text.contains(words));
-        self.rows
-            .retain(|row| now < row.until && !row.condition().is_some_and(ends));
+        self.rows.retain(|row| now < row.until && !row.is_ended_by(text));
+        if level == "info" {
+            return self.rows.len() != before;
+        }
         let mut row = Row {
             text: sentence(text).chars().take(LONGEST).collect(),
             since: now,
@@ -177,6 +227,7 @@ fn sentence(text: &str) -> &str {
 mod tests {
     use super::*;
 
+    const CHANGED: &str = "WARN: group a: its resources changed but it is in use";
     const REFUSED: &str = "ERROR: 12: reload: the running configuration stays in force";
 
     #[test]
@@ -193,6 +244,10 @@ mod tests {
             (&[(1, "ERROR: a"), (300, "info: b")],                &[(1, "a")]),
             (&[(1, "ERROR: a"), (301, "info: b")],                &[]),
             (&[(1, "ERROR: STONITH of n2 failed.")],              &[]),
+            (&[(1, CHANGED), (999, "info: group ab: released")],  &[(1, "group a: its resources changed but it is in use")]),
+            (&[(1, CHANGED), (2, "info: group a: released")],     &[]),
+            (&[(1, "WARN: the heir died (9)")],                   &[(1, "the heir died (9)")]),
+            (&[(1, "WARN: the heir died (9)"), (301, "info: b")], &[]),
             (&[(1, REFUSED), (9999, "info: b")],                  &[(1, "reload: the running configuration stays in force")]),
             (&[(1, REFUSED), (2, "info: reload: reading the files")], &[]),
         ];

@@ -144,9 +144,13 @@ impl Sim {
                 let cfs = names
                     .iter()
                     .map(|me| {
-                        ha_cf::parse(Path::new("ha.cf"), &config.ha_cf(variant), me)
+                        let cf = ha_cf::parse(Path::new("ha.cf"), &config.ha_cf(variant), me)
                             .value
-                            .expect("the configuration of the simulator is good")
+                            .expect("the configuration of the simulator is good");
+                        HaCf {
+                            has_gate: config.has_gate,
+                            ..cf
+                        }
                     })
                     .collect();
                 let text = config.haresources(variant);
@@ -337,7 +341,7 @@ impl Sim {
         log::trace!("---- {} at {} ms", self.names[node], self.now.as_millis());
         let mut actions = event(daemon);
         // Now and then the driver calls too early; that must change nothing.
-        let mut spurious = self.random.below(16) == 0;
+        let mut spurious = self.config.early_timers && self.random.below(16) == 0;
         for turn in 0.. {
             let wake = daemon.deadline();
             if wake > self.now && !std::mem::take(&mut spurious) {

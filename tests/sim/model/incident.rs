@@ -74,7 +74,7 @@ impl Incident {
         let net = (config.nets > 1 && r.below(2) == 0).then(|| r.below(config.nets as u64) as usize);
         let planned = [8, 9, 9, 10, 10, 11, 12];
         let what = match kind {
-            Kind::Anything | Kind::Fenced | Kind::Classic => r.below(kinds),
+            Kind::Anything | Kind::Fenced | Kind::Classic | Kind::Fast => r.below(kinds),
             Kind::Planned => planned[r.below(planned.len() as u64) as usize],
         };
         let mut it = Self {

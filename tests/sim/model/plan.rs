@@ -39,6 +39,10 @@ pub struct Config {
     pub classic: &'static [usize],
     /// After each event every node looks at all its groups, also when it takes that for needless; it must be.
     pub doubtful: bool,
+    /// Now and then the driver calls the timer too early. That must do no harm, but it hides a deadline that is missing.
+    pub early_timers: bool,
+    /// The machines have nf_tables, for short leases.
+    pub has_gate: bool,
 }
 
 /// What it is called.
@@ -69,6 +73,8 @@ impl Config {
             ping: false,
             classic: &[],
             doubtful: false,
+            early_timers: true,
+            has_gate: false,
         }
     }
 
@@ -79,6 +85,17 @@ impl Config {
             deadtime: Duration::from_secs(10),
             initdead: Duration::from_secs(20),
             ..Self::quick(nodes)
+        }
+    }
+
+    /// Short leases, and beats in step.
+    pub fn fast(nodes: usize) -> Self {
+        Self {
+            keepalive: Duration::from_millis(450),
+            deadtime: Duration::from_millis(1900),
+            early_timers: false,
+            has_gate: true,
+            ..Self::slow(nodes)
         }
     }
 
@@ -256,10 +273,12 @@ pub enum Kind {
     Fenced,
     /// Two nodes, and one of them is heartbeat 3.0.6.
     Classic,
+    /// Anything, with [`Config::fast`]. Every second seed has fencing.
+    Fast,
 }
 
 impl Kind {
-    const ALL: [Self; 4] = [Self::Anything, Self::Planned, Self::Fenced, Self::Classic];
+    const ALL: [Self; 5] = [Self::Anything, Self::Planned, Self::Fenced, Self::Classic, Self::Fast];
 
     pub fn as_str(self) -> &'static str {
         match self {
@@ -267,6 +286,7 @@ impl Kind {
             Self::Planned => "planned",
             Self::Fenced => "fenced",
             Self::Classic => "classic",
+            Self::Fast => "fast",
         }
     }
 
@@ -319,7 +339,11 @@ impl Draft {
     /// Incidents of the first `kinds` kinds.
     pub fn random(seed: u64, nodes: usize, kind: Kind, every: Duration, until: Instant, kinds: u64) -> Self {
         let mut r = Random::new(seed ^ 0x5e_ed0f_91a5_u64);
-        let mut config = Config::slow(nodes);
+        let mut config = if kind == Kind::Fast {
+            Config::fast(nodes)
+        } else {
+            Config::slow(nodes)
+        };
         config.auto_failback = ["on", "off", "on", "off", "legacy"][r.below(5) as usize];
         config.nets = 1 + r.below(2) as usize;
         if nodes >= 3 {
@@ -337,7 +361,7 @@ impl Draft {
             config.strict = true;
             config.deadtime = Duration::from_secs(20);
         }
-        if kind == Kind::Fenced {
+        if kind == Kind::Fenced || (kind == Kind::Fast && seed % 2 == 1) {
             config.strict = true;
             config.fencing = "external/sim";
             config.fence_fails = [0, 300][r.below(2) as usize];

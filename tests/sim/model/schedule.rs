@@ -43,8 +43,13 @@ impl Schedule {
             5..9 => Kind::Fenced,
             _ => Kind::Planned,
         };
+        Self::of_kind(n, kind)
+    }
+
+    pub fn of_kind(n: u64, kind: Kind) -> Self {
         let nodes = match kind {
             Kind::Classic => 2,
+            Kind::Fast => 2 + (n / 2 % 2) as usize,
             Kind::Anything | Kind::Planned | Kind::Fenced => NODES[(n / 10 % 20) as usize],
         };
         Self {

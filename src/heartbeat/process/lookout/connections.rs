@@ -46,16 +46,15 @@ impl Watch {
         }
         self.at = now + LOOK_EVERY;
         let mut seen = BTreeSet::new();
-        for (_, ip, _) in interfaces.held() {
-            let found = Connections::open().and_then(|mut c| c.of(ip, State::Established, 4 * MOST));
-            match found {
-                Ok(found) => seen.extend(found.into_iter().map(|c| (c.local, c.remote))),
-                Err(e) if !self.fails => {
-                    self.fails = true;
-                    log::warn!("lookout: the kernel does not tell its connections: {e}");
-                }
-                Err(_) => {}
+        let held = interfaces.held().map(|(_, ip, _)| ip).collect();
+        let found = Connections::open().and_then(|mut c| c.of(&held, State::Established, 4 * MOST));
+        match found {
+            Ok(found) => seen.extend(found.into_iter().map(|c| (c.local, c.remote))),
+            Err(e) if !self.fails => {
+                self.fails = true;
+                log::warn!("lookout: the kernel does not tell its connections: {e}");
             }
+            Err(_) => {}
         }
         let mut lasting: Vec<Ends> = seen.intersection(&self.seen).copied().collect();
         lasting.truncate(MOST);

@@ -84,7 +84,7 @@ impl Interfaces {
     /// Everything of it is known: it tells of held addresses that they are where they were, as each renewal of a lease does.
     pub fn knows(&self, replies: &[Reply]) -> bool {
         replies.iter().all(|reply| match reply {
-            Reply::Address(a) => self.held.values().any(|held| {
+            Reply::Address(a) => self.held.values().filter(|held| held.spec.ip == a.ip).any(|held| {
                 let found = where_is(std::slice::from_ref(a), &self.links, &held.spec);
                 found.is_some_and(|index| held.place == Place::Here(index))
             }),
@@ -149,7 +149,7 @@ impl Interfaces {
         self.homes.clear();
         for (word, spec) in &self.all {
             let home = where_is(&addresses, &links, spec).or_else(|| {
-                find_place(&as_listed(spec), &links, &routes)
+                find_place(&as_listed(spec, &links), &links, &routes)
                     .ok()
                     .map(|place| place.link.index)
             });

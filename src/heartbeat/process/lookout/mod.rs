@@ -138,13 +138,12 @@ impl Lookout {
         let deadline = deadline
             .min(self.announcer.deadline())
             .min(self.watch.deadline(&self.interfaces));
-        let mut wants = vec![
-            Want {
-                fd: self.master.fd(),
-                write: self.master.wants_write(),
-            },
-            Want::read(self.news.fd()),
-        ];
+        let mut wants = vec![Want {
+            fd: self.master.fd(),
+            write: self.master.wants_write(),
+        }];
+        let wants_news = !self.looks_soon();
+        wants.extend(wants_news.then(|| Want::read(self.news.fd())));
         let first = wants.len();
         let open = self.arp.wants(now, &mut wants);
         let ready = wait(&wants, deadline)?;
@@ -154,16 +153,16 @@ impl Lookout {
             .filter(|(_, r)| r.read)
             .map(|(port, _)| port)
             .collect();
-        let (from_master, news) = (ready[0], ready[1].read);
+        let from_master = ready[0];
+        let is_due = sys::now() >= self.look_at;
         if from_master.write {
             self.master.flush();
         }
         // What happened to the addresses comes before what is to be done with them.
-        if news {
+        if is_due || (wants_news && ready[1].read) {
             self.read_news()?;
         }
-        let now = sys::now();
-        if now >= self.look_at {
+        if is_due {
             self.look();
         }
         if from_master.read && !self.read_master()? {
@@ -188,13 +187,18 @@ impl Lookout {
             match self.news.read()? {
                 Told::Nothing => return Ok(()),
                 Told::Lost => self.look_after(SOON),
-                Told::Of(replies) if self.interfaces.knows(&replies) => {}
+                Told::Of(replies) if self.looks_soon() || self.interfaces.knows(&replies) => {}
                 Told::Of(replies) => {
                     let at_once = self.interfaces.concerns_held(&replies);
                     self.look_after(if at_once { SOON } else { LOOK_AFTER });
                 }
             }
         }
+    }
+
+    /// No news could bring the next look nearer.
+    fn looks_soon(&self) -> bool {
+        self.look_at <= self.rested.max(sys::now() + SOON)
     }
 
     fn look_after(&mut self, time: Duration) {

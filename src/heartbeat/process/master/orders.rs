@@ -53,8 +53,10 @@ impl Master {
             self.jobs.start(sys::now(), job, command);
             self.leave_output_to_heir();
         }
-        self.resident
-            .announce_again(sys::now(), &mut Survey::new(&mut self.netlink));
+        if self.orders.addresses.is_empty() {
+            self.resident
+                .announce_again(sys::now(), &mut Survey::new(&mut self.netlink));
+        }
     }
 
     /// An order waits while a script of the same group still runs that a dead core or a dead master has ordered: two scripts
@@ -93,9 +95,15 @@ impl Master {
     }
 
     fn run_addresses(&mut self) {
-        let begun = sys::now();
         let lifetime = self.cf.lease().map(|lease| lease.lifetime);
         let mut survey = Survey::new(&mut self.netlink);
+        let stops = self
+            .orders
+            .addresses
+            .iter()
+            .filter(|(_, command, _)| command.verb == Verb::Stop);
+        survey.expect_stops(&stops.map(|(.., spec)| spec.ip).collect());
+        let begun = sys::now();
         let (mut leased, mut others) = (Vec::new(), Vec::new());
         while sys::now() < begun + AT_A_STRETCH
             && let Some((job, command, spec)) = self.orders.addresses.pop_front()
@@ -178,23 +186,16 @@ fn act(
     }
 }
 
-/// The lines that the script would have got.
 fn tell_log(command: &Command, outcome: &Outcome) {
-    let Exit::Code(code) = outcome.exit else { return };
-    let level = match command.verb {
-        Verb::Status => log::Level::Debug,
-        Verb::Start | Verb::Stop if code == 0 => log::Level::Info,
-        Verb::Start | Verb::Stop => log::Level::Warn,
-    };
     let (resource, verb) = (&command.resource, command.verb.as_str());
     let title = format!("resource {} {verb}", resource.name);
-    for line in outcome.output.lines().filter(|_| command.verb != Verb::Status) {
-        log::info!("{title}: {line}");
-    }
     let script = paths::resource_d().join(&resource.script);
-    let called = format!("{} {} {verb}", script.display(), resource.args.join(" "));
-    let took = outcome.took.as_secs_f32();
-    log::log!(level, "{title}: {called}: exit code {code} after {took:.3} s");
+    match command.verb {
+        Verb::Status => log::debug!("{title}: {}", outcome.output.trim_end()),
+        Verb::Start | Verb::Stop => {
+            outcome.log_as_script(&title, &script, &format!("{} {verb}", resource.args.join(" ")))
+        }
+    }
 }
 
 /// Whether the two may be of one group. A resource that haresources no longer has may be of any.

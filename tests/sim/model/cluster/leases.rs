@@ -5,6 +5,7 @@ use crate::model::machine::Machine;
 use ha::base::ids::ResourceName;
 use ha::base::time::{Duration, Instant};
 use ha::base::wire::Mac;
+use ha::conf::lease::Lease;
 use ha::heartbeat::Event;
 use ha::heartbeat::groups::lease::Found;
 use ha::heartbeat::groups::lookout::{AddressEvent, AddressRequest};
@@ -37,14 +38,17 @@ impl Sim {
         self.push(self.now + ASKED, What::Sighted { node, life, seen });
     }
 
-    /// The master asks the kernel for another lease. With less than a second left that is too late.
+    /// The master asks the kernel for another lease. With less than a second left that is too late, except behind a gate.
     pub(super) fn renew(&mut self, node: usize, number: u64, addresses: Vec<String>) -> Event {
         let mut found = Vec::new();
         for address in addresses {
             let name: ResourceName = address.parse().expect("addresses of the simulator are resources");
-            let resource = self.machines[node].resources.get(&name).filter(|r| r.occupied);
+            let resource = self.machines[node]
+                .resources
+                .get(&name)
+                .filter(|r| r.occupied || r.lease.is_some());
             let state = match resource.map(|r| r.lease) {
-                Some(Some(until)) if until > self.now + Duration::from_secs(1) => {
+                Some(Some(until)) if until > self.now + Duration::from_secs(1) || self.gate(node).is_some() => {
                     self.set_lease(node, &name);
                     Found::Renewed
                 }
@@ -66,27 +70,41 @@ impl Sim {
         self.watch.changed();
     }
 
-    /// From now on an address stays for one lease, if its node has leases.
+    fn lease(&self, node: usize) -> Option<Lease> {
+        let m = &self.machines[node];
+        self.files[&m.variant].0[node].lease().filter(|_| !m.classic)
+    }
+
+    /// How long an address is kept behind a gate that has shut.
+    fn gate(&self, node: usize) -> Option<Duration> {
+        self.lease(node).and_then(|lease| Some(lease.lifetime - lease.gate?))
+    }
+
+    /// From now on an address is served for one lease, if its node has leases.
     pub(super) fn set_lease(&mut self, node: usize, resource: &ResourceName) {
-        let m = &mut self.machines[node];
         let is_address = resource.as_str().parse::<IpAddr>().is_ok();
-        let lease = self.files[&m.variant].0[node].lease().filter(|_| !m.classic);
-        let (Some(lease), true) = (lease, is_address) else {
+        let (Some(lease), true) = (self.lease(node), is_address) else {
             return;
         };
-        let Some(there) = m.resources.get_mut(resource) else {
+        let Some(there) = self.machines[node].resources.get_mut(resource) else {
             return;
         };
-        let until = self.now + lease.lifetime;
+        let until = self.now + lease.served();
         there.lease = Some(until);
-        if there.looked_at.is_none() {
+        if !std::mem::replace(&mut there.occupied, true) {
+            self.watch.changed();
+        }
+        if there.looked_at.is_none_or(|at| lease.gate.is_some() && at > until) {
             self.watch_lease(node, resource, until);
         }
     }
 
-    /// The kernel is 50 to 806 ms late (measured on Linux 6.18), never early.
+    /// The kernel is 50 to 806 ms late (measured on Linux 6.18), never early. A gate is on time.
     pub(super) fn watch_lease(&mut self, node: usize, resource: &ResourceName, until: Instant) {
-        let at = until + Duration::from_millis(50 + self.lateness.below(757));
+        let at = match self.gate(node) {
+            Some(_) => until,
+            None => until + Duration::from_millis(50 + self.lateness.below(757)),
+        };
         if let Some(there) = self.machines[node].resources.get_mut(resource) {
             there.looked_at = Some(at);
         }
@@ -96,20 +114,26 @@ impl Sim {
 
     pub(super) fn lease_ends(&mut self, node: usize, name: &ResourceName) {
         // The machine may have been switched off and on meanwhile.
-        let now = self.now;
+        let (now, gate) = (self.now, self.gate(node));
         let resources = &mut self.machines[node].resources;
         let Some(resource) = resources.get_mut(name).filter(|r| r.looked_at == Some(now)) else {
             return;
         };
         resource.looked_at = None;
-        match resource.lease {
-            Some(until) if until > now => self.watch_lease(node, name, until),
-            Some(_) => {
+        match (resource.lease, gate) {
+            (Some(until), _) if until > now => self.watch_lease(node, name, until),
+            (Some(_), Some(kept)) if resource.occupied => {
+                (resource.occupied, resource.lease) = (false, Some(now + kept));
+                self.watch_lease(node, name, now + kept);
+                self.trace.note(now, Some(node), format!("the gate of {name} shuts"));
+                self.watch.changed();
+            }
+            (Some(_), _) => {
                 resource.vanish();
                 self.trace.note(now, Some(node), format!("the kernel drops {name}"));
                 self.watch.changed();
             }
-            None => {}
+            (None, _) => {}
         }
     }
 }

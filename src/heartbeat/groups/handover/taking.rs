@@ -1,0 +1,210 @@
+//! The taker's side of a planned move: it answers `me` with `other`, and says `done` when everything runs.
+
+use super::{ANSWER_WITHIN, MOVE_WITHIN, Moves, Request, Step, names};
+use crate::base::ids::{Generation, NodeName, ResourceName, Seq};
+use crate::base::time::{Duration, Instant};
+use crate::heartbeat::groups::manager::{Groups, later};
+use crate::heartbeat::groups::peer::ClaimState;
+use crate::heartbeat::groups::set::Set;
+use crate::heartbeat::report::transitions::Kind;
+
+/// Time in which a node of 3.0.6 that got no answer calls its move off, and its message arrives.
+const CALLS_OFF_WITHIN: Duration = Duration::from_secs(5);
+
+/// This node takes groups from another one.
+#[derive(Debug)]
+pub(super) struct Taking {
+    pub from: NodeName,
+    /// The set from the view of the giver.
+    set: Set,
+    keys: Vec<ResourceName>,
+    /// The number of the giver's question. Older messages belong to another move.
+    asked: (Generation, Seq),
+    /// The giver has released everything.
+    begun: bool,
+    /// A giver of 3.0.6 has said that it releases the groups.
+    releases: bool,
+    /// Without that, a giver of 3.0.6 has given up at this moment, or never waited: it may ignore its own question.
+    answer_by: Instant,
+    until: Instant,
+}
+
+impl Taking {
+    pub fn deadline(&self, now: Instant) -> Instant {
+        match self.begun {
+            true => self.until,
+            false => self.until.min(later(self.answer_by, now)),
+        }
+    }
+}
+
+impl Moves {
+    /// The node that was told to release something for us, and has not finished.
+    pub fn giver_at_work(&self) -> Option<&NodeName> {
+        self.taking.as_ref().filter(|t| !t.begun).map(|t| &t.from)
+    }
+
+    /// Notes whether a giver of heartbeat 3.0.6 says that it releases what we are to take.
+    pub fn giver_says(&mut self, from: &NodeName, number: (Generation, Seq), releases: bool) {
+        if let Some(taking) = self.taking.as_mut().filter(|t| t.from == *from && t.asked < number) {
+            taking.releases |= releases;
+        }
+    }
+}
+
+impl Groups {
+    pub(super) fn peer_gives(&mut self, from: &NodeName, asked: (Generation, Seq), set: Set) {
+        if self.fencing_blocks() {
+            log::warn!(
+                "node {from}: its standby request is not answered: a node that may have them too is not fenced yet"
+            );
+            return;
+        }
+        if let Some(h) = &self.moves.handover {
+            // When both ask at the same time, the lower name gives first. A node of 3.0.6 never waits.
+            let both = h.to == *from && matches!(h.step, Step::Asked { .. });
+            if !both || (self.me < *from && !self.peers[from].is_classic()) {
+                log::info!("node {from}: its standby request waits until ours is over");
+                return;
+            }
+            let h = self.moves.handover.take().expect("it was just looked at");
+            self.tell_phase(&h.reqid, "queued", "the other node gives first", None, None, h.set);
+            self.moves.queue.push_front(Request {
+                set: h.set,
+                keys: h.keys,
+                to: None,
+                reqid: h.reqid,
+                why: "hb_standby".to_owned(),
+                begin_by: self.scripts.now.mono,
+            });
+        }
+        let mirrored = set.mirrored();
+        match &self.moves.taking {
+            // A node of 3.0.6 that releases already ignores its own second question, but not our answer to it.
+            Some(t) if t.from != *from || t.begun || t.releases => {
+                log::info!("node {from}: its standby request waits until the present move is over");
+                return;
+            }
+            Some(_) | None => {}
+        }
+        // Its failback is over: what it gives now is to stay here.
+        let all_home = self.keys_held(|g| g.spec.node == *from).is_empty();
+        if let Some(peer) = self.peers.get_mut(from).filter(|_| all_home) {
+            peer.failback_due = false;
+        }
+        let me = self.me.clone();
+        let peer = &self.peers[from];
+        let keys: Vec<ResourceName> = self
+            .groups
+            .iter()
+            .filter(|g| mirrored.holds(g.spec.node == me) && peer.holds(g.key()))
+            .map(|g| g.key().clone())
+            .collect();
+        log::info!(
+            "standby: node {from} gives its {} resources; ready to take them",
+            set.as_str()
+        );
+        for key in &keys {
+            if let Some(i) = self.group_index(Some(key.as_str())) {
+                self.groups[i].forget_failures();
+            }
+        }
+        self.note(
+            false,
+            Kind::Move,
+            &names(&keys),
+            format!("node {from} gives it to this one"),
+        );
+        self.moves.taking = Some(Taking {
+            from: from.clone(),
+            set,
+            keys,
+            asked,
+            begun: false,
+            releases: false,
+            answer_by: self.scripts.now.mono + ANSWER_WITHIN + CALLS_OFF_WITHIN,
+            until: self.scripts.now.mono + MOVE_WITHIN,
+        });
+        self.wanted_phase("releasing", from);
+        self.say_standby(set, "other", Some(from));
+    }
+
+    pub(super) fn giver_has_released(&mut self, from: &NodeName) {
+        let Some(t) = &mut self.moves.taking else { return };
+        if t.from != *from || t.begun {
+            return;
+        }
+        t.begun = true;
+        let (keys, mirrored) = (t.keys.clone(), t.set.mirrored());
+        self.empty.local |= mirrored.local;
+        self.empty.foreign |= mirrored.foreign;
+        self.take_from_classic(from, mirrored);
+        log::info!("standby: acquire {} resources of {from}", names(&keys));
+        self.wanted_phase("acquiring", from);
+    }
+
+    pub(in crate::heartbeat::groups) fn go_on_with_taking(&mut self) {
+        self.go_on_with_wanted();
+        let now = self.scripts.now.mono;
+        let Some(t) = &self.moves.taking else { return };
+        if now >= t.until {
+            log::warn!(
+                "standby: node {} did not finish giving its resources; forgotten",
+                t.from
+            );
+            self.end_taking();
+            return;
+        }
+        let peer = &self.peers[&t.from];
+        if !t.begun {
+            if peer.is_classic() && !t.releases && now >= t.answer_by {
+                log::info!("standby: node {} called its move off", t.from);
+                if t.set.foreign {
+                    self.homecoming.was_called_off();
+                }
+                self.end_taking();
+            }
+            return;
+        }
+        let settled = |k: &ResourceName| {
+            let still_coming =
+                matches!(peer.claims.get(k).map(|c| &c.state), Some(ClaimState::Moving(to)) if *to == self.me);
+            match self.group_index(Some(k.as_str())) {
+                None => true,
+                Some(i) => {
+                    let group = &self.groups[i];
+                    let to_come = still_coming && group.is_stopped() && group.failed_at.is_none();
+                    !group.is_busy() && !to_come
+                }
+            }
+        };
+        if t.keys.iter().all(settled) {
+            let (from, set) = (t.from.clone(), t.set);
+            log::info!("standby: the move from node {from} is complete");
+            let text = format!("the move from node {from} is over");
+            let keys = names(&t.keys);
+            self.note(false, Kind::Move, &keys, text);
+            self.end_taking();
+            self.say_standby(set, "done", Some(&from));
+        }
+    }
+
+    /// Ends a move whose giver is stable and does not hand anything to us.
+    pub(in crate::heartbeat::groups) fn giver_is_done(&mut self, from: &NodeName) {
+        let Some(t) = &self.moves.taking else { return };
+        let peer = &self.peers[from];
+        let giving = peer
+            .claims
+            .values()
+            .any(|c| c.state == ClaimState::Moving(self.me.clone()) || c.state == ClaimState::Stopping);
+        if t.from == *from && !t.begun && !peer.is_classic() && !giving {
+            log::info!("standby: node {from} called its move off");
+            self.end_taking();
+        }
+    }
+
+    pub(super) fn end_taking(&mut self) {
+        self.moves.taking = None;
+        self.wanted_move_over();
+    }
+}

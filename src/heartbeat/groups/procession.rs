@@ -1,0 +1,100 @@
+//! Many addresses are handed over a few at a time. Released at once, each would be away until all before it are set.
+
+use super::group::Group;
+use super::manager::Groups;
+use super::peer::{ClaimState, Peer};
+use crate::base::ids::ResourceName;
+use crate::base::time::{Duration, Instant};
+
+/// The master sets so many, one row, within about a millisecond.
+const ABREAST: usize = 16;
+/// A stop waits this long for the takers of one row. After that it waits for nobody.
+const ROW_WITHIN: Duration = Duration::from_secs(1);
+
+/// The groups of a handover or a stop that are nothing but addresses. Those with scripts take their own time, side by side.
+#[derive(Debug, Default)]
+pub(super) struct Procession {
+    waiting: Vec<ResourceName>,
+    on_the_way: Vec<ResourceName>,
+    /// When those were released.
+    since: Instant,
+    /// For the log.
+    why: String,
+}
+
+impl Procession {
+    pub fn has_left(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
+    /// When a stop loses its patience.
+    pub fn overdue_at(&self) -> Instant {
+        if self.has_left() {
+            Instant::NEVER
+        } else {
+            self.since + ROW_WITHIN
+        }
+    }
+}
+
+impl Groups {
+    /// Releases the groups that need not wait. A node of 3.0.6 begins only when all are released.
+    pub(super) fn line_up(&mut self, keys: Vec<ResourceName>, why: String) -> Procession {
+        let in_turns = keys.len() > ABREAST && !self.is_beside_classic() && self.peers.values().any(Peer::can_serve);
+        let is_addresses = |g: &Group| g.spec.resources.iter().all(|r| r.address().is_some());
+        let (waiting, at_once): (_, Vec<_>) = keys
+            .into_iter()
+            .partition(|key| in_turns && self.group(key).is_some_and(is_addresses));
+        self.release_all(&at_once, &why);
+        Procession {
+            waiting,
+            on_the_way: Vec::new(),
+            since: self.scripts.now.mono,
+            why,
+        }
+    }
+
+    /// Releases the next ones when those before them have arrived, or will not.
+    pub(super) fn proceed(&mut self, procession: &mut Procession) {
+        let is_on_the_way = |key: &ResourceName| {
+            let mut theirs = self
+                .peers
+                .values()
+                .filter(|p| p.alive)
+                .filter_map(|p| p.claims.get(key));
+            self.group(key).is_some_and(|g| g.is_busy() || g.moving.is_some())
+                || theirs.any(|c| c.state == ClaimState::Starting)
+        };
+        if procession.on_the_way.iter().any(is_on_the_way) {
+            return;
+        }
+        // From the end: when the first address of a network goes, the kernel routes all others anew.
+        procession.on_the_way = procession
+            .waiting
+            .split_off(procession.waiting.len().saturating_sub(ABREAST));
+        procession.since = self.scripts.now.mono;
+        self.release_all(&procession.on_the_way, &procession.why);
+    }
+
+    pub(super) fn go_on_with_stop(&mut self) {
+        let mut last = std::mem::take(&mut self.last_procession);
+        if self.scripts.now.mono >= last.overdue_at() {
+            self.release_all(&last.waiting, &last.why);
+        } else {
+            self.proceed(&mut last);
+            self.last_procession = last;
+        }
+    }
+
+    fn release_all(&mut self, keys: &[ResourceName], why: &str) {
+        for key in keys {
+            if let Some(i) = self.group_index(Some(key.as_str())) {
+                self.groups[i].release(&mut self.scripts, why);
+            }
+        }
+    }
+
+    fn group(&self, key: &ResourceName) -> Option<&Group> {
+        self.groups.get(self.group_index(Some(key.as_str()))?)
+    }
+}
