@@ -94,6 +94,7 @@ fn agents_that_only_call_the_tools_have_their_effect() {
     );
     for look in [
         "grep 'page.*Started node1' /run/page.html",
+        "grep -x crm_mon /proc/$(cat /run/page.pid)/comm",
         "crm_attribute -l reboot -n arch",
         "crm_attribute -z -n cpu",
     ] {

@@ -84,3 +84,40 @@ fn an_address_that_is_gone_is_set_again() {
         crm.holders().len() == 1 && left(&crm, crm.holders()[0]).is_some()
     });
 }
+
+#[test]
+fn our_own_agent_needs_no_process_and_one_of_the_site_is_run() {
+    let Some(crm) = Crm::started("crm-resident", &TWO) else {
+        return;
+    };
+    let c = &crm.c;
+    let own = format!(
+        "#!/bin/sh\necho $2 >>/var/log/called\nexec {} \"$@\"\n",
+        c.program("IPaddr")
+    );
+    c.shell("node2", "rm $HA_DIR/resource.d/IPaddr").good("rm");
+    c.lab.script("node2", "ha.d/resource.d/IPaddr", &own).expect("a script");
+    // The page faults of the children that it has waited for.
+    let of_children = || {
+        c.shell("node1", "cut -d' ' -f11 /proc/$(pgrep -x lrmd)/stat")
+            .good("lrmd runs")
+    };
+    let (before, watcher) = (of_children(), c.watch(VIP));
+    c.shell(
+        "node1",
+        &format!("crm configure primitive vip heartbeat:IPaddr params 1={VIP} op monitor interval=1s"),
+    )
+    .good("crm");
+    for node in ["node1", "node2", "node1"] {
+        let since = Watcher::now();
+        let other = if node == "node1" { "node2" } else { "node1" };
+        c.shell("node1", &format!("crm node standby {other} && crm node online {node}"))
+            .good("crm");
+        crm.wait_holders(&[node]);
+        c.wait_owner(&watcher, node, since);
+    }
+    c.wait("it has a lease", || left(&crm, "node1").is_some());
+    c.wait_log("node1", "resource vip stop: INFO:  Removed");
+    assert_eq!(of_children(), before);
+    assert!(c.shell("node2", "cat /var/log/called").out.contains("start\n"));
+}

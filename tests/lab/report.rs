@@ -151,6 +151,27 @@ fn the_shell_reports_with_plans_and_names_what_is_misspelt() {
         let said = c.shell("web", &format!("crm {words}"));
         assert!(said.code != Some(0) && said.err.contains(name), "{said:?}");
     }
+    // Of these it only warns.
+    c.shell("web", "crm configure property no-qourum-policy=ignore")
+        .good("a misspelt property");
+    for node in ["hello", "web"] {
+        must_say(c, "a misspelt property", node, "did you mean no-quorum-policy?");
+    }
+    c.shell("web", "crm_attribute -D -n no-qourum-policy")
+        .good("the remedy");
+    // Only the node that runs an agent reads its meta-data.
+    let holder = crm.holders()[0];
+    c.shell("web", "crm resource param vip set iflable x")
+        .good("a misspelt parameter");
+    must_say(
+        c,
+        "a misspelt parameter",
+        holder,
+        "no parameter iflable: did you mean iflabel?",
+    );
+    c.shell("web", "crm resource param vip delete iflable")
+        .good("the remedy");
+    must_say(c, "both are mended", holder, "ALL IS WELL");
     c.lab.power_off("web").expect("off");
     let _drawing = c.spawn(
         "hello",

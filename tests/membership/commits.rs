@@ -363,3 +363,35 @@ fn a_disk_that_hangs_is_waited_for_a_minute() {
     assert_eq!(*fate(&bed, change), Fate::Committed { quorum: true });
     bed.check_settled("answers again");
 }
+
+#[test]
+fn lines_of_history_share_acknowledgements_and_the_last_one_is_answered_too() {
+    const NODES: usize = 8;
+    const LINES: u64 = 401;
+    let mut bed = settled(3, NODES);
+    let line = |n| {
+        let text = format!(
+            "<node_state id='uuid-ha-host1'><lrm id='uuid-ha-host1'><lrm_resources><lrm_resource id='r{n}'/></lrm_resources></lrm></node_state>"
+        );
+        Edit::Modify {
+            section: "status".into(),
+            xml: Element::parse(&text).unwrap(),
+            or_create: true,
+        }
+    };
+    let before = bed.sent;
+    let all: Vec<u64> = (0..LINES)
+        .map(|n| {
+            bed.run(10);
+            bed.submit(0, vec![line(n)])
+        })
+        .collect();
+    bed.run(400);
+    assert!(
+        all.iter()
+            .all(|change| *fate(&bed, *change) == Fate::Committed { quorum: true })
+    );
+    let each = (bed.sent - before) / LINES;
+    assert!(each < NODES as u64 - 1, "{each} messages for a line");
+    bed.check_settled("done");
+}

@@ -123,8 +123,21 @@ pub fn of_signal() -> (i32, Status) {
 /// Longest reason, on one line.
 const LONGEST_REASON: usize = 256;
 
+/// What the agent calls its reason.
 pub fn reason(output: &str) -> String {
-    let line = output.lines().rev().find_map(|l| l.trim().strip_prefix(REASON));
+    one_line(declared(output))
+}
+
+/// The same, or else its last line: init scripts and many agents declare none.
+pub fn reason_of_failure(output: &str) -> String {
+    one_line(declared(output).or_else(|| output.lines().rfind(|l| !l.trim().is_empty())))
+}
+
+fn declared(output: &str) -> Option<&str> {
+    output.lines().rev().find_map(|l| l.trim().strip_prefix(REASON))
+}
+
+fn one_line(line: Option<&str>) -> String {
     readable(line.unwrap_or(""))
         .trim()
         .chars()
@@ -230,6 +243,11 @@ mod tests {
         for (output, want) in table {
             assert_eq!(reason(output), want, "{output:?}");
         }
+        assert_eq!(
+            reason_of_failure("starting\nline 7: unknown word\n\n"),
+            "line 7: unknown word"
+        );
+        assert_eq!(reason_of_failure("ocf-exit-reason:no disk\nbye"), "no disk");
         assert_eq!(
             reason(&format!("{REASON}{}", "ä".repeat(1000))).chars().count(),
             LONGEST_REASON

@@ -43,8 +43,17 @@ impl Attributes {
         }
     }
 
+    /// Every search of the CIB comes here, so only the value that is found is cut out as a text.
     pub fn get(&self, name: &str) -> Option<&str> {
-        self.iter().find(|(n, _)| *n == name).map(|(_, v)| v)
+        let mut from = 0;
+        for ends in &self.ends {
+            let (middle, end) = (ends.name as usize, ends.value as usize);
+            if self.text.as_bytes()[from..middle].iter().eq(name.as_bytes()) {
+                return Some(&self.text[middle..end]);
+            }
+            from = end;
+        }
+        None
     }
 
     /// Keeps the attribute's place when it is there already.

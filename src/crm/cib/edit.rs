@@ -130,7 +130,8 @@ impl Cib {
     }
 
     fn apply_to_status(&mut self, edits: &[Edit]) -> Result<Version, Refusal> {
-        let mut undo = (edits.len() > 1).then(|| self.status().clone());
+        let is_never_refused = |e: &Edit| matches!(e, Edit::Modify { or_create: true, .. } | Edit::Delete { .. });
+        let mut undo = (!edits.iter().skip(1).all(is_never_refused)).then(|| self.status().clone());
         let mut changed = false;
         for edit in edits {
             match apply_within(self.status_mut(), edit) {
@@ -241,6 +242,15 @@ fn apply_within(section: &mut Element, edit: &Edit) -> Result<bool, Refusal> {
             Ok(true)
         }
         Edit::Modify { xml, or_create, .. } => {
+            // The state of a node is found without a walk through the histories of those before it.
+            let state = section
+                .children
+                .iter()
+                .position(same(xml))
+                .filter(|_| xml.name == "node_state");
+            if let Some(at) = state {
+                return Ok(merge(&mut section.children[at], xml));
+            }
             if let Some(found) = section.find_mut(&same(xml)) {
                 return Ok(merge(found, xml));
             }
@@ -284,7 +294,8 @@ fn merge(into: &mut Element, from: &Element) -> bool {
         }
     }
     for child in &from.children {
-        let same = |e: &&mut Element| e.name == child.name && e.get("id") == child.get("id");
+        let id = child.get("id");
+        let same = |e: &&mut Element| e.get("id") == id && e.name == child.name;
         match into.children.iter_mut().find(same) {
             Some(there) => changed |= merge(there, child),
             None => {

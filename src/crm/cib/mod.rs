@@ -5,6 +5,7 @@
 //! * [`document`]: the whole CIB: its sections, its ids, its digest;
 //! * [`schema`]: which elements and attributes there are, and every place where a document is not like that;
 //! * [`edit`]: what cibadmin and the daemons may do to it, and why one of them was refused;
+//! * [`reach`]: which histories an edit leaves alone;
 //! * [`xpath`]: finding elements by what XPath says of them;
 //! * [`wire`]: the same as one XML element, for those who send them;
 //! * [`words`]: scores, times and truth values as the CIB writes them.
@@ -16,6 +17,7 @@ pub mod attributes;
 pub mod calendar;
 pub mod document;
 pub mod edit;
+pub mod reach;
 pub mod schema;
 pub mod version;
 pub mod wire;
@@ -25,6 +27,7 @@ pub mod xpath;
 
 pub use document::Cib;
 pub use edit::{Edit, Refusal};
+pub use reach::Reach;
 pub use version::Version;
 pub use words::Score;
 pub use xml::Element;

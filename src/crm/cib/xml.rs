@@ -221,7 +221,9 @@ impl Element {
         out.push('<');
         out.push_str(&self.name);
         for (name, value) in &self.attributes {
-            let _ = write!(out, " {name}=\"{}\"", Escaped(value));
+            out.extend([" ", name, "=\""]);
+            push_escaped(out, value);
+            out.push('"');
         }
         if self.children.is_empty() && comments.is_empty() {
             out.push('/');
@@ -263,25 +265,24 @@ impl<'a> Iterator for Walk<'a> {
 }
 
 /// An attribute's value between double quotes.
-struct Escaped<'a>(&'a str);
-
-impl fmt::Display for Escaped<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for c in self.0.chars() {
-            match c {
-                '&' => f.write_str("&amp;")?,
-                '<' => f.write_str("&lt;")?,
-                '>' => f.write_str("&gt;")?,
-                '"' => f.write_str("&quot;")?,
-                // Written as they are, a reader would make blanks of them.
-                '\n' => f.write_str("&#10;")?,
-                '\r' => f.write_str("&#13;")?,
-                '\t' => f.write_str("&#9;")?,
-                c => f.write_char(c)?,
-            }
-        }
-        Ok(())
+fn push_escaped(out: &mut String, value: &str) {
+    let mut from = 0;
+    for (at, byte) in value.bytes().enumerate() {
+        let entity = match byte {
+            b'&' => "&amp;",
+            b'<' => "&lt;",
+            b'>' => "&gt;",
+            b'"' => "&quot;",
+            // Written as they are, a reader would make blanks of them.
+            b'\n' => "&#10;",
+            b'\r' => "&#13;",
+            b'\t' => "&#9;",
+            _ => continue,
+        };
+        out.extend([&value[from..at], entity]);
+        from = at + 1;
     }
+    out.push_str(&value[from..]);
 }
 
 /// The text of a comment, in which no two dashes may stand together, nor one at its end.

@@ -3,12 +3,13 @@
 //!
 //! What the cluster leaves alone keeps its address for ever: nobody else takes that.
 
-use super::Program;
 use super::local_executor::LocalExecutor;
 use super::perform::{Done, Why};
 use super::stop::Stop;
+use super::{Program, rested};
 use crate::base::msg::Message;
 use crate::base::msg::request::{self, field};
+use crate::base::time::Instant;
 use crate::crm::policy::{history, managed, unpack};
 use crate::scripts::agent::{Agent, Class};
 use crate::sys;
@@ -21,6 +22,28 @@ pub(super) struct Addresses {
     /// The address and its resource.
     leased: BTreeMap<IpAddr, String>,
     permanent: BTreeSet<IpAddr>,
+}
+
+/// The resources with an address here that the cluster neither stops nor starts. To find them takes the whole CIB.
+#[derive(Default, Debug)]
+pub(super) struct LeftAlone {
+    resources: BTreeSet<String>,
+    is_stale: bool,
+    pause_until: Instant,
+}
+
+impl LeftAlone {
+    pub fn look_at_once(&mut self) {
+        (self.is_stale, self.pause_until) = (true, Instant::default());
+    }
+
+    pub fn deadline(&self) -> Instant {
+        if self.is_stale {
+            self.pause_until
+        } else {
+            Instant::NEVER
+        }
+    }
 }
 
 /// The address that this agent sets, by its parameters.
@@ -37,11 +60,9 @@ fn address_of(agent: &Agent, params: &BTreeMap<String, String>) -> Option<IpAddr
 impl LocalExecutor {
     /// The addresses of the resources that run here and are not being stopped.
     fn addresses(&self) -> BTreeMap<IpAddr, String> {
-        let of = |(rsc, agent, params): (&String, &Agent, &BTreeMap<String, String>)| {
-            let address = address_of(agent, params)?;
-            self.serves(rsc).then(|| (address, rsc.clone()))
-        };
-        self.started().filter_map(of).collect()
+        self.served()
+            .filter_map(|(rsc, agent, params)| Some((address_of(agent, params)?, rsc.to_owned())))
+            .collect()
     }
 }
 
@@ -49,12 +70,25 @@ impl Program {
     /// Tells heartbeat which addresses run here, when that has changed.
     pub(super) fn tell_addresses(&mut self) -> Done {
         // What a node that leaves has left is not taken back.
-        let leaves = matches!(self.stop, Stop::Leaving | Stop::Left);
-        if leaves || !self.local.take_touched() {
+        if matches!(self.stop, Stop::Leaving | Stop::Left) {
+            self.left_alone.is_stale = false;
+            return Ok(());
+        }
+        let (touched, begun) = (self.local.take_touched(), sys::now());
+        self.left_alone.is_stale |= touched;
+        let is_due = begun >= self.left_alone.deadline();
+        if !touched && !is_due {
             return Ok(());
         }
         let found = self.local.addresses();
-        let alone = self.left_alone(&found);
+        if is_due {
+            self.left_alone = LeftAlone {
+                resources: self.find_left_alone(&found),
+                is_stale: false,
+                pause_until: rested(begun),
+            };
+        }
+        let alone = &self.left_alone.resources;
         let (permanent, leased) = found.into_iter().partition(|(_, rsc)| alone.contains(rsc));
         let addresses = Addresses {
             leased,
@@ -85,8 +119,7 @@ impl Program {
         self.repeat_addresses()
     }
 
-    /// Of these resources those that the cluster neither stops nor starts.
-    fn left_alone(&self, addresses: &BTreeMap<IpAddr, String>) -> BTreeSet<String> {
+    fn find_left_alone(&self, addresses: &BTreeMap<IpAddr, String>) -> BTreeSet<String> {
         if addresses.is_empty() {
             return BTreeSet::new();
         }

@@ -140,28 +140,20 @@ impl LocalExecutor {
         Out::Write(edits)
     }
 
-    /// What is configured has changed.
-    pub fn touch(&mut self) {
-        self.touched = true;
-    }
-
     pub fn take_touched(&mut self) -> bool {
         std::mem::take(&mut self.touched)
     }
 
-    /// Resources that were started here, with their agents and parameters.
-    pub fn started(&self) -> impl Iterator<Item = (&String, &Agent, &BTreeMap<String, String>)> {
-        let with_agent = |(rsc, params)| Some((rsc, self.agents.get(rsc)?, params));
-        self.started_with.iter().filter_map(with_agent)
-    }
-
-    /// The last operation that could change it left the resource running, and it is not being stopped.
-    pub fn serves(&self, rsc: &str) -> bool {
-        let stopping = |(_, o): &&(u64, Operation)| o.rsc == rsc && o.name == "stop";
-        let is_last = |l: &&Element| l.id().ends_with("_last_0") && l.get("operation") != Some("stop");
-        let good = |l: &&Element| l.get("op-status") == Some("0") && matches!(l.get("rc-code"), Some("0" | "8"));
-        let mut lines = history::lines_of(&self.mirror, self.node(), rsc);
-        lines.any(|l| is_last(&l) && good(&l)) && !self.running.values().any(|r| stopping(&r))
+    /// The resources that their last operation left running and that are not being stopped, with agent and parameters.
+    pub fn served(&self) -> impl Iterator<Item = (&str, &Agent, &BTreeMap<String, String>)> {
+        let is_last = |l: &Element| l.id().ends_with("_last_0") && l.get("operation") != Some("stop");
+        let good = |l: &Element| matches!(l.get("rc-code"), Some("0" | "8")) && l.get("op-status") == Some("0");
+        let running =
+            histories(&self.mirror, self.node()).filter(move |r| r.children.iter().any(|l| good(l) && is_last(l)));
+        running
+            .map(Element::id)
+            .filter(|rsc| !self.running.values().any(|(_, o)| o.rsc == *rsc && o.name == "stop"))
+            .filter_map(|rsc| Some((rsc, self.agents.get(rsc)?, self.started_with.get(rsc)?)))
     }
 
     /// Runs an operation for the DC.
@@ -512,10 +504,13 @@ fn changes_role(pending: &Pending) -> bool {
     !["monitor", "status", messages::NOTIFY].contains(&&*pending.op)
 }
 
-fn resources(cib: &Cib, node: Node<'_>) -> Vec<String> {
+fn histories<'a>(cib: &'a Cib, node: Node<'_>) -> impl Iterator<Item = &'a Element> {
     let lrm = history::state_of(cib, node).and_then(|s| s.child("lrm")?.child("lrm_resources"));
-    let resources = lrm.into_iter().flat_map(|r| r.children_named("lrm_resource"));
-    resources.map(|r| r.id().to_owned()).collect()
+    lrm.into_iter().flat_map(|r| r.children_named("lrm_resource"))
+}
+
+fn resources(cib: &Cib, node: Node<'_>) -> Vec<String> {
+    histories(cib, node).map(|r| r.id().to_owned()).collect()
 }
 
 fn record_of(finished: &Finished, agent: &Agent) -> Record {

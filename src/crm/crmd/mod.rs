@@ -115,6 +115,7 @@ struct Program {
     told: ToldProblems,
     /// What heartbeat was told of the addresses that run here.
     addresses: Addresses,
+    left_alone: leases::LeftAlone,
 }
 
 /// Serves until a signal ends it (`Ok`) or something goes wrong.
@@ -214,6 +215,7 @@ impl Program {
             again: VecDeque::new(),
             told: ToldProblems::default(),
             addresses: Addresses::default(),
+            left_alone: leases::LeftAlone::default(),
         };
         program.feed(Event::History {
             lrm: program.local.history(),
@@ -270,7 +272,10 @@ impl Program {
 
     fn deadline(&self) -> Instant {
         let mut at = self.membership.deadline().min(self.local.lrm().deadline());
-        at = at.min(self.attributes.deadline()).min(self.told.deadline());
+        at = at
+            .min(self.attributes.deadline())
+            .min(self.told.deadline())
+            .min(self.left_alone.deadline());
         if self.may_plan() {
             at = at.min(
                 self.dc
@@ -413,6 +418,15 @@ fn nodes_of(client: &mut Client) -> Result<Nodes, ClientError> {
         nodes.push(Configured { name, uuid });
     }
     Ok((nodes, heard))
+}
+
+/// The end of the pause after a look at the whole CIB that has just ended: in a large cluster looks would take all the time.
+fn rested(look_begun: Instant) -> Instant {
+    const TIMES_ITS_LENGTH: u32 = 30;
+    /// This process may have stood still meanwhile.
+    const LONGEST: Duration = Duration::from_secs(10);
+    let now = sys::now();
+    now + ((now - look_begun) * TIMES_ITS_LENGTH).min(LONGEST)
 }
 
 /// Number of this start, different from that of every earlier one.

@@ -14,7 +14,7 @@ use crate::base::ids::{ClientId, NodeName};
 use crate::base::msg::Message;
 use crate::conf::hostcache::uuid_text;
 use crate::crm::cib::edit::Origin;
-use crate::crm::cib::{Edit, Element};
+use crate::crm::cib::{Edit, Element, Reach};
 use crate::crm::membership::{Action, Committed, Event, Refused, View};
 use crate::crm::policy::nodes::HAD_QUORUM;
 use crate::crm::protocol::Answer;
@@ -97,7 +97,7 @@ impl Program {
                 self.start_from = start_from;
                 self.active()
             }
-            Action::CibChanged { configuration } => self.cib_changed(configuration),
+            Action::CibChanged { configuration, reach } => self.cib_changed(configuration, &reach),
             Action::Log { level, text } => {
                 log::log!(level, "{text}");
                 Ok(())
@@ -227,7 +227,7 @@ impl Program {
                     log::info!("node {}: is the DC", self.me);
                     self.dc = Some(Dc::new(now, new_run()));
                     self.watch = Watch::default();
-                    self.watch.look(self.membership.cib());
+                    self.watch.look(self.membership.cib(), &Reach::All);
                     self.properties()?;
                 }
             }
@@ -285,18 +285,18 @@ impl Program {
         self.submit(vec![edit], Why::Nobody)
     }
 
-    fn cib_changed(&mut self, configuration: bool) -> Done {
+    fn cib_changed(&mut self, configuration: bool, reach: &Reach) -> Done {
         let now = sys::now();
         self.tools.changed(self.membership.cib().version());
         if configuration {
-            self.local.touch();
+            self.left_alone.look_at_once();
         }
         let Some(dc) = &mut self.dc else { return Ok(()) };
         let mut commands = Vec::new();
         if configuration {
             commands.extend(dc.configured(now));
         }
-        for change in self.watch.look(self.membership.cib()) {
+        for change in self.watch.look(self.membership.cib(), reach) {
             commands.extend(match change {
                 Change::Line { node, line } => dc.line(now, &node, &line),
                 Change::Node { node, what } => dc.changed(now, &format!("{what} of node {node} has changed")),

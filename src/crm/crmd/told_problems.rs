@@ -1,7 +1,7 @@
 //! What heartbeat is to show in its list of problems: the disk of the CIB, and what is wrong with the resources.
 
-use super::Program;
 use super::disk;
+use super::{Program, rested};
 use crate::base::json::{Json, list, object};
 use crate::base::msg::request::{self, field};
 use crate::base::time::{Duration, Instant};
@@ -23,6 +23,7 @@ pub(super) struct ToldProblems {
     /// The CIB that was looked at last, and the one that is to be.
     seen: Option<Version>,
     next: Option<(Version, Instant)>,
+    pause_until: Instant,
 }
 
 impl ToldProblems {
@@ -38,7 +39,10 @@ impl Program {
         let version = self.membership.cib().version();
         if self.told.seen != Some(version) && self.told.next.as_ref().is_none_or(|(next, _)| *next != version) {
             // Changes that never pause do not put it off.
-            let at = self.told.next.map_or(now + LOOK_AFTER, |(_, at)| at);
+            let at = self
+                .told
+                .next
+                .map_or(self.told.pause_until.max(now + LOOK_AFTER), |(_, at)| at);
             self.told.next = Some((version, at));
         }
         let disk = self.disk.problem();
@@ -55,7 +59,9 @@ impl Program {
         let resources = match due {
             true => {
                 (self.told.seen, self.told.next) = (Some(version), None);
-                problems(self.membership.cib(), sys::wall())
+                let found = problems(self.membership.cib(), sys::wall());
+                self.told.pause_until = rested(now);
+                found
             }
             false => self.told.resources.clone(),
         };

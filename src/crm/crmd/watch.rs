@@ -1,7 +1,8 @@
 //! Changes of the status since the DC looked last.
 
-use crate::crm::cib::{Cib, Element};
+use crate::crm::cib::{Cib, Element, Reach};
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// A change of the status.
@@ -19,7 +20,38 @@ pub enum Change {
 
 /// Hashes of every line and attribute, by the hash of its place. Hashes, since there may be many thousands.
 #[derive(Debug, Default)]
-pub struct Watch(BTreeMap<u64, u64>);
+pub struct Watch {
+    rest: Hashes,
+    /// By the hash of the ids of node and resource.
+    histories: BTreeMap<u64, Hashes>,
+}
+
+type Hashes = BTreeMap<u64, u64>;
+
+/// One look at a part of the status.
+struct Look {
+    /// What is left here at the end is gone.
+    before: Hashes,
+    now: Hashes,
+}
+
+impl Look {
+    fn after(before: Hashes) -> Self {
+        Self {
+            before,
+            now: Hashes::new(),
+        }
+    }
+
+    fn is_new(&mut self, place: impl Hash, value: impl Hash) -> bool {
+        let (place, value) = (number(place), number(value));
+        // Of two in one place the first counts.
+        let Entry::Vacant(free) = self.now.entry(place) else {
+            return false;
+        };
+        self.before.remove(&place) != Some(*free.insert(value))
+    }
+}
 
 fn number(of: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
@@ -29,55 +61,79 @@ fn number(of: impl Hash) -> u64 {
 
 impl Watch {
     /// The changes since the last look.
-    pub fn look(&mut self, cib: &Cib) -> Vec<Change> {
-        let mut now = BTreeMap::new();
-        let mut changes = Vec::new();
-        let mut see = |key: u64, value: u64, change: &mut dyn FnMut() -> Change| {
-            if self.0.get(&key) != Some(&value) {
-                changes.push(change());
-            }
-            now.insert(key, value);
-        };
+    pub fn look(&mut self, cib: &Cib, reach: &Reach) -> Vec<Change> {
+        let mut rest = Look::after(std::mem::take(&mut self.rest));
+        let mut before = self.take_histories(reach);
+        let (mut changes, mut gone) = (Vec::new(), false);
         for state in cib.status().children_named("node_state") {
-            let node = state.get("uname").unwrap_or(state.id()).to_owned();
+            let node = state.get("uname").unwrap_or(state.id());
             let of_node = |what: &str| Change::Node {
-                node: node.clone(),
+                node: node.to_owned(),
                 what: what.to_owned(),
             };
-            see(number(("state", &node)), number(&state.attributes), &mut || {
-                of_node("state")
-            });
+            changes.extend(
+                rest.is_new(("state", state.id()), &state.attributes)
+                    .then(|| of_node("state")),
+            );
             let transient = state.child("transient_attributes").into_iter();
             for pair in transient.flat_map(Element::walk).filter(|e| e.name == "nvpair") {
                 let name = pair.get("name").unwrap_or_default();
-                see(number(("pair", &node, name)), number(pair.get("value")), &mut || {
-                    of_node(name)
-                });
+                changes.extend(
+                    rest.is_new(("pair", node, pair.id(), name), pair.get("value"))
+                        .then(|| of_node(name)),
+                );
             }
-            let resources = state.child("lrm").and_then(|l| l.child("lrm_resources")).into_iter();
-            for rsc in resources.flat_map(|r| r.children_named("lrm_resource")) {
-                for line in rsc.children_named("lrm_rsc_op") {
-                    let value = ["transition-magic", "call-id", "last-rc-change"].map(|a| line.get(a));
-                    see(number(("line", &node, rsc.id(), line.id())), number(value), &mut || {
-                        Change::Line {
-                            node: node.clone(),
-                            line: line.clone(),
-                        }
-                    });
-                }
+            for rsc in reached(state, reach) {
+                let place = number((state.id(), rsc.id()));
+                let mut look = Look::after(before.remove(&place).unwrap_or_default());
+                let value =
+                    |line: &Element| number(["transition-magic", "call-id", "last-rc-change"].map(|a| line.get(a)));
+                let new = rsc
+                    .children_named("lrm_rsc_op")
+                    .filter(|line| look.is_new(line.id(), value(line)));
+                changes.extend(new.map(|line| Change::Line {
+                    node: node.to_owned(),
+                    line: line.clone(),
+                }));
+                gone |= !look.before.is_empty();
+                self.histories.insert(place, look.now);
             }
         }
-        let tickets = cib.status().child("tickets").into_iter();
-        for ticket in tickets.flat_map(|t| t.children_named("ticket_state")) {
-            see(number(("ticket", ticket.id())), number(&ticket.attributes), &mut || {
-                Change::Ticket(ticket.id().to_owned())
-            });
-        }
-        if self.0.keys().any(|key| !now.contains_key(key)) {
+        let tickets = cib
+            .status()
+            .child("tickets")
+            .into_iter()
+            .flat_map(|t| t.children_named("ticket_state"));
+        let new = tickets.filter(|ticket| rest.is_new(("ticket", ticket.id()), &ticket.attributes));
+        changes.extend(new.map(|ticket| Change::Ticket(ticket.id().to_owned())));
+        if gone || !before.is_empty() || !rest.before.is_empty() {
             changes.push(Change::Gone);
         }
-        self.0 = now;
+        self.rest = rest.now;
         changes
+    }
+
+    fn take_histories(&mut self, reach: &Reach) -> BTreeMap<u64, Hashes> {
+        match reach {
+            Reach::All => std::mem::take(&mut self.histories),
+            Reach::Only(some) => some
+                .iter()
+                .filter_map(|ids| self.histories.remove_entry(&number(ids)))
+                .collect(),
+        }
+    }
+}
+
+/// The histories of a node that may have changed.
+fn reached<'a>(state: &'a Element, reach: &Reach) -> Vec<&'a Element> {
+    let list = state.child("lrm").and_then(|l| l.child("lrm_resources"));
+    let all = list.into_iter().flat_map(|r| r.children_named("lrm_resource"));
+    match reach {
+        Reach::All => all.collect(),
+        Reach::Only(some) if some.iter().all(|(node, _)| node != state.id()) => Vec::new(),
+        Reach::Only(some) => all
+            .filter(|r| some.iter().any(|(node, rsc)| rsc == r.id() && node == state.id()))
+            .collect(),
     }
 }
 
@@ -113,9 +169,12 @@ mod tests {
             ("offline",  "",      "".into(), "Gone"),
             ("offline",  "",      "".into(), ""),
         ];
-        let mut watch = Watch::default();
+        let (mut watch, mut narrow) = (Watch::default(), Watch::default());
+        let one = Reach::Only(vec![("1".to_owned(), "a".to_owned())]);
         for (i, (state, pairs, line, expected)) in table.iter().enumerate() {
-            let got = watch.look(&cib(state, pairs, line)).into_iter().map(|c| match c {
+            let got = watch.look(&cib(state, pairs, line), &Reach::All);
+            assert_eq!(narrow.look(&cib(state, pairs, line), &one), got, "row {i}");
+            let got = got.into_iter().map(|c| match c {
                 Change::Line { line, .. } => format!("Line {}", line.id()),
                 Change::Node { what, .. } => format!("Node {what}"),
                 Change::Ticket(name) => format!("Ticket {name}"),
@@ -131,7 +190,7 @@ mod tests {
         for (granted, news) in [("true", 1), ("true", 0), ("false", 1)] {
             let text =
                 format!("<cib><status><tickets><ticket_state id='a' granted='{granted}'/></tickets></status></cib>");
-            let got = watch.look(&Cib::parse(&text).unwrap());
+            let got = watch.look(&Cib::parse(&text).unwrap(), &Reach::All);
             assert_eq!(got, vec![Change::Ticket("a".to_owned()); news], "{granted}");
         }
     }

@@ -2,6 +2,7 @@
 
 use super::draft::{Draft, Listed, node_key, objects};
 use super::{print, values};
+use crate::base::spelling::meant;
 use crate::base::time::Wall;
 use crate::crm::agents::{MetaData, metadata};
 use crate::crm::cib::words::interval;
@@ -348,17 +349,21 @@ fn fencing(agent: &Agent, name: &str) -> bool {
         && (name.starts_with("pcmk_") || ["priority", "stonith-timeout", "hostlist"].contains(&name))
 }
 
-/// Sets of other names are of other programs, who know what is in them.
 fn properties(set: &Element, out: &mut Findings) {
-    let known = |name: &str| {
-        let name = name.replace('_', "-");
-        let mut all = super::complete::PROPERTIES.iter().chain(&OTHER_PROPERTIES);
-        all.any(|k| *k == name)
-    };
+    out.warnings
+        .extend(unknown_properties(set).map(|(name, _)| format!("{}: unknown attribute '{name}'", set.id())));
+}
+
+/// Each with the property that may be meant. Sets of other names are of other programs, who know what is in them.
+pub fn unknown_properties(set: &Element) -> impl Iterator<Item = (&str, Option<&'static str>)> {
+    let known = || super::complete::PROPERTIES.iter().chain(&OTHER_PROPERTIES).copied();
     let names = set.children.iter().filter_map(|p| p.get("name"));
-    for name in names.filter(|n| set.id() == "cib-bootstrap-options" && !known(n)) {
-        out.warnings.push(format!("{}: unknown attribute '{name}'", set.id()));
-    }
+    names
+        .filter(|_| set.id() == "cib-bootstrap-options")
+        .filter_map(move |name| {
+            let usual = name.replace('_', "-");
+            known().all(|k| k != usual).then(|| (name, meant(&usual, known())))
+        })
 }
 
 fn constraint(object: &Listed<'_>, all: &[Listed<'_>], out: &mut Findings) {

@@ -1,6 +1,8 @@
 //! The agents that run now: operations, and questions for their meta-data.
 
+use super::addresses::Addresses;
 use super::devices::{self, Devices};
+use super::misspelt;
 use super::places::Surroundings;
 use crate::base::ids::{ClientId, JobId};
 use crate::base::secret::is_secret;
@@ -25,7 +27,7 @@ use std::path::Path;
 const LOOK_LIMIT: Duration = Duration::from_secs(20);
 /// Questions for meta-data at the same time.
 const MOST_LOOKS: usize = 32;
-/// Agents whose restart parameters are remembered.
+/// Agents whose parameters are remembered.
 const MOST_REMEMBERED: usize = 256;
 /// A script's header stands in its first lines.
 const HEADER: u64 = 8 * 1024;
@@ -63,6 +65,14 @@ struct Look {
     clients: Vec<(ClientId, u64)>,
 }
 
+/// What the meta-data of an agent say of its parameters.
+#[derive(Debug)]
+struct Described {
+    print: Print,
+    names: Vec<String>,
+    restart: Option<Vec<String>>,
+}
+
 #[derive(Debug)]
 pub struct Calls {
     here: Surroundings,
@@ -71,9 +81,10 @@ pub struct Calls {
     looks: Jobs,
     looking: BTreeMap<JobId, Look>,
     last_look: u64,
-    restart: BTreeMap<Agent, (Print, Option<Vec<String>>)>,
+    described: BTreeMap<Agent, Described>,
+    addresses: Addresses,
     /// Operations that have ended and wait for the meta-data of their agent.
-    late: Vec<(JobId, Agent, Ended)>,
+    late: Vec<(JobId, Order, Ended)>,
     devices: Devices,
     left: Vec<Left>,
     over: Vec<Over>,
@@ -89,7 +100,8 @@ impl Calls {
             looks: Jobs::new(Vec::new(), Vec::new()),
             looking: BTreeMap::new(),
             last_look: 0,
-            restart: BTreeMap::new(),
+            described: BTreeMap::new(),
+            addresses: Addresses::default(),
             late: Vec::new(),
             devices: Devices::new(env),
             left: Vec::new(),
@@ -127,9 +139,6 @@ impl Calls {
                 "its name is none".to_owned(),
             );
         };
-        if class == Class::Ocf && WITH_RESTART.contains(&&*order.op) {
-            self.look_for_restart(now, &order.agent, &path);
-        }
         let mut env = self.here.env.clone();
         env.extend(environment::variables(&order, &self.here.node));
         let secret =
@@ -151,6 +160,13 @@ impl Calls {
             }),
             ..Program::default()
         };
+        let done = self.addresses.operate(&program);
+        if class == Class::Ocf && WITH_RESTART.contains(&&*order.op) {
+            self.look_for_restart(now, &order.agent, &program.path);
+        }
+        if let Some(outcome) = done {
+            return self.operated(job, order, outcome);
+        }
         self.orders.insert(job, order);
         self.operations.start_program(now, job, program);
     }
@@ -247,7 +263,7 @@ impl Calls {
     /// Unless it is known already.
     fn look_for_restart(&mut self, now: Instant, agent: &Agent, path: &Path) {
         let print = print(path);
-        if self.restart.get(agent).is_none_or(|(known, _)| Some(*known) != print)
+        if self.described.get(agent).is_none_or(|known| Some(known.print) != print)
             && let Err(why) = self.look(now, agent, path)
         {
             log::debug!("agent {agent}: {why}");
@@ -274,7 +290,8 @@ impl Calls {
             .operations
             .deadline()
             .min(self.looks.deadline())
-            .min(self.devices.deadline());
+            .min(self.devices.deadline())
+            .min(self.addresses.deadline());
         self.left.iter().map(Left::deadline).fold(jobs, Instant::min)
     }
 
@@ -293,19 +310,13 @@ impl Calls {
                     self.begin(now, ended.job, Order { op, ..order });
                     continue;
                 }
-                self.operated(ended.job, &order, ended.outcome);
+                self.operated(ended.job, order, ended.outcome);
             }
         }
-        let mut i = 0;
-        while i < self.late.len() {
-            if self.looking.values().any(|l| l.agent == self.late[i].1) {
-                i += 1;
-                continue;
-            }
-            let (job, agent, mut ended) = self.late.remove(i);
-            ended.restart = self.restart.get(&agent).and_then(|(_, names)| names.clone());
-            self.over.push(Over::Ended(job, ended));
+        for (job, order, ended) in std::mem::take(&mut self.late) {
+            self.report_described(job, order, ended);
         }
+        self.addresses.announce_again(now);
         for over in self.devices.tick(now) {
             self.over.push(match over {
                 devices::Over::Operation(job, ended) => Over::Ended(job, ended),
@@ -323,12 +334,24 @@ impl Calls {
         std::mem::take(&mut self.over)
     }
 
-    fn operated(&mut self, job: JobId, order: &Order, outcome: Outcome) {
-        let ended = told(order, outcome);
+    fn operated(&mut self, job: JobId, order: Order, outcome: Outcome) {
+        let ended = told(&order, outcome);
         match order.agent.class == Class::Ocf && WITH_RESTART.contains(&&*order.op) {
-            true => self.late.push((job, order.agent.clone(), ended)),
+            true => self.report_described(job, order, ended),
             false => self.over.push(Over::Ended(job, ended)),
         }
+    }
+
+    /// Reports the end as soon as the agent has described itself.
+    fn report_described(&mut self, job: JobId, order: Order, mut ended: Ended) {
+        if self.looking.values().any(|l| l.agent == order.agent) {
+            return self.late.push((job, order, ended));
+        }
+        if let Some(described) = self.described.get(&order.agent) {
+            ended.restart.clone_from(&described.restart);
+            misspelt::warn(&order, &described.names);
+        }
+        self.over.push(Over::Ended(job, ended));
     }
 
     fn looked(&mut self, look: Look, outcome: &Outcome) {
@@ -344,11 +367,17 @@ impl Calls {
             log::warn!("agent {agent}: cannot be asked: {why}");
         }
         if let Some(print) = print {
-            if self.restart.len() >= MOST_REMEMBERED {
-                self.restart.clear();
+            if self.described.len() >= MOST_REMEMBERED {
+                self.described.clear();
             }
-            let names = read.as_ref().ok().and_then(|(_, meta)| meta.restart_parameters());
-            self.restart.insert(agent, (print, names));
+            let meta = read.as_ref().ok().map(|(_, meta)| meta);
+            let names = meta
+                .iter()
+                .flat_map(|m| &m.parameters)
+                .map(|p| p.name.clone())
+                .collect();
+            let restart = meta.and_then(MetaData::restart_parameters);
+            self.described.insert(agent, Described { print, names, restart });
         }
         for (client, id) in clients {
             let result = read.as_ref().map(|(xml, _)| xml.clone()).map_err(String::clone);
@@ -405,6 +434,7 @@ fn told(order: &Order, outcome: Outcome) -> Ended {
                         ),
                     )
                 }
+                rc @ status::FAILED..=status::NOT_CONFIGURED => (rc, Status::Done, status::reason_of_failure(&output)),
                 rc => (rc, Status::Done, status::reason(&output)),
             }
         }

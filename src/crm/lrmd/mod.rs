@@ -1,6 +1,7 @@
 //! lrmd as a program: the door, the jobs and the clock around [`crate::crm::agents::executor`].
 //!
 //! * `calls`: the agents that run now; `places`: where they are; `devices`: those that are STONITH devices
+//! * `addresses`: the agent that needs no process; `misspelt`: parameters that an agent will not see
 //! * `log_relay`: the thread that hands the log to heartbeat
 //! * [`client`]: the library of crmd
 //!
@@ -8,10 +9,12 @@
 //! recurs, what runs ends, and the next crmd is told. When lrmd is killed, the agents it had begun go on to their end, and
 //! the lrmd after it leaves their resources alone until then.
 
+mod addresses;
 mod calls;
 pub mod client;
 pub mod devices;
 mod log_relay;
+mod misspelt;
 pub mod places;
 
 use crate::base::ids::ClientId;

@@ -17,6 +17,8 @@ pub(super) struct Candidate {
     pub lineage: Option<u64>,
     /// The member's last view had quorum.
     pub quorum: bool,
+    /// The member follows commits without a checksum whenever they come. The first release expects one in 64.
+    pub takes_fewer_sums: bool,
     /// Nodes outside the view, and the time since this member was last in a view with each.
     pub apart: Vec<(NodeName, Duration)>,
 }
@@ -30,6 +32,9 @@ impl Candidate {
             message.set("lineage", Value::hex(lineage));
         }
         message.set("quorum", if self.quorum { "1" } else { "0" });
+        if self.takes_fewer_sums {
+            message.set("fewer-sums", "1");
+        }
         for (node, ago) in &self.apart {
             message.push("apart", Value::from(format!("{node} {}", ago.as_millis())));
         }
@@ -50,6 +55,7 @@ impl Candidate {
             fingerprint: message.get("fingerprint")?.to_owned(),
             lineage: message.hex("lineage"),
             quorum: message.get("quorum") == Some("1"),
+            takes_fewer_sums: message.get("fewer-sums").is_some(),
             apart: apart.collect(),
         })
     }
@@ -87,6 +93,7 @@ mod tests {
             fingerprint: String::new(),
             lineage: None,
             quorum: false,
+            takes_fewer_sums: true,
             apart: vec![],
         }
     }

@@ -177,17 +177,23 @@ impl Change {
     }
 }
 
-/// Checksum of the CIB after a change: of the configuration whenever that changed, of the whole CIB now and
-/// then. The status can be many times as large as the configuration and changes a thousand times as often.
-pub(super) fn check_sum(cib: &Cib, configuration: bool) -> Option<String> {
-    const NOW_AND_THEN: u64 = 64;
-    if configuration {
-        Some(document::digest(cib.configuration()))
-    } else if cib.version().num_updates.is_multiple_of(NOW_AND_THEN) {
-        Some(document::digest(cib.root()))
-    } else {
-        None
-    }
+/// Checksum after a change: of the configuration when that changed, else of the whole CIB.
+pub(super) fn check_sum(cib: &Cib, configuration: bool) -> String {
+    document::digest(if configuration { cib.configuration() } else { cib.root() })
+}
+
+/// Whether this change of the status gets a checksum. With `fewer` the pause grows with the number of histories, so that the
+/// cost for each change stays the same.
+pub(super) fn is_sum_due(cib: &Cib, fewer: bool) -> bool {
+    const SHORTEST_PAUSE: usize = 64;
+    let lists = cib
+        .status()
+        .children
+        .iter()
+        .filter_map(|s| s.child("lrm")?.child("lrm_resources"));
+    let histories: usize = lists.filter(|_| fewer).map(|list| list.children.len()).sum();
+    let pause = (histories / 4).next_power_of_two().max(SHORTEST_PAUSE);
+    cib.version().num_updates.is_multiple_of(pause as u64)
 }
 
 /// Fingerprint of CIB and recent changes. Two members with the same fingerprint need no copy of each other.
@@ -204,6 +210,27 @@ impl From<Refusal> for Refused {
         Self {
             code: refusal.exit_code(),
             text: refusal.to_string(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_status_gets_fewer_sums_unless_a_member_of_the_first_release_expects_them() {
+        for (histories, fewer, want) in [(10, true, 16), (2000, true, 2), (2000, false, 16)] {
+            let list = "<lrm_resource/>".repeat(histories);
+            let text = format!(
+                "<cib><status><node_state><lrm><lrm_resources>{list}</lrm_resources></lrm></node_state></status></cib>"
+            );
+            let mut cib = Cib::parse(&text).unwrap();
+            let due = (0..1024).filter(|_| {
+                cib.set_version(cib.version().next_update());
+                is_sum_due(&cib, fewer)
+            });
+            assert_eq!(due.count(), want, "{histories} {fewer}");
         }
     }
 }

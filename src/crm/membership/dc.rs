@@ -2,7 +2,7 @@
 //! other.
 
 use super::candidate_cib::{self, Candidate};
-use super::change::{Change, ChangeId, check_sum, fingerprint};
+use super::change::{Change, ChangeId, check_sum, fingerprint, is_sum_due};
 use super::fragments::For;
 use super::machine::Membership;
 use super::mark::epochs;
@@ -12,7 +12,7 @@ use super::types::{Action, Committed, Refused};
 use crate::base::ids::NodeName;
 use crate::base::msg::{Message, Value};
 use crate::base::time::Instant;
-use crate::crm::cib::{Element, Version};
+use crate::crm::cib::{Element, Reach, Version};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Commits, and bytes of them, that may be unacknowledged. Further changes wait.
@@ -404,6 +404,7 @@ impl Membership {
             coordinator.first = Some(n);
         }
         let kept = std::mem::take(&mut coordinator.kept);
+        let fewer_sums = coordinator.candidates.values().all(|c| c.takes_fewer_sums);
         if let Some(id) = id.clone() {
             coordinator.settle(id, n, configuration, outcome);
         }
@@ -414,8 +415,8 @@ impl Membership {
             .with("n", n.to_string())
             .with("version", after.to_string());
         change.write_to(&mut message);
-        if let Some(sum) = check_sum(&self.cib, configuration) {
-            message.set("sum", sum);
+        if configuration || is_sum_due(&self.cib, fewer_sums) {
+            message.set("sum", check_sum(&self.cib, configuration));
         }
         if let Some(id) = &id {
             id.write_to(&mut message);
@@ -441,7 +442,7 @@ impl Membership {
                 body,
             });
         }
-        self.made(n, configuration);
+        self.made(n, configuration, Reach::of(&change.edits));
         if first {
             self.first_commit_made(&message);
         }

@@ -222,6 +222,7 @@ impl Membership {
     pub fn deadline(&self) -> Instant {
         let mut at = self.nodes.deadline(self.now);
         if let Some(view) = &self.view {
+            at = at.min(view.member.ack_at);
             if !view.member.is_following() {
                 at = at.min(view.member.again_at);
             }

@@ -9,7 +9,7 @@ use super::mark::{Mark, epochs};
 use super::types::Action;
 use crate::base::msg::{Message, Value};
 use crate::base::time::{Duration, Instant};
-use crate::crm::cib::{Cib, Element};
+use crate::crm::cib::{Cib, Element, Reach};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Unanswered changes that one node may have at the DC.
@@ -18,6 +18,8 @@ pub(super) const ON_THE_WAY: usize = 16;
 pub(super) const AGAIN: Duration = Duration::from_millis(500);
 /// Commits that are kept while an earlier one is missing: more than the DC sends without an acknowledgement.
 const EARLY: usize = 128;
+/// The longest that the acknowledgement of a line of history is put off.
+const ACK_WITHIN: Duration = Duration::from_millis(100);
 
 /// Progress of a member in its view.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -48,6 +50,8 @@ pub(super) struct Member {
     stored_for: Option<u64>,
     /// What the DC was told last: commits that are settled here, commits that are on the disk here.
     acked: (u64, u64),
+    /// When the acknowledgement is due that was put off.
+    pub ack_at: Instant,
     inbox: BTreeMap<u64, (Message, Option<String>)>,
     pub again_at: Instant,
     /// This node's CIB as text, for nodes that fetch it.
@@ -65,6 +69,7 @@ impl Member {
             storing: VecDeque::new(),
             stored_for: None,
             acked: (0, 0),
+            ack_at: Instant::NEVER,
             inbox: BTreeMap::new(),
             again_at: now + AGAIN,
             served: None,
@@ -196,7 +201,10 @@ impl Membership {
         let old = std::mem::replace(&mut self.cib, cib);
         self.recent = recent;
         let configuration = old.configuration() != self.cib.configuration();
-        self.out.push(Action::CibChanged { configuration });
+        self.out.push(Action::CibChanged {
+            configuration,
+            reach: Reach::All,
+        });
         // Of one view: one of them is a commit behind, which nobody was told of as made.
         let related = lineage.is_some() && lineage == self.lineage;
         if !configuration || related || epochs(old.version()) == (0, 0) {
@@ -292,6 +300,7 @@ impl Membership {
 
     /// Applies all commits that are complete and next in order.
     fn follow(&mut self) {
+        let mut only_histories = true;
         loop {
             let Some(view) = &mut self.view else { return };
             let member = &mut view.member;
@@ -302,21 +311,33 @@ impl Membership {
             let Some((n, (message, text))) = whole.map(|e| e.remove_entry()) else {
                 break;
             };
-            let Some(configuration) = self.make_theirs(n, &message, &text.unwrap_or_default()) else {
+            let Some((configuration, reach)) = self.make_theirs(n, &message, &text.unwrap_or_default()) else {
                 let ask = self.message("crm-resync");
                 self.tell_dc(ask);
                 return;
             };
-            self.made(n, configuration);
+            only_histories &= reach != Reach::All && message.get("first").is_none();
+            self.made(n, configuration, reach);
             if message.get("first").is_some() {
                 self.first_commit_made(&message);
             }
         }
-        self.acknowledge(false);
+        if !(only_histories && self.put_off_ack()) {
+            self.acknowledge(false);
+        }
+    }
+
+    /// Every node reads the acknowledgements of all. So the more members there are, the more lines of history share one: the
+    /// DC goes on without waiting for it. False when enough have gathered.
+    fn put_off_ack(&mut self) -> bool {
+        let Some(view) = &mut self.view else { return false };
+        let together = view.members.len().min(ON_THE_WAY) / 2;
+        view.member.ack_at = view.member.ack_at.min(self.now + ACK_WITHIN);
+        view.member.applied.saturating_sub(view.member.acked.0) < together as u64
     }
 
     /// Applies a commit of the DC. `None`: the result differs from the DC's.
-    fn make_theirs(&mut self, n: u64, message: &Message, text: &str) -> Option<bool> {
+    fn make_theirs(&mut self, n: u64, message: &Message, text: &str) -> Option<(bool, Reach)> {
         if message.get("first").is_some()
             && let Some(view) = &mut self.view
         {
@@ -328,12 +349,14 @@ impl Membership {
         if self.cib.version() != wanted {
             return None;
         }
-        let sum = check_sum(&self.cib, configuration);
-        if sum.as_deref() != message.get("sum") {
+        if message
+            .get("sum")
+            .is_some_and(|sum| sum != check_sum(&self.cib, configuration))
+        {
             return None;
         }
         self.note_made(n, ChangeId::of(message), configuration);
-        Some(configuration)
+        Some((configuration, Reach::of(&change.edits)))
     }
 
     /// Remembers a change right after it was applied, on the DC as on every member.
@@ -356,8 +379,8 @@ impl Membership {
     }
 
     /// Commit `n` is in the CIB of this node. It is on the disk when its token comes back.
-    pub(super) fn made(&mut self, n: u64, configuration: bool) {
-        self.out.push(Action::CibChanged { configuration });
+    pub(super) fn made(&mut self, n: u64, configuration: bool, reach: Reach) {
+        self.out.push(Action::CibChanged { configuration, reach });
         let token = configuration.then(|| self.store());
         let Some(view) = &mut self.view else { return };
         view.member.applied = n;
@@ -390,6 +413,7 @@ impl Membership {
         let failed = self.failed;
         let Some(view) = &mut self.view else { return };
         let member = &mut view.member;
+        member.ack_at = Instant::NEVER;
         if !matches!(member.stage, Stage::Synced { .. } | Stage::Following { .. }) {
             return;
         }
@@ -413,6 +437,9 @@ impl Membership {
 
     /// Repeats messages that were not answered.
     pub(super) fn repeat_as_member(&mut self, now: Instant) {
+        if self.view.as_ref().is_some_and(|v| now >= v.member.ack_at) {
+            self.acknowledge(false);
+        }
         let Some(view) = &mut self.view else { return };
         if now < view.member.again_at {
             return;
@@ -444,6 +471,7 @@ impl Membership {
             fingerprint: fingerprint(&self.cib, &self.recent),
             lineage: self.lineage.filter(|_| self.complete),
             quorum: self.had_quorum,
+            takes_fewer_sums: true,
             apart: apart.collect(),
         }
     }

@@ -5,7 +5,7 @@ use crate::base::ids::NodeName;
 use crate::base::msg::Message;
 use crate::base::time::{Duration, Instant};
 use crate::crm::cib::edit::Origin;
-use crate::crm::cib::{Cib, Edit, Element, Version};
+use crate::crm::cib::{Cib, Edit, Element, Reach, Version};
 use std::fmt;
 
 /// Settings of the membership machine.
@@ -100,6 +100,7 @@ pub enum Action {
     CibChanged {
         /// Otherwise only the status changed.
         configuration: bool,
+        reach: Reach,
     },
     /// This node's CIB was replaced by the cluster's, and their configurations differ. The old one is kept under
     /// this name in the same directory; the log names the file.

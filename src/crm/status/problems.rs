@@ -5,6 +5,7 @@ use super::{summary, words};
 use crate::base::time::Wall;
 use crate::crm::cib::Cib;
 use crate::crm::cib::words::plain;
+use crate::crm::language::verify::unknown_properties;
 use crate::crm::policy::history::Failure;
 use crate::crm::policy::input::{R, Role, Shape, Target};
 
@@ -51,8 +52,25 @@ pub fn problems(cib: &Cib, now: Wall) -> Vec<Problem> {
         bad: false,
         since: Some(f.at),
     }));
+    let unheeded = misspelt(cib).chain(view.input.complaints.iter().cloned());
+    found.extend(unheeded.map(|text| Problem {
+        text,
+        bad: false,
+        since: None,
+    }));
     found.sort_by_key(|p| !p.bad);
     found
+}
+
+/// A property that is like none of ours may be one of the site.
+fn misspelt(cib: &Cib) -> impl Iterator<Item = String> {
+    let sets = cib.section("crm_config").into_iter().flat_map(|s| &s.children);
+    sets.flat_map(unknown_properties).filter_map(|(name, meant)| {
+        Some(format!(
+            "property {name} has no effect: did you mean {}? crm_attribute -D -n {name} removes it",
+            meant?
+        ))
+    })
 }
 
 /// A group is told by its members: the first that is down names the cause.

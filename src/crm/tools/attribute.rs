@@ -217,6 +217,10 @@ pub(super) fn lifetime_option() -> Arg {
     .value_parser(["forever", "reboot", "status", "nodes"])
 }
 
+fn default_option() -> Arg {
+    value("default", 'd', "VALUE", "with -G: what to print when there is none")
+}
+
 pub(super) fn quiet_option() -> Arg {
     flag("quiet", 'q', "print bare values").visible_short_alias('Q')
 }
@@ -263,12 +267,7 @@ pub fn crm_attribute(args: &[String], mut access: Access) -> Outcome {
         .arg(lifetime_option())
         .arg(value("set-name", 's', "ID", "the id of the set of attributes"))
         .arg(value("id", 'i', "ID", "the id of the name and value").visible_alias("attr-id"))
-        .arg(value(
-            "default",
-            'd',
-            "VALUE",
-            "with -G: what to print when there is none",
-        ))
+        .arg(default_option())
         .arg(quiet_option())
         .arg(verbose());
     tool::run(command, args, |m, out| {
@@ -428,12 +427,7 @@ pub fn crm_master(args: &[String], mut access: Access) -> Outcome {
         ))
         .arg(node_option())
         .arg(lifetime_option())
-        .arg(value(
-            "default",
-            'd',
-            "VALUE",
-            "with -G: what to print when there is none",
-        ))
+        .arg(default_option())
         .arg(quiet_option())
         .arg(verbose());
     tool::run(command, args, |m, out| {

@@ -288,6 +288,8 @@ fn show(m: &ArgMatches, mut access: Access, out: &mut Output) -> Result<u8, Fail
     if m.get_flag("daemonize") && std::env::var_os(IN_BACKGROUND).is_none() {
         return daemonize(one(m, "pid-file"));
     }
+    // In the background the kernel calls it after /proc/self/exe.
+    crate::sys::process::set_name("crm_mon");
     if let Some(file) = one(m, "pid-file") {
         write_file(file, &format!("{}\n", std::process::id()))?;
     }

@@ -1,0 +1,61 @@
+//! Operations of our own `IPaddr`, done without a process: on a busy machine that would take half a second to start.
+
+use crate::address::Survey;
+use crate::address::agent::Agent;
+use crate::address::resident::Resident;
+use crate::base::time::Instant;
+use crate::scripts::job::{Exit, Outcome};
+use crate::scripts::runner::Program;
+use crate::sys::{self, netlink::Netlink};
+
+#[derive(Debug, Default)]
+pub struct Addresses {
+    resident: Resident,
+}
+
+impl Addresses {
+    /// `None` when the program must be run: it is another one, or has the words for what is wrong with its arguments.
+    pub fn operate(&mut self, program: &Program) -> Option<Outcome> {
+        if !self.resident.stands_for(&program.path) {
+            return None;
+        }
+        let begun = sys::now();
+        let (mut out, mut err) = (Vec::new(), Vec::new());
+        let mut agent = Agent {
+            name: program.path.file_name()?.to_str()?,
+            env: &|name| Some(program.env.iter().find(|(n, _)| n == name)?.1.clone()),
+            out: &mut out,
+            err: &mut err,
+        };
+        let (spec, action) = agent.asked(&program.args).ok()?;
+        let mut netlink = Netlink::open().ok()?;
+        let code = self
+            .resident
+            .act(begun, &mut agent, &mut Survey::new(&mut netlink), &spec, action);
+        agent.leave_gate(&spec, action, code);
+        let outcome = Outcome {
+            exit: Exit::Code(code.into()),
+            output: String::from_utf8_lossy(&[err, out].concat()).into_owned(),
+            took: sys::now() - begun,
+        };
+        if !program.quiet {
+            outcome.log_as_script(&program.title, &program.path, &program.args.join(" "));
+        }
+        Some(outcome)
+    }
+
+    pub fn deadline(&self) -> Instant {
+        self.resident.deadline()
+    }
+
+    pub fn announce_again(&mut self, now: Instant) {
+        if now < self.deadline() {
+            return;
+        }
+        match Netlink::open() {
+            Ok(mut netlink) => self.resident.announce_again(now, &mut Survey::new(&mut netlink)),
+            // Only what is known to be here may be announced.
+            Err(_) => self.resident = Resident::default(),
+        }
+    }
+}

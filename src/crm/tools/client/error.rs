@@ -1,0 +1,137 @@
+//! What keeps a tool from a cluster or a file, in words and as an exit code.
+
+use crate::base::paths;
+use crate::base::time::Duration;
+use crate::crm::protocol::{Answer, code};
+use crate::ipc::client::ClientError;
+use crate::ipc::place;
+use std::fmt;
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// Why something could not be seen or done.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum AccessError {
+    /// crmd is not there. Why, as far as it can be seen.
+    NotConnected(String),
+    NotPermitted(String),
+    NoAnswer {
+        what: &'static str,
+        within: Duration,
+    },
+    /// crmd ended between the request and its answer.
+    Unknown {
+        what: &'static str,
+    },
+    /// crmd, or the CIB, said no.
+    Refused {
+        code: u8,
+        text: String,
+    },
+    /// What was said is not what was asked for.
+    Spoilt(String),
+    NoSuchFile(PathBuf),
+    File {
+        path: PathBuf,
+        why: String,
+    },
+    /// Only a cluster that runs can do that.
+    NeedsCluster {
+        what: &'static str,
+        path: PathBuf,
+    },
+}
+
+impl AccessError {
+    /// The number to end with.
+    pub fn code(&self) -> u8 {
+        match self {
+            Self::NotConnected(_) => code::NOT_CONNECTED,
+            Self::NotPermitted(_) => code::NOT_PERMITTED,
+            Self::NoAnswer { .. } | Self::Unknown { .. } => code::TIMEOUT,
+            Self::Refused { code, .. } => *code,
+            Self::Spoilt(_) | Self::File { .. } => code::BAD_DATA,
+            Self::NoSuchFile(_) => code::NO_INPUT,
+            Self::NeedsCluster { .. } => code::UNAVAILABLE,
+        }
+    }
+
+    pub(in crate::crm::tools) fn file(path: &Path, error: &io::Error) -> Self {
+        match error.kind() {
+            io::ErrorKind::NotFound => Self::NoSuchFile(path.to_owned()),
+            io::ErrorKind::PermissionDenied => Self::NotPermitted(format!("{}: {error}", path.display())),
+            _ => Self::File {
+                path: path.to_owned(),
+                why: error.to_string(),
+            },
+        }
+    }
+}
+
+impl fmt::Display for AccessError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotConnected(why) => write!(f, "cannot connect: crmd is not running on this node ({why})"),
+            Self::NotPermitted(what) => write!(f, "{what}: ask as root, or as a member of the group haclient"),
+            Self::NoAnswer { what, within } => {
+                write!(f, "crmd did not answer {what} within {} s", within.as_secs())
+            }
+            Self::Unknown { what } => write!(
+                f,
+                "crmd ended before it answered {what}: whether that was done is not known; look before you repeat it"
+            ),
+            Self::Refused { text, .. } => f.write_str(text),
+            Self::Spoilt(why) => write!(f, "what crmd answered cannot be understood: {why}"),
+            Self::NoSuchFile(path) => write!(f, "{}: there is no such file", path.display()),
+            Self::File { path, why } => write!(f, "{}: {why}", path.display()),
+            Self::NeedsCluster { what, path } => {
+                write!(f, "{what}: needs a cluster that runs, not the file {}", path.display())
+            }
+        }
+    }
+}
+
+impl std::error::Error for AccessError {}
+
+pub(super) fn denied(why: String) -> AccessError {
+    AccessError::Refused {
+        code: code::DENIED,
+        text: format!("Permission denied: {why}"),
+    }
+}
+
+pub(super) fn unasked(answer: &Answer) -> AccessError {
+    AccessError::Spoilt(format!("{answer:?}"))
+}
+
+pub(super) fn self_error(error: ClientError, what: &'static str, within: Duration) -> AccessError {
+    match error {
+        ClientError::NotRunning => AccessError::NotConnected(why_not()),
+        ClientError::Closed => AccessError::NotConnected("it has just ended".to_owned()),
+        ClientError::NotPermitted(path) => AccessError::NotPermitted(path.display().to_string()),
+        ClientError::Busy => AccessError::NoAnswer { what, within },
+        ClientError::NoAnswer(within) => AccessError::NoAnswer { what, within },
+        ClientError::Refused { info: Some(info), .. } => AccessError::NotConnected(info),
+        other => AccessError::Spoilt(other.to_string()),
+    }
+}
+
+/// What can be seen from here of why crmd does not run.
+fn why_not() -> String {
+    match place::served(&paths::register()) {
+        Ok(()) => {}
+        Err(e) if e.kind() == io::ErrorKind::PermissionDenied => {
+            return "whether heartbeat runs, root and members of the group haclient may see".to_owned();
+        }
+        Err(_) => return "heartbeat is not running on this node".to_owned(),
+    }
+    let ha_cf = paths::ha_cf();
+    let on = std::fs::read_to_string(&ha_cf).unwrap_or_default().lines().any(|l| {
+        let mut words = l.split_whitespace();
+        words.next() == Some("crm") && words.next().is_some_and(|w| !["off", "no", "false", "0"].contains(&w))
+    });
+    match on {
+        true => "heartbeat runs, crmd does not yet, or no longer: look into the log".to_owned(),
+        false => format!("heartbeat runs without it: {} does not say \"crm on\"", ha_cf.display()),
+    }
+}
