@@ -5,6 +5,7 @@
 mod core;
 mod cost;
 mod crm;
+mod crm_scale;
 mod gaps;
 mod lanes;
 mod managers;
@@ -33,7 +34,7 @@ use std::time::{Duration, Instant};
 /// A stage: its name, and what does it.
 type Stage = (&'static str, fn(&Bench, &ArgMatches));
 
-const STAGES: [Stage; 12] = [
+const STAGES: [Stage; 13] = [
     ("gaps", |bench, _| gaps::run(bench)),
     ("owners", |bench, _| owners::run(bench)),
     ("crm", |bench, _| crm::run(bench)),
@@ -44,6 +45,7 @@ const STAGES: [Stage; 12] = [
     ("faults", |bench, _| race::faults(bench)),
     ("calm", |bench, _| race::calm(bench)),
     ("scale", |bench, _| scale::run(bench)),
+    ("crm-scale", |bench, _| crm_scale::run(bench)),
     ("cost", |bench, _| cost::run(bench)),
     ("work", |bench, matches| {
         work::run(bench, matches.get_one::<PathBuf>("valgrind").map(PathBuf::as_path));
@@ -196,7 +198,9 @@ fn measure(matches: &ArgMatches, out: &Path) -> io::Result<()> {
     };
     fs::create_dir_all(out).map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", out.display())))?;
     for (name, stage) in STAGES {
-        if !only.is_empty() && !only.iter().any(|o| *o == name) {
+        // That one takes five minutes for each run.
+        let is_usual = only.is_empty() && name != "crm-scale";
+        if !is_usual && !only.iter().any(|o| *o == name) {
             continue;
         }
         if Instant::now() >= bench.end {

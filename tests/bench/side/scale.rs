@@ -10,7 +10,7 @@ use std::io;
 use std::thread::sleep;
 use std::time::Instant;
 
-const SECTION: &str = "Scale";
+pub const SECTION: &str = "Scale";
 
 pub fn run(bench: &Bench) {
     let groups = [1, 10, 100, 1000].map(|n| (format!("{n} groups"), 2, n));
