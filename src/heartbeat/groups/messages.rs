@@ -29,6 +29,8 @@ const LEASED: &str = "hb_leased";
 const UNREADY: &str = "hb_unready";
 /// Field of ours: the nodes that the sender, which fences, does not hear.
 const UNHEARD: &str = "hb_unheard";
+/// Field of ours: the nodes that the sender waits for. They tell what they have at once.
+const AWAITS: &str = "hb_awaits";
 /// Field of ours: the node that a standby request is meant for, in a cluster of more than two.
 pub(super) const TO: &str = "hb_to";
 /// Time for the answer to an `ip-request`, in legacy mode.
@@ -43,6 +45,8 @@ pub(super) struct Told {
     leased: Option<String>,
     /// All claims are told then, ahead of time: the taker of a group may have missed a change.
     pub overdue_at: Option<Instant>,
+    /// The next message asks the nodes that have not told.
+    pub asks: bool,
 }
 
 impl Told {
@@ -170,6 +174,10 @@ impl Groups {
         if let Some(info) = info {
             message.set(fields::INFO, info);
         }
+        if std::mem::take(&mut self.told.asks) {
+            let awaited = self.peers.values().filter(|p| p.alive && !p.told);
+            message.set(AWAITS, awaited.map(|p| p.name.as_str()).collect::<Vec<_>>().join(" "));
+        }
         let message = self.with_claims(message);
         self.orders.push(Order::Send(message));
     }
@@ -237,9 +245,15 @@ impl Groups {
         peer.newest = number;
         peer.said_at = self.scripts.now.mono;
         let me = self.me.as_str();
-        peer.deaf = message
-            .get(UNHEARD)
-            .is_some_and(|names| names.split_ascii_whitespace().any(|n| n == me));
+        let names_us = |field| {
+            message
+                .get(field)
+                .is_some_and(|names| names.split(' ').any(|n| n == me))
+        };
+        peer.deaf = names_us(UNHEARD);
+        if names_us(AWAITS) {
+            self.tell_at = self.scripts.now.mono;
+        }
         // Right after a partition or a pause both nodes still say that they do not hear the other.
         let had_time = peer.said_at - peer.silent_since >= self.deadtime / 2;
         peer.hears = match message.get(HEARS).filter(|_| had_time) {

@@ -96,12 +96,13 @@ impl Groups {
         true
     }
 
-    /// Forgets that these nodes have told what they have, and waits until they tell it again.
+    /// Forgets that these nodes have told what they have, asks them, and waits until they tell it again.
     pub(super) fn ask_again(&mut self, whom: impl Fn(&Peer) -> bool) {
         let now = self.scripts.now.mono;
         for peer in self.peers.values_mut().filter(|p| p.alive && whom(p)) {
             peer.told = false;
             peer.silent_since = now;
+            self.told.asks = true;
         }
         self.tell_at = now;
     }
