@@ -5,12 +5,12 @@ use crate::model::{Fault, Sim};
 use ha::base::time::Duration;
 use ha::heartbeat::groups::Set;
 
-fn run(sim: &mut Sim, millis: u64) {
+pub fn run(sim: &mut Sim, millis: u64) {
     sim.run_for(Duration::from_millis(millis))
         .unwrap_or_else(|why| panic!("{why}"));
 }
 
-fn settled(seed: u64, config: Config) -> Sim {
+pub fn settled(seed: u64, config: Config) -> Sim {
     let mut sim = Sim::started(seed, config);
     run(&mut sim, 30_000 + seed * 37);
     sim.check_settled().unwrap_or_else(|why| panic!("{why}"));

@@ -34,10 +34,16 @@ impl Groups {
         let last = self.groups[i].had_by.clone();
         self.note_done(i, &done);
         match done {
-            Done::Acquired => self.tickle(i, last.as_ref()),
+            Done::Acquired => {
+                self.groups[i].failed_without = None;
+                self.tickle(i, last.as_ref());
+            }
             Done::Restored => self.address_restored(),
             Done::Released => self.released(i),
-            Done::Failed { .. } => self.failed_beside_classic(i),
+            Done::Failed { .. } => {
+                self.note_whether_cut_off(i);
+                self.failed_beside_classic(i);
+            }
             Done::Restarted | Done::Limping { .. } | Done::Blocked { .. } => {}
         }
         if self.groups[i].is_stopped()

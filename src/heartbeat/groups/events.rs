@@ -53,6 +53,10 @@ impl Groups {
                     peer.leaving = false;
                     peer.silent_since = now.mono;
                 }
+                // It was dead indeed, not cut off.
+                for group in &mut self.groups {
+                    group.failed_without.take_if(|lost| lost == node);
+                }
                 self.fencing_heard(node, true);
                 self.cancel_with(node, "it was started again");
             }

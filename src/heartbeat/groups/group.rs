@@ -148,6 +148,8 @@ pub struct Group {
     pub failures: u32,
     /// When the group failed here.
     pub failed_at: Option<Instant>,
+    /// It failed in a takeover from this node. If that was only cut off, the cut may have been the cause.
+    pub failed_without: Option<NodeName>,
     /// The time after which `failed_at` is forgotten.
     pub forget_after: Option<Duration>,
     /// Moments of repairs in place, the oldest first.
@@ -204,6 +206,7 @@ impl Group {
             moving: None,
             failures: 0,
             failed_at: None,
+            failed_without: None,
             forget_after: None,
             repairs: Vec::new(),
             condemned: None,
@@ -720,6 +723,7 @@ impl Group {
     pub fn forget_failures(&mut self) {
         self.failures = 0;
         self.failed_at = None;
+        self.failed_without = None;
         self.forget_after = None;
         self.repairs.clear();
         self.condemned = None;

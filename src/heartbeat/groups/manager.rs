@@ -362,6 +362,7 @@ impl Groups {
             group.timer(&mut self.scripts);
         }
         self.forget_in_time();
+        self.forget_after_cut();
         self.look_at_cable();
         self.look_at_readiness();
         self.end_moves();

@@ -2,12 +2,12 @@
 //! allows. Then it is given up here, and another node takes it as after a failed start.
 //!
 //! A group does not go to and fro. All nodes remember where it was given up, until `hb_takeover`, `hb_monitor --clear` or a
-//! reload, or until the time of its rule is over. It is given up only while there is a node where it has not failed. Else it
-//! stays, and is restarted as often as the rule allows, without end.
+//! reload, or until the time of its rule is over, or the cut that made it fail. It is given up only while there is a node where
+//! it has not failed. Else it stays, and is restarted as often as the rule allows, without end.
 
 use super::manager::{Groups, Phase};
 use super::peer::{ClaimState, Peer};
-use crate::base::ids::ResourceName;
+use crate::base::ids::{NodeName, ResourceName};
 use crate::base::msg::{Message, fields};
 use crate::base::time::{Duration, Instant};
 use crate::conf::{AutoFailback, Repair};
@@ -171,6 +171,31 @@ impl Groups {
                     "its failures here are forgotten, in time".to_owned(),
                 );
                 self.ask_whether_forgotten();
+            }
+        }
+    }
+
+    /// Group `i` has just failed here.
+    pub(super) fn note_whether_cut_off(&mut self, i: usize) {
+        let group = &mut self.groups[i];
+        let is_lost = |name: &NodeName| self.peers.get(name).is_some_and(|p| !p.alive && !p.leaving);
+        let nothing_else = group.failures == 1 || group.failed_without.is_some();
+        group.failed_without = group.had_by.clone().filter(|name| nothing_else && is_lost(name));
+    }
+
+    /// Forgets what failed here behind a cut, once that is over and another node has the group. Else a standby whose network
+    /// was down for a minute would never take over.
+    pub(super) fn forget_after_cut(&mut self) {
+        for i in 0..self.groups.len() {
+            let group = &mut self.groups[i];
+            let Some(lost) = &group.failed_without else { continue };
+            let heard = || self.peers.values().filter(|p| p.alive && p.told);
+            if group.is_stopped() && heard().any(|p| p.name == *lost) && heard().any(|p| p.holds(group.key())) {
+                let key = group.key().clone();
+                group.forget_failures();
+                log::info!("group {key}: it failed here while its owner was only cut off; that is forgotten");
+                let text = "its failures here, behind a cut, are forgotten".to_owned();
+                self.note(false, Kind::Group, &key, text);
             }
         }
     }

@@ -1,0 +1,70 @@
+//! Failures of groups that are forgotten: by a command, and by the end of the cut that caused them.
+
+use crate::model::plan::Config;
+use crate::model::{Fault, Sim};
+use crate::unheard::{run, settled};
+use ha::heartbeat::groups::Set;
+
+fn starts_fail(sim: &mut Sim, fail: bool) {
+    sim.fault(Fault::Scripts {
+        start_fails: if fail { 1000 } else { 0 },
+        stop_fails: 0,
+    });
+}
+
+#[test]
+fn a_standby_that_failed_for_want_of_its_network_takes_over_later() {
+    let mut config = Config::slow(2);
+    config.groups.truncate(1);
+    let mut sim = settled(1, config);
+    let (net, node) = (0, 1);
+    starts_fail(&mut sim, true);
+    sim.fault(Fault::MediumBreaks { net, node });
+    run(&mut sim, 120_000);
+    assert!(sim.counter(1, "failures") >= 3, "it has given up");
+    starts_fail(&mut sim, false);
+    sim.fault(Fault::MediumMends { net, node });
+    run(&mut sim, 30_000);
+    assert_eq!(sim.owners(0), [0]);
+    sim.fault(Fault::PowerOff(0));
+    run(&mut sim, 12_000);
+    assert_eq!(sim.owners(0), [1]);
+}
+
+#[test]
+fn a_takeover_that_failed_after_a_true_death_is_remembered() {
+    let mut config = Config::slow(2);
+    config.groups.truncate(1);
+    let mut sim = settled(1, config);
+    starts_fail(&mut sim, true);
+    sim.fault(Fault::PowerOff(0));
+    run(&mut sim, 20_000);
+    starts_fail(&mut sim, false);
+    sim.fault(Fault::Start(0));
+    run(&mut sim, 60_000);
+    assert_eq!(sim.owners(0), [0]);
+    sim.fault(Fault::Standby(0, Set::ALL));
+    run(&mut sim, 5_000);
+    assert_eq!(sim.owners(0), [0], "the node where it failed is not given it");
+}
+
+/// The group has failed on two of three nodes, and the first of them asks for it.
+#[test]
+fn a_move_to_a_node_that_has_just_forgotten_a_failure_waits_for_no_timer_of_another() {
+    for seed in 0..20 {
+        let mut config = Config::slow(3);
+        config.groups.truncate(1);
+        config.early_timers = false;
+        config.strict = true;
+        let mut sim = settled(seed, config);
+        for node in [0, 1] {
+            let (group, restarts) = (0, 0);
+            sim.fault(Fault::Sick { node, group, restarts });
+            run(&mut sim, 10_000 + seed * 100);
+        }
+        assert_eq!(sim.owners(0), [2]);
+        sim.fault(Fault::Takeover(0, Set::LOCAL));
+        run(&mut sim, 500);
+        assert_eq!(sim.owners(0), [0], "{}", sim.report("it is not here yet"));
+    }
+}
