@@ -1,8 +1,8 @@
 //! Real servers of `virtual_server` blocks: when to look at them, and what follows. Pure.
 
-use super::conf::{Checker, VirtualServer};
+use super::conf::{Checker, VirtualServer, reached_at};
 use crate::base::time::{Duration, Instant};
-use crate::base::wire::ipvs::{Forwarding, Name, Server, Table};
+use crate::base::wire::ipvs::{Server, Table};
 use std::net::SocketAddr;
 
 /// Pause after a look that could not be made.
@@ -181,7 +181,9 @@ impl Servers {
             let balance = &virtual_server.balance;
             let servers = self.entries(v);
             for name in &balance.names {
-                let here = servers.iter().map(|(at, server)| (port_of(*at, server, name), *server));
+                let here = servers
+                    .iter()
+                    .map(|(at, server)| (reached_at(*at, server.forwarding, name), *server));
                 table.insert(name.clone(), (balance.service.clone(), here.collect()));
             }
         }
@@ -259,17 +261,10 @@ impl Servers {
     }
 }
 
-/// Only NAT changes the port of a packet: the others get it with that of the service.
-fn port_of(at: SocketAddr, server: &Server, name: &Name) -> SocketAddr {
-    match (server.forwarding, name) {
-        (Forwarding::Direct | Forwarding::Tunnel, Name::At { address, .. }) => SocketAddr::new(at.ip(), address.port()),
-        (Forwarding::Nat, _) | (Forwarding::Direct | Forwarding::Tunnel, Name::Mark { .. }) => at,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::wire::ipvs::Forwarding;
     use crate::vrrp::conf::{self, Site};
     use std::path::Path;
 

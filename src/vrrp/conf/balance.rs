@@ -35,6 +35,42 @@ pub struct Balance {
     pub sorry_inhibit: bool,
 }
 
+/// Where a server that is written as `at` gets the packets of a service. Only NAT changes their port.
+pub fn reached_at(at: SocketAddr, forwarding: Forwarding, service: &Name) -> SocketAddr {
+    let port = match service {
+        _ if forwarding == Forwarding::Nat && at.port() != 0 => at.port(),
+        Name::At { address, .. } => address.port(),
+        Name::Mark { .. } => 0,
+    };
+    SocketAddr::new(at.ip(), port)
+}
+
+impl Balance {
+    /// The same for all services of this block, if it is the same. A port of `s` that no packet gets is named.
+    pub(super) fn reaches(
+        &self,
+        s: &Statement,
+        at: SocketAddr,
+        forwarding: Forwarding,
+        complaints: &mut Complaints,
+    ) -> SocketAddr {
+        let mut all = self.names.iter().map(|name| reached_at(at, forwarding, name));
+        let Some(reached) = all.next().filter(|first| all.all(|other| other == *first)) else {
+            return at;
+        };
+        if at.port() != 0 && reached != at {
+            let (word, ip) = (&s.words[0], at.ip());
+            let what = format!(
+                "{word} {ip}: only NAT changes the port of a connection: write {} for {}, and connect_port in checks",
+                reached.port(),
+                at.port()
+            );
+            complaints.warn(&s.place, what);
+        }
+        reached
+    }
+}
+
 /// `lvs_sync_daemon`: the master of an instance tells its connections to the others.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Sync {

@@ -37,7 +37,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-pub use balance::{Balance, Sync, Target};
+pub use balance::{Balance, Sync, Target, reached_at};
 pub use checker::{Checker, Look};
 pub use datagram::Datagram;
 pub use global::{Fifo, Global};
@@ -164,6 +164,7 @@ pub fn parse(file: &Path, text: &str, mut site: Site<'_>) -> (Config, Vec<Compla
     }
     track::tie(&mut config, &mut complaints);
     group::tie(&mut config, &mut complaints);
+    track::name_idle_weights(&config, &mut complaints);
     instance::distinct(&mut config, &mut complaints);
     balance::tie(&mut config, &mut complaints);
     (config, complaints.list)

@@ -87,17 +87,21 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
             word => complaints.unknown(&s.place, word, "virtual_server"),
         }
     }
+    let lines = |word: &'static str| block.block.iter().flatten().filter(move |s| s.words[0] == word);
+    let first_server = lines("real_server").find_map(|s| s.word(0)?.parse::<IpAddr>().ok());
+    let mut balance = draft.finish(first_server.is_some_and(|ip| ip.is_ipv6()));
+    if let (Some((at, own)), Some(s)) = (balance.sorry, lines("sorry_server").next_back()) {
+        let reached = balance.reaches(s, at, own.unwrap_or(balance.forwarding), complaints);
+        balance.sorry = Some((reached, own));
+    }
     let defaults = Defaults {
         times,
         host,
         protocol: &protocol,
-        forwarding: draft.balance.forwarding,
-        inhibit: draft.balance.inhibit,
+        balance: &balance,
     };
-    let servers = block.block.iter().flatten().filter(|s| s.words[0] == "real_server");
-    let servers: Vec<RealServer> = servers.filter_map(|s| real_server(s, &defaults, complaints)).collect();
-    let v6 = servers.first().is_some_and(|s| s.address.is_ipv6());
-    let balance = draft.finish(v6);
+    let servers = lines("real_server").filter_map(|s| real_server(s, &defaults, complaints));
+    let servers: Vec<RealServer> = servers.collect();
     config.servers.push(VirtualServer {
         place: block.place.clone(),
         title,
@@ -135,8 +139,7 @@ struct Defaults<'p> {
     times: Times,
     host: Option<String>,
     protocol: &'p str,
-    forwarding: Forwarding,
-    inhibit: bool,
+    balance: &'p Balance,
 }
 
 fn real_server(block: &Statement, defaults: &Defaults<'_>, complaints: &mut Complaints) -> Option<RealServer> {
@@ -152,11 +155,11 @@ fn real_server(block: &Statement, defaults: &Defaults<'_>, complaints: &mut Comp
         return None;
     };
     let mut server = RealServer {
-        title: format!("[{ip}]:{}:{port}", defaults.protocol),
+        title: String::new(),
         address: SocketAddr::new(ip, port),
         weight: 1,
-        forwarding: defaults.forwarding,
-        inhibit: defaults.inhibit,
+        forwarding: defaults.balance.forwarding,
+        inhibit: defaults.balance.inhibit,
         most: 0,
         least: 0,
         notify_up: None,
@@ -182,8 +185,12 @@ fn real_server(block: &Statement, defaults: &Defaults<'_>, complaints: &mut Comp
             word => complaints.unknown(&s.place, word, "real_server"),
         }
     }
+    let written = server.address;
+    server.address = defaults.balance.reaches(block, written, server.forwarding, complaints);
+    server.title = format!("[{ip}]:{}:{}", defaults.protocol, server.address.port());
+    let checked = if port == 0 { server.address } else { written };
     for s in checks {
-        let more = checker::read(s, times, server.address, host.as_deref(), complaints);
+        let more = checker::read(s, times, checked, host.as_deref(), complaints);
         server.checkers.extend(more);
     }
     Some(server)

@@ -133,7 +133,8 @@ fn instances_as_people_write_them() {
     let id: Look = |i| i.id.to_string();
     let addresses: Look = |i| i.addresses.iter().map(|a| format!("{}/{} ", a.ip, a.prefix)).collect();
     #[rustfmt::skip]
-    let table: [(String, Look, &str, &[&str]); 27] = [
+    let table: [(String, Look, &str, &[&str]); 28] = [
+        (with("priority 255\ntrack_interface { eth1 weight 5 }"), id, "5", &["1: warning: (V) eth1 has no effect, as no weight changes priority 255: write a lower one"]),
         (with("priority 300"),                   |i| i.priority.to_string(),   "100", &["7: warning: priority: \"300\" is not a number from 1 to 255; left out"]),
         (with("priority 70#why"),                |i| i.priority.to_string(),   "70",  &[]),
         (with("state master"),                   |i| i.wants_master.to_string(), "false", &["7: warning: state: \"master\" is neither MASTER nor BACKUP; BACKUP is taken"]),
@@ -301,6 +302,45 @@ fn servers_are_checked_as_their_file_says() {
     assert_eq!(
         shown.collect::<Vec<_>>(),
         expected.map(|(look, a, b, c, d)| (look.to_owned(), a, b, c, d))
+    );
+}
+
+/// The ports are those in the dump of keepalived 2.2.7.
+#[test]
+fn a_real_server_has_the_port_that_its_packets_get() {
+    #[rustfmt::skip]
+    let table = [
+        // service, method, written; in the kernel, checked, is the difference said
+        ("10.0.0.9 80", "NAT", "81", 81, Some(81), false),
+        ("10.0.0.9 80", "NAT", "",   80, Some(80), false),
+        ("10.0.0.9 80", "DR",  "80", 80, Some(80), false),
+        ("10.0.0.9 80", "DR",  "81", 80, Some(81), true),
+        ("10.0.0.9 80", "TUN", "81", 80, Some(81), true),
+        ("10.0.0.9 80", "DR",  "",   80, Some(80), false),
+        ("10.0.0.9 0",  "DR",  "81", 0,  Some(81), true),
+        ("fwmark 7",    "NAT", "81", 81, Some(81), false),
+        ("fwmark 7",    "DR",  "81", 0,  Some(81), true),
+        ("fwmark 7",    "DR",  "",   0,  None,     false),
+    ];
+    for (service, method, written, port, checked, is_said) in table {
+        let real = format!("real_server 10.0.0.2 {written} {{\nTCP_CHECK {{\n}}\n}}");
+        let text = format!("virtual_server {service} {{\nlb_kind {method}\n{real}\n}}");
+        let (config, complaints) = read(&text);
+        let server = &config.servers[0].servers[0];
+        assert_eq!(server.address.port(), port, "{text}");
+        assert!(server.title.ends_with(&format!(":{port}")), "{text}");
+        assert_eq!(
+            server.checkers.first().map(|c| c.look.to_string()),
+            checked.map(|port| format!("TCP connection to 10.0.0.2:{port}")),
+            "{text}"
+        );
+        let said = complaints.iter().any(|c| c.contains("only NAT changes the port"));
+        assert_eq!(said, is_said, "{text}: {complaints:?}");
+    }
+    let (_, complaints) = read("virtual_server 10.0.0.9 80 {\nsorry_server 10.0.0.7 81\nlb_kind DR\n}");
+    assert!(
+        complaints.concat().contains("sorry_server 10.0.0.7: only NAT"),
+        "{complaints:?}"
     );
 }
 

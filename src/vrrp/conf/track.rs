@@ -272,6 +272,18 @@ pub(super) fn tie(config: &mut Config, complaints: &mut Complaints) {
     }
 }
 
+/// The priority of an address owner never changes, so a failure with a weight moves nothing.
+pub(super) fn name_idle_weights(config: &Config, complaints: &mut Complaints) {
+    for i in config.instances.iter().filter(|i| i.priority == 255) {
+        let is_idle = |t: &&Tracked| t.weight().value != 0 && !matches!(t, Tracked::File(..));
+        for tracked in i.tracked.iter().filter(is_idle) {
+            let (who, name) = (&i.name, tracked.name());
+            let what = format!("({who}) {name} has no effect, as no weight changes priority 255: write a lower one");
+            complaints.warn(&i.place, what);
+        }
+    }
+}
+
 impl Tracked {
     pub fn name(&self) -> &str {
         match self {
