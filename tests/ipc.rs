@@ -824,7 +824,7 @@ fn a_shell_can_speak_it() {
 #[test]
 fn who_a_client_is_says_the_owner_of_its_fifos() {
     if fs::metadata("/proc/self").unwrap().uid() != 0 {
-        eprintln!("skipped: only root can be somebody else");
+        println!("SKIPPED: FIFOs of other users: only root can be somebody else");
         return;
     }
     // Numbers without names, as a user and the group haclient.
@@ -872,7 +872,7 @@ fn members() -> Option<u32> {
     let group = ha::sys::fifo::group_id("haclient");
     let able = fs::metadata("/proc/self").unwrap().uid() == 0 && group.is_some();
     if !able {
-        eprintln!("skipped: only root can be somebody else, and there must be a group haclient");
+        println!("SKIPPED: FIFOs of other users: only root can be somebody else, and there must be a group haclient");
     }
     group.filter(|_| able)
 }

@@ -24,7 +24,7 @@ fn up(options: &Options) -> Option<Lab> {
     match Lab::up(options) {
         Ok(lab) => Some(lab),
         Err(e) if e.to_string().contains("namespace") => {
-            eprintln!("skipped: {e}");
+            println!("SKIPPED: the lab itself: {e}");
             None
         }
         Err(e) => panic!("{e}"),
@@ -93,6 +93,15 @@ fn a_node_is_a_machine_of_its_own() {
     let directory = lab.plan.directory.clone();
     drop(lab);
     assert!(!directory.exists());
+}
+
+#[test]
+fn a_command_that_hangs_is_an_error_that_names_it_and_shows_the_logs() {
+    let Some(lab) = up(&options("hangs")) else { return };
+    run(&lab, "node2", &["sh", "-c", "echo last words >/var/log/own"]);
+    let hung = lab.exec_within("node1", &["sleep", "1000"], Duration::from_millis(100));
+    let said = hung.expect_err("it hangs").to_string();
+    assert!(said.contains("1000") && said.contains("last words"), "{said}");
 }
 
 #[test]

@@ -14,12 +14,15 @@ use std::io::{self, BufRead, BufReader};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
+use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 /// Killed processes are gone within this time, unless one hangs in the kernel.
 const GONE_WITHIN: Duration = Duration::from_secs(5);
 const GONE_PAUSE: Duration = Duration::from_millis(2);
+/// In an owned lab nobody is there to interrupt a command that hangs.
+const COMMAND_WITHIN: Duration = Duration::from_secs(240);
 
 /// A lab that is up. Dropping it ends an owned one.
 #[derive(Debug)]
@@ -161,9 +164,21 @@ impl Lab {
         command
     }
 
-    /// Runs a command in a node to its end.
+    /// Runs a command in a node to its end. In an owned lab one that hangs is an error, which shows the logs.
     pub fn exec(&self, node: &str, words: &[&str]) -> io::Result<Output> {
-        self.command(node, words).stdin(Stdio::null()).output()
+        let limit = self.switch.as_ref().map_or(Duration::MAX, |_| COMMAND_WITHIN);
+        self.exec_within(node, words, limit)
+    }
+
+    /// The same with a limit of its own. A command that is over it stays until its node ends.
+    pub fn exec_within(&self, node: &str, words: &[&str], limit: Duration) -> io::Result<Output> {
+        let mut command = self.command(node, words);
+        let (tell, told) = mpsc::channel();
+        thread::Builder::new().spawn(move || tell.send(command.stdin(Stdio::null()).output()))?;
+        told.recv_timeout(limit).unwrap_or_else(|_| {
+            let text = format!("node {node}: {words:?} did not end within {limit:?}\n{}", self.logs());
+            Err(io::Error::new(io::ErrorKind::TimedOut, text))
+        })
     }
 
     /// Starts a command in a node; it is killed when what is returned is dropped.
@@ -297,6 +312,12 @@ impl Lab {
         paths.iter().map(text).collect()
     }
 
+    /// The same of all nodes, each under its name.
+    pub fn logs(&self) -> String {
+        let of = |node| format!("--- log of {node}\n{}", self.log(node));
+        self.plan.cluster().map(of).collect()
+    }
+
     /// Looks until something holds. The error says what did not, and shows the logs.
     pub fn wait_for(&self, what: &str, bound: Duration, mut holds: impl FnMut() -> bool) -> Result<Duration, String> {
         let begun = Instant::now();
@@ -305,8 +326,7 @@ impl Lab {
                 return Ok(begun.elapsed());
             }
             if begun.elapsed() >= bound {
-                let logs = self.plan.cluster().map(|n| format!("--- log of {n}\n{}", self.log(n)));
-                return Err(format!("{what}: not within {bound:?}\n{}", logs.collect::<String>()));
+                return Err(format!("{what}: not within {bound:?}\n{}", self.logs()));
             }
             thread::sleep(Duration::from_millis(10));
         }
@@ -330,8 +350,17 @@ pub struct Inside {
 }
 
 impl Inside {
+    /// Waits for its end. One that hangs is an error.
     pub fn wait(&mut self) -> io::Result<ExitStatus> {
-        self.child.wait()
+        let begun = Instant::now();
+        while begun.elapsed() < COMMAND_WITHIN {
+            match self.child.try_wait()? {
+                Some(status) => return Ok(status),
+                None => thread::sleep(GONE_PAUSE),
+            }
+        }
+        let text = format!("the command did not end within {COMMAND_WITHIN:?}");
+        Err(io::Error::new(io::ErrorKind::TimedOut, text))
     }
 }
 

@@ -127,8 +127,7 @@ impl Bed {
 
     /// The sentence, and what the nodes have logged.
     fn logs(&self, sentence: &str) -> String {
-        let logs = NODES.map(|n| format!("--- log of {n}\n{}", self.lab.log(n)));
-        format!("{sentence}\n{}", logs.concat())
+        format!("{sentence}\n{}", self.lab.logs())
     }
 }
 

@@ -161,7 +161,7 @@ impl Cluster {
     }
 
     pub fn run(&self, node: &str, words: &[&str]) -> Said {
-        self.lab.exec(node, words).expect("hb_lab runs").into()
+        self.lab.exec(node, words).unwrap_or_else(|e| panic!("{e}")).into()
     }
 
     pub fn shell(&self, node: &str, script: &str) -> Said {
@@ -176,13 +176,13 @@ impl Cluster {
 
     /// Starts heartbeat, which must say yes.
     pub fn start(&self, node: &str) {
-        let said = Said::from(self.lab.start(node).expect("hb_lab runs"));
+        let said = Said::from(self.lab.start(node).unwrap_or_else(|e| panic!("{e}")));
         assert_eq!(said.code, Some(0), "start of heartbeat on {node}: {said:?}");
     }
 
     /// Stops heartbeat in good order.
     pub fn stop(&self, node: &str) {
-        let said = Said::from(self.lab.stop(node).expect("hb_lab runs"));
+        let said = Said::from(self.lab.stop(node).unwrap_or_else(|e| panic!("{e}")));
         assert_eq!(said.code, Some(0), "stop of heartbeat on {node}: {said:?}");
     }
 

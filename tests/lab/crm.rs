@@ -78,10 +78,7 @@ impl Crm {
     }
 
     pub fn logs(&self) -> String {
-        self.nodes
-            .iter()
-            .map(|n| format!("--- log of {n}\n{}", self.c.log(n)))
-            .collect()
+        self.c.lab.logs()
     }
 
     #[track_caller]

@@ -4,7 +4,7 @@
 //! A device is a script by the contract of cluster-glue or of fence-agents. It reaches the switch of the lab as a
 //! management board is reached: not by the network of the cluster.
 
-use crate::cluster::VIP;
+use crate::cluster::{BOUND, VIP};
 use crate::crm::{Crm, THREE, stays, vip};
 use ha::lab::Watcher;
 use std::time::Duration;
@@ -337,6 +337,7 @@ fn cleanup_at_any_moment_of_starts_stops_and_moves_costs_no_more_than_the_agent_
         loop {
             let runs = running();
             assert!(runs < 2, "{n}: it runs twice\n{}", crm.logs());
+            assert!(begun.elapsed() < BOUND, "{n}: never idle\n{}", crm.logs());
             match runs {
                 0 => {
                     let since = *down.get_or_insert_with(std::time::Instant::now);

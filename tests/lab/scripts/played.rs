@@ -35,7 +35,8 @@ const GROUPS: &[&[Played]] = &[
         Played("portblock::tcp::8083::unblock", "iptables", "ls /run/heartbeat/rsctmp/portblock-*_unblock* && ! iptables -C INPUT -p tcp -m multiport --dports 8083 -j DROP",
             "iptables -I INPUT -p tcp -m multiport --dports 8083 -j DROP"),
     ],
-    &[Played("nginx", "nginx", "busybox nc -w 1 127.0.0.1 8082 </dev/null", "kill $(cat STATE/nginx.pid); while busybox nc -w 1 127.0.0.1 8082 </dev/null; do sleep 0.1; done")],
+    // Its port may be open again before anybody has seen it closed.
+    &[Played("nginx", "nginx", "busybox nc -w 1 127.0.0.1 8082 </dev/null", "pid=$(cat STATE/nginx.pid) && kill $pid && while [ -d /proc/$pid ]; do sleep 0.1; done")],
     &[Played("Xinetd::offered", "xinetd", "busybox nc -w 1 127.0.0.1 7001 </dev/null | grep -q 'from xinetd'", "sed -i 's/disable.*/disable = yes/' /etc/xinetd.d/offered")],
     &[Played("Filesystem::EXT4::STATE/srv/ext4::ext4", "", "grep -q ' STATE/srv/ext4 ' /proc/self/mountinfo", "umount STATE/srv/ext4")],
     &[Played("Filesystem::BTRFS::STATE/srv/btrfs::btrfs", "mkfs.btrfs", "grep -q ' STATE/srv/btrfs ' /proc/self/mountinfo", "umount STATE/srv/btrfs")],
