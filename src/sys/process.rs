@@ -195,7 +195,6 @@ pub fn lock_memory() -> io::Result<()> {
 pub fn forget_idle() -> Vec<Range<usize>> {
     let program = std::fs::read_link("/proc/self/exe").unwrap_or_default();
     let program = program.to_string_lossy();
-
     let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
     let mut idle = Vec::new();
     let files: Vec<_> = maps

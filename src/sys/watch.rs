@@ -72,7 +72,6 @@ impl Watch {
 mod tests {
     use super::*;
     use std::io::Write;
-
     use std::os::unix::net::UnixStream;
 
     #[test]

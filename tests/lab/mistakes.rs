@@ -326,7 +326,6 @@ fn nodes_that_are_not_one_cluster_say_why_in_the_first_lines() {
                         "hostname hello; echo $(($(date +%s) + 1000)) >$HA_VARLIB/hb_generation",
                     )
                 },
-
                 later: NOTHING,
                 says: &[
                     ("hello", "another machine sends as node hello"),

@@ -198,7 +198,7 @@ fn measure(matches: &ArgMatches, out: &Path) -> io::Result<()> {
     };
     fs::create_dir_all(out).map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", out.display())))?;
     for (name, stage) in STAGES {
-        // That one takes five minutes for each run.
+        // crm-scale takes five minutes for each run.
         let is_usual = only.is_empty() && name != "crm-scale";
         if !is_usual && !only.iter().any(|o| *o == name) {
             continue;
