@@ -16,30 +16,35 @@ fn play(seed: u64, nodes: usize, kind: Kind, every: Duration, until: Instant) ->
     Ok(sim)
 }
 
-/// Thirty days with a fault every few hours, on networks that lose, delay, repeat and disorder packets all the time.
-fn a_month(seed: u64, nodes: usize) {
-    const MONTH: Instant = Instant::from_millis(30 * 24 * 3_600_000);
+/// A fault every few hours, on networks that lose, delay, repeat and disorder packets all the time.
+fn on_a_bad_network(seed: u64, nodes: usize, days: u64) {
+    let end = Instant::from_millis(days * 24 * 3_600_000);
     let weather = Fault::Weather {
         loss: 7,
         repeats: 5,
         delay: Duration::from_millis(10),
         jitter: Duration::from_millis(20),
     };
-    let plan = Plan::random(seed, nodes, Kind::Anything, Duration::from_secs(3 * 3600), MONTH).always(weather);
+    let plan = Plan::random(seed, nodes, Kind::Anything, Duration::from_secs(3 * 3600), end).always(weather);
     let mut sim = Sim::new(seed, plan);
-    sim.run_until(MONTH + CALM_DOWN)
+    sim.run_until(end + CALM_DOWN)
         .and_then(|()| sim.check_settled())
         .unwrap_or_else(|why| panic!("{nodes} nodes: {why}"));
 }
 
 #[test]
-fn a_month_of_two_nodes_on_a_bad_network() {
-    a_month(1, 2);
+fn three_days_of_two_and_of_three_nodes_on_a_bad_network() {
+    on_a_bad_network(1, 2, 3);
+    on_a_bad_network(2, 3, 3);
 }
 
 #[test]
-fn a_month_of_three_nodes_on_a_bad_network() {
-    a_month(2, 3);
+#[ignore = "long: a quarter of an hour of processor time"]
+fn a_month_of_two_and_of_three_nodes_on_a_bad_network() {
+    std::thread::scope(|scope| {
+        scope.spawn(|| on_a_bad_network(1, 2, 30));
+        on_a_bad_network(2, 3, 30);
+    });
 }
 
 /// Each of these seeds once showed a fault, of the daemon unless it says otherwise; what it was stands beside it.
