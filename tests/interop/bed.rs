@@ -16,16 +16,10 @@ pub const SECONDARY: &str = "node2";
 pub const VIP: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 100);
 
 /// ERROR lines that the classic writes in any scenario about itself, and why. What it writes in one only is with that.
-const KNOWN: [(&str, &str); 2] = [
-    (
-        "Cannot lock ourselves into memory",
-        "the limit for locked memory of whoever started it",
-    ),
-    (
-        "msg2string: Message with zero fields",
-        "its FIFO reader, about a message of its own hb_standby that it read in two pieces; the command is lost",
-    ),
-];
+const KNOWN: [(&str, &str); 1] = [(
+    "Cannot lock ourselves into memory",
+    "the limit for locked memory of whoever started it",
+)];
 
 /// Of its last moments when its machine is switched off: the network goes before the processes.
 pub const NETWORK_GONE: [&str; 3] = ["No such device", "Network is down", "libnet_write failed"];
@@ -248,7 +242,17 @@ impl Pair {
                 pair.lab.script(node, &file, &text).expect("a script");
             }
         }
+        for node in &options.classic {
+            pair.write_messages_whole(node);
+        }
         pair
+    }
+
+    /// The scripts of the classic write a message into its FIFO in pieces, and on a busy machine it loses one now and then:
+    /// "Message with zero fields". Without that of `mach_down` it is in transition for ever, whoever its peer is.
+    fn write_messages_whole(&self, node: &str) {
+        let whole = "| dd obs=4096 2>/dev/null >> $HA_FIFO";
+        self.change(node, "shellfuncs", "| cat - >> $HA_FIFO", whole);
     }
 
     pub fn run(&self, node: &str, words: &[&str]) -> Said {
@@ -262,25 +266,6 @@ impl Pair {
             self.failed(&format!("{words:?} on {node}: {said:?}"));
         }
         said.out
-    }
-
-    /// Types a command that moves something. The classic loses one now and then in its own FIFO, and says so.
-    #[track_caller]
-    pub fn command(&self, node: &str, words: &[&str]) {
-        let lost = || self.log(node).matches("Message with zero fields").count();
-        let begun = lost();
-        self.good(node, words);
-        if node == self.theirs {
-            let before = self.running();
-            let patience = Instant::now() + Duration::from_secs(5);
-            while Instant::now() < patience && self.running() == before {
-                thread::sleep(Duration::from_millis(50));
-                if lost() > begun {
-                    self.good(node, words);
-                    return;
-                }
-            }
-        }
     }
 
     #[track_caller]
@@ -312,7 +297,7 @@ impl Pair {
         self.lab.watch(VIP).expect("the client watches")
     }
 
-    /// Fails, with both logs.
+    /// Fails, with both logs. Their errors come first: of a long run only the first lines are kept.
     #[track_caller]
     pub fn failed(&self, what: &str) -> ! {
         let logs = [PRIMARY, SECONDARY].map(|n| {
@@ -323,7 +308,8 @@ impl Pair {
                 self.calls(n).join("\n")
             )
         });
-        panic!("{what}\n{}", logs.concat());
+        let logs = logs.concat();
+        panic!("{what}\nerrors: {:?}\n{logs}", complaints(&logs, &[]));
     }
 
     /// Looks until it holds; returns when it did.
@@ -452,7 +438,7 @@ impl Pair {
         std::fs::read_to_string(self.lab.files(node).log().join(out)).unwrap_or_default()
     }
 
-    /// A line of all nodes' ha.cf, or of one's.
+    /// Replaces a text in a file of the node's ha.d.
     pub fn change(&self, node: &str, file: &str, old: &str, new: &str) {
         let path = self.lab.files(node).ha_d().join(file);
         let text = std::fs::read_to_string(&path).expect("it is there");

@@ -41,7 +41,7 @@ fn ours_replaces_both_nodes_one_after_the_other_and_a_client_sees_only_the_plann
     let mut rows = Vec::new();
     for (node, other) in [(SECONDARY, PRIMARY), (PRIMARY, SECONDARY)] {
         let begun = Instant::now();
-        pair.command(node, &["hb_standby", "all"]);
+        pair.good(node, &["hb_standby", "all"]);
         pair.settled(&[(other, "web"), (other, "mail")], begun);
         assert!(version(&pair, node).contains("3.0.6"));
         pair.stop(node);
