@@ -123,6 +123,25 @@ fn what_a_classic_forgets_stays_down_beside_another_and_runs_beside_ours() {
     }
 }
 
+/// One that is in transition cannot be stopped. Its takeover ends at any moment of our stop.
+#[test]
+fn a_classic_that_has_taken_over_from_a_stopped_node_is_calm_before_that_is_dead() {
+    for script in (50..1000).step_by(50).map(Duration::from_millis) {
+        let slow = Config {
+            script: (script / 2, script),
+            deadtime: Duration::from_secs(30),
+            initdead: Duration::from_secs(30),
+            ..config(&[1], "on")
+        };
+        let mut sim = Sim::started(script.as_millis() as u64, slow);
+        until(&mut sim, "start", HOME);
+        run(&mut sim, Duration::from_secs(20));
+        sim.fault(Fault::Stop(0));
+        run(&mut sim, Duration::from_secs(20));
+        assert_eq!(sim.rscstatus_of_classic(1), Some("all"), "{script:?}{}", sim.state());
+    }
+}
+
 #[test]
 fn the_same_seed_gives_the_same_trace_beside_a_classic() {
     let play = |seed| {

@@ -163,10 +163,11 @@ impl Groups {
         }
         self.tell_at = self.next_tell();
         self.told.overdue_at = None;
-        // Nodes of 3.0.6 in legacy mode know no `resource` messages and complain about them.
-        let mut message = match self.mode {
-            AutoFailback::Legacy => Message::new("hb_claims"),
-            AutoFailback::On | AutoFailback::Off => Message::new("resource"),
+        // Nodes of 3.0.6 in legacy mode know no `resource` messages and complain about them. After our `shutdone` one would
+        // keep them in transition until this node is dead.
+        let mut message = match (self.mode, self.phase) {
+            (AutoFailback::Legacy, _) | (_, Phase::Leaving { .. }) => Message::new("hb_claims"),
+            (AutoFailback::On | AutoFailback::Off, _) => Message::new("resource"),
         }
         .with(fields::RSC_HOLD, self.set().as_str())
         .with(fields::RTYPE, "full")

@@ -387,7 +387,6 @@ impl Classic {
                 self.holds.foreign = true;
                 self.need_failback = true;
                 self.other_stable = true;
-                self.test_failback(now);
             }
             return;
         }
@@ -462,9 +461,8 @@ impl Classic {
 
     fn peer_died(&mut self, now: Now) {
         (self.going, self.going_until) = (Going::Not, Instant::NEVER);
+        self.other_stable = true;
         if self.stopping {
-            // Assumed: nobody else can make it stable again, and it is seen to stop.
-            self.other_stable = true;
             return;
         }
         self.need_failback = true;

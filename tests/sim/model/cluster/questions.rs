@@ -55,6 +55,11 @@ impl Sim {
         self.machines[node].ours()
     }
 
+    /// What `cl_status rscstatus` says on a node of heartbeat 3.0.6.
+    pub fn rscstatus_of_classic(&self, node: usize) -> Option<&'static str> {
+        Some(self.machines[node].daemon.as_ref()?.classic()?.rscstatus())
+    }
+
     /// How often a node has acquired a group since its daemon started.
     pub fn acquisitions(&self, node: usize) -> u64 {
         self.counter(node, "acquisitions")
