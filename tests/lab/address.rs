@@ -158,11 +158,13 @@ fn a_machine_that_says_it_has_our_address_is_answered_and_named() {
 
 #[test]
 fn addresses_are_announced_again_when_the_cable_is_in_again() {
-    let Some(c) = Setup::default().started("addr-cable") else {
-        return;
+    let setup = Setup {
+        media: "bcast eth0 eth1\n".into(),
+        ..Setup::default()
     };
+    let Some(c) = setup.started("addr-cable") else { return };
     c.run("hello", &["ip", "link", "set", "eth0", "down"]).good("down");
-    c.wait("web misses hello", || c.node_status("web", "hello") == "dead");
+    c.wait_log("web", "Link hello:eth0 dead.");
     c.run("hello", &["ip", "link", "set", "eth0", "up"]).good("up");
     c.wait_log("hello", "interface eth0: is up again; our addresses are announced");
     c.all_active(&NODES);

@@ -2,6 +2,7 @@
 
 use crate::cluster::{Cluster, Setup, VIP};
 use ha::lab::{CLIENT, Watcher};
+use std::time::Duration;
 
 const NODES: [&str; 2] = ["hello", "web"];
 const SITE: &str = "nft 'add table inet site; add chain inet site in { type filter hook input priority 0; }; add rule inet site in tcp dport 23 drop'";
@@ -140,27 +141,31 @@ fn an_owner_that_nobody_hears_lets_go_and_has_its_group_back_afterwards() {
 
 #[test]
 fn a_node_without_carrier_and_peers_has_no_address_until_its_cable_is_back() {
-    let Some(c) = Setup::default().make("unplugged") else {
-        return;
-    };
-    for node in NODES {
-        c.shell(
-            node,
-            "ip link add eth5 up type veth peer name plug && ip link set plug up",
-        )
-        .good("ip");
-        c.lab
-            .write(node, "ha.d/haresources", "hello 10.5.0.9/24/eth5\n")
-            .expect("written");
-        c.start(node);
+    // The other end of the cable is set down, or the interface itself, whose routes go with it.
+    for end in ["plug", "eth5"] {
+        let Some(c) = Setup::default().make(&format!("unplugged-{end}")) else {
+            return;
+        };
+        let cable =
+            "ip link add eth5 up type veth peer name plug && ip link set plug up && ip addr add 10.5.0.1/24 dev eth5";
+        for node in NODES {
+            c.shell(node, cable).good("ip");
+            c.lab
+                .write(node, "ha.d/haresources", "hello 10.5.0.9\n")
+                .expect("written");
+            c.start(node);
+        }
+        c.all_active(&NODES);
+        c.wait("it is set", || has(&c, "hello", "10.5.0.9"));
+        c.shell("hello", &format!("ip link set {end} down")).good("ip");
+        c.lab.power_off("web").expect("off");
+        c.wait("it is gone", || !has(&c, "hello", "10.5.0.9"));
+        c.wait_log("hello", "its addresses go until the cable is back");
+        std::thread::sleep(Duration::from_millis(1500));
+        assert!(!c.log("hello").contains("awake; serving"), "{}", c.log("hello"));
+        c.shell("hello", &format!("ip link set {end} up")).good("ip");
+        c.wait("it is back", || has(&c, "hello", "10.5.0.9"));
     }
-    c.all_active(&NODES);
-    c.wait("it is set", || has(&c, "hello", "10.5.0.9"));
-    c.shell("hello", "ip link set plug down").good("ip");
-    c.lab.power_off("web").expect("off");
-    c.wait("it is gone", || !has(&c, "hello", "10.5.0.9"));
-    c.shell("hello", "ip link set plug up").good("ip");
-    c.wait("it is back", || has(&c, "hello", "10.5.0.9"));
 }
 
 #[test]

@@ -148,7 +148,12 @@ impl Interfaces {
         }
         self.homes.clear();
         for (word, spec) in &self.all {
-            let home = where_is(&addresses, &links, spec).or_else(|| {
+            // An interface that is down has no routes.
+            let down = match self.held.get(word).map(|held| held.place) {
+                Some(Place::Down(index)) => Some(index),
+                Some(Place::Unseen | Place::Here(_) | Place::Gone) | None => None,
+            };
+            let home = where_is(&addresses, &links, spec).or(down).or_else(|| {
                 find_place(&as_listed(spec, &links), &links, &routes)
                     .ok()
                     .map(|place| place.link.index)
@@ -172,7 +177,7 @@ impl Interfaces {
         // VLANs have that of their card.
         macs.dedup();
         macs.truncate(MOST_DARK);
-        let unplugged = !self.homes.is_empty() && homes().all(|l| l.is_up() && !l.is_running());
+        let unplugged = !self.homes.is_empty() && homes().all(|l| !l.is_running());
         AddressEvent::Cards { macs, unplugged }
     }
 
