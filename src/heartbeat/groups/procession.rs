@@ -8,6 +8,8 @@ use crate::base::time::{Duration, Instant};
 
 /// The master sets so many, one row, within about a millisecond.
 const ABREAST: usize = 16;
+/// Each row costs a look at all groups and all addresses of both nodes. So there are no more rows than this, but wider ones.
+const MOST_ROWS: usize = 16;
 /// A stop waits this long for the takers of one row. After that it waits for nobody.
 const ROW_WITHIN: Duration = Duration::from_secs(1);
 
@@ -15,6 +17,7 @@ const ROW_WITHIN: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(super) struct Procession {
     waiting: Vec<ResourceName>,
+    abreast: usize,
     on_the_way: Vec<ResourceName>,
     /// When those were released.
     since: Instant,
@@ -37,16 +40,21 @@ impl Procession {
     }
 }
 
+fn abreast(all: usize) -> usize {
+    all.div_ceil(MOST_ROWS).max(ABREAST)
+}
+
 impl Groups {
     /// Releases the groups that need not wait. A node of 3.0.6 begins only when all are released.
     pub(super) fn line_up(&mut self, keys: Vec<ResourceName>, why: String) -> Procession {
         let in_turns = keys.len() > ABREAST && !self.is_beside_classic() && self.peers.values().any(Peer::can_serve);
         let is_addresses = |g: &Group| g.spec.resources.iter().all(|r| r.address().is_some());
-        let (waiting, at_once): (_, Vec<_>) = keys
+        let (waiting, at_once): (Vec<_>, Vec<_>) = keys
             .into_iter()
             .partition(|key| in_turns && self.group(key).is_some_and(is_addresses));
         self.release_all(&at_once, &why);
         Procession {
+            abreast: abreast(waiting.len()),
             waiting,
             on_the_way: Vec::new(),
             since: self.scripts.now.mono,
@@ -71,7 +79,7 @@ impl Groups {
         // From the end: when the first address of a network goes, the kernel routes all others anew.
         procession.on_the_way = procession
             .waiting
-            .split_off(procession.waiting.len().saturating_sub(ABREAST));
+            .split_off(procession.waiting.len().saturating_sub(procession.abreast));
         procession.since = self.scripts.now.mono;
         self.release_all(&procession.on_the_way, &procession.why);
     }
@@ -96,5 +104,17 @@ impl Groups {
 
     fn group(&self, key: &ResourceName) -> Option<&Group> {
         self.groups.get(self.group_index(Some(key.as_str()))?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::abreast;
+
+    #[test]
+    fn many_groups_go_in_wider_rows_and_not_in_more() {
+        for (all, wide, rows) in [(17, 16, 2), (256, 16, 16), (257, 17, 16), (1000, 63, 16)] {
+            assert_eq!((abreast(all), all.div_ceil(abreast(all))), (wide, rows), "{all}");
+        }
     }
 }
