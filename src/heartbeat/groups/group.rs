@@ -1,6 +1,7 @@
 //! One group and its scripts: acquired left to right, released right to left, one script at a time.
 
 mod addresses;
+mod outcome;
 mod stopping;
 
 use super::peer::{Claim, ClaimState};
@@ -8,17 +9,10 @@ use super::readiness::Unready;
 use crate::base::ids::{JobId, NodeName, ResourceName};
 use crate::base::time::{Duration, Instant, Now, Wall};
 use crate::conf::GroupSpec;
-use crate::scripts::job::{Command, Exit, Outcome, Verb};
-use crate::scripts::status::{is_starved, says_nothing, says_running, says_stopped};
+use crate::scripts::job::{Command, Verb};
 
-/// Pause between two tries of a stop, as in heartbeat 3.0.6.
-const STOP_AGAIN: Duration = Duration::from_secs(1);
-/// Characters of what a script said last, in messages about it.
-const LONGEST_LINE: usize = 200;
 /// `status` that has not answered after this time counts as no answer.
 const STATUS_LIMIT: Duration = Duration::from_secs(20);
-/// An interface that is made anew is away for a moment: the node may have the group again after that time.
-const WITHOUT_INTERFACE: Duration = Duration::from_secs(60);
 /// Scripts that hold an address: their `start` on a running one announces it again.
 pub const ADDRESS_SCRIPTS: [&str; 3] = ["IPaddr", "IPaddr2", "IPv6addr"];
 
@@ -451,211 +445,6 @@ impl Group {
         matches!(&self.state, State::Busy(busy) if busy.job == Some(job))
     }
 
-    /// Takes the next step after a script of this group has ended. With `patient` a stop that fails is repeated without end.
-    /// With `alone` no other node could have the group.
-    pub fn job_ended(
-        &mut self,
-        scripts: &mut ScriptQueue,
-        outcome: &Outcome,
-        patient: bool,
-        alone: bool,
-    ) -> Option<Done> {
-        let State::Busy(busy) = self.state.clone() else {
-            return None;
-        };
-        let now = scripts.now.mono;
-        let resource = self.spec.resources[busy.at].name.clone();
-        let ok = outcome.exit == Exit::Code(0);
-        match busy.step {
-            Step::Check | Step::Start | Step::Announce | Step::SetAgain | Step::LookBehind | Step::StartAgain
-                if busy.unwanted =>
-            {
-                let from = self.last_up(busy.step, busy.at);
-                self.go(scripts, Step::Stop, from, busy.failure);
-                None
-            }
-            Step::Check | Step::Start | Step::SetAgain if !ok && was_kept_from_running(outcome) => {
-                self.not_begun(scripts, busy, outcome, alone)
-            }
-            Step::Check => {
-                if let Exit::CannotRun(why) = &outcome.exit {
-                    return self.give_back(scripts, busy.at, format!("{resource}: {why}"));
-                }
-                if says_running(&outcome.exit, &outcome.output) {
-                    self.next_resource(scripts, &busy)
-                } else {
-                    self.go(scripts, Step::Start, busy.at, None);
-                    None
-                }
-            }
-            Step::Start if ok => self.next_resource(scripts, &busy),
-            Step::Start if busy.restart.is_some() && alone => {
-                let why = format!("start of {resource} {}", how(outcome));
-                log::error!(
-                    "CRIT: group {}: {why}; no other node can have the group, what runs of it stays up",
-                    self.key()
-                );
-                self.last = format!("restart in place failed: {why}");
-                self.settle(now, State::Running);
-                Some(Done::Limping { why })
-            }
-            Step::Start => self.give_back(scripts, busy.at, format!("start of {resource} {}", how(outcome))),
-            Step::Announce => {
-                match self.address_after(busy.at + 1) {
-                    Some(at) => self.go(scripts, Step::Announce, at, None),
-                    None => self.settle(now, State::Running),
-                }
-                None
-            }
-            Step::SetAgain if ok => self.look_behind(scripts, busy.at),
-            // It may run all the same: some old scripts fail to start what runs, and have a wrong status.
-            Step::StartAgain => {
-                if !ok {
-                    log::error!(
-                        "group {}: start of {resource}, which had gone with the address, {}; going on",
-                        self.key(),
-                        how(outcome)
-                    );
-                }
-                self.look_behind(scripts, busy.at)
-            }
-            Step::LookBehind => {
-                let is_down =
-                    |code| says_stopped(code, &outcome.output) && !says_nothing(&outcome.exit, &outcome.output);
-                if !matches!(outcome.exit, Exit::Code(code) if is_down(code)) {
-                    return self.look_behind(scripts, busy.at);
-                }
-                log::warn!(
-                    "group {}: {resource} has gone with the address; starting it again",
-                    self.key()
-                );
-                self.go(scripts, Step::StartAgain, busy.at, None);
-                None
-            }
-            Step::SetAgain => {
-                let why = format!("start of {resource}, which had gone, {}", how(outcome));
-                self.forget_after = Some(WITHOUT_INTERFACE);
-                self.give_back(scripts, self.spec.resources.len() - 1, why)
-            }
-            Step::Stop => self.stop_ended(scripts, &busy, outcome),
-            Step::CheckStopped => self.stop_checked(scripts, &busy, outcome, patient),
-        }
-    }
-
-    /// The machine had no process, memory or descriptor for a script that was to start something, or to look before that.
-    /// Another node has the group then; without one it is tried again.
-    fn not_begun(&mut self, scripts: &mut ScriptQueue, busy: Busy, outcome: &Outcome, alone: bool) -> Option<Done> {
-        let resource = &self.spec.resources[busy.at].name;
-        let why = format!("{} of {resource} {}", busy.step.verb().as_str(), how(outcome));
-        if alone {
-            log::error!(
-                "group {}: {why}; trying again, since no other node can have it",
-                self.key()
-            );
-            self.try_again(scripts.now.mono, busy, why);
-            return None;
-        }
-        let script_ran = busy.step == Step::Start && !matches!(outcome.exit, Exit::NotStarted(_));
-        if self.adopting || script_ran || busy.step == Step::SetAgain {
-            return self.give_back(scripts, self.last_up(busy.step, busy.at), why);
-        }
-        log::error!("CRIT: group {}: Giving up resources due to failure: {why}", self.key());
-        self.last = format!("giving up: {why}");
-        // Nothing of this resource was begun. Its stop would have to wait until the machine has processes again.
-        let begun = Busy {
-            failure: Some(why),
-            restart: None,
-            ..busy
-        };
-        self.previous_resource(scripts, &begun)
-    }
-
-    fn try_again(&mut self, now: Instant, busy: Busy, why: String) {
-        self.hindered = Some(why);
-        self.state = State::Busy(Busy {
-            job: None,
-            retry: now + STOP_AGAIN,
-            ..busy
-        });
-    }
-
-    /// After an address was set again: looks at what stands behind `at` in the line.
-    fn look_behind(&mut self, scripts: &mut ScriptQueue, at: usize) -> Option<Done> {
-        let is_address = |i: &usize| ADDRESS_SCRIPTS.contains(&self.spec.resources[*i].script.as_str());
-        let next = (at + 1..self.spec.resources.len()).find(|i| !is_address(i));
-        if let Some(next) = next {
-            self.go(scripts, Step::LookBehind, next, None);
-            return None;
-        }
-        self.settle(scripts.now.mono, State::Running);
-        Some(Done::Restored)
-    }
-
-    fn next_resource(&mut self, scripts: &mut ScriptQueue, busy: &Busy) -> Option<Done> {
-        let next = busy.at + 1;
-        if next < self.spec.resources.len() {
-            match busy.restart {
-                // A restart has just stopped it, so its status is known.
-                Some(_) => self.go_restarting(scripts, Step::Start, next, busy.restart),
-                None => self.begin(scripts, next),
-            }
-            return None;
-        }
-        if busy.restart.is_some() {
-            log::info!("group {}: restarted in place", self.key());
-            self.settle(scripts.now.mono, State::Running);
-            return Some(Done::Restarted);
-        }
-        log::info!("group {}: acquired", self.key());
-        self.failures = 0;
-        self.adopting = false;
-        self.settle(scripts.now.mono, State::Running);
-        Some(Done::Acquired)
-    }
-
-    fn previous_resource(&mut self, scripts: &mut ScriptQueue, busy: &Busy) -> Option<Done> {
-        if busy.restart == Some(busy.at) {
-            self.go_restarting(scripts, Step::Start, busy.at, busy.restart);
-            return None;
-        }
-        if busy.at > 0 {
-            self.go(scripts, Step::Stop, busy.at - 1, busy.failure.clone());
-            if let State::Busy(next) = &mut self.state {
-                next.restart = busy.restart;
-            }
-            return None;
-        }
-        log::info!("group {}: released", self.key());
-        self.adopting = false;
-        self.settle(scripts.now.mono, State::Stopped);
-        match busy.failure.clone() {
-            Some(why) => {
-                self.failures += 1;
-                self.failed_at = Some(scripts.now.mono);
-                // The stamp tells the other nodes when it failed.
-                self.stamp = scripts.now.wall.0;
-                self.failure = Some((scripts.now.wall, why.clone()));
-                self.last = format!("failed: {why}");
-                Some(Done::Failed { why })
-            }
-            None => {
-                if let Some(why) = self.condemned.take() {
-                    self.failed_at = Some(scripts.now.mono);
-                    self.failure = Some((scripts.now.wall, why));
-                }
-                Some(Done::Released)
-            }
-        }
-    }
-
-    /// Stops again what was begun, after a start that failed.
-    fn give_back(&mut self, scripts: &mut ScriptQueue, at: usize, why: String) -> Option<Done> {
-        log::error!("CRIT: group {}: Giving up resources due to failure: {why}", self.key());
-        self.last = format!("giving up: {why}");
-        self.go(scripts, Step::Stop, self.last_begun(at), Some(why));
-        None
-    }
-
     /// The claim that we tell the other nodes.
     pub fn claim(&self) -> Option<Claim> {
         let state = match &self.state {
@@ -748,32 +537,6 @@ impl Group {
             Some(ClaimState::Blocked) => "blocked",
             Some(ClaimState::Failed) => "failed",
         }
-    }
-}
-
-/// Neither the exit status nor the words of such a script say anything of the service.
-fn was_kept_from_running(outcome: &Outcome) -> bool {
-    matches!(outcome.exit, Exit::NotStarted(_)) || is_starved(&outcome.output)
-}
-
-fn how(outcome: &Outcome) -> String {
-    if was_kept_from_running(outcome) && !matches!(outcome.exit, Exit::NotStarted(_)) {
-        return "could not run its commands for want of processes, memory or descriptors".to_owned();
-    }
-    match &outcome.exit {
-        Exit::Code(code) => {
-            let last = outcome.output.lines().map(str::trim).rfind(|line| !line.is_empty());
-            let said = last.map_or(String::new(), |line| {
-                format!(": {}", line.chars().take(LONGEST_LINE).collect::<String>())
-            });
-            format!(
-                "failed with exit code {code} after {} ms{said}",
-                outcome.took.as_millis()
-            )
-        }
-        Exit::Signal(signal) => format!("was killed by signal {signal}"),
-        Exit::TimedOut => format!("took longer than {} s and was killed", outcome.took.as_secs()),
-        Exit::CannotRun(why) | Exit::NotStarted(why) => format!("could not be run: {why}"),
     }
 }
 

@@ -1,6 +1,7 @@
 //! How a resource is stopped: until its script succeeds, or `status` says that it is down.
 
-use super::{Busy, Done, Group, ScriptQueue, State, Step, how, was_kept_from_running};
+use super::outcome::{how, was_kept_from_running};
+use super::{Busy, Done, Group, ScriptQueue, State, Step};
 use crate::scripts::job::{Exit, Outcome};
 use crate::scripts::status::{is_starved, says_down, says_nothing, says_running, says_stopped};
 

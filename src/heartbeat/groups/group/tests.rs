@@ -1,5 +1,6 @@
 use super::*;
 use crate::conf::ResourceSpec;
+use crate::scripts::job::{Exit, Outcome};
 
 fn group(words: &[&str]) -> Group {
     let resources = words
