@@ -2,9 +2,9 @@
 //!
 //! When a network heals, two halves that both have everything would go on until one of them hears a beat of the other.
 //! A knock is heard earlier. It carries no number, so anybody may have recorded it, and it changes little: a node that
-//! takes its sender for dead beats at once, and that beat is believed as any other. A node that hears its sender
-//! acknowledges the newest message of it, which shows that it lives now. Heartbeat 3.0.6 drops a knock, so a node that is
-//! known to run that is not knocked at.
+//! takes its sender for dead beats at once, and that beat is believed as any other. A node that is meant and hears its
+//! sender acknowledges the newest message of it, which shows that it lives now. Heartbeat 3.0.6 drops a knock, so a node
+//! that is known to run that is not knocked at.
 
 use super::layer::Messaging;
 use super::node::Node;
@@ -18,6 +18,8 @@ pub(super) const UNHEARD: &str = "hb_unheard";
 /// So many in the time of a beat, while that leaves `AT_LEAST` between two.
 const A_BEAT: u32 = 10;
 const AT_LEAST: Duration = Duration::from_millis(50);
+/// More living nodes than this knock less often, but once a beat: each of them reads the knocks of all.
+const AT_FULL_RATE: usize = 4;
 
 /// Whether and when this node has knocked.
 #[derive(Debug, Default)]
@@ -53,9 +55,15 @@ impl Messaging {
     pub(super) fn knock_due(&self) -> Instant {
         let hears = |n: &Node| n.is_dead() && !n.is_ping() && n.ours != Some(false);
         match !self.knocking.never && self.nodes.iter().any(hears) {
-            true => self.last_beat.max(self.knocking.last) + self.between_knocks(),
+            true => self.last_beat.max(self.knocking.last) + self.between_own_knocks(),
             false => Instant::NEVER,
         }
+    }
+
+    fn between_own_knocks(&self) -> Duration {
+        let living = self.nodes.iter().filter(|n| !n.is_dead() && !n.is_ping()).count();
+        let shared = self.between_knocks() * living.div_ceil(AT_FULL_RATE) as u32;
+        shared.min(self.cf.keepalive * 3 / 5).max(self.between_knocks())
     }
 
     pub(super) fn knock(&mut self, now: Now) {
@@ -81,23 +89,25 @@ impl Messaging {
         }
     }
 
-    /// Beats at once when it comes of a node that we have given up, and acknowledges what one says that we hear.
     fn note_knock(&mut self, now: Now, who: usize) {
         let lately = self.patience();
         let first = self.nodes[who].knocked.filter(|(_, last)| now.mono - *last < lately);
         self.nodes[who].knocked = Some((first.map_or(now.mono, |(first, _)| first), now.mono));
     }
 
-    /// `names` are the nodes that are meant.
+    /// Beats at once when it comes of a node that we have given up, and acknowledges what one says that we hear. `names` are
+    /// the nodes that are meant; the first release names none.
     pub(super) fn answer_knock(&mut self, now: Now, who: usize, names: &str) {
-        if names.split_ascii_whitespace().any(|name| self.me == *name) {
+        let is_named = names.split_ascii_whitespace().any(|name| self.me == *name);
+        if is_named {
             self.note_knock(now, who);
         }
         let rested = now.mono - self.last_beat >= self.between_knocks();
         if self.nodes[who].is_dead() && rested && !self.knocking.never {
             self.beat(now);
         }
-        if let Some(newest) = self.nodes[who].window.gap_free().filter(|_| !self.nodes[who].is_dead()) {
+        let answers = (is_named || names.is_empty()) && !self.nodes[who].is_dead();
+        if let Some(newest) = self.nodes[who].window.gap_free().filter(|_| answers) {
             self.show_life(now, who, newest);
         }
     }

@@ -120,3 +120,41 @@ fn a_recorded_knock_makes_a_node_beat_no_more_often_than_it_knocks_and_only_for_
     alive.receive(at(90), M, &packet(3, 0, "NS_hb_knock", &[]));
     assert_eq!(kinds(&sent(&mut alive)), [(0, "NS_ackmsg".to_owned())]);
 }
+
+#[test]
+fn only_a_node_that_is_named_acknowledges_a_knock() {
+    for (names, answers) in [("a", 1), ("c a", 1), ("c", 0)] {
+        let mut a = messaging("a", 1);
+        a.receive(at(60), M, &beat(3, 1));
+        sent(&mut a);
+        a.receive(at(90), M, &packet(3, 0, "NS_hb_knock", &[("hb_unheard", names)]));
+        assert_eq!(sent(&mut a).len(), answers, "{names}");
+    }
+}
+
+#[test]
+fn many_living_nodes_share_the_knocking() {
+    let keys = keys("auth 1\n1 sha1 secret\n");
+    // Living nodes, and the knocks of one of them between two beats.
+    for (living, knocks) in [(2, 9), (4, 9), (5, 4), (12, 3), (31, 1), (60, 1)] {
+        let peers: Vec<String> = (1..living).map(|n| format!("n{n}")).collect();
+        let cf = format!(
+            "keepalive 2\ndeadtime 10\ninitdead 10\nbcast eth0\nnode a dead {}\n",
+            peers.join(" ")
+        );
+        let mut a = Messaging::new(at(0), &settings("a", &cf, 1));
+        let mut knocked = 0;
+        for ms in (0..22_000).step_by(100) {
+            a.turn(at(ms));
+            for peer in peers.iter().filter(|_| ms % 2000 == 0) {
+                let fields = [("st", "active"), ("dt", "2710"), ("protocol", "1")];
+                let beat = message(peer, 3, 1 + ms / 2000, at(ms).wall.0, "status", &fields);
+                a.receive(at(ms), M, &auth::seal_netstring(&beat, &keys, true));
+            }
+            a.timer(at(ms));
+            let kinds = kinds(&sent(&mut a));
+            knocked += kinds.iter().filter(|(_, k)| ms > 20_000 && k == "NS_hb_knock").count();
+        }
+        assert_eq!(knocked, knocks, "{living}");
+    }
+}
