@@ -35,7 +35,7 @@ pub(super) const PASSED_ON: Duration = Duration::from_millis(2500);
 const LINGER: Duration = Duration::from_secs(1);
 
 /// A look at all groups is followed by a pause of a millisecond for so many of them. One look then serves many events.
-const GROUPS_A_MILLISECOND: usize = 100;
+const GROUPS_A_MILLISECOND: usize = 25;
 
 /// An order of the groups to their driver, to be carried out in turn.
 #[derive(Clone, PartialEq, Eq, Debug)]
