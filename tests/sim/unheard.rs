@@ -17,7 +17,7 @@ pub fn settled(seed: u64, config: Config) -> Sim {
     sim
 }
 
-fn loss(loss: u8) -> Fault {
+pub fn loss(loss: u8) -> Fault {
     Fault::Weather {
         loss,
         repeats: 0,
@@ -26,7 +26,7 @@ fn loss(loss: u8) -> Fault {
     }
 }
 
-fn has(packet: &[u8], text: &str) -> bool {
+pub fn has(packet: &[u8], text: &str) -> bool {
     String::from_utf8_lossy(packet).contains(text)
 }
 
@@ -160,86 +160,4 @@ fn a_standby_right_after_a_failback_lasts() {
     }
     run(&mut sim, 20_000);
     assert_eq!(sim.owners(0), [1]);
-}
-
-fn with_addresses(seed: u64, nodes: usize, groups: usize) -> Sim {
-    let line = |n| (0, &*vec![&*format!("10.1.{}.{}", n / 200, 1 + n % 200).leak()].leak());
-    settled(
-        seed,
-        Config {
-            groups: (0..groups).map(line).collect(),
-            strict: true,
-            early_timers: false,
-            ..Config::slow(nodes)
-        },
-    )
-}
-
-/// Bytes on the wire while so many groups move. None may be on two nodes for a moment, and few on none.
-fn moved(seed: u64, nodes: usize, groups: usize, lost: u8, by: Fault) -> usize {
-    let mut sim = with_addresses(seed, nodes, groups);
-    sim.record();
-    sim.fault(loss(lost));
-    sim.fault(by);
-    for _ in 0..4000 {
-        run(&mut sim, 5);
-        let away = (0..groups).filter(|g| sim.owners(*g).is_empty()).count();
-        assert!(away <= 16, "{away} addresses are away at once");
-        if (0..groups).all(|g| sim.owners(g) == [1]) {
-            break;
-        }
-    }
-    let bytes = sim.recorded().iter().map(|(_, packet)| packet.len()).sum();
-    sim.fault(loss(0));
-    run(&mut sim, 20_000);
-    sim.check_settled().unwrap_or_else(|why| panic!("{why}"));
-    assert!(
-        (0..groups).all(|g| sim.owners(g) == [1]),
-        "{}",
-        sim.report("all have moved")
-    );
-    bytes
-}
-
-#[test]
-fn ten_times_the_groups_move_with_less_than_twelve_times_the_traffic() {
-    for by in [Fault::Standby(0, Set::ALL), Fault::Stop(0)] {
-        let [few, many] = [25, 250].map(|groups| moved(1, 2, groups, 0, by.clone()));
-        assert!(many < few * 12, "{by:?}: {few} and {many} bytes");
-    }
-}
-
-#[test]
-fn a_change_that_is_lost_gives_no_group_two_owners() {
-    for seed in 0..40 {
-        moved(
-            seed,
-            2 + seed as usize % 2,
-            if seed < 4 { 120 } else { 20 },
-            20,
-            Fault::Standby(0, Set::ALL),
-        );
-    }
-}
-
-#[test]
-fn a_stop_does_not_wait_row_by_row_for_a_taker_that_does_nothing() {
-    let mut sim = with_addresses(1, 2, 100);
-    sim.fault(Fault::Freeze(1));
-    sim.fault(Fault::Stop(0));
-    run(&mut sim, 3000);
-    assert!(sim.daemon(0).is_none(), "{}", sim.report("it still runs"));
-}
-
-#[test]
-fn a_move_draws_no_answer_from_nodes_that_have_no_part_in_it() {
-    let told = |nodes| {
-        let mut sim = with_addresses(1, nodes, 1);
-        sim.record();
-        sim.fault(Fault::Standby(0, Set::ALL));
-        run(&mut sim, 1999);
-        let is_of_third = |packet: &[u8]| has(packet, "t=resource") && has(packet, "src=n3");
-        sim.recorded().iter().filter(|(_, packet)| is_of_third(packet)).count()
-    };
-    assert_eq!([3, 8].map(told), [1, 1], "what it says every two seconds");
 }

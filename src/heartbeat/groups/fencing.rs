@@ -219,7 +219,7 @@ impl Groups {
                 State::Idle
             };
             if !stopping {
-                self.say_stonith(name, "unneeded");
+                self.say_unfenced(name, "unneeded");
             }
             return false;
         }
@@ -318,9 +318,17 @@ impl Groups {
             self.say_stonith(name, "badhost");
         } else {
             log::warn!("No STONITH device configured.");
-            self.say_stonith(name, "n_stnth");
+            self.say_unfenced(name, "n_stnth");
         }
         log::warn!("Shared disks are not protected.");
+    }
+
+    /// What all nodes would say alike is said by the first one.
+    fn say_unfenced(&mut self, name: &NodeName, result: &str) {
+        let speaks = |n: &&NodeName| *n != name && self.peers.get(*n).is_none_or(|p| p.can_serve() && !p.is_classic());
+        if self.order.iter().find(speaks) == Some(&self.me) {
+            self.say_stonith(name, result);
+        }
     }
 
     fn say_stonith(&mut self, name: &NodeName, result: &str) {

@@ -8,8 +8,11 @@
 //!
 //! A node whose addresses have leases answers only while its daemon beats. Its groups are left to it.
 
+use super::group::Group;
 use super::lookout::{AddressRequest, addresses};
 use super::manager::{Groups, Order, later};
+use super::peer::Peer;
+use super::place;
 use super::task::Task;
 use crate::base::ids::{NodeName, ResourceName};
 use crate::base::time::{Duration, Instant};
@@ -149,7 +152,7 @@ impl Groups {
         }
     }
 
-    /// The deadtime of `node` is almost over: the answer is there when it is needed.
+    /// The deadtime of `node` is almost over: the node that is next asks now, and has the answer when it needs it.
     pub(super) fn ask_ahead(&mut self, node: &NodeName) {
         self.lookout.inquiries.living.remove(node);
         if self.lookout.inquiries.policy == IfAnswered::On {
@@ -160,11 +163,19 @@ impl Groups {
             if group.is_stopped()
                 && addresses(group).next().is_some()
                 && self.peers.get(node).is_some_and(|p| p.holds(group.key()))
+                && self.is_next(group, node)
             {
                 self.add_to_question(i);
             }
         }
         self.put_question();
+    }
+
+    /// No other node would get the group of `owner` before this one.
+    fn is_next(&self, group: &Group, owner: &NodeName) -> bool {
+        let is_able = |p: &Peer| p.name != *owner && p.can_serve() && !p.failed(group.key());
+        let able = self.order.iter().filter(|n| self.peers.get(*n).is_none_or(is_able));
+        place::choose(&group.spec.node, &able.collect::<Vec<_>>()) == Some(&self.me)
     }
 
     fn add_to_question(&mut self, i: usize) {

@@ -132,7 +132,10 @@ impl Groups {
         if !matches!(self.phase, Phase::Serving | Phase::Stopping | Phase::Leaving { .. }) || self.must_catch_up() {
             return;
         }
-        let told = self.told.set == Some(self.set())
+        let told = self
+            .told
+            .set
+            .is_some_and(|set| set == self.set() || !self.follows_classic())
             && self.told.stable == self.is_stable()
             && self.told.leased == self.leased_at()
             && self.scripts.now.mono < self.tell_due();
@@ -144,6 +147,12 @@ impl Groups {
             };
             self.tell(info);
         }
+    }
+
+    /// Heartbeat 3.0.6 answers the end of a move, and says at once which sets are left to it. Among more than two nodes of
+    /// ours that would cost the square of their number, and the claims tell it all.
+    fn follows_classic(&self) -> bool {
+        self.order.len() <= 2 || self.is_beside_classic()
     }
 
     pub(super) fn tell_due(&self) -> Instant {
@@ -382,8 +391,7 @@ impl Groups {
         }
         if stable && !was_stable && self.phase == Phase::Serving {
             log::info!("remote resource transition completed.");
-            // Heartbeat 3.0.6 answers, too. Among many nodes the answers would cost the square of their number.
-            if self.order.len() <= 2 || self.is_beside_classic() {
+            if self.follows_classic() {
                 self.tell(None);
             }
         }

@@ -60,9 +60,23 @@ impl Messaging {
         }
     }
 
+    fn living(&self) -> usize {
+        self.nodes.iter().filter(|n| !n.is_dead() && !n.is_ping()).count()
+    }
+
+    pub(super) fn are_many(&self) -> bool {
+        self.living() > AT_FULL_RATE
+    }
+
+    /// A node is given up, by all at this moment. The knocks of many would be in the way of the takeover.
+    pub(super) fn put_knock_off(&mut self, now: Instant) {
+        if self.are_many() {
+            self.knocking.last = now;
+        }
+    }
+
     fn between_own_knocks(&self) -> Duration {
-        let living = self.nodes.iter().filter(|n| !n.is_dead() && !n.is_ping()).count();
-        let shared = self.between_knocks() * living.div_ceil(AT_FULL_RATE) as u32;
+        let shared = self.between_knocks() * self.living().div_ceil(AT_FULL_RATE) as u32;
         shared.min(self.cf.keepalive * 3 / 5).max(self.between_knocks())
     }
 

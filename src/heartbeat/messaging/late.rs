@@ -3,11 +3,14 @@
 //! The question is a knock that names the last beat that was heard. A node answers with a beat if it has sent a newer one.
 //! Only that beat is believed. A recorded question draws one beat in a twentieth of deadtime at most, and none once the beat
 //! that it names is old. Heartbeat 3.0.6 is not asked.
+//!
+//! All nodes hear the answer. Among many, each waits a moment of its own, and leaves the question to one that puts it first.
+//! A recorded question has that effect only while the beat that it names is the last one.
 
 use super::knock;
 use super::layer::{ClusterEvent, Messaging};
 use super::node::Node;
-use crate::base::ids::Seq;
+use crate::base::ids::{Generation, Seq};
 use crate::base::msg::Message;
 use crate::base::time::{Duration, Instant, Now};
 use crate::conf::lease::ASKED_BEFORE;
@@ -28,12 +31,33 @@ impl Messaging {
             .filter(|_| node.name != self.me && !node.is_ping() && !node.is_dead())
     }
 
+    fn late_from(&self, heard: Instant) -> Instant {
+        heard + self.cf.keepalive * 5 / 4
+    }
+
+    /// Among many nodes, those before this one in ha.cf may ask for node `i` first, from that moment on.
+    fn leave_to_others(&mut self, i: usize, from: Instant) {
+        if self.are_many() {
+            let place = self.index(&self.me).unwrap_or(0);
+            self.nodes[i].left_to_others =
+                from + self.between_questions() * place as u32 / (self.nodes.len() as u32 * 2);
+        }
+    }
+
+    pub(super) fn beat_came(&mut self, i: usize, at: Instant, seq: Seq) {
+        (self.nodes[i].last_beat, self.nodes[i].overdue) = (seq, false);
+        self.leave_to_others(i, self.late_from(at));
+    }
+
     fn question_due(&self, node: &Node) -> Instant {
         match self
             .heard(node)
             .filter(|_| node.ours == Some(true) && !self.knocking.never)
         {
-            Some(heard) => (heard + self.cf.keepalive * 5 / 4).max(self.knocking.asked + self.between_questions()),
+            Some(heard) => self
+                .late_from(heard)
+                .max(self.knocking.asked + self.between_questions())
+                .max(node.left_to_others),
             None => Instant::NEVER,
         }
     }
@@ -69,9 +93,22 @@ impl Messaging {
     pub(super) fn answer_late(&mut self, now: Now, late: &str) {
         let words: Vec<&str> = late.split_ascii_whitespace().collect();
         let number = |word: &str| u64::from_str_radix(word, 16).ok();
-        let is_mine = |of: &&[&str]| self.me.as_str() == of[0] && number(of[1]) == Some(self.generation.0);
-        let heard = words.chunks_exact(3).find(is_mine).and_then(|of| number(of[2]));
-        let missed = heard.is_some_and(|heard| (self.lately.before..self.knocking.beat).contains(&Seq(heard)));
+        for of in words.chunks_exact(3) {
+            let (Some(generation), Some(heard)) = (number(of[1]).map(Generation), number(of[2]).map(Seq)) else {
+                continue;
+            };
+            let misses_too = |n: &Node| n.name == *of[0] && (n.generation, n.last_beat) == (Some(generation), heard);
+            if self.me == *of[0] && generation == self.generation {
+                self.beat_again(now, heard);
+            } else if let Some(i) = self.nodes.iter().position(misses_too) {
+                self.leave_to_others(i, now.mono + self.between_questions());
+            }
+        }
+    }
+
+    /// For a node whose last beat of ours was `heard`.
+    fn beat_again(&mut self, now: Now, heard: Seq) {
+        let missed = (self.lately.before..self.knocking.beat).contains(&heard);
         // Two questions may come a millisecond nearer to each other than they were sent.
         let rested = now.mono + Duration::from_millis(1) >= self.last_beat + self.between_questions();
         if missed && rested && !self.knocking.never {

@@ -499,6 +499,7 @@ impl Messaging {
         node.since = now;
         self.lives_changed |= node.generation.is_some();
         self.counters.add(if node.is_ping() { "ping_deaths" } else { "deaths" });
+        self.put_knock_off(now);
         self.events.push_back(ClusterEvent::Status {
             node: self.nodes[i].name.clone(),
             status: NodeStatus::Dead,

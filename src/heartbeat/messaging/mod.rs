@@ -6,16 +6,17 @@
 //!
 //! * `layer`: the machine itself: timers, beats, death; what else it is asked
 //! * `receive`: from bytes to believed messages: signature, generation, number
-//! * `send`: numbering, signing, history, retransmission
+//! * `send`: numbering, signing, history, retransmission; `acks`: how far each node has heard
 //! * `membership`: the way from `init` to `active`: waiting for all, `reqnodes`
 //! * `table`: nodes that come and go; what is remembered of them
-//! * `knock`: how a node that was given up is found again between the beats
+//! * `knock`: how a node that was given up is found again between the beats; `late`: the question for a late beat
 //! * `ping`: the nodes outside that are only asked for an echo
 //! * `node`, `window`, `tally`, `history`: what is known of a node, its numbers, its losses, our own sent messages
 //! * `flow`: how much clients may send; `tail`: the last thing they said, once more
 //! * `guard`: whether a medium is flooded, and what the kernel shall let through then
 //! * `counters`, `random`: counts with rate-limited log lines; repeatable delays
 
+mod acks;
 pub mod counters;
 mod evidence;
 mod flow;

@@ -88,6 +88,8 @@ pub struct Node {
     pub last_beat: Seq,
     /// The rooms above know that its deadtime is almost over.
     pub overdue: bool,
+    /// Until then other nodes may ask for its late beat, and this one does not.
+    pub left_to_others: Instant,
     /// How long to wait for its next status, as it announces; ours until then.
     pub dt: Duration,
     pub links: BTreeMap<LinkName, Link>,
@@ -150,6 +152,7 @@ impl Node {
             heard: None,
             last_beat: Seq(0),
             overdue: false,
+            left_to_others: Instant::default(),
             dt,
             links: BTreeMap::new(),
             figures: BTreeMap::new(),

@@ -7,7 +7,7 @@ use super::window::Verdict;
 use super::{knock, late};
 use crate::base::auth::{self, Refusal};
 use crate::base::ids::{Generation, MediumId, NodeName, Seq};
-use crate::base::msg::{Message, Value, fields, netstring};
+use crate::base::msg::{Message, fields, netstring};
 use crate::base::time::{Duration, Instant, Now};
 use log::Level;
 use std::net::IpAddr;
@@ -17,9 +17,6 @@ const LONGEST_DT: Duration = Duration::from_secs(60);
 
 /// Two clocks that count whole seconds and are in step differ by less.
 const SAME_MOMENT: Duration = Duration::from_secs(2);
-
-/// Field of ours in `NS_ackmsg`: the generation whose numbers are acknowledged. The classic does not say it.
-const ACK_LIFE: &str = "hb_life";
 
 /// What a numbered message is, by its number.
 enum Counts {
@@ -293,9 +290,6 @@ impl Messaging {
         }
         self.verdict = PacketVerdict::Plain;
         let for_me = self.is_for_me(message);
-        if for_me && message.kind() == "NS_ackmsg" {
-            self.nodes[i].ours = Some(message.get(ACK_LIFE).is_some());
-        }
         match message.kind() {
             "NS_rexmit" if for_me => self.repeat(now, message, i),
             // Every node that misses the number may forget it; a request of somebody else tells as much.
@@ -310,23 +304,7 @@ impl Messaging {
                     });
                 }
             }
-            // Said to a life of ours before this one, whose numbers these are not.
-            "NS_ackmsg" if for_me && message.hex(ACK_LIFE).is_some_and(|life| life != self.generation.0) => {
-                self.counters.add("stale_packets");
-            }
-            "NS_ackmsg" if for_me => {
-                let Some(acked) = message.hex(fields::ACKSEQ).map(Seq) else {
-                    return;
-                };
-                if acked <= self.history.newest() {
-                    if acked > self.lately.before {
-                        self.nodes[i].answered_at = Some(now.mono);
-                    }
-                    self.nodes[i].acked = self.nodes[i].acked.max(acked);
-                    self.nodes[i].acked_at = now.mono;
-                    self.release_history(now.mono);
-                }
-            }
+            "NS_ackmsg" if for_me => self.take_acknowledgement(now, i, message),
             kind if kind.starts_with("NS_hb_") && !self.nodes[i].is_dead() => {
                 self.events.push_back(ClusterEvent::Aside {
                     from: self.nodes[i].name.clone(),
@@ -383,7 +361,7 @@ impl Messaging {
         self.forward(medium, &message);
         if is_status {
             self.take_status(now, at, i, &message);
-            (self.nodes[i].last_beat, self.nodes[i].overdue) = (seq, false);
+            self.beat_came(i, at, seq);
             self.keep_step(now, i);
         }
         let newest = self.nodes[i].window.last() == Some(seq);
@@ -606,42 +584,6 @@ impl Messaging {
             (None, Some(dest)) => is_me(dest),
             (None, None) => true,
         }
-    }
-
-    /// Every tenth number is acknowledged, so that a classic peer can free its history and keep its clients going.
-    fn acknowledge(&mut self, now: Now, i: usize, seq: Seq) {
-        let node = &self.nodes[i];
-        if !node.speaks_protocol || seq.0 % 10 != node.ack_digit {
-            return;
-        }
-        self.acknowledge_all(now, i);
-    }
-
-    /// The highest number with our digit before which nothing is missing. Also when a gap has closed: a sender that waits
-    /// for it sends nothing but its beats.
-    fn acknowledge_all(&mut self, now: Now, i: usize) {
-        let node = &self.nodes[i];
-        if !node.speaks_protocol {
-            return;
-        }
-        let Some(gap_free) = node.window.gap_free() else { return };
-        let behind = (gap_free.0 % 10 + 10 - node.ack_digit) % 10;
-        if let Some(ack) = gap_free.0.checked_sub(behind).filter(|n| *n > 0) {
-            let message = self.acknowledgement(i, ack);
-            self.send_unnumbered(now, message);
-        }
-    }
-
-    /// Everything of this node was heard up to here.
-    pub(super) fn acknowledgement(&self, i: usize, ack: u64) -> Message {
-        let node = &self.nodes[i];
-        let message = Message::new("NS_ackmsg")
-            .with(fields::DEST, node.name.as_str())
-            .with(fields::ACKSEQ, Value::hex(ack));
-        if self.knocking.never {
-            return message;
-        }
-        message.with(ACK_LIFE, Value::hex(node.generation.map_or(0, |g| g.0)))
     }
 
     /// In a ring of serial lines (three nodes or more) what came on one port goes out on the others.

@@ -130,6 +130,7 @@ pub struct Sim {
     steps: u64,
     starts: u64,
     fencings: u64,
+    inquiries: usize,
 }
 
 impl Sim {
@@ -186,6 +187,7 @@ impl Sim {
             steps: 0,
             starts: 0,
             fencings: 0,
+            inquiries: 0,
         };
         for (at, fault) in plan.faults {
             sim.at(at, fault);

@@ -25,6 +25,7 @@ impl Sim {
         let AddressRequest::Whether { number, addresses } = ask else {
             return;
         };
+        self.inquiries += 1;
         let has =
             |m: &Machine, a: &String| m.powered && m.resources.iter().any(|(name, r)| name.as_str() == a && r.occupied);
         let answers = addresses.into_iter().filter_map(|a| {

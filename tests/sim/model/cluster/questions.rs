@@ -77,6 +77,11 @@ impl Sim {
         self.fencings
     }
 
+    /// How often a node has asked the network whether somebody answers for an address.
+    pub fn inquiries(&self) -> usize {
+        self.inquiries
+    }
+
     /// Start scripts that were run, on all nodes.
     pub fn starts(&self) -> u64 {
         self.starts

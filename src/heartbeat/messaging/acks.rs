@@ -1,0 +1,66 @@
+//! Acknowledgements, given and taken. They free the history of the sender, let its clients go on, and show that it is heard.
+
+use super::layer::Messaging;
+use crate::base::ids::Seq;
+use crate::base::msg::{Message, Value, fields};
+use crate::base::time::Now;
+
+/// Field of ours in `NS_ackmsg`: the generation whose numbers are acknowledged. The classic does not say it.
+const ACK_LIFE: &str = "hb_life";
+
+impl Messaging {
+    /// Every tenth number is acknowledged, so that a classic peer can free its history and keep its clients going.
+    pub(super) fn acknowledge(&mut self, now: Now, i: usize, seq: Seq) {
+        let node = &self.nodes[i];
+        if !node.speaks_protocol || seq.0 % 10 != node.ack_digit {
+            return;
+        }
+        self.acknowledge_all(now, i);
+    }
+
+    /// The highest number with our digit before which nothing is missing. Also when a gap has closed: a sender that waits
+    /// for it sends nothing but its beats.
+    pub(super) fn acknowledge_all(&mut self, now: Now, i: usize) {
+        let node = &self.nodes[i];
+        if !node.speaks_protocol {
+            return;
+        }
+        let Some(gap_free) = node.window.gap_free() else { return };
+        let behind = (gap_free.0 % 10 + 10 - node.ack_digit) % 10;
+        if let Some(ack) = gap_free.0.checked_sub(behind).filter(|n| *n > 0) {
+            let message = self.acknowledgement(i, ack);
+            self.send_unnumbered(now, message);
+        }
+    }
+
+    /// Everything of this node was heard up to here.
+    pub(super) fn acknowledgement(&self, i: usize, ack: u64) -> Message {
+        let node = &self.nodes[i];
+        let message = Message::new("NS_ackmsg")
+            .with(fields::DEST, node.name.as_str())
+            .with(fields::ACKSEQ, Value::hex(ack));
+        if self.knocking.never {
+            return message;
+        }
+        message.with(ACK_LIFE, Value::hex(node.generation.map_or(0, |g| g.0)))
+    }
+
+    pub(super) fn take_acknowledgement(&mut self, now: Now, i: usize, message: &Message) {
+        self.nodes[i].ours = Some(message.get(ACK_LIFE).is_some());
+        // Said to a life of ours before this one, whose numbers these are not.
+        if message.hex(ACK_LIFE).is_some_and(|life| life != self.generation.0) {
+            return self.counters.add("stale_packets");
+        }
+        let acked = message.hex(fields::ACKSEQ).map(Seq);
+        let Some(acked) = acked.filter(|acked| *acked <= self.history.newest()) else {
+            return;
+        };
+        let node = &mut self.nodes[i];
+        if acked > self.lately.before {
+            node.answered_at = Some(now.mono);
+        }
+        node.acked = node.acked.max(acked);
+        node.acked_at = now.mono;
+        self.release_history(now.mono);
+    }
+}
