@@ -51,6 +51,8 @@ impl StatusReport {
         if master.wants_write() {
             return;
         }
+        // The master has the same priority, and may be waiting for this processor with an address to set.
+        std::thread::yield_now();
         self.news = daemon.news();
         let view = daemon.view(sys::clock());
         let json = to_json(&view, VERSION);
