@@ -6,11 +6,7 @@ use crate::pair::{KINDS, Kind, NODES, Pair, Program, VIP, built, keepalived};
 fn moves(kind: Kind, programs: [Program; 2]) {
     let name = format!("{}-{:?}-{:?}", kind.name, programs[0], programs[1]);
     let Some(pair) = Pair::up(&name, programs) else { return };
-    let address = if kind.name.ends_with("v6") {
-        "2001:db8::100"
-    } else {
-        "10.77.0.100"
-    };
+    let address = kind.address();
     let file = |node| kind.file(node, "");
     let mut first = pair.start(0, &file(0));
     let _second = pair.start(1, &file(1));

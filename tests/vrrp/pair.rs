@@ -67,6 +67,11 @@ pub const KINDS: [Kind; 9] = [
 ];
 
 impl Kind {
+    /// The last of its addresses.
+    pub fn address(&self) -> &'static str {
+        self.addresses.rsplit(['\n', '/']).nth(1).expect("it has a prefix")
+    }
+
     /// The file of a node: the first has the higher priority.
     pub fn file(&self, node: usize, more: &str) -> String {
         let (priority, own, peer) = (150 - 50 * node, 1 + node, 2 - node);

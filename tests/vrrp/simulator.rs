@@ -112,13 +112,9 @@ impl Node {
             return Vec::new();
         }
         let (mut machine, mut is_master) = (Machine::new(now, self.config.clone()), false);
-        let IpAddr::V4(own) = self.own else {
-            unreachable!("the network has IPv4")
-        };
         let eth0 = Interface {
             up: true,
-            v4: Some(own),
-            v6: None,
+            addresses: vec![self.own],
         };
         let interfaces = BTreeMap::from([("eth0".to_owned(), eth0)]);
         let packets = sends(machine.handle(now, Event::Interfaces(interfaces)), &mut is_master);

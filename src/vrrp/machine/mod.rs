@@ -6,10 +6,12 @@
 //! | file | is for |
 //! |---|---|
 //! | `running` | one instance: its state and its times |
+//! | `own_interface` | its interface and source address, as a fault |
 //! | `routine` | what a master repeats while nothing happens |
 //! | `tracking` | scripts and others as priority or fault |
 //! | `show` | the state for people and programs |
 
+mod own_interface;
 mod routine;
 mod running;
 pub mod show;
@@ -20,25 +22,16 @@ pub mod tracking;
 use super::conf::{Address, Authentication, Config, Instance};
 use super::packet::{self, Heard, Packet};
 use crate::base::time::{Duration, Instant};
+pub use own_interface::Interface;
 pub use routine::Again;
 use routine::Routine;
 use running::{Running, Series, State, lease, renew_every};
-use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use tracking::{Source, Status, Statuses, judge};
 
 /// Claims of other machines are answered this often.
 const ANSWER_EVERY: Duration = Duration::from_secs(1);
-
-/// What an interface is for us now.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Interface {
-    /// Up, and its cable is in.
-    pub up: bool,
-    pub v4: Option<Ipv4Addr>,
-    /// The link-local one, if there is one.
-    pub v6: Option<Ipv6Addr>,
-}
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event<'a> {
@@ -122,6 +115,8 @@ pub struct Machine {
     /// What was told of the groups last.
     groups: Vec<Option<Role>>,
     interfaces: BTreeMap<String, Interface>,
+    /// The source addresses of the configuration that are on this machine, or were.
+    had_sources: BTreeSet<IpAddr>,
     statuses: Statuses,
     /// The end of `vrrp_startup_delay`; 0 when that is over.
     begins: Instant,
@@ -137,6 +132,7 @@ impl Machine {
             begins: now + config.global.startup_delay,
             config,
             interfaces: BTreeMap::new(),
+            had_sources: BTreeSet::new(),
             statuses: Statuses::new(),
             changed: true,
         }
@@ -302,17 +298,6 @@ impl Machine {
         out
     }
 
-    /// The address that packets of the instance come from.
-    fn source(&self, n: usize) -> Option<IpAddr> {
-        let i = &self.config.instances[n];
-        let interface = self.interfaces.get(&i.interface)?;
-        i.source.or(if i.is_v6() {
-            interface.v6.map(Into::into)
-        } else {
-            interface.v4.map(Into::into)
-        })
-    }
-
     /// All members of the group that the instance is in; itself when it is in none.
     fn together(&self, n: usize) -> Vec<usize> {
         let instances = &self.config.instances;
@@ -444,6 +429,7 @@ impl Machine {
         for running in &mut self.running {
             (running.routine, running.usual) = (None, None);
         }
+        self.note_sources();
         if now < self.begins {
             return;
         }
@@ -453,19 +439,7 @@ impl Machine {
             let group = self.config.groups.iter().find(|g| g.members.contains(&i.name));
             let tracked = i.tracked.iter().chain(group.iter().flat_map(|g| &g.tracked));
             let mut verdict = judge(tracked, &self.statuses);
-            match self.interfaces.get(&i.interface) {
-                None => verdict.faults.push(format!("there is no interface {}", i.interface)),
-                Some(at) if !at.up && i.track_interface => {
-                    verdict.faults.push(format!("interface {} is down", i.interface));
-                }
-                Some(_) if self.source(n).is_none() => {
-                    let family = if i.is_v6() { "IPv6" } else { "IPv4" };
-                    verdict
-                        .faults
-                        .push(format!("interface {} has no {family} address", i.interface));
-                }
-                Some(_) => {}
-            }
+            verdict.faults.extend(self.interface_fault(n));
             if let Some(vmac) = i.vmac.as_ref().filter(|v| !self.interfaces.contains_key(&v.name)) {
                 verdict.faults.push(format!("interface {} cannot be made", vmac.name));
             }

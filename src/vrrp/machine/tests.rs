@@ -1,5 +1,6 @@
 use super::*;
 use crate::vrrp::conf::{self, Site};
+use std::net::Ipv4Addr;
 use std::path::Path;
 
 const OWN: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
@@ -61,11 +62,12 @@ impl Play {
     }
 
     fn interface(&mut self, up: bool) {
-        let eth0 = Interface {
-            up,
-            v4: Some(OWN),
-            v6: None,
-        };
+        self.interface_with(up, &[OWN]);
+    }
+
+    fn interface_with(&mut self, up: bool, addresses: &[Ipv4Addr]) {
+        let addresses = addresses.iter().map(|ip| IpAddr::V4(*ip)).collect();
+        let eth0 = Interface { up, addresses };
         self.event(Event::Interfaces(BTreeMap::from([("eth0".to_owned(), eth0)])));
     }
 
@@ -302,5 +304,31 @@ fn a_lease_is_renewed_while_a_second_of_it_is_left() {
             }
             assert!(ends.is_some(), "{words}");
         }
+    }
+}
+
+#[test]
+fn an_instance_that_has_lost_the_address_to_which_its_peers_send_is_in_fault() {
+    const NEW: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 3);
+    let unicast = |source| format!("unicast_src_ip {source}\nunicast_peer {{\n10.0.0.2\n}}");
+    #[rustfmt::skip]
+    let table: [(String, &[Ipv4Addr], bool); 7] = [
+        // lines                              addresses now  in fault
+        (unicast("10.0.0.1"),                 &[NEW, OWN],   false),
+        (unicast("10.0.0.1"),                 &[NEW],        true),
+        (unicast("10.0.0.1"),                 &[],           true),
+        (unicast("192.0.2.1"),                &[NEW],        false),
+        (unicast("192.0.2.1"),                &[],           true),
+        ("mcast_src_ip 10.0.0.1".to_owned(),  &[],           false),
+        (String::new(),                       &[],           true),
+    ];
+    for (lines, addresses, in_fault) in table {
+        let mut play = Play::new(config(&lines, ""));
+        play.until(4000, None);
+        play.interface_with(true, addresses);
+        assert_eq!(play.machine.masters().count() == 0, in_fault, "{lines} {addresses:?}");
+        play.interface(true);
+        play.until(8000, None);
+        assert_eq!(play.machine.masters().count(), 1, "{lines} {addresses:?}");
     }
 }

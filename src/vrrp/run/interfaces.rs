@@ -49,7 +49,7 @@ impl Interfaces {
     }
 
     pub fn link_local(&self, name: &str) -> Option<Ipv6Addr> {
-        self.known.get(name)?.v6.filter(Ipv6Addr::is_unicast_link_local)
+        self.known.get(name)?.link_local()
     }
 
     pub fn is_own(&self, mac: Mac) -> bool {
@@ -76,22 +76,12 @@ impl Interfaces {
         let mut found = BTreeMap::new();
         let (v4, v6) = (self.netlink.addresses(Family::V4)?, self.netlink.addresses(Family::V6)?);
         for link in &self.links {
-            let mut interface = Interface {
-                up: link.is_up() && link.is_running(),
-                ..Interface::default()
-            };
             let all = v4.iter().chain(&v6).filter(|a| a.index == link.index);
-            for a in all.filter(|a| a.flags & (DUPLICATE | TENTATIVE) == 0 && !self.ours.contains(&a.ip)) {
-                match a.ip {
-                    IpAddr::V4(ip) => interface.v4 = interface.v4.or(Some(ip)),
-                    IpAddr::V6(ip) => {
-                        let first = interface
-                            .v6
-                            .filter(|known| known.is_unicast_link_local() || !ip.is_unicast_link_local());
-                        interface.v6 = first.or(Some(ip));
-                    }
-                }
-            }
+            let usable = all.filter(|a| a.flags & (DUPLICATE | TENTATIVE) == 0 && !self.ours.contains(&a.ip));
+            let interface = Interface {
+                up: link.is_up() && link.is_running(),
+                addresses: usable.map(|a| a.ip).collect(),
+            };
             found.insert(link.name.clone(), interface);
         }
         self.known.clone_from(&found);

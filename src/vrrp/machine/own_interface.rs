@@ -1,0 +1,72 @@
+//! The interface of an instance: the address that its packets come from, and whether it can be master there.
+
+use super::Machine;
+use std::net::{IpAddr, Ipv6Addr};
+
+/// What an interface is for us now. Service addresses do not count.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Interface {
+    /// Up, and its cable is in.
+    pub up: bool,
+    pub addresses: Vec<IpAddr>,
+}
+
+impl Interface {
+    fn v4(&self) -> Option<IpAddr> {
+        self.addresses.iter().copied().find(IpAddr::is_ipv4)
+    }
+
+    /// The link-local one, if there is one.
+    fn v6(&self) -> Option<IpAddr> {
+        let any = || self.addresses.iter().copied().find(IpAddr::is_ipv6);
+        self.link_local().map(IpAddr::from).or_else(any)
+    }
+
+    pub fn link_local(&self) -> Option<Ipv6Addr> {
+        self.addresses.iter().find_map(|ip| match ip {
+            IpAddr::V6(ip) if ip.is_unicast_link_local() => Some(*ip),
+            IpAddr::V4(_) | IpAddr::V6(_) => None,
+        })
+    }
+}
+
+impl Machine {
+    /// The address that packets of the instance come from.
+    pub(super) fn source(&self, n: usize) -> Option<IpAddr> {
+        let written = self.config.instances[n].source;
+        written.or_else(|| self.first_address(n))
+    }
+
+    fn first_address(&self, n: usize) -> Option<IpAddr> {
+        let i = &self.config.instances[n];
+        let interface = self.interfaces.get(&i.interface)?;
+        if i.is_v6() { interface.v6() } else { interface.v4() }
+    }
+
+    fn has(&self, ip: &IpAddr) -> bool {
+        self.interfaces.values().any(|at| at.addresses.contains(ip))
+    }
+
+    pub(super) fn note_sources(&mut self) {
+        let written = self.config.instances.iter().filter_map(|i| i.source);
+        self.had_sources = written
+            .filter(|ip| self.has(ip) || self.had_sources.contains(ip))
+            .collect();
+    }
+
+    /// Why instance `n` cannot be master on its interface.
+    pub(super) fn interface_fault(&self, n: usize) -> Option<String> {
+        let i = &self.config.instances[n];
+        let (name, family) = (&i.interface, if i.is_v6() { "IPv6" } else { "IPv4" });
+        let is_bare = self.first_address(n).is_none();
+        // Peers send to the source, so without it the instance is deaf. One that was never here may be translated on the way.
+        let is_lost = |ip: &IpAddr| !i.peers.is_empty() && !self.has(ip) && (is_bare || self.had_sources.contains(ip));
+        match (self.interfaces.get(name), i.source) {
+            (None, _) => Some(format!("there is no interface {name}")),
+            (Some(at), _) if !at.up && i.track_interface => Some(format!("interface {name} is down")),
+            (Some(_), None) if is_bare => Some(format!("interface {name} has no {family} address")),
+            (Some(_), Some(ip)) if is_lost(&ip) => Some(format!("unicast_src_ip {ip} is not on this machine")),
+            (Some(_), _) => None,
+        }
+    }
+}
