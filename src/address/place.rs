@@ -19,15 +19,30 @@ pub struct Place {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NoPlace {
     UnknownInterface(String),
-    NoRoute(IpAddr),
-    NoRouteOn { ip: IpAddr, interface: String },
+    /// `down`: interfaces that are not set up, and so have no routes.
+    NoRoute {
+        ip: IpAddr,
+        down: Vec<String>,
+    },
+    NoRouteOn {
+        ip: IpAddr,
+        interface: String,
+    },
+    Down(String),
 }
 
 impl fmt::Display for NoPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnknownInterface(name) => write!(f, "{name}: unknown interface"),
-            Self::NoRoute(ip) => write!(f, "{ip}: no route fits it; write {ip}/MASK/INTERFACE in haresources"),
+            Self::Down(name) => write!(f, "interface {name} is down; set it up"),
+            Self::NoRoute { ip, down } => {
+                write!(f, "{ip}: no route fits it; write {ip}/MASK/INTERFACE in haresources")?;
+                match down.is_empty() {
+                    true => Ok(()),
+                    false => write!(f, ", or set its interface up (down: {})", down.join(" ")),
+                }
+            }
             Self::NoRouteOn { ip, interface } => {
                 write!(
                     f,
@@ -76,14 +91,18 @@ pub fn find_place(spec: &Spec, links: &[Link], routes: &[Route]) -> Result<Place
     };
     let route = best_route(spec, given.map(|l| l.index), routes);
     let routed = || links.iter().find(|l| route.is_some_and(|r| r.index == Some(l.index)));
-    let link = given.or_else(routed).ok_or(NoPlace::NoRoute(spec.ip))?;
-    let prefix = spec
-        .prefix
-        .or_else(|| route.map(|r| r.prefix))
-        .ok_or_else(|| NoPlace::NoRouteOn {
-            ip: spec.ip,
-            interface: link.name.clone(),
-        })?;
+    let link = given.or_else(routed).ok_or_else(|| {
+        let down = links.iter().filter(|l| !l.is_up() && l.has_neighbours());
+        let down = down.map(|l| l.name.clone()).collect();
+        NoPlace::NoRoute { ip: spec.ip, down }
+    })?;
+    let prefix = spec.prefix.or_else(|| route.map(|r| r.prefix)).ok_or_else(|| {
+        let (ip, interface) = (spec.ip, link.name.clone());
+        match link.is_up() {
+            true => NoPlace::NoRouteOn { ip, interface },
+            false => NoPlace::Down(interface),
+        }
+    })?;
     Ok(Place {
         link: link.clone(),
         prefix,
@@ -137,6 +156,7 @@ impl Labels {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::wire::Mac;
 
     fn link(index: u32, name: &str) -> Link {
         Link {
@@ -168,6 +188,23 @@ mod tests {
             connected: false,
             ..route(network, index)
         }
+    }
+
+    #[test]
+    fn an_interface_that_is_down_is_named() {
+        let down = |index, name, mac| Link {
+            flags: 0,
+            mac,
+            ..link(index, name)
+        };
+        let links = [
+            link(2, "eth0"),
+            down(3, "eth1", Some(Mac([2; 6]))),
+            down(4, "sit0", None),
+        ];
+        let why = |text: &str| find_place(&text.parse().unwrap(), &links, &[]).unwrap_err().to_string();
+        assert!(why("10.0.0.9").ends_with(", or set its interface up (down: eth1)"));
+        assert_eq!(why("10.0.0.9//eth1"), "interface eth1 is down; set it up");
     }
 
     #[test]

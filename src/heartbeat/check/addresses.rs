@@ -192,7 +192,7 @@ fn try_to_place(resource: &ResourceSpec, machine: &Machine) -> Result<(), String
     match find_place(&as_listed(&spec, &machine.links), &machine.links, &machine.routes) {
         Ok(_) => Ok(()),
         Err(NoPlace::UnknownInterface(name)) => Err(format!("there is no interface {name} on this machine")),
-        Err(why @ (NoPlace::NoRoute(_) | NoPlace::NoRouteOn { .. })) => Err(why.to_string()),
+        Err(why @ (NoPlace::NoRoute { .. } | NoPlace::NoRouteOn { .. } | NoPlace::Down(_))) => Err(why.to_string()),
     }
 }
 
