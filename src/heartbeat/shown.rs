@@ -80,6 +80,7 @@ impl Messaging {
             noticed: [
                 self.dark_media(groups, now),
                 self.evidence(now),
+                groups.stranded(now),
                 groups.claimed_elsewhere(now),
                 groups.strays(now),
             ]

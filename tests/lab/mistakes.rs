@@ -147,6 +147,39 @@ fn why_two_nodes_do_not_hear_each_other_stands_in_the_first_lines() {
 }
 
 #[test]
+fn a_service_address_that_no_client_reaches_while_the_beats_arrive_stands_in_the_first_lines() {
+    let Some(c) = Setup::default().make("stranded") else {
+        return;
+    };
+    let cable =
+        "ip link add eth5 up type veth peer name plug && ip link set plug up && ip addr add 10.5.0.1/24 dev eth5";
+    for node in NODES {
+        shell(&c, node, cable);
+        c.lab
+            .write(node, "ha.d/haresources", "hello 10.5.0.8 10.5.0.9\n")
+            .expect("written");
+        c.start(node);
+    }
+    #[rustfmt::skip]
+    let table = [
+        ("hello", "plug", "PROBLEM", "interface eth5 has no carrier: no client reaches 10.5.0.8 and 1 more"),
+        ("hello", "eth5", "PROBLEM", "interface eth5 is down: no client reaches 10.5.0.8 and 1 more"),
+        ("web",   "plug", "WARNING", "interface eth5 has no carrier: no client would reach 10.5.0.8 and 1 more"),
+    ];
+    let says = |node, words: &str| c.shell(node, "cl_status status").out.contains(words);
+    c.wait("both are set", || {
+        c.shell("hello", "ip -o addr").out.contains(" 10.5.0.9/")
+    });
+    for (node, end, weight, words) in table {
+        shell(&c, node, &format!("ip link set {end} down"));
+        must_say(&c, end, node, words);
+        must_say(&c, end, node, weight);
+        shell(&c, node, &format!("ip link set {end} up"));
+        c.wait("it is over", || !says(node, "! interface eth5"));
+    }
+}
+
+#[test]
 fn what_is_there_twice_stands_in_the_first_lines() {
     play(
         "twice",

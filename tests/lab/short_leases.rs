@@ -1,6 +1,7 @@
 //! Leases by nf_tables, and faults in which both machines live: only the beats are lost, one way is dead, a cable is out.
 
 use crate::cluster::{Cluster, Setup, VIP};
+use crate::crm::stays;
 use ha::lab::{CLIENT, Watcher};
 use std::time::Duration;
 
@@ -161,8 +162,9 @@ fn a_node_without_carrier_and_peers_has_no_address_until_its_cable_is_back() {
         c.lab.power_off("web").expect("off");
         c.wait("it is gone", || !has(&c, "hello", "10.5.0.9"));
         c.wait_log("hello", "its addresses go until the cable is back");
-        std::thread::sleep(Duration::from_millis(1500));
-        assert!(!c.log("hello").contains("awake; serving"), "{}", c.log("hello"));
+        stays("it serves nothing", Duration::from_millis(1500), || {
+            !c.log("hello").contains("awake; serving")
+        });
         c.shell("hello", &format!("ip link set {end} up")).good("ip");
         c.wait("it is back", || has(&c, "hello", "10.5.0.9"));
     }

@@ -12,6 +12,7 @@
 //!
 //! This node does all that only while it is sure that the group is its own: every peer that is heard has told what it has.
 
+use super::cables::Cables;
 use super::group::{ADDRESS_SCRIPTS, Group};
 use super::inquiry::Inquiries;
 use super::manager::{Groups, Order, Phase};
@@ -76,6 +77,8 @@ pub enum AddressEvent {
     LinkUp { interface: String },
     /// The interfaces that are set up and have no carrier, when they have changed.
     Dark { interfaces: Vec<String> },
+    /// The addresses of haresources whose interface is down or has no carrier, each with that, when they have changed.
+    Stranded { addresses: Vec<(String, String)> },
     /// The interfaces that the addresses of haresources belong to, when they have changed. `unplugged`: none has a carrier.
     Cards { macs: Vec<Mac>, unplugged: bool },
     /// The established connections of the held addresses, when they have changed.
@@ -148,8 +151,7 @@ pub(super) struct Lookout {
     claimed: BTreeMap<String, Claimed>,
     /// Addresses that somebody answered for when they were taken, and when to ask again.
     doubted: BTreeMap<String, Instant>,
-    /// Interfaces without a carrier, since when.
-    dark: BTreeMap<String, Instant>,
+    pub cables: Cables,
     /// Everything is announced once this node is sure of it.
     announce: bool,
     counts: Counts,
@@ -177,7 +179,7 @@ impl Groups {
         match seen {
             AddressEvent::Began => {
                 self.lookout.told = None;
-                self.lookout.dark.clear();
+                self.lookout.cables = Cables::default();
             }
             AddressEvent::Answered { number: DOUBT, answers } => {
                 for (address, mac) in answers {
@@ -200,11 +202,8 @@ impl Groups {
                 log::info!("interface {interface}: is up again; our addresses are announced");
                 self.lookout.announce = true;
             }
-            AddressEvent::Dark { interfaces } => {
-                let before = std::mem::take(&mut self.lookout.dark);
-                let since = |name: &String| before.get(name).copied().unwrap_or(now.mono);
-                self.lookout.dark = interfaces.iter().map(|name| (name.clone(), since(name))).collect();
-            }
+            AddressEvent::Dark { interfaces } => self.lookout.cables.set_dark(now.mono, interfaces),
+            AddressEvent::Stranded { addresses } => self.lookout.cables.set_stranded(now.mono, addresses),
             AddressEvent::Cards { macs, unplugged } => {
                 self.lookout.macs = macs.iter().map(Mac::to_string).collect::<Vec<_>>().join(" ");
                 self.lookout.unplugged = unplugged;
@@ -436,11 +435,6 @@ impl Groups {
             let ask = AddressRequest::Announce { addresses };
             self.orders.push(Order::Do(Task::Lookout { ask }));
         }
-    }
-
-    /// How long this interface has had no carrier.
-    pub fn dark_for(&self, interface: &str, now: Instant) -> Option<Duration> {
-        self.lookout.dark.get(interface).map(|since| now - *since)
     }
 
     /// The held addresses that another machine says it has.

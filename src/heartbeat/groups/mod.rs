@@ -25,6 +25,7 @@
 //! * `lease`: the kernel keeps addresses only as long as this node beats and its master answers
 //! * `inquiry`: whether somebody answers for the addresses of a group that no node has
 //! * `lookout`: what is seen of our addresses on this machine and on the wire, and what is done about it
+//! * `cables`: interfaces that are down or have no carrier, for the status
 //! * `strays`: services that run here although another node has their group
 //! * `tickle`: the connections of service addresses, for the next owner
 //! * `waking`: a node that was stopped for long serves again when it knows what the others have
@@ -32,6 +33,7 @@
 //! * `peer`, `set`, `place`: what is known of a peer; the classic's sets; the two decisions
 
 pub mod by_name;
+mod cables;
 mod changes;
 mod classic;
 mod commands;

@@ -57,7 +57,7 @@ impl Groups {
             && self.waking.is_none()
         {
             log::info!(
-                "node {}: has no carrier and hears nobody; its addresses go until the cable is back",
+                "node {}: hears nobody, and is unplugged or set down; its addresses go until the cable is back",
                 self.me
             );
             self.stand_back(Waking {

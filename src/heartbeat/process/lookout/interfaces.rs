@@ -39,10 +39,8 @@ pub(super) struct Interfaces {
     all: BTreeMap<String, Spec>,
     /// The interface each of `all` is on or belongs to.
     homes: BTreeMap<String, u32>,
-    /// Without a carrier, as told last; `None` for somebody who has not heard of it.
-    dark: Option<Vec<String>>,
-    /// The last [`AddressEvent::Cards`].
-    cards: Option<AddressEvent>,
+    /// What was told of the interfaces last; nothing for somebody who has not heard of them.
+    told: Vec<AddressEvent>,
 }
 
 impl Interfaces {
@@ -53,15 +51,14 @@ impl Interfaces {
             held: BTreeMap::new(),
             all: BTreeMap::new(),
             homes: BTreeMap::new(),
-            dark: None,
-            cards: None,
+            told: Vec::new(),
         })
     }
 
     /// What is to be watched from now on. What is no address was never set by us.
     pub fn set(&mut self, held: &[String], all: &[String]) {
         let spec = |word: &String| Some((word.clone(), word.parse::<Spec>().ok()?));
-        (self.dark, self.cards) = (None, None);
+        self.told.clear();
         self.all = all.iter().filter_map(spec).collect();
         let mut before = std::mem::take(&mut self.held);
         for (word, spec) in held.iter().filter_map(spec) {
@@ -135,17 +132,6 @@ impl Interfaces {
                 });
             }
         }
-        let is_dark = |l: &&Link| l.is_up() && !l.is_running() && !l.is_loopback();
-        let dark: Vec<String> = links
-            .iter()
-            .filter(is_dark)
-            .take(MOST_DARK)
-            .map(|l| l.name.clone())
-            .collect();
-        if self.dark.as_ref() != Some(&dark) {
-            self.dark = Some(dark.clone());
-            events.push(AddressEvent::Dark { interfaces: dark });
-        }
         self.homes.clear();
         for (word, spec) in &self.all {
             // An interface that is down has no routes.
@@ -163,11 +149,27 @@ impl Interfaces {
             }
         }
         self.links = links;
-        let cards = self.cards();
-        if self.cards.replace(cards.clone()).as_ref() != Some(&cards) {
-            events.push(cards);
-        }
+        let state = vec![self.dark(), self.stranded(), self.cards()];
+        events.extend(state.iter().filter(|event| !self.told.contains(event)).cloned());
+        self.told = state;
         Ok(events)
+    }
+
+    fn dark(&self) -> AddressEvent {
+        let is_dark = |l: &&Link| l.is_up() && !l.is_running() && !l.is_loopback();
+        let dark = self.links.iter().filter(is_dark).take(MOST_DARK);
+        let interfaces = dark.map(|l| l.name.clone()).collect();
+        AddressEvent::Dark { interfaces }
+    }
+
+    fn stranded(&self) -> AddressEvent {
+        let dead: Vec<&Link> = self.links.iter().filter(|l| !l.is_running()).collect();
+        let stranded = |(word, index): (&String, &u32)| {
+            let link = dead.iter().find(|l| l.index == *index)?;
+            Some((word.clone(), link.name.clone()))
+        };
+        let addresses = self.homes.iter().filter_map(stranded).collect();
+        AddressEvent::Stranded { addresses }
     }
 
     fn cards(&self) -> AddressEvent {

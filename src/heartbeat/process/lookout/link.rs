@@ -28,6 +28,7 @@ record!(for enum AddressEvent {
     Foreign { address, mac, interface, times },
     LinkUp { interface },
     Dark { interfaces },
+    Stranded { addresses },
     Cards { macs, unplugged },
     Connections { connections },
 });
