@@ -171,6 +171,22 @@ fn addresses_are_announced_again_when_the_cable_is_in_again() {
     c.stable(&NODES);
 }
 
+#[test]
+fn clients_hear_of_a_new_hardware_address() {
+    const NEW: &str = "02:77:00:00:00:99";
+    let Some(c) = Setup::default().started("addr-mac") else {
+        return;
+    };
+    // It does not ask again by itself.
+    let known = format!("ip neigh replace {VIP} dev eth0 lladdr 02:77:00:00:00:01 nud stale");
+    c.shell(CLIENT, &known).good("ip");
+    c.shell("hello", &format!("ip link set eth0 address {NEW}")).good("ip");
+    c.wait_log("hello", "interface eth0: has another hardware address");
+    c.wait("the client knows it", || {
+        c.shell(CLIENT, &format!("ip neigh show {VIP}")).out.contains(NEW)
+    });
+}
+
 /// All of hello's processes are killed, its kernel answers on; a deadtime of 1500 ms leaves no room for a lease.
 fn killed(test: &str, more: &str) -> Option<(Cluster, Watcher)> {
     let setup = Setup {

@@ -75,6 +75,8 @@ pub enum AddressEvent {
     },
     /// An interface with a held address is up again.
     LinkUp { interface: String },
+    /// It has another hardware address, as a bridge or a bond may get with a new port.
+    NewMac { interface: String },
     /// The interfaces that are set up and have no carrier, when they have changed.
     Dark { interfaces: Vec<String> },
     /// The addresses of haresources whose interface is down or has no carrier, each with that, when they have changed.
@@ -200,6 +202,10 @@ impl Groups {
             } => self.address_claimed(&address, mac, &interface, times),
             AddressEvent::LinkUp { interface } => {
                 log::info!("interface {interface}: is up again; our addresses are announced");
+                self.lookout.announce = true;
+            }
+            AddressEvent::NewMac { interface } => {
+                log::info!("interface {interface}: has another hardware address; our addresses are announced");
                 self.lookout.announce = true;
             }
             AddressEvent::Dark { interfaces } => self.lookout.cables.set_dark(now.mono, interfaces),

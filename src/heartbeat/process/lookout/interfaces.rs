@@ -120,18 +120,7 @@ impl Interfaces {
                 }
             };
         }
-        for link in links.iter().filter(|l| l.is_running()) {
-            let was_down = self
-                .links
-                .iter()
-                .any(|old| old.index == link.index && !old.is_running());
-            let ours = self.held.values().any(|h| h.place == Place::Here(link.index));
-            if was_down && ours {
-                events.push(AddressEvent::LinkUp {
-                    interface: link.name.clone(),
-                });
-            }
-        }
+        events.extend(links.iter().filter_map(|link| self.news_of(link)));
         self.homes.clear();
         for (word, spec) in &self.all {
             // An interface that is down has no routes.
@@ -153,6 +142,19 @@ impl Interfaces {
         events.extend(state.iter().filter(|event| !self.told.contains(event)).cloned());
         self.told = state;
         Ok(events)
+    }
+
+    /// What has happened to an interface with a held address since the last look, if clients must hear of it.
+    fn news_of(&self, link: &Link) -> Option<AddressEvent> {
+        let old = self.links.iter().find(|old| old.index == link.index)?;
+        let interface = link.name.clone();
+        let news = match (old.is_running(), link.is_running()) {
+            (false, true) => AddressEvent::LinkUp { interface },
+            (true, true) if old.mac != link.mac => AddressEvent::NewMac { interface },
+            _ => return None,
+        };
+        let is_ours = self.held.values().any(|h| h.place == Place::Here(link.index));
+        is_ours.then_some(news)
     }
 
     fn dark(&self) -> AddressEvent {

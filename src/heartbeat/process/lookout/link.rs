@@ -27,6 +27,7 @@ record!(for enum AddressEvent {
     Lost { address },
     Foreign { address, mac, interface, times },
     LinkUp { interface },
+    NewMac { interface },
     Dark { interfaces },
     Stranded { addresses },
     Cards { macs, unplugged },
