@@ -90,6 +90,7 @@ fn add_networks(site: &mut Site, config: &Config) {
         |name: &&String| *name != "lo" && config.instances.iter().flat_map(|i| &i.vmac).all(|v| v.name != **name);
     for i in &config.instances {
         links.push(&i.interface);
+        links.extend(&i.devices);
         tracked.extend(&i.tracked);
         for a in i.addresses.iter().chain(&i.excluded) {
             let link = a.interface.as_ref().filter(is_cable).unwrap_or(&i.interface);

@@ -2,7 +2,7 @@
 
 use super::icmp::attach_filter;
 use crate::base::wire::netlink::{DUMP_INTERRUPTED, ERROR, Malformed, Message, messages};
-use crate::base::wire::news::{RENEWAL, without, without_renewals};
+use crate::base::wire::news::{RENEWAL, lost_routes, without, without_renewals};
 use crate::base::wire::route::{self, Address, Existing, Family, Link, Reply, Route, Stored};
 use nix::errno::Errno;
 use nix::fcntl::{Flock, FlockArg};
@@ -232,13 +232,23 @@ pub enum Told {
 
 impl News {
     pub fn open() -> io::Result<Self> {
+        Self::of(libc::RTMGRP_LINK | libc::RTMGRP_IPV4_IFADDR | libc::RTMGRP_IPV6_IFADDR)
+    }
+
+    /// Told only of routes of this protocol that somebody deletes.
+    pub fn of_lost_routes(protocol: u8) -> io::Result<Self> {
+        let news = Self::of(libc::RTMGRP_IPV4_ROUTE | libc::RTMGRP_IPV6_ROUTE)?;
+        attach_filter(news.fd(), &lost_routes(protocol))?;
+        Ok(news)
+    }
+
+    fn of(groups: libc::c_int) -> io::Result<Self> {
         let fd = socket(
             AddressFamily::Netlink,
             SockType::Raw,
             SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK,
             SockProtocol::NetlinkRoute,
         )?;
-        let groups = libc::RTMGRP_LINK | libc::RTMGRP_IPV4_IFADDR | libc::RTMGRP_IPV6_IFADDR;
         bind(fd.as_raw_fd(), &NetlinkAddr::new(0, groups as u32))?;
         Ok(Self { fd })
     }

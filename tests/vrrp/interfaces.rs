@@ -68,3 +68,45 @@ fn the_address_leaves_an_interface_that_fails_and_returns_when_it_is_repaired() 
         }
     });
 }
+
+#[test]
+fn clients_hear_of_a_new_hardware_address() {
+    const NEW: &str = "02:77:00:00:00:99";
+    let Some(pair) = Pair::up("new-mac", [Program::Ours; 2]) else {
+        return;
+    };
+    let _program = pair.start(0, &KINDS[0].file(0, "garp_master_delay 0"));
+    pair.owner(0, "10.77.0.100");
+    // It does not ask again by itself.
+    pair.shell(
+        1,
+        "ip neigh replace 10.77.0.100 dev eth0 lladdr 02:77:00:00:00:01 nud stale",
+    );
+    pair.shell(0, &format!("ip link set eth0 address {NEW}"));
+    pair.wait("the other node knows it", || {
+        pair.shell(1, "ip neigh show 10.77.0.100").contains(NEW)
+    });
+}
+
+/// As keepalived 2.2.7 does it.
+#[test]
+fn a_master_gives_way_while_the_interface_of_an_address_or_a_route_is_down() {
+    let Some(pair) = Pair::up("devices", [Program::Ours; 2]) else {
+        return;
+    };
+    let more = "virtual_ipaddress_excluded {\n10.5.0.9/24 dev eth5\n10.7.0.9/24 dev eth7 no_track\n}\n\
+                virtual_routes {\n10.9.0.0/24 dev eth6\n10.10.0.0/24 dev eth7 no_track\n}\n\
+                version 3\nadvert_int 0.25";
+    let _programs = [0, 1].map(|node| {
+        let cables = "for n in 5 6 7; do ip link add eth$n up type veth peer name plug$n; done";
+        pair.shell(node, &format!("{cables}; ip link set plug5 up; ip link set plug6 up"));
+        pair.start(node, &KINDS[0].file(node, more))
+    });
+    pair.owner(0, "10.5.0.9");
+    for end in ["plug5", "eth5", "plug6"] {
+        for (state, owner) in [("down", 1), ("up", 0)] {
+            pair.shell(0, &format!("ip link set {end} {state}"));
+            pair.owner(owner, "10.5.0.9");
+        }
+    }
+}

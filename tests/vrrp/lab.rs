@@ -230,6 +230,8 @@ fn routes_move_with_the_address_and_cl_status_shows_who_is_master() {
     pair.wait("the first node has the routes", || {
         routed(0) == (true, true) && routed(1) == (false, false)
     });
+    pair.shell(0, "ip route delete 10.79.0.0/24 via 10.77.0.200");
+    pair.wait("it is set again", || routed(0) == (true, true));
     assert!(pair.has(0, "10.78.0.1") && pair.has(1, "10.78.0.2"));
     let status = |node, words: &str| pair.shell(node, &format!("{} status {words}", built("cl_status").display()));
     pair.wait("both say who is master", || {

@@ -114,6 +114,7 @@ impl Node {
         let (mut machine, mut is_master) = (Machine::new(now, self.config.clone()), false);
         let eth0 = Interface {
             up: true,
+            mac: None,
             addresses: vec![self.own],
         };
         let interfaces = BTreeMap::from([("eth0".to_owned(), eth0)]);

@@ -64,6 +64,21 @@ pub fn without_renewals() -> [Instruction; 4] {
     ]
 }
 
+/// For a socket of rtnetlink: nothing comes in but that a route of this protocol is gone. A router may have a million others.
+pub fn lost_routes(protocol: u8) -> [Instruction; 6] {
+    const ROUTE_GONE: u32 = u16::from_be_bytes(25u16.to_ne_bytes()) as u32;
+    const PROTOCOL: u32 = 16 + 5;
+    let step = |code, yes, no, value| Instruction { code, yes, no, value };
+    [
+        step(LOAD_HALF, 0, 0, KIND),
+        step(IF_EQUAL, 0, 3, ROUTE_GONE),
+        step(LOAD_BYTE, 0, 0, PROTOCOL),
+        step(IF_EQUAL, 0, 1, protocol.into()),
+        step(RETURN, 0, 0, WHOLE),
+        step(RETURN, 0, 0, 0),
+    ]
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -100,6 +100,8 @@ pub struct Instance {
     pub preempt: bool,
     pub preempt_delay: Duration,
     pub tracked: Vec<Tracked>,
+    /// The interfaces behind `dev` of its addresses and routes, unless these have `no_track`. It is no master without them.
+    pub devices: Vec<String>,
     /// Off: `dont_track_primary`.
     pub track_interface: bool,
     pub source: Option<IpAddr>,
@@ -178,6 +180,7 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
             preempt: true,
             preempt_delay: Duration::ZERO,
             tracked: Vec::new(),
+            devices: Vec::new(),
             track_interface: true,
             source: None,
             peers: Vec::new(),
@@ -243,6 +246,9 @@ const NOT_DONE: [&str; 14] = [
 impl Draft {
     fn word(&mut self, s: &Statement, complaints: &mut Complaints) {
         let i = &mut self.instance;
+        if ["virtual_ipaddress", "virtual_ipaddress_excluded", "virtual_routes"].contains(&s.words[0].as_str()) {
+            i.devices.extend(s.entries().iter().filter_map(device));
+        }
         match s.words[0].as_str() {
             "state" => match s.word(0) {
                 Some("MASTER") => i.wants_master = true,
@@ -374,6 +380,13 @@ impl Draft {
         let own = self.interface.clone();
         i.tracked
             .retain(|t| !matches!(t, Tracked::Interface(name, Weight { .. }) if Some(name) == own.as_ref()));
+        let is_used = |name: &String| {
+            let mut addresses = i.addresses.iter().chain(&i.excluded);
+            addresses.any(|a| a.interface.as_ref() == Some(name)) || i.routes.iter().any(|r| r.words.contains(name))
+        };
+        i.devices.retain(|name| Some(name) != own.as_ref() && is_used(name));
+        i.devices.sort();
+        i.devices.dedup();
         if i.addresses.is_empty() {
             complaints.warn(
                 &place,
@@ -396,8 +409,18 @@ impl Draft {
     }
 }
 
+/// The interface that an address or a route makes its instance depend on. A route with several next hops depends on none.
+fn device(entry: &Statement) -> Option<String> {
+    let is_tracked = !entry.words.iter().any(|w| w == "no_track" || w == "nexthop");
+    let mut from_dev = entry.words.iter().skip_while(|w| *w != "dev" && *w != "oif");
+    from_dev.nth(1).filter(|_| is_tracked).cloned()
+}
+
 /// `static_ipaddress`
 pub(super) fn fixed(s: &Statement, into: &mut Vec<Address>, complaints: &mut Complaints) {
+    for entry in s.entries().iter().filter(|e| e.words.iter().any(|w| w == "no_track")) {
+        complaints.not_done(&entry.place, &format!("{}: no_track", entry.words[0]));
+    }
     take(s, into, complaints);
     into.retain(|a| {
         if a.interface.is_none() {

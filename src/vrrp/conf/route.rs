@@ -28,7 +28,7 @@ pub(super) fn read(s: &Statement, into: &mut Vec<Route>, complaints: &mut Compla
         let mut rest = entry.words.iter();
         while let Some(word) = rest.next() {
             match word.as_str() {
-                // What is not tracked does not matter to the state here, as nothing of it does.
+                // The instance reads it.
                 "no_track" => {}
                 "gw" => words.push("via".to_owned()),
                 "or" | "track_group" => {

@@ -222,11 +222,13 @@ pub(super) fn address(entry: &Statement, complaints: &mut Complaints) -> Option<
             },
             // No address of a takeover waits for that check.
             "-nodad" => {}
+            // The instance reads it.
+            "no_track" => {}
             "peer" | "preferred_lft" | "track_group" => {
                 rest.next();
                 complaints.not_done(&entry.place, &format!("{ip}: {word}"));
             }
-            "home" | "mngtmpaddr" | "noprefixroute" | "autojoin" | "no_track" | "use_vmac" => {
+            "home" | "mngtmpaddr" | "noprefixroute" | "autojoin" | "use_vmac" => {
                 complaints.not_done(&entry.place, &format!("{ip}: {word}"));
             }
             other => complaints.unknown(&entry.place, other, "an address"),

@@ -6,7 +6,7 @@
 //! | file | is for |
 //! |---|---|
 //! | `running` | one instance: its state and its times |
-//! | `own_interface` | its interface and source address, as a fault |
+//! | `own_interface` | its interfaces and source address, as faults |
 //! | `routine` | what a master repeats while nothing happens |
 //! | `tracking` | scripts and others as priority or fault |
 //! | `show` | the state for people and programs |
@@ -165,8 +165,9 @@ impl Machine {
                     let status = if interface.up { Status::Good } else { Status::Bad };
                     self.statuses.insert(Source::Interface(name.clone()), status);
                 }
-                self.interfaces = interfaces;
+                let before = std::mem::replace(&mut self.interfaces, interfaces);
                 self.judge_all(now, &mut out);
+                self.announce_new_macs(&before, &mut out);
             }
             Event::Status { source, status } => {
                 if self.statuses.insert(source, status) != Some(status) {
@@ -439,7 +440,10 @@ impl Machine {
             let group = self.config.groups.iter().find(|g| g.members.contains(&i.name));
             let tracked = i.tracked.iter().chain(group.iter().flat_map(|g| &g.tracked));
             let mut verdict = judge(tracked, &self.statuses);
-            verdict.faults.extend(self.interface_fault(n));
+            let mut of_interfaces = self.interface_faults(n);
+            // `track_interface` may name one of them.
+            of_interfaces.retain(|fault| !verdict.faults.contains(fault));
+            verdict.faults.extend(of_interfaces);
             if let Some(vmac) = i.vmac.as_ref().filter(|v| !self.interfaces.contains_key(&v.name)) {
                 verdict.faults.push(format!("interface {} cannot be made", vmac.name));
             }

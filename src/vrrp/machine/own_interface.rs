@@ -1,6 +1,9 @@
-//! The interface of an instance: the address that its packets come from, and whether it can be master there.
+//! The interfaces of an instance: the address that its packets come from, and whether it can be master on them.
 
-use super::Machine;
+use super::{Action, Machine, all};
+use crate::base::wire::Mac;
+use crate::vrrp::conf::Address;
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
 
 /// What an interface is for us now. Service addresses do not count.
@@ -8,6 +11,7 @@ use std::net::{IpAddr, Ipv6Addr};
 pub struct Interface {
     /// Up, and its cable is in.
     pub up: bool,
+    pub mac: Option<Mac>,
     pub addresses: Vec<IpAddr>,
 }
 
@@ -54,8 +58,47 @@ impl Machine {
             .collect();
     }
 
-    /// Why instance `n` cannot be master on its interface.
-    pub(super) fn interface_fault(&self, n: usize) -> Option<String> {
+    /// Clients would send to the old hardware address of an interface until they forget it.
+    pub(super) fn announce_new_macs(&self, before: &BTreeMap<String, Interface>, out: &mut Vec<Action>) {
+        let has_new_mac = |a: &Address| {
+            let mac = |all: &BTreeMap<String, Interface>| all.get(a.interface.as_ref()?)?.mac;
+            mac(before)
+                .zip(mac(&self.interfaces))
+                .is_some_and(|(old, new)| old != new)
+        };
+        for i in self.masters() {
+            let addresses: Vec<Address> = all(i).filter(has_new_mac).collect();
+            if !addresses.is_empty() {
+                log::info!(
+                    "({}) an interface has another hardware address; announced again",
+                    i.name
+                );
+                let times = i.announcing.repeat;
+                out.push(Action::Announce { addresses, times });
+            }
+        }
+    }
+
+    /// Why instance `n` cannot be master on its interface, and on those of its addresses and routes.
+    pub(super) fn interface_faults(&self, n: usize) -> Vec<String> {
+        // One of `use_vmac` is up on a master only.
+        let is_vmac = |name: &String| {
+            self.config
+                .instances
+                .iter()
+                .flat_map(|i| &i.vmac)
+                .any(|v| v.name == *name)
+        };
+        let fault = |name: &String| match self.interfaces.get(name) {
+            _ if is_vmac(name) => None,
+            None => Some(format!("there is no interface {name}")),
+            Some(at) => (!at.up).then(|| format!("interface {name} is down")),
+        };
+        let of_devices = self.config.instances[n].devices.iter().filter_map(fault);
+        self.own_fault(n).into_iter().chain(of_devices).collect()
+    }
+
+    fn own_fault(&self, n: usize) -> Option<String> {
         let i = &self.config.instances[n];
         let (name, family) = (&i.interface, if i.is_v6() { "IPv6" } else { "IPv4" });
         let is_bare = self.first_address(n).is_none();

@@ -67,7 +67,11 @@ impl Play {
 
     fn interface_with(&mut self, up: bool, addresses: &[Ipv4Addr]) {
         let addresses = addresses.iter().map(|ip| IpAddr::V4(*ip)).collect();
-        let eth0 = Interface { up, addresses };
+        let eth0 = Interface {
+            up,
+            mac: None,
+            addresses,
+        };
         self.event(Event::Interfaces(BTreeMap::from([("eth0".to_owned(), eth0)])));
     }
 

@@ -80,6 +80,7 @@ impl Interfaces {
             let usable = all.filter(|a| a.flags & (DUPLICATE | TENTATIVE) == 0 && !self.ours.contains(&a.ip));
             let interface = Interface {
                 up: link.is_up() && link.is_running(),
+                mac: link.mac,
                 addresses: usable.map(|a| a.ip).collect(),
             };
             found.insert(link.name.clone(), interface);

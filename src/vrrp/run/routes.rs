@@ -4,6 +4,7 @@ use super::files::{Call, program};
 use crate::base::ids::JobId;
 use crate::base::time::{Duration, Instant};
 use crate::scripts::runner::{Jobs, Program};
+use crate::sys::netlink::{News, Told};
 use crate::vrrp::conf::{Config, Route};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::os::fd::BorrowedFd;
@@ -13,6 +14,8 @@ use std::path::PathBuf;
 const LIMIT: Duration = Duration::from_secs(60);
 /// The static routes are kept like those of a master, under a name that no instance has.
 const STATIC: &str = "";
+/// A route that somebody deletes is set again after this time. They come in dozens, and he may do it again at once.
+const AGAIN_AFTER: Duration = Duration::from_millis(500);
 
 /// Changes are made one after the other, and wait for no command of the site.
 pub struct Routes {
@@ -25,6 +28,9 @@ pub struct Routes {
     /// Those that the kernel has when the queue is empty.
     set: BTreeMap<String, Vec<Route>>,
     masters: BTreeSet<String>,
+    /// Of deleted routes, while the file has some.
+    news: Option<News>,
+    again_at: Instant,
 }
 
 impl Routes {
@@ -37,15 +43,21 @@ impl Routes {
             configured: BTreeMap::new(),
             set: BTreeMap::new(),
             masters: [STATIC.to_owned()].into(),
+            news: None,
+            again_at: Instant::NEVER,
         }
     }
 
     pub fn fds(&self) -> Vec<BorrowedFd<'_>> {
-        self.jobs.fds()
+        self.jobs
+            .fds()
+            .into_iter()
+            .chain(self.news.as_ref().map(News::fd))
+            .collect()
     }
 
     pub fn deadline(&self) -> Instant {
-        self.jobs.deadline()
+        self.jobs.deadline().min(self.again_at)
     }
 
     pub fn are_set(&self) -> bool {
@@ -56,6 +68,11 @@ impl Routes {
         let of_instances = config.instances.iter().map(|i| (i.name.clone(), i.routes.clone()));
         self.configured = of_instances.collect();
         self.configured.insert(STATIC.to_owned(), config.static_routes.clone());
+        let has_routes = self.configured.values().any(|routes| !routes.is_empty());
+        self.news = has_routes.then(|| News::of_lost_routes(OURS)).and_then(|news| {
+            news.inspect_err(|e| log::info!("routes: one that is deleted will not be set again: {e}"))
+                .ok()
+        });
         self.again();
     }
 
@@ -97,6 +114,13 @@ impl Routes {
     }
 
     pub fn turn(&mut self, now: Instant) {
+        while let Some(Ok(Told::Of(_) | Told::Lost)) = self.news.as_ref().map(News::read) {
+            self.again_at = self.again_at.min(now + AGAIN_AFTER);
+        }
+        if now >= self.again_at {
+            self.again_at = Instant::NEVER;
+            self.again();
+        }
         self.running &= self.jobs.tick(now).is_empty();
         if !self.running
             && let Some(program) = self.queue.pop_front()
@@ -118,7 +142,7 @@ fn command(routes: &[Route], there: bool) -> Option<(PathBuf, Vec<String>)> {
 }
 
 /// The mark that keepalived sets, by which a route of ours is known from the same one of the system.
-const OURS: &str = "proto 18";
+const OURS: u8 = 18;
 /// Before one of the system, which has 1024. Of two IPv6 routes with one metric the kernel makes one with two gateways.
 const METRIC_OF_V6: &str = "metric 512";
 /// What is there already is not removed to be set again: for a moment nobody would be reached by it.
@@ -145,7 +169,7 @@ fn script(routes: &[Route], there: bool) -> String {
                 words.insert(end, METRIC_OF_V6.to_owned());
             }
             if !has(&["proto", "protocol"]) {
-                words.insert(end, OURS.to_owned());
+                words.insert(end, format!("proto {OURS}"));
             }
         }
         let (words, family) = (words.join(" "), if route.v6 { "-6" } else { "-4" });
