@@ -178,6 +178,11 @@ impl Agent<'_> {
         for warning in &added.warnings {
             self.complain(warning);
         }
+        let link = &added.held.link;
+        if added.fresh && !link.is_up() {
+            survey.netlink.set_up(link.index)?;
+            self.complain(&format!("{}: {} was down; set up", spec.ip, link.name));
+        }
         // The address is set and works; neighbours that missed the news learn it when their tables age.
         let announced = match tell(&added.held) {
             Ok(false) => "",

@@ -227,10 +227,6 @@ pub(super) fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duratio
         // There are new routes.
         false => survey.forget(),
     }
-    if !held.link.is_up() {
-        warnings.push(format!("{}: {} was down; set up", spec.ip, held.link.name));
-        survey.netlink.set_up(held.link.index)?;
-    }
     Ok(Added {
         held,
         fresh: true,

@@ -110,3 +110,18 @@ fn a_master_gives_way_while_the_interface_of_an_address_or_a_route_is_down() {
         }
     }
 }
+
+#[test]
+fn an_interface_that_somebody_has_set_down_stays_down() {
+    let Some(pair) = Pair::up("stays-down", [Program::Ours; 2]) else {
+        return;
+    };
+    // The kernel drops an IPv6 address with its interface.
+    let fixed = "static_ipaddress {\n2001:db8::1/64 dev eth0\n}\n";
+    let _program = pair.start(0, &format!("{fixed}{}", KINDS[0].file(0, "")));
+    pair.owner(0, "10.77.0.100");
+    pair.shell(0, "ip link set eth0 down");
+    pair.wait("its own address is set again", || pair.has(0, "2001:db8::1"));
+    pair.wait("the service address is gone", || !pair.has(0, "10.77.0.100"));
+    assert_eq!(pair.shell(0, "ip link show dev eth0 up"), "");
+}
