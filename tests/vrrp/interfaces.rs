@@ -88,18 +88,19 @@ fn clients_hear_of_a_new_hardware_address() {
     });
 }
 
-/// As keepalived 2.2.7 does it.
+/// As keepalived 2.2.7 does it. One interface stands there by its second name.
 #[test]
 fn a_master_gives_way_while_the_interface_of_an_address_or_a_route_is_down() {
     let Some(pair) = Pair::up("devices", [Program::Ours; 2]) else {
         return;
     };
-    let more = "virtual_ipaddress_excluded {\n10.5.0.9/24 dev eth5\n10.7.0.9/24 dev eth7 no_track\n}\n\
+    let more = "virtual_ipaddress_excluded {\n10.5.0.9/24 dev other\n10.7.0.9/24 dev eth7 no_track\n}\n\
                 virtual_routes {\n10.9.0.0/24 dev eth6\n10.10.0.0/24 dev eth7 no_track\n}\n\
                 version 3\nadvert_int 0.25";
     let _programs = [0, 1].map(|node| {
         let cables = "for n in 5 6 7; do ip link add eth$n up type veth peer name plug$n; done";
         pair.shell(node, &format!("{cables}; ip link set plug5 up; ip link set plug6 up"));
+        pair.shell(node, "ip link property add dev eth5 altname other");
         pair.start(node, &KINDS[0].file(node, more))
     });
     pair.owner(0, "10.5.0.9");

@@ -11,6 +11,7 @@ use super::worker::{News, Order, Worker};
 use super::{LOOK_EVERY, Options};
 use crate::base::time::{Duration, Instant};
 use crate::conf::Severity;
+use crate::sys::files::interface_name;
 use crate::sys::poll::{Want, wait};
 use crate::sys::signals::{Asked, Signals};
 use crate::sys::watch::Watch;
@@ -162,6 +163,12 @@ impl Daemon {
             all = self.interfaces.look()?;
         }
         all.retain(|name, _| !self.vmacs.is_refused(name));
+        // An interface may have several names; the kernel lists one.
+        for name in self.machine.config().instances.iter().flat_map(|i| &i.devices) {
+            if let Some(listed) = interface_name(name).and_then(|listed| all.get(&listed)) {
+                all.insert(name.clone(), listed.clone());
+            }
+        }
         self.vmacs.raise(&self.machine, &self.interfaces);
         self.ports.follow(self.machine.config(), &self.interfaces);
         self.addresses.follow(self.machine.config(), &self.interfaces);
