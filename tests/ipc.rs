@@ -152,6 +152,44 @@ fn a_client_that_must_not_wait_queues_what_the_daemon_does_not_read() {
     let _ = fs::remove_dir_all(&state);
 }
 
+/// crmd sends its last requests and exits without reading the replies to earlier ones.
+#[test]
+fn the_last_request_of_a_client_is_handled_although_a_reply_to_it_failed() {
+    let state = directory("last");
+    let mut server = Server::new(Server::create(&state).unwrap(), &state);
+    let turn = |server: &mut Server| {
+        let ready = wait(&server.wants(), now() + Duration::from_millis(20)).unwrap();
+        server.pump(&ready, 250)
+    };
+    let connecting = thread::spawn({
+        let state = state.clone();
+        move || Client::connect_as(&state, "leaver", BOUND).unwrap()
+    });
+    let mut id = None;
+    while !connecting.is_finished() {
+        for event in turn(&mut server) {
+            if let ServerEvent::Request { client, message, .. } = event {
+                answer(&mut server, client, &message);
+                id = Some(client);
+            }
+        }
+    }
+    let mut client = connecting.join().unwrap();
+    client.tell(&please("remember this")).unwrap();
+    drop(client);
+    server.reply(id.unwrap(), &Message::new("status"));
+    let mut events = Vec::new();
+    until("the client is gone", || {
+        events.extend(turn(&mut server));
+        matches!(events.last(), Some(ServerEvent::Gone { .. }))
+    });
+    assert!(
+        matches!(&events[0], ServerEvent::Request { message, .. } if message.get("please") == Some("remember this")),
+        "{events:?}"
+    );
+    let _ = fs::remove_dir_all(&state);
+}
+
 fn answer(server: &mut Server, client: ClientId, message: &Message) {
     let reqtype = message.get(field::REQTYPE).unwrap_or("");
     let ok = request::answer(reqtype).with("result", "OK");

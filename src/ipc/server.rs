@@ -648,10 +648,12 @@ impl Conversation {
                     self.written = true;
                 }
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return,
-                // EPIPE means that the client has died. No other error is recoverable either.
-                Err(_) => {
+                // EPIPE means that the client has exited. No other error is recoverable either.
+                Err(e) => {
                     self.queue.clear();
                     match self.course {
+                        // `turn` sees the hangup, and reads the client's last requests first.
+                        Course::Open if e.kind() == io::ErrorKind::BrokenPipe => {}
                         // Its last requests are still handled.
                         Course::Closing | Course::Leaving => {}
                         Course::Open | Course::Ending | Course::Lost => self.lose("EOF"),
