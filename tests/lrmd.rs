@@ -650,6 +650,25 @@ fn agents_of_a_killed_lrmd_are_not_lost() {
     });
 }
 
+#[test]
+fn the_last_report_of_a_killed_lrmd_arrives_although_a_request_to_it_failed() {
+    test(|| {
+        let (mut node, mut crmd) = Node::started()?;
+        node.script("init.d/svc", "exit 0");
+        assert!(crmd.lrm.meta(1, "lsb:svc".parse().unwrap()));
+        wait(&crmd.lrm.wants(), now() + PATIENCE).unwrap();
+        node.kill();
+        assert!(crmd.lrm.forget("any"));
+        crmd.event("end", |e| *e == Event::Gone);
+        assert!(
+            matches!(crmd.events.front(), Some(Event::Meta { id: 1, .. })),
+            "{:?}",
+            crmd.events
+        );
+        Some(())
+    });
+}
+
 /// The library never blocks. A request that does not fit into the FIFO is sent when there is room.
 #[test]
 fn a_frozen_lrmd_does_not_block_its_client() {

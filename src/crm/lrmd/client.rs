@@ -341,7 +341,8 @@ impl Talk {
             match fifo::write(req.as_fd(), self.queue.as_slices().0) {
                 Ok(n) => drop(self.queue.drain(..n)),
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return Ok(()),
-                Err(e) if e.kind() == io::ErrorKind::BrokenPipe => return Err("exited".to_owned()),
+                // `take` reports the exit after lrmd's last messages.
+                Err(e) if e.kind() == io::ErrorKind::BrokenPipe => self.queue.clear(),
                 Err(e) => return Err(format!("cannot send a request: {e}")),
             }
         }
