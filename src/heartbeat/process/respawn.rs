@@ -298,6 +298,8 @@ impl Programs {
         let State::Running { process, link } = &mut client.state else {
             return;
         };
+        // Check for the exit first, so that the link already holds the launcher's last message.
+        let ended = process.ended(false);
         if let Some(end) = link {
             match end.receive() {
                 Ok(Got::Message { bytes, .. }) => {
@@ -310,7 +312,7 @@ impl Programs {
                 Ok(Got::Closed) | Err(_) => *link = None,
             }
         }
-        let Some(end) = process.ended(false) else { return };
+        let Some(end) = ended else { return };
         let pid = process.pid();
         let ran = now - client.since;
         // The reason for the failed start is more informative than the launcher's exit status.
