@@ -175,6 +175,10 @@ fn the_last_request_of_a_client_is_handled_although_a_reply_to_it_failed() {
         }
     }
     let mut client = connecting.join().unwrap();
+    // A backlog larger than the daemon reads from a live client in one iteration.
+    for _ in 0..40 {
+        client.tell(&please(&"x".repeat(1000))).unwrap();
+    }
     client.tell(&please("remember this")).unwrap();
     drop(client);
     server.reply(id.unwrap(), &Message::new("status"));
@@ -183,9 +187,11 @@ fn the_last_request_of_a_client_is_handled_although_a_reply_to_it_failed() {
         events.extend(turn(&mut server));
         matches!(events.last(), Some(ServerEvent::Gone { .. }))
     });
+    assert_eq!(events.len(), 42, "41 requests and the disconnection");
     assert!(
-        matches!(&events[0], ServerEvent::Request { message, .. } if message.get("please") == Some("remember this")),
-        "{events:?}"
+        matches!(&events[40], ServerEvent::Request { message, .. } if message.get("please") == Some("remember this")),
+        "{:?}",
+        events[40]
     );
     let _ = fs::remove_dir_all(&state);
 }

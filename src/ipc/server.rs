@@ -53,6 +53,8 @@ const CROWD: usize = 8;
 /// The number of 4096-byte reads per iteration, from `register` and from each client.
 const REGISTER_READS: usize = 16;
 const CLIENT_READS: usize = 4;
+/// The number of reads from a client that has closed its reply FIFO: enough to empty a FIFO of 64 KiB.
+const LAST_READS: usize = 16;
 
 /// An event from a client.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -573,7 +575,8 @@ impl Conversation {
         // Read the client's last requests even if it has closed the reply FIFO.
         if req.read || rsp.hangup {
             let mut buffer = [0; fifo::ATOMIC];
-            for _ in 0..CLIENT_READS {
+            let reads = if rsp.hangup { LAST_READS } else { CLIENT_READS };
+            for _ in 0..reads {
                 match fifo::read(self.req.as_fd(), &mut buffer) {
                     Ok(0) => at_end = true,
                     Ok(n) => {
@@ -648,7 +651,7 @@ impl Conversation {
                     self.written = true;
                 }
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return,
-                // EPIPE means that the client has exited. No other error is recoverable either.
+                // No write error is recoverable. EPIPE means that the client has closed its reply FIFO.
                 Err(e) => {
                     self.queue.clear();
                     match self.course {
