@@ -608,12 +608,12 @@ fn a_crmd_that_comes_back_is_told_everything() {
 fn agents_of_a_killed_lrmd_are_not_lost() {
     test(|| {
         let (mut node, mut crmd) = Node::started()?;
-        // The service that the agent starts inherits its output, and writes to it indefinitely.
+        // The service that the agent starts inherits its output, and writes to it until the test ends.
         node.script(
             "ocf/resource.d/test/slow",
             "echo begin $1 >> $D/log\n\
              if [ $1 = start ]; then\n\
-             (while :; do echo I serve; echo x >> $D/beats; sleep 0.05; done) &\n\
+             (while [ -d $D ]; do echo I serve; echo x >> $D/beats; sleep 0.05; done) &\n\
              echo $! > $D/service; touch $D/runs\n\
              while [ ! -e $D/go ]; do echo still there; echo still there >&2; sleep 0.05; done\n\
              fi\n\
