@@ -1,0 +1,99 @@
+"""The long forms that `tests/run long` runs. A piece should take at most five minutes, if its test can be divided."""
+
+import subprocess
+from dataclasses import dataclass, field
+
+from jobs import ROOT, Job, spin_job
+
+
+@dataclass(frozen=True)
+class Test:
+    """A piece that runs one test of a Rust test program, or the whole program if `name` is empty."""
+
+    # The cargo target.
+    program: str
+    name: str
+    variables: dict[str, int | str] = field(default_factory=dict)
+    # The number of cores that the test keeps busy. It limits how many tests with timeouts run in parallel.
+    load: float = 0.4
+
+
+@dataclass(frozen=True)
+class Form:
+    name: str
+    description: str
+    pieces: list[Test] | list[Job]
+    # Arguments for tests/runner/prepare, or "dist" for the programs that init/build.sh builds.
+    needs: tuple[str, ...] = ()
+
+
+def schedules(count: int, **variables: str) -> list[Test]:
+    test, size = "judge::a_hundred_thousand_schedules", 1000
+    return [Test("sim", test, {**variables, "SIM_FIRST": first, "SIM_COUNT": size}) for first in range(0, count, size)]
+
+
+def seed_ranges(program: str, test: str, count: int, size: int) -> list[Test]:
+    """For a test that runs HA_TEST_COUNT consecutive seeds, beginning with HA_TEST_SEED."""
+    return [Test(program, test, {"HA_TEST_SEED": first, "HA_TEST_COUNT": size}) for first in range(0, count, size)]
+
+
+def random_walks(tests: list[str], seeds: range, steps: int) -> list[Test]:
+    """For lab tests that take HA_TEST_COUNT steps, which all follow from the one seed in HA_TEST_SEED."""
+    return [Test("lab", test, {"HA_TEST_SEED": seed, "HA_TEST_COUNT": steps}) for test in tests for seed in seeds]
+
+
+def spin_variants() -> list[str]:
+    return subprocess.check_output([ROOT / "tests/witness/model", "--list"], text=True).splitlines()
+
+
+def all_forms() -> list[Form]:
+    edits = "edits::no_resource_runs_twice_or_is_lost_when_haresources_is_edited"
+    fencing = "fencing::a_node_counts_as_fenced_only_if_its_device_has_acted_on_its_current_life"
+    leases = "tests::leases_leave_the_addresses_routes_and_rules_of_the_host_unchanged"
+    disks = "crm_kills::no_acknowledged_change_is_lost_while_disks_fill_and_fail"
+    kills = [f"crm_kills::no_acknowledged_change_is_lost_when_{event}"
+             for event in ("the_crmd_of_the_dc_is_killed", "the_dc_loses_its_power")]
+    history = "crm_history::every_call_holds_under_changing_faults"
+    oracle = [f"oracle::the_status_of_{mode}_agrees_with_a_client" for mode in ("haresources", "the_crm", "vrrp")]
+    shortage = ["shortage::a_node_short_of_processes_memory_or_descriptors_releases_no_running_resource",
+                "shortage::a_crm_node_with_a_shortage_releases_no_running_resource"]
+    scripts = "scripts::played::every_script_starts_after_a_boot_and_is_restarted_only_when_its_service_is_gone"
+    databases = ["servers::postgresql_with_pgsql_survives_its_master", "servers::postgresql_with_paf_survives_its_master",
+                 "servers::redis_survives_its_master", "servers::mariadb_with_galera_survives_a_master"]
+    upgrades = [f"releases::{mode}_upgrades_from_each_release" for mode in ("haresources", "the_crm", "hb_vrrp")]
+    handlers = [f"fence_peer::the_handler_of_{version}_places_and_removes_its_constraint" for version in (8, 9)]
+    return [
+        Form("schedules", "100,000 simulated fault schedules", schedules(100_000)),
+        Form("fast-schedules", "10,000 schedules with short leases", schedules(10_000, SIM_KIND="fast")),
+        Form("quorum", "20,000 schedules with a witness or quorum", schedules(20_000, SIM_KIND="quorum")),
+        Form("spin", "the quorum protocol in the spin model checker", list(map(spin_job, spin_variants())), ("spin",)),
+        Form("month", "a simulated month on an unreliable network",
+             [Test("sim", "seeds::a_month_of_two_and_of_three_nodes_on_a_bad_network")]),
+        Form("edits", "20,000 more random haresources edits",
+             [Test("sim", edits, {"SIM_FIRST": first, "SIM_COUNT": 1000}) for first in range(500, 20_500, 1000)]),
+        Form("membership", "1,000 schedules for each membership test", seed_ranges("membership", "", 1000, 250)),
+        Form("fencing", "10,000 membership schedules with fencing", seed_ranges("membership", fencing, 10_000, 2000)),
+        Form("leases", "600 random sequences of address leases", [Test("ha_address", leases, {"HA_TEST_COUNT": 600})], ("lab",)),
+        Form("disks", "1,000 CIB changes while disks fill up and fail", [Test("lab", disks, {"CRM_DISKS": 1000})], ("lab",)),
+        Form("kills", "200 kills of the DC, and 200 of its crmd",
+             [Test("lab", test, {"CRM_KILLS": 200}, load=1.0) for test in kills], ("lab",)),
+        Form("history", "every crm reply during 30 minutes of faults",
+             [Test("lab", history, {"HA_TEST_SEED": 0x5EED_CAFE + n, "CRM_HISTORY": 300}, load=0.8) for n in range(6)], ("lab",)),
+        Form("oracle", "the status during 68 faults in each mode", random_walks(oracle, range(1, 3), 34), ("lab",)),
+        Form("shortage", "50 moves on a node that is short of resources", random_walks(shortage, range(2, 3), 50), ("lab",)),
+        Form("scripts", "each resource script monitored for a minute", [Test("lab", scripts, {"HA_TEST_COUNT": 60})], ("lab",)),
+        Form("keepalived", "500 configurations compared with keepalived",
+             seed_ranges("vrrp", "differential::generated_configurations_behave_as_with_keepalived", 500, 100),
+             ("lab", "keepalived")),
+        Form("databases", "failover of PostgreSQL, Redis and Galera",
+             [Test("agents", test, load=1.5) for test in databases], ("lab", "agents", "databases")),
+        Form("upgrades", "rolling upgrades from each release", [Test("lab", test) for test in upgrades], ("lab", "releases")),
+        Form("drbd-handlers", "DRBD's crm handlers in virtual machines",
+             [Test("vm", test) for test in handlers], ("lab", "vm", "keepalived")),
+        Form("tutorial", "hb_tutorial(7) in virtual machines",
+             [Job("vm", "tutorial", ("tests/guests/tutorial",), evidence="no acknowledged write was lost")],
+             ("vm", "guests", "dist")),
+        Form("fuzz", "coverage-guided fuzzing of every target",
+             [Job("fuzz", "", ("tests/fuzz/run",), evidence="nothing found")], ("c++",)),
+        Form("32bit", "a type check for 32-bit x86", [Job("32bit", "", ("tests/check-32bit",), evidence="Finished")]),
+    ]
