@@ -225,9 +225,6 @@ impl Messaging {
             } else {
                 PacketVerdict::Plain
             };
-            // Draw a random number as for any other packet, so that the trace does not depend on how a duplicate was
-            // recognised.
-            self.first_request(now);
             self.counters.add("duplicates");
             self.link_heard(i, medium, now);
             if let Some(seq) = self.nodes[i].window.last() {
