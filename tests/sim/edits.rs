@@ -58,10 +58,9 @@ fn check_running(sim: &Sim, file: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn simulate(seed: u64, random: &mut Random, config: Config, with_cuts: bool) -> Result<(), String> {
-    let (nodes, files) = (config.nodes, config.files.clone());
+fn edit_twice(sim: &mut Sim, random: &mut Random, with_cuts: bool) -> Result<(), String> {
+    let (nodes, files) = (sim.config.nodes, sim.config.files.clone());
     let settle = Duration::from_secs(30);
-    let mut sim = Sim::started(seed, config);
     sim.fault(Fault::Weather {
         loss: random.below(2) as u8 * 5,
         repeats: 2,
@@ -71,7 +70,7 @@ fn simulate(seed: u64, random: &mut Random, config: Config, with_cuts: bool) -> 
     sim.run_for(settle)?;
     for (variant, file) in files.iter().enumerate().skip(1) {
         if with_cuts {
-            cut_links(&mut sim, random);
+            cut_links(sim, random);
         }
         for node in shuffled(random, (0..nodes).collect()) {
             let other = random.below(nodes as u64) as usize;
@@ -100,9 +99,30 @@ fn simulate(seed: u64, random: &mut Random, config: Config, with_cuts: bool) -> 
             continue;
         }
         sim.run_for(settle)?;
-        check_running(&sim, file)?;
+        check_running(sim, file)?;
     }
     Ok(())
+}
+
+pub fn simulate(seed: u64, keeps_trace: bool) -> (Sim, Result<(), String>) {
+    let mut random = Random::new(seed);
+    let nodes = [2, 2, 3, 4, 2, 3, 4, 5][seed as usize % 8];
+    let mut files: Vec<String> = (0..FILES).map(|_| file(&mut random, nodes)).collect();
+    if random.below(4) == 0 {
+        files[2] = files[0].clone();
+    }
+    let config = Config {
+        auto_failback: ["on", "off"][random.below(2) as usize],
+        groups: Vec::new(),
+        files,
+        script: (Duration::from_millis(5), Duration::from_millis(600)),
+        doubtful: seed.is_multiple_of(5),
+        keeps_trace,
+        ..Config::slow(nodes)
+    };
+    let mut sim = Sim::started(seed, config);
+    let result = edit_twice(&mut sim, &mut random, nodes > 2 && seed % 8 >= 4);
+    (sim, result)
 }
 
 #[test]
@@ -110,24 +130,9 @@ fn no_resource_runs_twice_or_is_lost_when_haresources_is_edited() {
     let first = number("SIM_FIRST", 0);
     let mut failures = Vec::new();
     for seed in first..first + number("SIM_COUNT", 500) {
-        let mut random = Random::new(seed);
-        let nodes = [2, 2, 3, 4, 2, 3, 4, 5][seed as usize % 8];
-        let mut files: Vec<String> = (0..FILES).map(|_| file(&mut random, nodes)).collect();
-        if random.below(4) == 0 {
-            files[2] = files[0].clone();
-        }
-        let config = Config {
-            auto_failback: ["on", "off"][random.below(2) as usize],
-            groups: Vec::new(),
-            files,
-            script: (Duration::from_millis(5), Duration::from_millis(600)),
-            doubtful: seed % 5 == 0,
-            ..Config::slow(nodes)
-        };
-        let files = config.files.join("--\n");
-        if let Err(why) = simulate(seed, &mut random, config, nodes > 2 && seed % 8 >= 4) {
+        if let (sim, Err(why)) = simulate(seed, false) {
             eprintln!("FAILED: {}", why.lines().next().unwrap_or(""));
-            failures.push(format!("{why}\n{files}"));
+            failures.push(format!("{why}\n{}", sim.config.files.join("--\n")));
         }
     }
     assert!(

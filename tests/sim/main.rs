@@ -2,6 +2,7 @@
 
 mod carrier;
 mod edits;
+mod expected_failures;
 mod forgetting;
 mod hb3;
 mod idle;
@@ -10,10 +11,12 @@ mod judge;
 mod leases;
 mod model;
 mod quorum;
+mod regressions;
 mod relay;
 mod replay;
 mod restarts;
 mod scale;
 mod scenarios;
 mod seeds;
+mod traces;
 mod unheard;

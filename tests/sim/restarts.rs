@@ -1,6 +1,7 @@
-//! All processes of a node are killed, and heartbeat is started again while its services are still running.
+//! A daemon is replaced or started again while its services or scripts are still running.
 
 use crate::model::plan::Config;
+use crate::model::trace::Line;
 use crate::model::{Fault, Sim};
 use ha_base::time::Duration;
 
@@ -66,6 +67,39 @@ fn after_a_restart_within_deadtime_the_services_never_run_twice() {
         }
         sim.check_settled().unwrap_or_else(|why| panic!("{why}"));
     }
+}
+
+#[test]
+fn a_script_outlives_its_daemon_and_delays_the_scripts_of_the_next() {
+    let config = Config {
+        groups: vec![(0, &["disk", "db"]), (0, &["web"])],
+        script: (Duration::from_secs(4), Duration::from_secs(4)),
+        keeps_trace: true,
+        ..Config::slow(2)
+    };
+    let mut sim = Sim::started(1, config);
+    while sim.running_on("db").is_empty() {
+        run(&mut sim, Duration::from_millis(100));
+    }
+    let (died, back_after) = (sim.now(), Duration::from_millis(5));
+    sim.fault(Fault::DaemonDies { node: 0, back_after });
+    run(&mut sim, Duration::from_secs(60));
+    let ends = sim.trace.entries().filter_map(|entry| match &entry.line {
+        Line::Ended(name, verb, _) if entry.node == Some(0) && entry.at > died => Some(format!(
+            "{} s: {name} {}",
+            (entry.at - died).as_secs_f64().round(),
+            verb.as_str()
+        )),
+        _ => None,
+    });
+    let expected = [
+        "4 s: db start",
+        "4 s: web status",
+        "8 s: disk status",
+        "12 s: db status",
+    ];
+    assert_eq!(ends.collect::<Vec<_>>(), expected);
+    sim.check_settled().unwrap_or_else(|why| panic!("{why}"));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Long runs, and regression tests for seeds that once failed.
+//! Long runs, and the determinism of the simulator.
 
 use crate::model::plan::Kind;
 use crate::model::{Fault, Plan, Sim};
@@ -45,29 +45,6 @@ fn a_month_of_two_and_of_three_nodes_on_a_bad_network() {
         scope.spawn(|| on_a_bad_network(1, 2, 30 * 24));
         on_a_bad_network(2, 3, 30 * 24);
     });
-}
-
-/// Each of these seeds once exposed a bug. The text describes the bug, which was in the daemon unless noted.
-#[test]
-fn seeds_that_once_failed_pass() {
-    const SPARSE: Duration = Duration::from_secs(120);
-    const HOUR: Instant = Instant::from_millis(3_600_000);
-    #[rustfmt::skip]
-    let table = [
-        (2, Kind::Anything,   9, "a resumed group that lost its conflict was stopped from its first resource only"),
-        (2, Kind::Anything,  39, "legacy: the end of the wait for an ip-request kept the timer spinning"),
-        (2, Kind::Anything,  73, "hb_takeover in the middle of a move left both nodes in it for an hour"),
-        (2, Kind::Anything, 223, "a peer that could not hear us was asked for a hundred numbers four times a second"),
-        (2, Kind::Anything, 231, "a group that came back into haresources while being released was forgotten"),
-        (3, Kind::Planned,  172, "legacy: the no of one node started a group that a third one had"),
-        (3, Kind::Planned,  246, "the giver's last word overtook the taker's first: a third node started the group"),
-        (3, Kind::Anything, 190, "a node that woke before it was active kept its timer spinning"),
-    ];
-    for (nodes, kind, seed, what) in table {
-        if let Err(why) = run_seed(seed, nodes, kind, SPARSE, HOUR) {
-            panic!("{what}: {why}");
-        }
-    }
 }
 
 #[test]

@@ -4,6 +4,7 @@ mod faults;
 mod leases;
 mod questions;
 mod quorum;
+mod scripts;
 
 use self::quorum::{drifted, undrifted};
 use super::hb3::Hb3;
@@ -11,7 +12,7 @@ use super::machine::Machine;
 use super::net::Net;
 use super::plan::{Config, Fault, Plan};
 use super::program::Program;
-use super::trace::Trace;
+use super::trace::{Line, Trace};
 use super::watch::Watch;
 use ha_base::auth::{Key, Keyring, Method};
 use ha_base::ids::{Generation, JobId, MediumId, NodeName, ResourceName};
@@ -21,7 +22,7 @@ use ha_heartbeat::groups::Task;
 use ha_heartbeat::groups::lookout::AddressEvent;
 use ha_heartbeat::messaging::random::Random;
 use ha_heartbeat::{Action, Daemon, Event};
-use ha_scripts::job::{Command, Exit, FenceCommand, FenceVerb, Outcome, Verb};
+use ha_scripts::job::{Exit, FenceCommand, FenceVerb, Outcome};
 use std::collections::{BTreeMap, BinaryHeap};
 use std::path::Path;
 use std::sync::Arc;
@@ -134,7 +135,7 @@ pub struct Sim {
     pub(super) names: Vec<NodeName>,
     files: BTreeMap<usize, (Vec<HaCf>, Haresources)>,
     keys: Keyring,
-    pub(super) trace: Trace,
+    pub trace: Trace,
     watch: Watch,
     broken: Option<String>,
     recording: Option<Vec<(MediumId, Arc<[u8]>)>>,
@@ -193,7 +194,7 @@ impl Sim {
                 active: 1,
                 keys: [(1, key)].into(),
             },
-            trace: Trace::new(),
+            trace: Trace::new(config.keeps_trace),
             watch: Watch::new(&config),
             random,
             lateness: Random::new(seed ^ 0x1ea5e),
@@ -344,8 +345,21 @@ impl Sim {
     }
 
     fn check(&mut self) {
+        if self.config.keeps_trace {
+            self.trace_resources();
+        }
         if let Some(why) = self.watch.check(self.now, &self.config, &mut self.machines, &self.net) {
             self.broken(why);
+        }
+    }
+
+    fn trace_resources(&mut self) {
+        for (node, machine) in self.machines.iter_mut().enumerate() {
+            if !machine.occupied().eq(&machine.traced) {
+                machine.traced = machine.occupied().cloned().collect();
+                let line = Line::Occupies(machine.traced.clone());
+                self.trace.add(self.now, Some(node), line);
+            }
         }
     }
 
@@ -372,13 +386,15 @@ impl Sim {
             }
             return;
         }
-        self.trace.event(self.now, node, &event);
         self.turn(node, |daemon| daemon.handle(now, event));
     }
 
     /// A packet for a daemon that is not frozen.
     fn receive(&mut self, node: usize, medium: MediumId, bytes: &[u8]) {
         let now = self.clock(node);
+        if self.config.keeps_trace {
+            self.trace.add(self.now, Some(node), Line::Received(bytes.into()));
+        }
         self.turn(node, |daemon| daemon.receive(now, medium, bytes));
     }
 
@@ -445,22 +461,14 @@ impl Sim {
                 Action::Stopped => {
                     let m = &mut self.machines[node];
                     (m.reset_at, m.quorum.record) = (Instant::NEVER, Default::default());
-                    // The daemon ignores resources that are no longer in its configuration.
-                    let listed: Vec<_> = self.files[&m.variant]
-                        .1
-                        .groups
-                        .iter()
-                        .flat_map(|g| &g.resources)
-                        .collect();
-                    let left: Vec<_> = m
-                        .resources
-                        .iter()
-                        .filter(|(k, r)| r.occupied && listed.iter().any(|l| l.name == **k))
-                        .map(|(k, _)| k.clone())
-                        .collect();
+                    let left: Vec<_> = m.managed().cloned().collect();
                     let again = m.daemon.as_ref().and_then(Program::hb3).and_then(Hb3::restarts_after);
                     m.daemon_gone(Some(self.now));
                     m.held.clear();
+                    if m.hb3 {
+                        // heartbeat 3.0.6 kills its children when it exits.
+                        m.scripts.clear();
+                    }
                     let life = m.life;
                     if let Some(after) = again {
                         self.push(self.now + after, What::Boots { node, life });
@@ -495,12 +503,8 @@ impl Sim {
     /// Performs a task as the master would, and returns the reply if there is an immediate one.
     fn carry_out(&mut self, node: usize, task: Task) -> Option<Event> {
         match task {
-            Task::Run { job, command } => self.run(node, job, command),
-            Task::Abort { job } => {
-                if let Some(number) = self.machines[node].abort(job) {
-                    self.push(self.now + Duration::from_millis(10), What::ScriptEnds { node, number });
-                }
-            }
+            Task::Run { job, command } => self.order_script(node, job, command),
+            Task::Abort { job } => self.abort_script(node, job),
             Task::Fence { job, command } => self.fence(node, job, &command),
             Task::Remember { held } => self.machines[node].held = held,
             Task::Renew { number, addresses, .. } => return Some(self.renew(node, number, addresses)),
@@ -514,7 +518,6 @@ impl Sim {
     /// Delivers the master's reply in the same turn. It draws no random number, so existing seeds keep their schedules.
     fn answer(&mut self, node: usize, event: Event) {
         let now = self.clock(node);
-        self.trace.event(self.now, node, &event);
         let m = &mut self.machines[node];
         let Some(daemon) = &mut m.daemon else { return };
         let actions = daemon.handle(now, event);
@@ -550,26 +553,6 @@ impl Sim {
             let at = self.now + ECHO;
             self.push(at, What::Packet { to, medium, bytes });
         }
-    }
-
-    fn run(&mut self, node: usize, job: JobId, command: Command) {
-        if let Some(why) = self.watch.script(node, &self.machines[node], &command)
-            && !self.machines[node].hb3
-        {
-            self.broken(why);
-        }
-        self.starts += u64::from(command.verb == Verb::Start);
-        self.stops += u64::from(command.verb == Verb::Stop);
-        self.numbers += 1;
-        let number = self.numbers;
-        let m = &mut self.machines[node];
-        let started = (command.verb == Verb::Start).then(|| command.resource.name.clone());
-        let end = m.begin(number, job, command, self.now, &self.config, &mut self.random);
-        if let Some(name) = started {
-            self.set_lease(node, &name);
-        }
-        self.push(end, What::ScriptEnds { node, number });
-        self.watch.changed();
     }
 
     /// Simulates a device that is sometimes slow and sometimes fails. After a failure, it may or may not have acted.
@@ -608,7 +591,7 @@ impl Sim {
     fn happen(&mut self, what: What) {
         match what {
             What::FenceHits { node } => {
-                self.trace.note(self.now, Some(node), "is fenced".to_owned());
+                self.trace.add(self.now, Some(node), Line::Fenced);
                 self.machines[node].power_off();
                 self.watch.changed();
                 self.watch.fault();
@@ -650,20 +633,7 @@ impl Sim {
                     false => self.answer(node, event),
                 }
             }
-            What::ScriptEnds { node, number } => {
-                if let Some((job, outcome, command)) = self.machines[node].end(number, self.now, &mut self.random) {
-                    if command.verb == Verb::Start && outcome.exit == Exit::Code(0) {
-                        self.set_lease(node, &command.resource.name);
-                    }
-                    if let Some(silent) = &mut self.machines[node].silent {
-                        // A script kept running while the daemon was frozen.
-                        *silent = self.now;
-                    }
-                    self.watch.script_ended(&command, &outcome);
-                    self.watch.changed();
-                    self.handle(node, Event::JobEnded { job, outcome });
-                }
-            }
+            What::ScriptEnds { node, number } => self.end_script(node, number),
             What::Witness {
                 node,
                 is_request,
@@ -681,7 +651,7 @@ impl Sim {
                 }
             }
             What::Fault(fault) => {
-                self.trace.note(self.now, None, format!("{fault:?}"));
+                self.trace.add(self.now, None, Line::Fault(fault.clone()));
                 self.watch.changed();
                 self.watch.fault();
                 self.suffer(fault);

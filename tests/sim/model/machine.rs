@@ -4,6 +4,7 @@ use super::plan::Config;
 use super::program::Program;
 use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
 use ha_base::time::{Duration, Instant};
+use ha_conf::Haresources;
 use ha_heartbeat::messaging::quorum::Inherited;
 use ha_heartbeat::messaging::random::Random;
 use ha_heartbeat::{Daemon, Event};
@@ -25,6 +26,8 @@ pub struct Resource {
     pub lease: Option<Instant>,
     /// When the kernel checks the lease.
     pub checked_at: Option<Instant>,
+    /// See [`Config::excuses_abandoned`].
+    is_abandoned: bool,
 }
 
 impl Resource {
@@ -35,7 +38,8 @@ impl Resource {
 
 #[derive(Clone, Debug)]
 pub struct Script {
-    pub job: JobId,
+    /// `None` once the daemon that asked for the script is gone.
+    pub job: Option<JobId>,
     pub command: Command,
     pub begun: Instant,
     exit: Exit,
@@ -60,6 +64,12 @@ pub struct Machine {
     pub waiting: Vec<Event>,
     pub resources: BTreeMap<ResourceName, Resource>,
     pub scripts: BTreeMap<u64, Script>,
+    /// Scripts that wait for those of an earlier daemon.
+    pub delayed: Vec<(JobId, Command)>,
+    /// When a script last ended, which may have given an address a new lease.
+    pub script_ended_at: Instant,
+    /// The active resources that the trace last recorded.
+    pub traced: Vec<ResourceName>,
     pub held: Vec<ResourceName>,
     /// The addresses that the lookout process watches.
     pub watched: Vec<String>,
@@ -104,6 +114,9 @@ impl Machine {
             waiting: Vec::new(),
             resources: BTreeMap::new(),
             scripts: BTreeMap::new(),
+            delayed: Vec::new(),
+            script_ended_at: Instant::default(),
+            traced: Vec::new(),
             held: Vec::new(),
             watched: Vec::new(),
             unstoppable: None,
@@ -143,6 +156,36 @@ impl Machine {
         self.resources.get(resource).is_some_and(|r| r.occupied)
     }
 
+    /// The resources that may be active.
+    pub fn occupied(&self) -> impl Iterator<Item = &ResourceName> {
+        self.resources.iter().filter(|(_, r)| r.occupied).map(|(name, _)| name)
+    }
+
+    /// Whether the resource may be active, and the invariants apply to it.
+    pub fn manages(&self, resource: &ResourceName) -> bool {
+        self.resources
+            .get(resource)
+            .is_some_and(|r| r.occupied && !r.is_abandoned)
+    }
+
+    pub fn managed(&self) -> impl Iterator<Item = &ResourceName> {
+        self.occupied().filter(|name| self.manages(name))
+    }
+
+    /// Exempts the active resources that the file does not list from the invariants, until they are started or stopped.
+    pub fn abandon_unlisted(&mut self, file: &Haresources) {
+        for (name, resource) in &mut self.resources {
+            let mut listed = file.groups.iter().flat_map(|g| &g.resources);
+            resource.is_abandoned |= resource.occupied && !listed.any(|r| r.name == *name);
+        }
+    }
+
+    /// The resources for which scripts of an earlier daemon are still running.
+    pub fn disowned_scripts(&self) -> impl Iterator<Item = &ResourceName> {
+        let disowned = self.scripts.values().filter(|script| script.job.is_none());
+        disowned.map(|script| &script.command.resource.name)
+    }
+
     pub fn packet(&mut self, medium: MediumId, bytes: Arc<[u8]>) {
         if self.packets.len() < SOCKET_BUFFER {
             self.packets.push_back((medium, bytes));
@@ -158,8 +201,8 @@ impl Machine {
         self.held.clear();
     }
 
-    /// The daemon has died. `at` is the time of death if the machine keeps running. Running scripts are killed, and
-    /// started resources remain.
+    /// The daemon has died. `at` is the time of death if the machine keeps running. Its scripts and resources keep
+    /// running.
     pub fn daemon_gone(&mut self, at: Option<Instant>) {
         // A frozen daemon has been silent since it froze.
         self.silent = at.map(|at| self.silent.filter(|_| self.frozen).unwrap_or(at));
@@ -172,7 +215,8 @@ impl Machine {
         self.life += 1;
         self.packets.clear();
         self.waiting.clear();
-        self.scripts.clear();
+        self.delayed.clear();
+        self.scripts.values_mut().for_each(|script| script.job = None);
     }
 
     /// Starts a script, and returns the time at which it ends.
@@ -193,9 +237,8 @@ impl Machine {
             Verb::Start => config.start_fails,
             Verb::Stop => config.stop_fails,
         };
-        if command.verb == Verb::Start {
-            resource.occupied = true;
-        }
+        resource.occupied |= command.verb == Verb::Start;
+        resource.is_abandoned &= command.verb == Verb::Status;
         let span = (config.script.1 - config.script.0).as_millis() as u64;
         let mut took = config.script.0 + Duration::from_millis(random.below(span + 1));
         let mut exit = Exit::Code(0);
@@ -212,7 +255,7 @@ impl Machine {
             self.excused_at = Some(now);
         }
         let script = Script {
-            job,
+            job: Some(job),
             command,
             begun: now,
             exit,
@@ -223,14 +266,15 @@ impl Machine {
 
     /// Makes a running script time out. Returns its number.
     pub fn abort(&mut self, job: JobId) -> Option<u64> {
-        let (number, script) = self.scripts.iter_mut().find(|(_, script)| script.job == job)?;
+        let (number, script) = self.scripts.iter_mut().find(|(_, script)| script.job == Some(job))?;
         script.exit = Exit::TimedOut;
         Some(*number)
     }
 
     /// Ends a script. Returns `None` if it has already been killed.
-    pub fn end(&mut self, number: u64, now: Instant, random: &mut Random) -> Option<(JobId, Outcome, Command)> {
+    pub fn end(&mut self, number: u64, now: Instant, random: &mut Random) -> Option<(Script, Outcome)> {
         let mut script = self.scripts.remove(&number)?;
+        self.script_ended_at = now;
         let refuses =
             script.command.verb == Verb::Stop && self.unstoppable.as_ref() == Some(&script.command.resource.name);
         if refuses {
@@ -250,10 +294,10 @@ impl Machine {
             (Verb::Stop, _) => resource.runs &= random.below(2) == 0,
         }
         let outcome = Outcome {
-            exit: script.exit,
+            exit: script.exit.clone(),
             output,
             took: now - script.begun,
         };
-        Some((script.job, outcome, script.command))
+        Some((script, outcome))
     }
 }

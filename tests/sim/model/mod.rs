@@ -10,9 +10,9 @@
 //! * `net`: connectivity, with loss, delay, reordering, duplication and cuts
 //! * `machine`: one machine with its daemon, scripts and resources
 //! * `program`, `hb3`: the daemon on a machine, either ours or a model of heartbeat 3.0.6
-//! * `cluster`: the clock and the event queue, with submodules for faults, leases and queries
+//! * `cluster`: the clock and the event queue, with submodules for faults, scripts, leases, quorum and queries
 //! * `watch`: the invariants, whose violation stops the run
-//! * `trace`: the last steps, and a hash of all steps
+//! * `trace`: what happened, and its hash
 
 #![allow(
     dead_code,
@@ -28,7 +28,7 @@ mod net;
 pub mod plan;
 mod program;
 pub mod schedule;
-mod trace;
+pub mod trace;
 mod watch;
 
 pub use cluster::Sim;

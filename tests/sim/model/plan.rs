@@ -50,6 +50,11 @@ pub struct Config {
     pub quorum: bool,
     /// The clock drift of each node, followed by that of the witness, in parts per thousand.
     pub drift: Vec<i64>,
+    /// The whole trace is kept, not only its end.
+    pub keeps_trace: bool,
+    /// A daemon that starts while a resource is active that its haresources does not list never stops that resource.
+    /// This exempts such a resource from the invariants. See `expected_failures`.
+    pub excuses_abandoned: bool,
 }
 
 /// A restart delay with this value means that all processes of the daemon were killed.
@@ -89,6 +94,8 @@ impl Config {
             has_leases: true,
             quorum: false,
             drift: Vec::new(),
+            keeps_trace: false,
+            excuses_abandoned: false,
         }
     }
 
@@ -408,6 +415,7 @@ impl Draft {
             Config::slow(nodes)
         };
         config.auto_failback = ["on", "off", "on", "off", "legacy"][r.below(5) as usize];
+        config.excuses_abandoned = true;
         config.nets = 1 + r.below(2) as usize;
         if nodes >= 3 {
             config.groups.push((2, &["10.0.0.4", "files"]));

@@ -97,16 +97,20 @@ impl Schedule {
 
     /// The same with a modified configuration.
     pub fn run_with(&self, change: impl FnOnce(&mut Config)) -> Result<Sim, String> {
+        let (sim, result) = self.simulate(change);
+        result.map(|()| sim)
+    }
+
+    /// The same, but returns the cluster even if an invariant was violated.
+    pub fn simulate(&self, change: impl FnOnce(&mut Config)) -> (Sim, Result<(), String>) {
         let mut plan = self.kept_draft().plan();
         change(&mut plan.config);
         // A stopped node may be scheduled to return after everything else has been repaired.
         let last = plan.faults.last().map_or(UNTIL, |(at, _)| *at);
         let end = last + plan.config.settles_within();
         let mut sim = Sim::new(self.seed, plan);
-        match sim.run_until(end).and_then(|()| sim.check_settled()) {
-            Ok(()) => Ok(sim),
-            Err(why) => Err(format!("schedule \"{self}\": {why}")),
-        }
+        let result = sim.run_until(end).and_then(|()| sim.check_settled());
+        (sim, result.map_err(|why| format!("schedule \"{self}\": {why}")))
     }
 
     /// Removes faults and then shortens them, as long as the schedule still fails. The result may violate another
@@ -228,6 +232,17 @@ mod tests {
         ] {
             assert!(bad.parse::<Schedule>().is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn the_cluster_has_time_to_settle_after_a_fault_that_outlasts_the_repair() {
+        let last_fault = |s: &Schedule| s.draft().plan().faults.last().unwrap().0;
+        let is_late = |s: &Schedule| last_fault(s) > UNTIL + s.draft().config.settles_within();
+        let schedule = (0..)
+            .map(|n| Schedule::of_kind(n, Kind::Planned))
+            .find(is_late)
+            .unwrap();
+        assert!(schedule.run().unwrap().now() > last_fault(&schedule));
     }
 
     #[test]

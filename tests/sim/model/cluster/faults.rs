@@ -5,6 +5,7 @@ use super::{SICK_FOR, Sim, What};
 use crate::model::hb3::Hb3;
 use crate::model::plan::{ALL_KILLED, Fault};
 use crate::model::program::Program;
+use crate::model::trace::Line;
 use ha_base::ids::{Generation, MediumId, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
@@ -193,14 +194,9 @@ impl Sim {
         };
         m.life += 1;
         let (cfs, haresources) = &self.files[&m.variant];
-        // The administrator manually stops resources that are no longer configured, as the log advises.
-        m.resources.retain(|k, _| {
-            haresources
-                .groups
-                .iter()
-                .flat_map(|g| &g.resources)
-                .any(|r| r.name == *k)
-        });
+        if self.config.excuses_abandoned {
+            m.abandon_unlisted(haresources);
+        }
         let mut uuid = [0; 16];
         uuid[15] = node as u8 + 1;
         let settings = Settings {
@@ -219,8 +215,7 @@ impl Sim {
                 ..Default::default()
             },
         };
-        self.trace
-            .note(self.now, Some(node), format!("starts, resumed {:?}", settings.resumed));
+        self.trace.add(self.now, Some(node), Line::Started);
         let (program, actions) = if m.hb3 {
             // The model keeps no state between restarts.
             let (hb3, actions) = Hb3::new(now, settings);

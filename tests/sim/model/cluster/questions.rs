@@ -15,7 +15,7 @@ impl Sim {
     pub fn state(&self) -> String {
         let mut text = String::new();
         for (i, m) in self.machines.iter().enumerate() {
-            let up: Vec<&ResourceName> = m.resources.iter().filter(|(_, r)| r.occupied).map(|(k, _)| k).collect();
+            let up: Vec<&ResourceName> = m.occupied().collect();
             text += &format!(
                 "\n{}: powered {} frozen {} variant {} scripts {} up {up:?}",
                 self.names[i],
@@ -105,15 +105,18 @@ impl Sim {
             .collect()
     }
 
-    /// Checks that every group has exactly one owner, that all running daemons agree, and that no move is in progress.
+    /// Checks that every group has exactly one owner, that no resource is active anywhere else, that all running
+    /// daemons agree, and that no move is in progress.
     pub fn check_settled(&self) -> Result<(), String> {
         let running: Vec<usize> = (0..self.machines.len())
             .filter(|i| self.machines[*i].listens())
             .collect();
-        for (g, (_, resources)) in self.config.groups.iter().enumerate() {
-            let owners = self.owners(g);
+        for (_, resources) in &self.config.groups {
             let key = resources[0];
             let name: ResourceName = key.parse().expect("a resource of ours");
+            let owners: Vec<usize> = (0..self.machines.len())
+                .filter(|i| self.machines[*i].manages(&name))
+                .collect();
             if owners.is_empty() && self.machines.iter().any(|m| m.is_stuck_with(&name)) {
                 continue;
             }
@@ -143,7 +146,18 @@ impl Sim {
                 }
             }
         }
-        Ok(())
+        running.iter().try_for_each(|node| self.check_leftovers(*node))
+    }
+
+    /// Checks that each active resource of a node belongs to a group that the node has.
+    fn check_leftovers(&self, node: usize) -> Result<(), String> {
+        let machine = &self.machines[node];
+        let groups = self.files[&machine.variant].1.groups.iter();
+        let held = groups.filter(|g| machine.occupies(g.key())).flat_map(|g| &g.resources);
+        match machine.managed().find(|name| !held.clone().any(|r| r.name == **name)) {
+            Some(name) => Err(self.report(&format!("{name} is left running on {}", self.names[node]))),
+            None => Ok(()),
+        }
     }
 
     /// Checks what a 3.0.6 node claims about itself. It reports nothing about other nodes.

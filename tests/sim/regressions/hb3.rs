@@ -1,0 +1,317 @@
+//! Regressions with the model of heartbeat 3.0.6 as the peer.
+
+use super::history::{History, Packet, first};
+use super::{DB, DEADTIME, SECOND, WEB, check, with_slow_scripts};
+use crate::model::{Config, Fault};
+use ha_base::msg::fields;
+use ha_base::time::Duration;
+use ha_heartbeat::groups::Set;
+use ha_scripts::job::Verb;
+use std::ops::Range;
+
+const OURS: usize = 0;
+const HB3: usize = 1;
+/// How long 3.0.6 waits for the reply to its standby request.
+const ANSWER_WITHIN: u64 = 10_000;
+
+fn mixed() -> Config {
+    Config {
+        hb3: &[HB3],
+        ..Config::slow(2)
+    }
+}
+
+/// When we first heard a 3.0.6 node that had started, and had taken our group, without being heard.
+fn meets_a_second_owner(h: &History) -> Option<u64> {
+    let heard = first(h.received(OURS, HB3), h.starts(HB3).next()?, |_| true)?;
+    (h.has(HB3, WEB, heard) && h.has(OURS, WEB, heard)).then_some(heard)
+}
+
+/// The period in which we know that 3.0.6 is releasing groups for us.
+fn release(h: &History) -> Option<Range<u64>> {
+    let begun = first(h.received(OURS, HB3), 0, |p| p.reports("standby"))?;
+    Some(begun..first(h.sent(HB3), begun, |p| p.is_move("done"))?)
+}
+
+/// When such a message reached us, if that was after a later one of the second kind.
+fn overtaken(h: &History, late: impl Fn(&Packet) -> bool, early: impl Fn(&Packet) -> bool) -> Option<u64> {
+    let (mut newest, mut seen) = ((0, 0), Vec::new());
+    h.received(OURS, HB3).filter(|p| p.is("resource")).find_map(|p| {
+        let number = (p.number(fields::GENERATION), p.number(fields::SEQ));
+        let is_late = late(p) && number < newest && !seen.contains(&number);
+        seen.push(number);
+        if early(p) {
+            newest = newest.max(number);
+        }
+        is_late.then_some(p.at)
+    })
+}
+
+/// When we received the peer's standby request while ours was still unanswered.
+fn requests_cross(h: &History) -> Option<u64> {
+    let asked = first(h.sent(OURS), 0, |p| p.is_move("me"))?;
+    let reply = h.received(OURS, HB3).find(|p| p.at >= asked && p.is("ask_resources"))?;
+    reply.is_move("me").then_some(reply.at)
+}
+
+/// It never announced its groups again, so the split brain was permanent.
+#[test]
+fn a_node_that_started_while_cut_off_is_asked_what_it_holds() {
+    for length in [30_000..40_000, 150_000..200_000] {
+        check(
+            mixed(),
+            |f| {
+                let healed = f.within(length.clone());
+                f.cut(0..healed, &[OURS], &[HB3]);
+                f.power_off(1000..2000, HB3);
+            },
+            |h| meets_a_second_owner(h).is_some(),
+        );
+    }
+}
+
+/// It announces its groups only to a stable node, and we were not stable until the script timed out.
+#[test]
+fn a_node_that_started_while_cut_off_is_asked_while_our_script_hangs() {
+    let config = Config {
+        resource_timeout: Duration::from_secs(120),
+        ..mixed()
+    };
+    check(
+        config,
+        |f| {
+            f.cut(0..40_000, &[OURS], &[HB3]);
+            f.power_off(1000..2000, HB3);
+            f.fail_starts(0..20_000);
+        },
+        |h| {
+            let ended = h.script_ends(OURS, SECOND, Verb::Start).next();
+            meets_a_second_owner(h).is_some_and(|at| ended > Some(at + 60_000))
+        },
+    );
+}
+
+/// We expected it to release everything, as it does after a partition that it has noticed.
+#[test]
+fn a_node_that_heard_us_throughout_a_cut_keeps_its_groups() {
+    check(
+        mixed(),
+        |f| {
+            let healed = f.within(15_000..40_000);
+            f.cut_one_way(0..healed, HB3, OURS);
+        },
+        |h| {
+            let we_declared_it_dead = !h.silences(OURS, HB3, DEADTIME).is_empty();
+            we_declared_it_dead && h.silences(HB3, OURS, DEADTIME).is_empty()
+        },
+    );
+}
+
+/// We waited for the release for an hour.
+#[test]
+fn a_standby_that_timed_out_on_the_peer_ends_here_too() {
+    let config = Config {
+        deadtime: Duration::from_secs(30),
+        initdead: Duration::from_secs(30),
+        ..mixed()
+    };
+    check(
+        config,
+        |f| {
+            f.at(0, Fault::Standby(HB3, Set::ALL));
+            f.cut_one_way(0..12_000, OURS, HB3);
+        },
+        |h| {
+            let asked = first(h.sent(HB3), 0, |p| p.is_move("me"));
+            let answered = first(h.received(HB3, OURS), 0, |p| p.is_move("other"));
+            asked.is_some_and(|at| answered > Some(at + ANSWER_WITHIN)) && release(h).is_none()
+        },
+    );
+}
+
+/// A node that has just become active sends the request, but ignores it itself. We waited for the release for an hour.
+#[test]
+fn a_standby_that_the_peer_itself_ignored_ends_here_too() {
+    let config = Config {
+        auto_failback: "off",
+        ..mixed()
+    };
+    check(
+        config,
+        |f| {
+            f.power_off(0..20_000, HB3);
+            f.some_time(20_000..24_000, Fault::Standby(HB3, Set::ALL));
+        },
+        |h| first(h.received(HB3, OURS), 0, |p| p.is_move("other")).is_some() && release(h).is_none(),
+    );
+}
+
+/// The late message was ignored, so we gave up on the move while the peer was releasing its groups.
+#[test]
+fn the_announcement_of_a_release_counts_even_if_it_arrives_late() {
+    let config = Config {
+        script: (Duration::from_secs(5), Duration::from_secs(6)),
+        ..mixed()
+    };
+    check(
+        config,
+        |f| {
+            // A repetition of our last lost report makes it report again.
+            f.cut_one_way(0..2500, OURS, HB3);
+            f.some_time(2500..3000, Fault::Standby(HB3, Set::ALL));
+            f.lose(2500..8000, 30);
+        },
+        |h| {
+            let Some(at) = overtaken(h, |p| p.reports("standby"), |_| true) else {
+                return false;
+            };
+            assert!(
+                first(h.sent(OURS), at, |p| p.is_move("done")).is_some(),
+                "we abandoned the move"
+            );
+            true
+        },
+    );
+}
+
+/// The late claim was ignored, so both nodes kept the peer's groups.
+#[test]
+fn a_claim_counts_even_if_it_arrives_after_mach_down() {
+    let config = Config {
+        auto_failback: "off",
+        ..mixed()
+    };
+    check(
+        config,
+        |f| {
+            f.at(0, Fault::Takeover(OURS, Set::ALL));
+            f.cut_one_way(20_000..100_000, OURS, HB3);
+            f.lose(25_000..35_000, 0);
+        },
+        |h| {
+            let Some(at) = overtaken(h, |p| p.reports("req_our_resources()"), |p| p.reports("mach_down")) else {
+                return false;
+            };
+            let is_cut = !h.hears(HB3, OURS, at - 1000..at + 1000);
+            assert!(!is_cut || !h.has(OURS, SECOND, at + 1000), "we kept the peer's group");
+            is_cut
+        },
+    );
+}
+
+/// Our second reply made it release its groups again, after which it claimed a group that it did not hold.
+#[test]
+fn a_second_request_during_a_release_is_not_answered() {
+    check(
+        with_slow_scripts(mixed()),
+        |f| {
+            f.at(0, Fault::Takeover(HB3, Set::ALL));
+            f.at(60_000, Fault::Standby(HB3, Set::ALL));
+            let again = f.some_time(61_000..70_000, Fault::Standby(HB3, Set::ALL));
+            f.some_time(again..again + 20_000, Fault::Takeover(HB3, Set::ALL));
+        },
+        |h| {
+            let asks_again = |release: Range<u64>| {
+                first(h.received(OURS, HB3), release.start, |p| p.is_move("me")).is_some_and(|at| at < release.end)
+            };
+            release(h).is_some_and(asks_again)
+        },
+    );
+}
+
+/// The peer attempts a failback only once. It kept the group, or claimed it after it had released it.
+#[test]
+fn a_failback_that_a_cut_interrupted_is_requested_again() {
+    check(
+        with_slow_scripts(mixed()),
+        |f| {
+            f.power_off(0..40_000, OURS);
+            let lost = f.within(40_000..46_000);
+            let length = f.within(25_000..40_000);
+            f.cut_one_way(lost..lost + length, HB3, OURS);
+        },
+        |h| {
+            let Some(silence) = h.silences(OURS, HB3, DEADTIME).into_iter().nth(1) else {
+                return false;
+            };
+            let fails_back = |p: &Packet| p.is_move("me") && p.get(fields::RSC_HOLD) == "foreign";
+            assert!(h.has(OURS, WEB, u64::MAX), "the group never returned");
+            first(h.sent(HB3), 0, fails_back).is_some_and(|at| at < silence.end)
+                && h.scripts(OURS, WEB, Verb::Stop).any(|at| at >= silence.end)
+        },
+    );
+}
+
+/// We asked again whenever it cancelled, and were in transition for the hour that it was stuck.
+#[test]
+fn a_peer_that_is_stuck_in_a_move_is_not_asked_for_a_failback_indefinitely() {
+    check(
+        mixed(),
+        |f| {
+            f.freeze(0..16_215, HB3);
+            f.at(2492, Fault::Standby(OURS, Set::LOCAL));
+        },
+        |h| h.sent(OURS).filter(|p| p.is("hb_takeover")).count() > 1,
+    );
+}
+
+/// On our exit, it took over the groups that it was stopping, and then claimed them permanently.
+#[test]
+fn our_shutdown_waits_for_a_release_by_the_peer() {
+    check(
+        with_slow_scripts(mixed()),
+        |f| {
+            f.at(0, Fault::Takeover(HB3, Set::ALL));
+            f.at(60_000, Fault::Standby(HB3, Set::ALL));
+            f.some_time(61_000..70_000, Fault::Stop(OURS));
+        },
+        |h| {
+            let Some(release) = release(h).filter(|release| release.contains(&h.time_of(&Fault::Stop(OURS)))) else {
+                return false;
+            };
+            let left = first(h.sent(OURS), 0, |p| p.is("shutdone"));
+            assert!(left >= Some(release.end), "we left at {left:?}, during {release:?}");
+            true
+        },
+    );
+}
+
+/// Each node waited for the other's reply, and the peer then claimed all groups permanently.
+#[test]
+fn simultaneous_standby_requests_are_resolved() {
+    for loss in [0, 40] {
+        check(
+            mixed(),
+            |f| {
+                f.lose(0..7000, loss);
+                f.some_time(500..1000, Fault::Standby(OURS, Set::LOCAL));
+                f.some_time(0..1000, Fault::Standby(HB3, Set::ALL));
+            },
+            |h| {
+                let Some(crossed) = requests_cross(h) else { return false };
+                assert_eq!(
+                    first(h.sent(OURS), crossed, |p| p.is_move("other")),
+                    Some(crossed),
+                    "we kept the peer waiting"
+                );
+                true
+            },
+        );
+    }
+}
+
+#[test]
+fn a_group_that_fails_here_while_the_peer_is_frozen_is_started_in_the_end() {
+    check(
+        mixed(),
+        |f| {
+            f.at(0, Fault::Takeover(HB3, Set::ALL));
+            f.fail_starts(15_000..43_000);
+            f.freeze(30_000..63_000, HB3);
+        },
+        |h| {
+            let thawed = h.time_of(&Fault::Thaw(HB3));
+            h.scripts(OURS, DB, Verb::Start).any(|at| at < thawed) && !h.has(OURS, "db", thawed)
+        },
+    );
+}
