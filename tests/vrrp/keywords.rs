@@ -1,7 +1,10 @@
 //! Keywords and options whose effects the differential test cannot see.
 
 use crate::host::Host;
+use std::net::UdpSocket;
 use std::os::unix::net::UnixDatagram;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
 
 fn instance(id: u8, more: &str) -> String {
     format!(
@@ -113,20 +116,54 @@ fn a_killed_daemon_leaves_no_accept_filter_for_the_next_one() {
     let Some(host) = Host::with(&instance(9, "no_accept")) else {
         return;
     };
-    let socket = host.inside(|| std::net::UdpSocket::bind("0.0.0.0:9").expect("a socket"));
+    let socket = host.inside(|| UdpSocket::bind("0.0.0.0:9").expect("a socket"));
     socket.set_nonblocking(true).expect("an option");
     let receives = || socket.send_to(b"?", "10.0.0.9:9").is_ok() && socket.recv(&mut [0]).is_ok();
     host.start();
-    host.wait("it is master", || {
-        host.has("10.0.0.9") && host.read("hb_vrrp.status").contains("MASTER")
-    });
-    host.wait("the filter drops the packets", || !receives());
+    host.wait("it is master", || host.has("10.0.0.9"));
+    assert!(!receives());
     host.shell("kill -KILL $pid; wait $pid");
     host.wait("the address is released", || !host.has("10.0.0.9"));
     host.write("keepalived.conf", &instance(9, ""));
     host.start();
     host.wait("it is master again", || host.has("10.0.0.9"));
     assert!(receives());
+}
+
+/// The window is much shorter than a poll, so a thread sends continuously while the address comes and goes.
+#[test]
+fn no_accept_drops_packets_for_as_long_as_the_address_exists() {
+    let Some(host) = Host::with(&instance(9, "no_accept")) else {
+        return;
+    };
+    let socket = host.inside(|| UdpSocket::bind("0.0.0.0:9").expect("a socket"));
+    socket.set_nonblocking(true).expect("an option");
+    // Without a neighbour, packets would wait for ARP and fill the send buffer.
+    let neighbour = "ip neighbour replace 10.0.0.9 lladdr 02:00:00:00:00:09 dev eth0";
+    assert_eq!(host.shell(neighbour), "");
+    let (keep_sending, stop) = mpsc::channel::<()>();
+    let sender = std::thread::spawn(move || {
+        while stop.recv_timeout(Duration::from_micros(50)) == Err(RecvTimeoutError::Timeout) {
+            let _ = socket.send_to(b"?", "10.0.0.9:9");
+            assert!(socket.recv(&mut [0]).is_err(), "the address accepted a packet");
+        }
+    });
+    for _ in 0..5 {
+        host.write("keepalived.conf", &instance(9, "no_accept"));
+        host.shell(neighbour);
+        host.start();
+        host.wait("it is master", || host.has("10.0.0.9"));
+        host.write(
+            "keepalived.conf",
+            &instance(9, "no_accept\nvirtual_ipaddress_excluded {\n10.0.0.8/24\n}"),
+        );
+        host.shell("kill -HUP $pid");
+        host.wait("the file is reloaded", || host.has("10.0.0.8"));
+        host.shell("kill $pid; wait $pid");
+    }
+    drop(keep_sending);
+    sender.join().expect("no packet is accepted");
+    assert_eq!(host.shell("nft list tables; ls | grep hb_vrrp_accept"), "");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The main thread, which receives adverts, runs the state machine, sends adverts and manages addresses.
 
+use super::accept::{self, AcceptFilter};
 use super::addresses::Addresses;
 use super::dumps::{self, Dump, SIGNAL_CLEAR, SIGNAL_JSON};
 use super::files::Loaded;
@@ -48,6 +49,7 @@ pub struct Daemon {
     shutdown_script: Hook,
     ports: Ports,
     addresses: Addresses,
+    accept_filter: AcceptFilter,
     neighbours: Neighbours,
     netlink: Netlink,
     worker: Worker,
@@ -158,6 +160,7 @@ impl Daemon {
             vmacs: Vmacs::default(),
             ports: Ports::default(),
             addresses,
+            accept_filter: AcceptFilter::new(&options),
             neighbours: Neighbours::new(options.detail),
             netlink,
             worker: Worker::start(options.clone(), loaded)?,
@@ -171,6 +174,8 @@ impl Daemon {
         // Remove addresses left by keepalived or an earlier run, because no instance starts as master.
         let left = daemon.machine.left_behind();
         daemon.addresses.withdraw(&mut Survey::new(&mut daemon.netlink), &left);
+        daemon.accept_filter.remove();
+        accept::mark(&daemon.options, daemon.machine.config());
         daemon.refresh()?;
         daemon.tell_heir();
         if daemon.options.dump {
@@ -454,6 +459,18 @@ impl Daemon {
     }
 
     fn perform(&mut self, actions: Vec<Action>) {
+        let changes_role = actions.iter().any(|a| matches!(a, Action::Tell { .. }));
+        if changes_role {
+            self.accept_filter.raise(&self.machine);
+        }
+        self.apply(actions);
+        if changes_role {
+            self.accept_filter.lower(&self.machine);
+        }
+    }
+
+    /// Performs the actions, but leaves the `no_accept` rules to the caller.
+    fn apply(&mut self, actions: Vec<Action>) {
         let mut told = actions.iter().any(|a| matches!(a, Action::Tell { .. }));
         if told {
             self.vmacs.raise(&self.machine, &self.interfaces);
@@ -536,7 +553,9 @@ impl Daemon {
         let stay: Vec<Address> = old.iter().filter(|a| fixed.contains(a)).cloned().collect();
         self.addresses.fix(&mut Survey::new(&mut self.netlink), &old, &stay);
         let actions = self.machine.reload(ha_sys::now(), loaded.config);
-        self.perform(actions);
+        self.accept_filter.raise(&self.machine);
+        self.apply(actions);
+        self.accept_filter.lower(&self.machine);
         self.addresses.fix(&mut Survey::new(&mut self.netlink), &stay, &fixed);
         self.interfaces
             .set_ours(&service_addresses(self.machine.config()) - &self.own);
@@ -565,7 +584,10 @@ impl Daemon {
             // Do not invite a backup to take over.
             actions.retain(|a| !matches!(a, Action::Withdraw { .. } | Action::Send { .. }));
         }
-        self.perform(actions);
+        self.apply(actions);
+        if !self.options.keep_addresses {
+            self.accept_filter.remove();
+        }
         self.addresses.remove_filter();
         self.vmacs.remove_all();
         self.sysctls.restore(|_| false);

@@ -8,13 +8,13 @@
 //! | `daemon` | the main thread's event loop |
 //! | `files`, `includes`, `programs` | loading the configuration and resolving its commands |
 //! | `interfaces`, `vmacs`, `sysctls`, `ports`, `addresses`, `neighbours` | networking |
+//! | `accept` | the firewall rules for `no_accept` |
 //! | `pid_files`, `dumps`, `status_file` | the files that other programs read |
 //! | `hooks` | the startup and shutdown scripts |
 //! | `heir` | the process that removes the addresses if the daemon dies |
 //! | `worker` | the second thread, which drives the modules below |
 //! | `tracked`, `processes` | tracked scripts, processes and files |
 //! | `commands`, `fifos`, `mail`, `routes` | actions on state changes |
-//! | `accept` | the firewall rules for `no_accept` |
 //! | `real_servers`, `balancer` | real server checks and IPVS |
 //! | `genhash` | the `--genhash` command |
 

@@ -1,7 +1,7 @@
 //! The thread for everything that may block: scripts, files and FIFOs. Adverts never wait for it.
 
 use super::Options;
-use super::accept::AcceptFilter;
+use super::accept;
 use super::balancer::Balancer;
 use super::commands::{Commands, Subject};
 use super::fifos::Fifos;
@@ -144,7 +144,6 @@ struct Thread {
     commands: Commands,
     fifos: Fifos,
     routes: Routes,
-    accept_filter: AcceptFilter,
     servers: RealServers,
     balancer: Balancer,
     mailer: Mailer,
@@ -160,7 +159,6 @@ impl Thread {
         bell: UnixStream,
     ) -> Self {
         let mut thread = Self {
-            accept_filter: AcceptFilter::new(&options),
             options,
             orders,
             news,
@@ -252,7 +250,6 @@ impl Thread {
         let renamed: BTreeMap<String, String> = renamed.filter(|(old, new)| old != new).collect();
         self.routes.adopt(new, &renamed);
         self.balancer.rename(&renamed);
-        self.accept_filter.adopt(new, &renamed);
         let (servers, calls) = (&loaded.config.servers, &loaded.servers);
         if !self.servers.are(servers, calls) {
             let alert = loaded.config.global.smtp_alert_checker;
@@ -301,6 +298,7 @@ impl Thread {
                 Severity::Error => log::warn!(target: &Condition::Configuration.raise(""), "{complaint}"),
             }
         }
+        accept::mark(&self.options, &loaded.config);
         self.adopt(loaded.clone());
         self.tell(News::Loaded(Box::new(loaded)));
     }
@@ -340,7 +338,6 @@ impl Thread {
                 }
                 if !self.options.keep_addresses {
                     self.routes.remove_static();
-                    self.accept_filter.remove();
                 }
                 self.balancer.end(self.options.keep_servers);
             }
@@ -352,8 +349,6 @@ impl Thread {
             self.balancer.entered(&name, role, &self.loaded.config.global);
             if role != Role::Stop || !self.options.keep_addresses {
                 self.routes.follow(&name, role == Role::Master);
-                self.accept_filter
-                    .follow(&self.loaded.config, &name, role == Role::Master);
             }
         }
         let kind = if group { "GROUP" } else { "INSTANCE" };
