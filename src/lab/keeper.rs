@@ -153,6 +153,13 @@ fn mounts(plan: &Plan, name: &str) -> io::Result<()> {
             Ok(())
         }
     };
+    if ha_sys::process::is_root() && !Path::new("/etc/ha.d").exists() {
+        // An overlay provides the mount point without changing the host. Without one, only HA_DIR names the directory.
+        let (upper, work, etc) = (files.root.join("etc"), files.root.join("etc.work"), Path::new("/etc"));
+        fs::create_dir_all(upper.join("ha.d"))?;
+        fs::create_dir_all(&work)?;
+        let _ = namespace::overlay_mount(&[etc], &upper, &work, etc);
+    }
     over(&files.log(), "/var/log")?;
     over(&files.ha_d(), "/etc/ha.d")?;
     over(&files.state(), "/var/lib/heartbeat")?;
