@@ -427,28 +427,53 @@ fn the_protection_is_switched_on_and_off_without_an_outage(mode: Mode) {
     assert_undisturbed(&c, &before);
 }
 
+/// Cuts off node a and runs `reload` there, which must not lead to two writers. On a slow machine, b is already dead
+/// and the reload is refused, so this is repeated until a has recorded `evidence`.
+fn reload_after_a_cut(test: &str, mode: Mode, edit: &str, reload: impl Fn(u32) -> String, evidence: &str) {
+    let mut logs = String::new();
+    for attempt in 0..5 {
+        let Some(c) = started(&format!("{test}-{attempt}"), mode, &["a", "b"]) else {
+            return;
+        };
+        let script = reload(c.processes("a", "core process")[0]);
+        c.shell("a", edit).good("edit");
+        c.lab.cut_node("a").expect("cut");
+        c.shell("a", &script);
+        assert_turns(&c, &["a", "b"]);
+        // A reset can lose the end of the log, but its reason is saved in the state directory.
+        let state = std::fs::read_dir(c.lab.files("a").state()).expect("a directory");
+        let files = state.flatten().map(|entry| entry.path()).filter(|path| path.is_file());
+        let mut texts = files.filter_map(|path| std::fs::read_to_string(path).ok());
+        if c.log("a").contains(evidence) || texts.any(|text| text.contains(evidence)) {
+            return;
+        }
+        logs = c.lab.logs();
+    }
+    panic!("no attempt reached \"{evidence}\"\n{logs}");
+}
+
+const RELOAD_ACCEPTED: &str = "reload: the files have changed";
+
 fn a_reload_just_after_a_cut_does_not_end_the_protection(mode: Mode) {
-    let Some(c) = started("reload-cut", mode, &["a", "b"]) else {
-        return;
-    };
-    c.shell("a", "sed -i 's/^witness/#&/' $HA_DIR/ha.cf").good("edit");
-    c.lab.cut_node("a").expect("cut");
-    // On a slow machine, b is already dead and the reload is refused.
-    c.reload("a");
-    assert_turns(&c, &["a", "b"]);
+    let edit = "sed -i 's/^witness/#&/' $HA_DIR/ha.cf";
+    reload_after_a_cut("reload-cut", mode, edit, |_| "heartbeat -r".into(), RELOAD_ACCEPTED);
 }
 
 #[test]
 fn a_new_core_does_not_apply_a_reload_that_the_peer_has_not_heard_of() {
-    let Some(c) = started("reload-core", Mode::Haresources, &["a", "b"]) else {
-        return;
+    // The command only sends a signal, so the core is killed after the master has logged its decision.
+    let reload = |core| {
+        format!(
+            "heartbeat -r || exit
+            until grep -q -e '{RELOAD_ACCEPTED}' -e 'keeping the running' /var/log/ha-log; do sleep 0.01; done
+            kill -9 {core}"
+        )
     };
-    let core = c.processes("a", "core process")[0];
-    c.shell("a", "sed -i s/1/2/ $HA_DIR/witness.key").good("edit");
-    c.lab.cut_node("a").expect("cut");
-    // On a slow machine, b is already dead and the reload is refused.
-    c.shell("a", &format!("heartbeat -r; kill -9 {core}"));
-    assert_turns(&c, &["a", "b"]);
+    let (edit, evidence) = (
+        "sed -i s/1/2/ $HA_DIR/witness.key",
+        "died during a change of the quorum settings",
+    );
+    reload_after_a_cut("reload-core", Mode::Haresources, edit, reload, evidence);
 }
 
 #[test]
