@@ -56,6 +56,33 @@ impl Tree {
         Self(scratch(name))
     }
 
+    /// A tree with a default installation. install.sh takes seconds, so it runs once and its result is copied.
+    fn installed(name: &str) -> Self {
+        static ORIGINAL: OnceLock<Tree> = OnceLock::new();
+        let original = ORIGINAL.get_or_init(|| {
+            let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("installed");
+            let _ = std::fs::remove_dir_all(&directory);
+            std::fs::create_dir_all(&directory).unwrap();
+            let original = Self(directory);
+            original.install();
+            original
+        });
+        let tree = Self::new(name);
+        let copied = Command::new("cp").arg("-aT").args([&original.0, &tree.0]).status();
+        assert!(copied.unwrap().success());
+        tree
+    }
+
+    /// A copy of the installed init script that reads its settings from this tree instead of the machine's /etc.
+    fn init_script(&self) -> PathBuf {
+        let mut text = self.text("/etc/init.d/heartbeat");
+        for file in ["/etc/default/heartbeat", "/etc/sysconfig/heartbeat"] {
+            text = text.replace(file, self.path(file).to_str().unwrap());
+        }
+        self.write("/heartbeat", &text);
+        self.path("/heartbeat")
+    }
+
     fn path(&self, inside: &str) -> PathBuf {
         self.0.join(inside.trim_start_matches('/'))
     }
@@ -155,8 +182,7 @@ fn mode(path: &Path) -> u32 {
 
 #[test]
 fn s2_01_one_command_installs_everything_a_site_needs() {
-    let tree = Tree::new("s2-01");
-    tree.install();
+    let tree = Tree::installed("s2-01");
     for name in default_programs() {
         let path = tree.path(&format!("/usr/lib/heartbeat/{name}"));
         assert_eq!(mode(&path), 0o755, "{name}");
@@ -240,9 +266,8 @@ fn s2_01_one_command_installs_everything_a_site_needs() {
 }
 
 #[test]
-fn every_command_is_there_under_its_name_in_less_than_30_mb() {
-    let tree = Tree::new("names");
-    tree.install();
+fn every_command_is_there_under_its_name_within_the_size_limit() {
+    let tree = Tree::installed("names");
     for name in default_programs() {
         let path = tree.path(&format!("/usr/lib/heartbeat/{name}"));
         let output = Command::new(&path).arg("--help").stdin(Stdio::null()).output().unwrap();
@@ -271,8 +296,9 @@ fn every_command_is_there_under_its_name_in_less_than_30_mb() {
         let meta = path.symlink_metadata().unwrap();
         bytes += if meta.is_file() { meta.len() } else { 0 };
     });
-    // This build has no link-time optimization. tests/package holds the packaged programs to 25 MB.
-    assert!(bytes < 30_000_000, "{bytes}");
+    // The limit is 5 % above the 26.9 MB of this build, which has no link-time optimization. tests/package holds the
+    // packaged programs to 25 MB.
+    assert!(bytes < 28_250_000, "{bytes}");
 }
 
 #[test]
@@ -294,8 +320,7 @@ fn each_file_belongs_to_exactly_one_part() {
         together.extend(tree.files());
     }
     together.sort();
-    let whole = Tree::new("whole");
-    whole.install();
+    let whole = Tree::installed("whole");
     assert_eq!(together, whole.files());
 }
 
@@ -399,8 +424,7 @@ fn a_second_run_changes_nothing_and_keeps_what_the_site_wrote() {
 
 #[test]
 fn an_upgrade_replaces_what_only_we_have_written() {
-    let tree = Tree::new("upgrade");
-    tree.install();
+    let tree = Tree::installed("upgrade");
     // Simulate an older version: a different harc, and a program that is no longer shipped.
     tree.write("/etc/ha.d/harc", "old\n");
     tree.write("/usr/lib/heartbeat/gone", "old\n");
@@ -547,7 +571,7 @@ fn scripts_are_posix_shell() {
 fn init_script(tree: &Tree, shell: &[&str], libdir: &str, verb: &str) -> (i32, String) {
     let output = Command::new(shell[0])
         .args(&shell[1..])
-        .args([tree.path("/etc/init.d/heartbeat").to_str().unwrap(), verb])
+        .args([tree.init_script().to_str().unwrap(), verb])
         .env("HA_DIR", tree.path("/etc/ha.d"))
         .env("HA_RUN", tree.path("/run"))
         .env("HA_VARLIB", tree.path("/var/lib/heartbeat"))
@@ -561,8 +585,7 @@ fn init_script(tree: &Tree, shell: &[&str], libdir: &str, verb: &str) -> (i32, S
 
 #[test]
 fn init_script_without_configuration_or_program() {
-    let tree = Tree::new("init");
-    tree.install();
+    let tree = Tree::installed("init");
     let conf = format!(
         "Heartbeat not configured: {} not found. Heartbeat failure [rc=6]. Failed.\n",
         tree.path("/etc/ha.d/ha.cf").display()
@@ -580,7 +603,7 @@ fn init_script_without_configuration_or_program() {
     let restart = format!("{stopped}{conf}");
     let usage = format!(
         "Usage: {} {{start|stop|status|restart|reload|force-reload|standby}}\n",
-        tree.path("/etc/init.d/heartbeat").display()
+        tree.init_script().display()
     );
     #[rustfmt::skip]
     let table = [
@@ -609,8 +632,7 @@ fn init_script_without_configuration_or_program() {
 
 #[test]
 fn a_restart_with_an_error_in_the_files_stops_nothing() {
-    let tree = Tree::new("init-restart");
-    tree.install();
+    let tree = Tree::installed("init-restart");
     tree.write("/etc/ha.d/ha.cf", "node n1\n");
     let calls = tree.path("/calls");
     for (good, exit, expected) in [(false, 6, "-s -t"), (true, 0, "-s -t -k -s")] {
@@ -632,8 +654,7 @@ fn a_restart_with_an_error_in_the_files_stops_nothing() {
 
 #[test]
 fn init_script_tells_what_is_wrong_with_the_configuration() {
-    let tree = Tree::new("init-bad");
-    tree.install();
+    let tree = Tree::installed("init-bad");
     tree.write("/etc/ha.d/ha.cf", "nodes n1\n");
     tree.write("/etc/ha.d/resource.d/startstop", "not executable: not called\n");
     for shell in shells() {
@@ -658,8 +679,7 @@ fn init_script_tells_what_is_wrong_with_the_configuration() {
 
 #[test]
 fn harc_runs_the_site_script_and_nothing_outside() {
-    let tree = Tree::new("harc");
-    tree.install();
+    let tree = Tree::installed("harc");
     tree.write("/etc/ha.d/rc.d/notes", "not executable\n");
     // Another process writes the script. If this process had it open for writing while another test forked, executing
     // it would fail with "text file busy".
@@ -804,42 +824,31 @@ fn programs_are_found_in_lib64_where_a_distribution_has_it() {
 
 #[test]
 fn the_init_script_reads_a_default_file_that_was_saved_on_windows() {
-    let tree = Tree::new("init-crlf");
-    tree.install();
+    let tree = Tree::installed("init-crlf");
     let lib = tree.path("/usr/lib/heartbeat");
     tree.write(
-        "/default/heartbeat",
+        "/etc/default/heartbeat",
         &format!("# ours\r\nHA_LIBDIR={}\r\n", lib.display()),
     );
-    let mounted = format!(
-        "mount --bind {} /etc/default && exec sh {} status",
-        tree.path("/default").display(),
-        tree.path("/etc/init.d/heartbeat").display()
-    );
-    let output = Command::new("unshare")
-        .args(["-m", "sh", "-c", &mounted])
+    let output = Command::new("sh")
+        .arg(tree.init_script())
+        .arg("status")
+        .env("HA_DIR", tree.path("/etc/ha.d"))
         .env("HA_RUN", tree.path("/run"))
-        .output();
-    match output {
-        Ok(output) if output.status.code() == Some(3) => {
-            assert_eq!(
-                String::from_utf8_lossy(&output.stdout),
-                "heartbeat is stopped. No process\n"
-            );
-        }
-        Ok(output) if String::from_utf8_lossy(&output.stderr).contains("unshare") => {
-            println!("SKIPPED: /etc/default of the init script: no mount namespace of one's own");
-        }
-        other => panic!("{other:?}"),
-    }
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(3), "{output:?}");
+    assert_eq!(
+        String::from_utf8_lossy(&output.stdout),
+        "heartbeat is stopped. No process\n"
+    );
 }
 
 /// dpkg refuses a package that contains another package's file, and does so only after it has stopped the old
 /// heartbeat.
 #[test]
 fn files_that_other_packages_also_ship_are_moved_aside() {
-    let tree = Tree::new("foreign");
-    tree.install();
+    let tree = Tree::installed("foreign");
     let script = std::fs::read_to_string(root().join("init/build-deb.sh")).unwrap();
     for package in [
         "cluster-glue",
