@@ -87,6 +87,10 @@ const LIVE_ONLY: &[Step] = &[
     ("resource disable a --safe --wait=60", &[Prints("resource 'a' is not running"), Runs("a", &[])]),
 ];
 
+/// pcs checks node names against corosync.conf; see hb_crm(7).
+const COROSYNC_CONF: &str = "totem {\nversion: 2\ncluster_name: lab\n}\nnodelist {\n\
+    node {\nname: node1\nnodeid: 1\nring0_addr: node1\n}\nnode {\nname: node2\nnodeid: 2\nring0_addr: node2\n}\n}\n";
+
 /// A running cluster whose first node has pcs installed.
 struct Site {
     crm: Crm,
@@ -103,6 +107,9 @@ impl Site {
         }
         let crm = Crm::started(test, &TWO)?;
         let usr = crm.c.lab.files("node1").root.join("pcs-usr");
+        let corosync = crm.c.lab.files("node1").root.join("pcs-etc/corosync");
+        std::fs::create_dir_all(&corosync).expect("a directory");
+        std::fs::write(corosync.join("corosync.conf"), COROSYNC_CONF).expect("a file");
         let daemons = DAEMONS.map(|(name, _)| name).join(" ");
         // pcs calls the tools by absolute path with an empty environment, so wrappers restore the lab's variables.
         let install = format!(
@@ -120,10 +127,15 @@ impl Site {
         Some(Self { crm, layers })
     }
 
+    /// Runs a script with pcs installed. The build machine's Corosync and Pacemaker files are hidden.
     fn shell(&self, script: &str) -> Said {
+        let (layers, etc) = (&self.layers, self.file("pcs-etc"));
         let script = format!(
-            "set -e; mount -t overlay -o lowerdir={} usr /usr; {script}",
-            self.layers
+            "set -e; mount -t overlay -o lowerdir={layers} usr /usr
+            [ -d /etc/corosync ] || mount -t overlay -o lowerdir={etc}:/etc etc /etc
+            mount --bind {etc}/corosync /etc/corosync
+            for d in /var/lib/pacemaker /var/lib/pcsd; do [ ! -d $d ] || mount -t tmpfs empty $d; done
+            {script}"
         );
         self.crm.c.run("node1", &["unshare", "--mount", "sh", "-c", &script])
     }

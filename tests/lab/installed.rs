@@ -22,6 +22,16 @@ fn stripped(programs: &Path) -> PathBuf {
     to
 }
 
+/// Hides the build machine's settings for the init script from the nodes.
+fn hide_settings(c: &Cluster) {
+    let script = "for f in /etc/default/heartbeat /etc/sysconfig/heartbeat; do
+        [ ! -e $f ] || mount --bind /dev/null $f || exit
+    done";
+    for node in c.lab.plan.cluster() {
+        c.shell(node, script).good("hiding the settings");
+    }
+}
+
 /// Runs the init script of a node.
 fn init(c: &Cluster, node: &str, script: &Path, verb: &str) -> Said {
     c.run(node, &["sh", &script.display().to_string(), verb])
@@ -32,6 +42,7 @@ fn s2_01_a_node_starts_from_what_install_sh_installed() {
     let Some(c) = Setup::default().make("s2-01") else {
         return;
     };
+    hide_settings(&c);
     // Install inside the lab's directory, so that the files are removed with the lab.
     let tree = c.lab.files("hello").root.join("installed");
     std::fs::create_dir_all(&tree).expect("a directory");
@@ -90,6 +101,7 @@ fn s2_05_the_init_script_has_the_verbs_and_exit_codes_of_the_lsb() {
     let Some(c) = Setup::haresources("hello 10.77.0.100 service\n").make("s2-05") else {
         return;
     };
+    hide_settings(&c);
     c.recorder("service");
     let script = source().join("init/heartbeat");
     let run = |verb: &str| init(&c, "hello", &script, verb);
