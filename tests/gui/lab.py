@@ -19,6 +19,15 @@ from selenium.webdriver.common.keys import Keys
 PROGRAMS = Path(os.environ.get("HA_TEST_PROGRAMS", Path(__file__).parents[2] / "target/release")).resolve()
 CLONE_NEWNET = 0x40000000
 HOME = os.open("/proc/self/ns/net", os.O_RDONLY)
+# The labs that are up.
+LABS = []
+
+
+class TimedOut(AssertionError):
+    """A wait expired and nothing else went wrong. tests/run retries such a test once."""
+
+    def __init__(self, what):
+        super().__init__(f"TIMED OUT: {what}")
 
 
 def until(what, condition, seconds=30):
@@ -30,7 +39,11 @@ def until(what, condition, seconds=30):
         if found:
             return found
         if time.monotonic() > end:
-            raise AssertionError(f"not within {seconds} s: {what() if callable(what) else what}")
+            message = f"not within {seconds} s: {what() if callable(what) else what}"
+            shared = [address for lab in LABS for address in lab.shared_addresses()]
+            if shared:
+                raise AssertionError(f"two nodes have {shared}; {message}")
+            raise TimedOut(message)
         time.sleep(min(max((time.monotonic() - start) / 8, 0.05), 0.25))
 
 
@@ -59,6 +72,7 @@ class Lab:
         self.nodes = [f"node{n + 1}" for n in range(nodes)]
         atexit.register(self.down)
         self.hb_lab("up", "-n", str(nodes), *(["--crm"] if crm else []), self.name)
+        LABS.append(self)
         self.root = Path("/run/hb_lab") / self.name
         for node in self.nodes:
             directory = self.root / node / "ha.d"
@@ -110,7 +124,15 @@ class Lab:
     def owners(self, node="node1"):
         return {g["key"]: g["owners"] for g in self.status(node)["groups"]}
 
+    def shared_addresses(self):
+        """The addresses that are on more than one node. A node without power has none."""
+        listings = [self.run(node, "ip", "-o", "address", "show", "scope", "global", check=False) for node in self.nodes]
+        found = [address for text in listings for address in set(re.findall(r" inet6? ([^/ ]+)", text))]
+        return sorted({address for address in found if found.count(address) > 1})
+
     def down(self):
+        if self in LABS:
+            LABS.remove(self)
         self.hb_lab("down", self.name, check=False)
 
 
