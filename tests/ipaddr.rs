@@ -3,6 +3,8 @@
 //! Each test has its own pair of namespaces and leaves nothing behind. `ip` and `ifconfig` set up the link and check
 //! the result, but the programs under test do not use them.
 
+mod wait;
+
 use ha::address::{self, Keeper, Renewal, Spec, Wanted};
 use ha::base::time::{Duration, Instant};
 use ha::base::wire::Mac;
@@ -115,14 +117,11 @@ fn mac(name: &str) -> Mac {
     links().iter().find(|l| l.name == name).and_then(|l| l.mac).expect(name)
 }
 
-fn until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
-    let end = now() + BOUND;
-    loop {
-        if let Some(value) = condition() {
-            return value;
-        }
-        assert!(now() < end, "gave up waiting until {what}");
-        thread::sleep(Duration::from_millis(10));
+#[track_caller]
+fn until<T>(what: &str, condition: impl FnMut() -> Option<T>) -> T {
+    match wait::poll(BOUND, Duration::from_millis(10), condition) {
+        Some(value) => value,
+        None => wait::timed_out(what, BOUND, ""),
     }
 }
 

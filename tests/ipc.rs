@@ -1,6 +1,8 @@
 //! Tests the FIFOs between the daemon and its clients, using real FIFOs in a test directory. The daemon's side runs in
 //! one thread and the clients in others.
 
+mod wait;
+
 use ha::base::ids::ClientId;
 use ha::base::msg::request::{self, field};
 use ha::base::msg::{Message, classic};
@@ -230,12 +232,9 @@ fn answer(server: &mut Server, client: ClientId, message: &Message) {
     }
 }
 
-fn until(what: &str, mut good: impl FnMut() -> bool) {
-    let end = now() + BOUND;
-    while !good() {
-        assert!(now() < end, "waited in vain: {what}");
-        thread::sleep(Duration::from_millis(5));
-    }
+#[track_caller]
+fn until(what: &str, good: impl FnMut() -> bool) {
+    wait::until(what, BOUND, good);
 }
 
 fn please(what: &str) -> Message {

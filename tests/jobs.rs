@@ -1,5 +1,7 @@
 //! Tests with real scripts and processes: what a script receives, how it ends, and that it always ends.
 
+mod wait;
+
 use ha::base::ids::JobId;
 use ha::base::time::{Duration, Instant};
 use ha::conf::ResourceSpec;
@@ -91,6 +93,13 @@ fn wait_for_any(jobs: &Jobs, deadline: Instant) {
     wait(&wants, deadline).unwrap();
 }
 
+#[track_caller]
+fn check_deadline(give_up: Instant, what: &str) {
+    if now() >= give_up {
+        wait::timed_out(what, PATIENCE, "");
+    }
+}
+
 /// Ticks, `ahead` of the real clock, until a script has ended.
 fn next_end(jobs: &mut Jobs, ahead: Duration) -> Ended {
     let give_up = now() + PATIENCE;
@@ -98,7 +107,7 @@ fn next_end(jobs: &mut Jobs, ahead: Duration) -> Ended {
         if let Some(ended) = jobs.tick(now() + ahead).pop() {
             return ended;
         }
-        assert!(now() < give_up, "nothing ended for {PATIENCE:?}");
+        check_deadline(give_up, "a job ends");
         wait_for_any(jobs, give_up);
     }
 }
@@ -107,19 +116,16 @@ fn next_end(jobs: &mut Jobs, ahead: Duration) -> Ended {
 fn until_quiet(jobs: &mut Jobs) {
     let give_up = now() + PATIENCE;
     while !jobs.fds().is_empty() {
-        assert!(now() < give_up, "there is still something to wait for");
+        check_deadline(give_up, "nothing is left to wait for");
         wait_for_any(jobs, give_up);
         assert!(jobs.tick(now()).is_empty());
     }
     assert_eq!((jobs.running(), jobs.deadline()), (0, Instant::NEVER));
 }
 
-fn until(what: &str, mut done: impl FnMut() -> bool) {
-    let give_up = now() + PATIENCE;
-    while !done() {
-        assert!(now() < give_up, "{what}: not within {PATIENCE:?}");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+#[track_caller]
+fn until(what: &str, done: impl FnMut() -> bool) {
+    wait::until(what, PATIENCE, done);
 }
 
 #[test]
@@ -340,7 +346,7 @@ fn concurrent_jobs_are_each_reported_once() {
     let mut codes = Vec::new();
     let give_up = now() + PATIENCE;
     while codes.len() < 40 {
-        assert!(now() < give_up, "only {codes:?}");
+        check_deadline(give_up, &format!("all jobs end, not only {codes:?}"));
         wait_for_any(&jobs, give_up);
         for e in jobs.tick(now()) {
             assert_eq!(e.outcome.exit, Exit::Code(e.job.0 as i32));
@@ -428,7 +434,7 @@ fn next_start(jobs: &mut Jobs) -> Ended {
         if let Some(ended) = jobs.tick(now()).pop() {
             return ended;
         }
-        assert!(now() < give_up, "nothing ended for {PATIENCE:?}");
+        check_deadline(give_up, "a job ends");
         wait_for_any(jobs, jobs.deadline());
     }
 }

@@ -1,5 +1,7 @@
 //! The lab itself: real namespaces, real frames, real processes. Needs root or user namespaces, and `ip`.
 
+mod wait;
+
 use ha::lab::{CLIENT, Config, Inside, Lab, Options, Watcher};
 use std::io::Write;
 use std::net::Ipv4Addr;
@@ -58,8 +60,7 @@ fn serve(lab: &Lab, node: &str) -> Inside {
     let child = lab
         .spawn(node, &[&program, "__serve", "7700", node])
         .expect("hb_lab runs");
-    lab.wait_for("the service listens", BOUND, || reaches(lab, node, node))
-        .expect("it does");
+    wait::until("the service listens", BOUND, || reaches(lab, node, node));
     child
 }
 
@@ -117,8 +118,7 @@ fn what_is_cut_does_not_pass_and_the_rest_does() {
     assert!(!reaches(&lab, "a", "b") && !reaches(&lab, "b", "a"));
     assert!(reaches(&lab, "a", "c") && reaches(&lab, "c", "b") && reaches(&lab, CLIENT, "b"));
     lab.heal().expect("heal");
-    lab.wait_for("a reaches b again", BOUND, || reaches(&lab, "a", "b"))
-        .expect("healed");
+    wait::until("a reaches b again", BOUND, || reaches(&lab, "a", "b"));
     lab.cut_node("c").expect("cut");
     assert!(!reaches(&lab, "a", "c") && !reaches(&lab, CLIENT, "c"));
     assert!(reaches(&lab, "b", "a"));
@@ -132,7 +132,7 @@ fn the_watcher_sees_owners_gaps_and_double_owners() {
     let watcher = lab.watch(VIP).expect("a watcher");
     assert_eq!(watcher.owner(), None);
     address(&lab, "add", "node1");
-    assert!(watcher.wait_for_owner("node1", 0, BOUND));
+    wait::until("node1 answers", BOUND, || watcher.owners() == ["node1"]);
 
     let moved = Watcher::now();
     address(&lab, "del", "node1");
@@ -164,17 +164,16 @@ fn killed_frozen_and_switched_off_nodes() {
         let script = "for p in /proc/[0-9]*; do grep -qs sleep $p/comm && cut -d' ' -f3 $p/stat; done; true";
         run(&lab, "node1", &["sh", "-c", script]).trim().to_owned()
     };
-    lab.wait_for("it sleeps", BOUND, || state() == "S").expect("it does");
+    wait::until("it sleeps", BOUND, || state() == "S");
     lab.freeze("node1").expect("freeze");
-    lab.wait_for("it is stopped", BOUND, || state() == "T").expect("it is");
+    wait::until("it is stopped", BOUND, || state() == "T");
     assert!(lab.ask("status").expect("status").contains("node node1 frozen"));
     lab.thaw("node1").expect("thaw");
-    lab.wait_for("it sleeps again", BOUND, || state() == "S")
-        .expect("it does");
+    wait::until("it sleeps again", BOUND, || state() == "S");
     address(&lab, "add", "node1");
     lab.kill("node1").expect("kill");
     assert!(!sleeper.wait().expect("it ended").success());
-    lab.wait_for("it is gone", BOUND, || state().is_empty()).expect("it is");
+    wait::until("it is gone", BOUND, || state().is_empty());
     let addresses = || run(&lab, "node1", &["ip", "addr"]);
     assert!(
         addresses().contains("10.77.0.100"),
@@ -212,19 +211,16 @@ fn the_serial_line_carries_bytes_until_it_is_cut() {
     let say = |word: &str| run(&lab, "node1", &["sh", "-c", &format!("echo {word} >{}", line("node1"))]);
     lab.cut("node1", "node2").expect("cut");
     say("ethernet-is-cut");
-    lab.wait_for("the line carries", BOUND, || {
+    wait::until("the line carries", BOUND, || {
         lab.log("node2").contains("ethernet-is-cut")
-    })
-    .expect("it does");
+    });
     lab.cut_serial().expect("cut");
     say("lost");
     // The data has reached the switch by now, and the switch reads the serial line before it answers any request.
-    lab.wait_for("the line is empty", BOUND, || lab.ask("status").is_ok())
-        .expect("it is");
+    wait::until("the line is empty", BOUND, || lab.ask("status").is_ok());
     lab.heal().expect("heal");
     say("healed");
-    lab.wait_for("the line carries again", BOUND, || lab.log("node2").contains("healed"))
-        .expect("it does");
+    wait::until("the line carries again", BOUND, || lab.log("node2").contains("healed"));
     assert!(!lab.log("node2").contains("lost"));
 }
 
@@ -294,15 +290,13 @@ fn a_lab_whose_processes_were_killed_leaves_nothing() {
     let switch = ha::sys::namespace::peer_process(std::os::fd::AsFd::as_fd(&socket)).expect("a process");
     drop(socket);
     let sleeps = ["sh", "-c", "grep -qs sleep /proc/[0-9]*/comm"];
-    lab.wait_for("it sleeps", BOUND, || {
+    wait::until("it sleeps", BOUND, || {
         lab.exec("node1", &sleeps).is_ok_and(|o| o.status.success())
-    })
-    .expect("it does");
+    });
     ha::sys::namespace::kill_process(switch);
     // The kernel kills the lab's keeper processes, and with them every process in the nodes.
     assert!(!sleeper.wait().expect("it ended").success());
-    lab.wait_for("the socket is dead", BOUND, || Lab::attach(&name).is_err())
-        .expect("it is");
+    wait::until("the socket is dead", BOUND, || Lab::attach(&name).is_err());
     assert!(lab.plan.directory.exists());
     assert!(command("up").0, "the next one removes what is left");
     assert_eq!(command("down"), (true, format!("lab {name} has been removed\n")));
@@ -400,7 +394,7 @@ fn a_slow_control_client_does_not_interrupt_the_network() {
     let Some(lab) = up(&options("slow-client")) else { return };
     address(&lab, "add", "node1");
     let watcher = lab.watch(VIP).expect("a watcher");
-    assert!(watcher.wait_for_owner("node1", 0, BOUND));
+    wait::until("node1 answers", BOUND, || watcher.owners() == ["node1"]);
     let since = Watcher::now();
     let mut slow = UnixStream::connect(lab.plan.directory.join("control")).expect("the switch listens");
     assert!(watcher.wait_for_owner("node1", since + 500_000, BOUND));

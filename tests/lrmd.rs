@@ -1,6 +1,8 @@
 //! Tests the lrmd process with real agents: Debian's resource-agents if installed, init.d and resource.d scripts, and
 //! agents that hang, flood their output, are missing or are orphaned.
 
+mod wait;
+
 use ha::base::time::Duration;
 use ha::crm::agents::protocol::{Fencing, How};
 use ha::crm::agents::{Finished, Known, LrmOrder, MetaData, Status};
@@ -164,7 +166,9 @@ impl Crmd {
             if let Some(at) = self.events.iter().position(&wanted) {
                 return self.events.remove(at).unwrap();
             }
-            assert!(now() < until, "no {what}; there is {:?}", self.events);
+            if now() >= until {
+                wait::timed_out(what, PATIENCE, &format!("other events: {:?}", self.events));
+            }
             self.events.extend(self.lrm.turn(now()));
             if self.events.is_empty() || !self.events.iter().any(&wanted) {
                 wait(&self.lrm.wants(), self.lrm.deadline().min(until)).unwrap();
@@ -233,12 +237,9 @@ impl Crmd {
     }
 }
 
+#[track_caller]
 fn until(what: &str, condition: impl Fn() -> bool) {
-    let end = now() + PATIENCE;
-    while !condition() {
-        assert!(now() < end, "{what}: it did not come to that");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    wait::until(what, PATIENCE, condition);
 }
 
 /// Prints a notice and returns `None` if the agent is not installed.

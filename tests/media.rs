@@ -1,6 +1,8 @@
 //! Tests the media over real sockets, interfaces and pseudo terminals. The sockets are in network namespaces that the
 //! tests create. This requires root; otherwise the tests print `SKIPPED: reason` on stdout.
 
+mod wait;
+
 use ha::base::time::Duration;
 use ha::conf::{MediumKind, MediumSpec};
 use ha::heartbeat::media::{self, Framer, Packet, Port, Room};
@@ -43,7 +45,11 @@ impl Node {
         let (answer, wait) = mpsc::channel();
         let task = Box::new(move || drop(answer.send(f())));
         self.tasks.as_ref().unwrap().send(task).unwrap();
-        wait.recv_timeout(BOUND).expect("a task of a node ended in time")
+        match wait.recv_timeout(BOUND) {
+            Ok(result) => result,
+            Err(mpsc::RecvTimeoutError::Timeout) => wait::timed_out("a task of a node ends", BOUND, ""),
+            Err(e) => panic!("a task of a node failed: {e}"),
+        }
     }
 
     fn ip(&self, args: &str) {
@@ -59,16 +65,10 @@ impl Node {
     /// The kernel notifies IPv4 and IPv6 of a new carrier shortly after `up`. Packets sent before that are lost.
     fn wait_for_carrier(&self, dev: &str) {
         let args = ["-o", "link", "show", dev].map(str::to_owned);
-        let end = ha::sys::now() + BOUND;
-        self.run(move || {
-            loop {
-                let out = Command::new("ip").args(&args).output().unwrap();
-                if String::from_utf8_lossy(&out.stdout).contains("state UP") {
-                    return;
-                }
-                assert!(ha::sys::now() < end, "the carrier came");
-                thread::sleep(Duration::from_millis(5));
-            }
+        wait::until(&format!("{dev} has a carrier"), BOUND, || {
+            let args = args.clone();
+            let out = self.run(move || Command::new("ip").args(&args).output().unwrap());
+            String::from_utf8_lossy(&out.stdout).contains("state UP")
         });
     }
 
@@ -136,14 +136,10 @@ fn plug(a: &Node, b: &Node) {
 
 /// Retries until the open succeeds, because link-local IPv6 addresses take a second or two to become usable.
 fn open_when_ready(node: &Node, kind: &MediumKind) -> Port {
-    let end = ha::sys::now() + BOUND;
-    loop {
-        match node.open(kind) {
-            Ok(port) => return port,
-            Err(e) if ha::sys::now() > end => panic!("{kind:?}: {e}"),
-            Err(_) => thread::sleep(Duration::from_millis(50)),
-        }
-    }
+    let mut error = String::new();
+    let open = || node.open(kind).inspect_err(|e| error = e.to_string()).ok();
+    wait::poll(BOUND, wait::LONGEST_PAUSE, open)
+        .unwrap_or_else(|| wait::timed_out(&format!("{kind:?} opens"), BOUND, &error))
 }
 
 /// Waits for the next packet; `None` if the medium broke or nothing came within `bound`.
@@ -568,10 +564,7 @@ fn refusals_say_what_is_wrong() {
     );
     drop(other);
     // A child that another test has forked holds a copy of the socket until it execs.
-    let end = ha::sys::now() + BOUND;
-    while let Err(e) = a.open(&bcast()) {
-        assert!(ha::sys::now() < end, "{e}");
-    }
+    wait::until("the port is free", BOUND, || a.open(&bcast()).is_ok());
 }
 
 // Serial lines: the port has the slave of a pseudo terminal, the test its master.
@@ -604,7 +597,9 @@ fn read_until(master: &mut TTYPort, port: &mut Port, mut done: impl FnMut(&[Vec<
     let (mut framer, mut seen, mut buf) = (Framer::default(), Vec::new(), [0; 1000]);
     let end = ha::sys::now() + BOUND;
     while !done(&seen) {
-        assert!(ha::sys::now() < end, "{} messages came", seen.len());
+        if ha::sys::now() >= end {
+            wait::timed_out(&format!("more than {} messages arrive", seen.len()), BOUND, "");
+        }
         port.flush().unwrap();
         if master.bytes_to_read().unwrap() > 0 {
             let n = master.read(&mut buf).unwrap();

@@ -11,8 +11,12 @@ mod crm;
 
 mod attributes;
 mod calls;
+#[path = "../observer.rs"]
+mod observer;
 mod servers;
 mod tools;
+#[path = "../wait.rs"]
+mod wait;
 
 use crm::Crm;
 

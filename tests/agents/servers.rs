@@ -28,10 +28,7 @@ fn survives_its_master(name: &str, needed: &[&str], nodes: &[&'static str], mast
             std::thread::sleep(Duration::from_secs(1));
             holds()
         };
-        crm.c
-            .lab
-            .wait_for(what, BOUND, slowly)
-            .unwrap_or_else(|why| panic!("{why}"));
+        crm.c.wait_within(BOUND, what, slowly);
     };
     let promoted = |on: &str| -> Vec<&str> {
         let places = crm.c.shell(on, "crm_resource -W -r db").out;
@@ -79,7 +76,12 @@ fn survives_its_master(name: &str, needed: &[&str], nodes: &[&'static str], mast
     crm.c.start(old);
     wait("it replicates again", &whole);
     ask(new, &format!("insert {}", acknowledged.fetch_add(1, Ordering::SeqCst))).good("insert");
-    wait("the old master is a copy", &|| has_all(old));
+    // Replication is ordered, so any row that is missing after the last one has arrived is lost.
+    let last = (count() - 1).to_string();
+    wait("the old master has the last row", &|| {
+        ask(old, "rows").out.lines().any(|row| row == last)
+    });
+    assert!(has_all(old), "of {} rows: {:?}", count(), ask(old, "rows"));
     assert!(promoted(new).contains(&new));
     let status = crm.typed(new, "crm_mon -1");
     assert!(!status.contains("Failed"), "{status}\n{}", crm.logs());

@@ -8,6 +8,10 @@ mod cluster;
 #[path = "../lab/crm.rs"]
 #[allow(dead_code, reason = "shared with the lab tests")]
 mod crm;
+#[path = "../observer.rs"]
+mod observer;
+#[path = "../wait.rs"]
+mod wait;
 #[path = "../lab/writers.rs"]
 #[allow(dead_code, reason = "shared with the lab tests")]
 mod writers;

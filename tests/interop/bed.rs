@@ -1,5 +1,7 @@
 //! The test bed: one node with each version, and the checks that scenarios run on them.
 
+use crate::observer::{Observer, Watch};
+use crate::wait;
 use ha::lab::{Config, Inside, Lab, Options, Watcher};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -9,6 +11,9 @@ use std::time::{Duration, Instant};
 
 /// The slowest step of heartbeat 3.0.6 (recovery from a partition) takes about 20 s.
 pub const BOUND: Duration = Duration::from_secs(60);
+
+/// Short, because waits also measure the steps of a scenario.
+const PAUSE: Duration = Duration::from_millis(20);
 
 pub const PRIMARY: &str = "node1";
 pub const SECONDARY: &str = "node2";
@@ -121,8 +126,8 @@ pub fn both_sides(name: &str, setup: &Setup, scenario: impl Fn(&Pair, &mut Rows)
     let side = |result: thread::Result<_>, side: &str| match result {
         Ok(rows) => rows,
         Err(why) => {
-            let text = why.downcast_ref::<String>().cloned();
-            panic!("{name}, ours is the {side}: {}", text.unwrap_or_default());
+            println!("{name} failed with ours as the {side}");
+            std::panic::resume_unwind(why)
         }
     };
     let (first, second) = (side(first, "primary"), side(second, "secondary"));
@@ -209,6 +214,7 @@ pub struct Pair {
     pub theirs: &'static str,
     /// In legacy mode, nodes do not announce which resources they hold.
     legacy: bool,
+    observer: Observer,
 }
 
 impl Pair {
@@ -235,6 +241,7 @@ impl Pair {
             ours,
             theirs,
             legacy,
+            observer: Observer::default(),
         };
         for service in ["web", "mail"] {
             for node in [PRIMARY, SECONDARY] {
@@ -295,13 +302,25 @@ impl Pair {
         self.lab.log(node)
     }
 
-    pub fn watch(&self) -> Watcher {
-        self.lab.watch(VIP).expect("the client watches")
+    pub fn watch(&self) -> Watch {
+        self.observer.watch(&self.lab, VIP)
     }
 
-    /// Fails the test and prints both logs. Errors come first, because long output is truncated.
+    /// Fails the test and prints both logs.
     #[track_caller]
     pub fn failed(&self, what: &str) -> ! {
+        panic!("{what}\n{}", self.details());
+    }
+
+    /// Fails the test after an expired wait. This is a timeout only if nothing else has gone wrong.
+    #[track_caller]
+    fn expired(&self, what: &str, bound: Duration, mut violations: Vec<String>) -> ! {
+        violations.extend(self.observer.violations(&self.lab));
+        wait::expired(what, bound, &violations, &self.details())
+    }
+
+    /// The logs of both nodes. Errors come first, because long output is truncated.
+    fn details(&self) -> String {
         let logs = [PRIMARY, SECONDARY].map(|n| {
             let kind = if n == self.ours { "ours" } else { "theirs" };
             format!(
@@ -311,7 +330,7 @@ impl Pair {
             )
         });
         let logs = logs.concat();
-        panic!("{what}\nerrors: {:?}\n{logs}", complaints(&logs, &[]));
+        format!("errors: {:?}\n{logs}", complaints(&logs, &[]))
     }
 
     /// Polls until the condition holds.
@@ -322,12 +341,8 @@ impl Pair {
 
     #[track_caller]
     pub fn wait_for(&self, bound: Duration, what: &str, mut holds: impl FnMut() -> bool) {
-        let begun = Instant::now();
-        while !holds() {
-            if begun.elapsed() >= bound {
-                self.failed(&format!("{what}: not within {bound:?}"));
-            }
-            thread::sleep(Duration::from_millis(20));
+        if wait::poll(bound, PAUSE, || holds().then_some(())).is_none() {
+            self.expired(what, bound, Vec::new());
         }
     }
 
@@ -372,6 +387,27 @@ impl Pair {
         };
         let wanted = sorted(wanted.to_vec());
         let what = format!("exactly {wanted:?} run");
+        let nodes_of = |all: &[(&'static str, &str)], service: &str| -> Vec<&'static str> {
+            all.iter()
+                .filter(|(_, s)| *s == service)
+                .map(|(node, _)| *node)
+                .collect()
+        };
+        for service in ["web", "mail"] {
+            let find = || {
+                Some(
+                    nodes_of(&self.running(), service)
+                        .into_iter()
+                        .map(str::to_owned)
+                        .collect(),
+                )
+            };
+            let nodes = nodes_of(&wanted, service);
+            if let Err(violations) = self.observer.wait_for_place(service, &nodes, (BOUND, PAUSE), find) {
+                self.expired(&what, BOUND, violations);
+            }
+        }
+        // The first service may have restarted during the wait for the second.
         self.wait(&what, || sorted(self.running()) == wanted);
         let took = begun.elapsed();
         for node in [PRIMARY, SECONDARY].into_iter().filter(|_| !self.legacy) {

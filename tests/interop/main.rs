@@ -17,7 +17,11 @@ mod leaving;
 mod legacy;
 mod media;
 mod moves;
+#[path = "../observer.rs"]
+mod observer;
 mod partition;
 mod replacement;
 mod self_test;
 mod starting;
+#[path = "../wait.rs"]
+mod wait;

@@ -2,6 +2,7 @@
 //! connections when it moves.
 
 use crate::cluster::{BOUND, Cluster, Setup, VIP};
+use crate::observer::Watch;
 use ha::base::wire::Mac;
 use ha::base::wire::advert::Advert;
 use ha::base::wire::arp::{Arp, Operation, gratuitous};
@@ -65,8 +66,8 @@ fn a_removed_address_is_restored_within_50_ms() {
         gaps.push(watcher.longest_gap(since).map_or(0.0, |g| g.millis()));
     }
     println!("removed four times, no node answered for {gaps:?} ms");
-    // A busy machine may be late once, but not every time.
-    assert!(gaps.iter().any(|ms| *ms <= 50.0), "{gaps:?}");
+    // A busy machine may be late once.
+    assert!(gaps.iter().filter(|ms| **ms > 50.0).count() <= 1, "{gaps:?}");
     assert_eq!(c.counter("hello", "addresses_lost"), 4);
     assert_eq!(watcher.timeline().owners(0), ["hello"]);
     assert!(!c.log("web").contains("acquiring it"), "{}", c.log("web"));
@@ -191,7 +192,7 @@ fn clients_hear_of_a_new_hardware_address() {
 }
 
 /// Kills all of hello's processes while its kernel keeps answering. A deadtime of 1500 ms is too short for a lease.
-fn killed(test: &str, more: &str) -> Option<(Cluster, Watcher)> {
+fn killed(test: &str, more: &str) -> Option<(Cluster, Watch)> {
     let setup = Setup {
         more: format!("vip_lease off\n{more}"),
         ..Setup::default()
@@ -350,6 +351,7 @@ fn with_isolated_takeover_on_a_node_that_is_cut_off_takes_over() {
     });
     c.all_active(&NODES);
     c.stable(&NODES);
+    assert_eq!(c.owners("web", "10.77.0.100"), ["hello"]);
 }
 
 /// Creates a service on every node that accepts connections and sends nothing, and a connected client.

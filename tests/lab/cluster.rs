@@ -1,5 +1,7 @@
 //! A lab with heartbeat's configuration files, and the queries that tests run against it.
 
+use crate::observer::{Observer, Watch, wrong_owners};
+use crate::wait;
 use ha::base::json::Json;
 use ha::base::msg::request;
 use ha::ipc::client::{Client, ClientError};
@@ -141,6 +143,9 @@ impl Said {
 #[derive(Debug)]
 pub struct Cluster {
     pub lab: Lab,
+    /// The timeout for waits, initially [`BOUND`].
+    pub bound: Duration,
+    observer: Observer,
 }
 
 impl Cluster {
@@ -155,7 +160,11 @@ impl Cluster {
         options.serial = serial;
         options.ping = ping.to_vec();
         match Lab::up(&options) {
-            Ok(lab) => Some(Self { lab }),
+            Ok(lab) => Some(Self {
+                lab,
+                bound: BOUND,
+                observer: Observer::default(),
+            }),
             Err(e) if e.to_string().contains("namespace") => {
                 skipped(&format!("tests with real nodes: {e}"));
                 None
@@ -190,30 +199,54 @@ impl Cluster {
         assert_eq!(said.code, Some(0), "stop of heartbeat on {node}: {said:?}");
     }
 
-    pub fn watch(&self, address: Ipv4Addr) -> Watcher {
-        self.lab.watch(address).expect("the client watches")
+    pub fn watch(&self, address: Ipv4Addr) -> Watch {
+        self.observer.watch(&self.lab, address)
     }
 
-    /// Polls until the condition holds. On timeout, panics with the logs of all nodes.
+    /// Fails the test after an expired wait, with the logs of all nodes. This is a timeout only if the caller and the
+    /// observer have found no violation.
+    #[track_caller]
+    pub fn expired(&self, what: &str, bound: Duration, mut violations: Vec<String>) -> ! {
+        violations.extend(self.observer.violations(&self.lab));
+        let calls = |n| format!("--- scripts of {n}\n{}\n", self.calls(n).join("\n"));
+        let calls: String = self.lab.plan.cluster().map(calls).collect();
+        wait::expired(what, bound, &violations, &(self.lab.logs() + &calls))
+    }
+
+    /// Polls until the condition holds.
     #[track_caller]
     pub fn wait(&self, what: &str, holds: impl FnMut() -> bool) {
-        if let Err(why) = self.lab.wait_for(what, BOUND, holds) {
-            let calls: String = self
-                .lab
-                .plan
-                .cluster()
-                .map(|n| format!("--- scripts of {n}\n{}\n", self.calls(n).join("\n")))
-                .collect();
-            panic!("{why}{calls}");
+        self.wait_within(self.bound, what, holds);
+    }
+
+    #[track_caller]
+    pub fn wait_within(&self, bound: Duration, what: &str, holds: impl FnMut() -> bool) {
+        if !wait::holds_within(bound, holds) {
+            self.expired(what, bound, Vec::new());
+        }
+    }
+
+    /// Polls until `find` reports that `thing` is on exactly these nodes; see [`Observer::wait_for_place`].
+    #[track_caller]
+    pub fn wait_place(&self, thing: &str, nodes: &[&str], find: impl FnMut() -> Option<Vec<String>>) {
+        let timing = (self.bound, wait::LONGEST_PAUSE);
+        if let Err(violations) = self.observer.wait_for_place(thing, nodes, timing, find) {
+            self.expired(&format!("{thing} is on {nodes:?}"), self.bound, violations);
         }
     }
 
     #[track_caller]
     pub fn wait_owner(&self, watcher: &Watcher, node: &str, since: u64) {
-        self.wait(&format!("{node} alone has the address"), || {
-            let timeline = watcher.timeline();
-            timeline.last().is_some_and(|s| s.to > since && s.owners == [node])
-        });
+        let is_alone = || {
+            watcher
+                .timeline()
+                .last()
+                .is_some_and(|s| s.to > since && s.owners == [node])
+        };
+        if !wait::holds_within(self.bound, is_alone) {
+            let what = format!("{node} alone has the address");
+            self.expired(&what, self.bound, wrong_owners(watcher, node, since));
+        }
     }
 
     /// The JSON of `cl_status status --json`, or `Null` while heartbeat does not answer. Tests poll this, so it asks

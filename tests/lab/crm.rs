@@ -132,9 +132,12 @@ impl Crm {
     /// The nodes on which a primitive is running, as reported by node `on`. Includes all instances of a clone, but no
     /// instance that is still starting.
     pub fn runs(&self, on: &str, rsc: &str) -> Vec<String> {
-        let Some(cib) = self.cib(on) else {
-            return vec!["?".into()];
-        };
+        self.known_runs(on, rsc).unwrap_or_else(|| vec!["?".into()])
+    }
+
+    /// Like `runs`, but `None` while crmd is not responding.
+    fn known_runs(&self, on: &str, rsc: &str) -> Option<Vec<String>> {
+        let cib = self.cib(on)?;
         let mut input = unpack::unpack(&cib, ha::sys::wall());
         let state = history::read(&cib, &mut input);
         let of = |r: ResourceIndex| input.resources[r].plain == rsc && input.primitive(r).is_some();
@@ -148,7 +151,7 @@ impl Crm {
             .collect();
         nodes.sort();
         nodes.dedup();
-        nodes
+        Some(nodes)
     }
 
     /// Waits until exactly these nodes form one partition with one DC.
@@ -177,25 +180,27 @@ impl Crm {
 
     #[track_caller]
     pub fn wait_runs(&self, rsc: &str, on: &[&str]) {
-        self.c.wait(&format!("{rsc} runs on {on:?}"), || {
-            let from = self.nodes.iter().find(|n| self.seen(n).is_some());
-            from.is_some_and(|n| self.runs(n, rsc) == on)
+        self.c.wait_place(&format!("resource {rsc}"), on, || {
+            let from = self.nodes.iter().find(|n| self.seen(n).is_some())?;
+            self.known_runs(from, rsc)
         });
     }
 
     /// Like `wait_runs`, but queries only the node `by`.
     #[track_caller]
     pub fn wait_runs_seen(&self, by: &str, rsc: &str, on: &[&str]) {
-        self.c.wait(&format!("{rsc} runs on {on:?}, as {by} sees it"), || {
-            self.runs(by, rsc) == on
-        });
+        self.c
+            .wait_place(&format!("resource {rsc}"), on, || self.known_runs(by, rsc));
     }
 
     /// Waits until no transition is in progress.
     #[track_caller]
     pub fn wait_idle(&self, node: &str) {
-        let idle = self.access(node).wait_idle(crate::cluster::BOUND);
-        assert!(matches!(idle, Ok(true)), "{node}: {idle:?}\n{}", self.logs());
+        match self.access(node).wait_idle(self.c.bound) {
+            Ok(true) => {}
+            Ok(false) => self.c.expired(&format!("{node} is idle"), self.c.bound, Vec::new()),
+            Err(e) => panic!("{node}: {e:?}\n{}", self.logs()),
+        }
     }
 
     /// Whether the virtual IP is assigned on a node, regardless of what the node reports.
@@ -211,8 +216,8 @@ impl Crm {
 
     #[track_caller]
     pub fn wait_holders(&self, on: &[&str]) {
-        self.c
-            .wait(&format!("{on:?} have the address"), || self.holders() == on);
+        let holders = || Some(self.holders().into_iter().map(str::to_owned).collect());
+        self.c.wait_place("the address", on, holders);
     }
 
     pub fn dc(&self, on: &str) -> Option<String> {

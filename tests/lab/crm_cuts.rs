@@ -114,6 +114,14 @@ fn run_cut(crm: &Crm, cut: &Cut, watcher: &Watcher, time: Duration) -> Row {
             let (done, samples) = (&done, &samples);
             scope.spawn(move || check(crm, node, done, samples));
         }
+        // Stops the sampling threads even if this code panics.
+        struct End<'a>(&'a AtomicBool);
+        impl Drop for End<'_> {
+            fn drop(&mut self) {
+                self.0.store(true, Ordering::Relaxed);
+            }
+        }
+        let _end = End(&done);
         cut.make(crm);
         crm.c.wait(&format!("cut {name}: the partitions"), || cut.is_seen(crm));
         settled = begun.elapsed();
@@ -132,7 +140,6 @@ fn run_cut(crm: &Crm, cut: &Cut, watcher: &Watcher, time: Duration) -> Row {
         crm.wait_partition(&THREE, true);
         crm.c.wait("one node has the address", || crm.holders().len() == 1);
         crm.wait_idle("node1");
-        done.store(true, Ordering::Relaxed);
     });
     let samples = samples.into_inner().expect("no one panicked with it");
     for s in &samples {
@@ -176,6 +183,7 @@ fn s3_every_cut_for_a_minute() {
     let time = Duration::from_secs(number("CRM_CUTS_FOR", 60) as u64);
     let next = AtomicUsize::new(0);
     let rows = Mutex::new(Vec::new());
+    // A timeout leaves the rows unchecked. The additional panic of `scope` prevents a retry from hiding their faults.
     std::thread::scope(|scope| {
         for n in 0..number("CRM_CUTS_AT_ONCE", 3) {
             let (cuts, next, rows) = (&cuts, &next, &rows);

@@ -338,7 +338,10 @@ fn cleanup_at_any_moment_of_starts_stops_and_moves_costs_no_more_than_the_agent_
         loop {
             let runs = running();
             assert!(runs < 2, "{n}: it runs twice\n{}", crm.logs());
-            assert!(begun.elapsed() < BOUND, "{n}: never idle\n{}", crm.logs());
+            if begun.elapsed() >= BOUND {
+                crm.c
+                    .expired(&format!("{n}: the cluster is idle"), BOUND, fence_calls(&crm));
+            }
             match runs {
                 0 => {
                     let since = *down.get_or_insert_with(std::time::Instant::now);
@@ -407,9 +410,9 @@ fn a_dc_that_is_to_be_fenced_is_fenced_by_another_node() {
     };
     let dc = crm.dc("node1").expect("there is one");
     let left = others(&dc);
-    crm.c
-        .run(left[0], &["crm", "-F", "node", "fence", &dc])
-        .good("crm node fence");
+    // The power may fail before the command exits. Only a failure on a node that is still on is a refusal.
+    let said = crm.c.shell(&dc, &format!("crm -F node fence {dc} || echo refused"));
+    assert!(!said.out.contains("refused") || is_off(&crm, &dc), "{said:?}");
     crm.c.wait("the DC is off", || is_off(&crm, &dc));
     crm.wait_partition(&left, true);
     let by_another = |n: &&str| crm.c.log(n).contains(&format!("node {dc} was fenced"));

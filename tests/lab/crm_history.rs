@@ -188,52 +188,57 @@ fn every_call_holds_under_changing_faults() {
             .unwrap_or(0x5eed_cafe),
     );
     let (mut faults, mut whole) = (0, Vec::new());
-    std::thread::scope(|scope| {
-        for node in FIVE {
-            let (crm, calls, done) = (&crm, &calls, &done);
-            scope.spawn(move || write(crm, node, calls, done));
-            scope.spawn(move || check(crm, node, calls, done));
-        }
-        // Stops the test's own threads even if this code panics.
-        struct End<'a>(&'a AtomicBool);
-        impl Drop for End<'_> {
-            fn drop(&mut self) {
-                self.0.store(true, Ordering::Relaxed);
+    let run = || {
+        std::thread::scope(|scope| {
+            for node in FIVE {
+                let (crm, calls, done) = (&crm, &calls, &done);
+                scope.spawn(move || write(crm, node, calls, done));
+                scope.spawn(move || check(crm, node, calls, done));
             }
-        }
-        let _end = End(&done);
-        let until = Instant::now() + Duration::from_secs(seconds());
-        let mut hurt = BTreeMap::new();
-        while Instant::now() < until {
-            for _ in 0..=random.below(3) {
-                harm(&crm, &mut random, &mut hurt);
-                faults += 1;
-                std::thread::sleep(Duration::from_millis(300 + random.below(3000)));
+            // Stops the test's own threads even if this code panics.
+            struct End<'a>(&'a AtomicBool);
+            impl Drop for End<'_> {
+                fn drop(&mut self) {
+                    self.0.store(true, Ordering::Relaxed);
+                }
+            }
+            let _end = End(&done);
+            let until = Instant::now() + Duration::from_secs(seconds());
+            let mut hurt = BTreeMap::new();
+            while Instant::now() < until {
+                for _ in 0..=random.below(3) {
+                    harm(&crm, &mut random, &mut hurt);
+                    faults += 1;
+                    std::thread::sleep(Duration::from_millis(300 + random.below(3000)));
+                }
+                heal(&crm, &mut hurt);
+                let given_up = |n: &&str| crm.c.log(n).matches("too fast; no longer restarting").count() > 0;
+                for node in FIVE.into_iter().filter(given_up) {
+                    drop(crm.c.reload(node));
+                }
+                if random.below(3) == 0 {
+                    let since = Instant::now();
+                    crm.wait_partition(&FIVE, true);
+                    whole.push(since.elapsed().as_millis());
+                }
             }
             heal(&crm, &mut hurt);
-            let given_up = |n: &&str| crm.c.log(n).matches("too fast; no longer restarting").count() > 0;
-            for node in FIVE.into_iter().filter(given_up) {
-                drop(crm.c.reload(node));
-            }
-            if random.below(3) == 0 {
-                let since = Instant::now();
-                crm.wait_partition(&FIVE, true);
-                whole.push(since.elapsed().as_millis());
-            }
+            let since = Instant::now();
+            crm.wait_partition(&FIVE, true);
+            whole.push(since.elapsed().as_millis());
+        });
+        // Restart all nodes, so that only the state on disk survives.
+        for node in FIVE {
+            crm.c.stop(node);
         }
-        heal(&crm, &mut hurt);
-        let since = Instant::now();
+        for node in FIVE {
+            crm.c.start(node);
+        }
         crm.wait_partition(&FIVE, true);
-        whole.push(since.elapsed().as_millis());
-    });
-    // Restart all nodes, so that only the state on disk survives.
-    for node in FIVE {
-        crm.c.stop(node);
-    }
-    for node in FIVE {
-        crm.c.start(node);
-    }
-    crm.wait_partition(&FIVE, true);
+    };
+    // This turns a timeout into a violation, because a retry could hide a lost write.
+    let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(run));
+    assert!(ended.is_ok(), "the test ended before its history was checked");
     let last = read_of(&crm.cib("node1").expect("it is a member"));
     let calls = calls.into_inner().expect("no one panics with it");
     let found = broken(&calls, &last);

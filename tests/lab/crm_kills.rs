@@ -75,11 +75,9 @@ fn missing(cib: &Cib, acknowledged: &Acknowledged) -> Vec<String> {
 
 fn killed(test: &str, kill: fn(&Crm, &str)) {
     let all = kills();
-    std::thread::scope(|scope| {
-        for first in (0..all).step_by(usize::try_from(KILLS_OF_ONE).expect("a small number")) {
-            let count = KILLS_OF_ONE.min(all - first);
-            scope.spawn(move || killed_in_one(&format!("{test}-{first}"), first, count, kill));
-        }
+    let firsts = (0..all).step_by(usize::try_from(KILLS_OF_ONE).expect("a small number"));
+    crate::wait::in_parallel(firsts, |first| {
+        killed_in_one(&format!("{test}-{first}"), first, KILLS_OF_ONE.min(all - first), kill);
     });
 }
 
@@ -268,9 +266,11 @@ fn no_acknowledged_change_is_lost_while_disks_fill_and_fail() {
     }
     let (mut seed, mut faults, mut kills) = (0x9e37_79b9_7f4a_7c15, 0, 0);
     let begun = Instant::now();
-    let wanted = changes_on_bad_disks();
+    let (wanted, bound) = (changes_on_bad_disks(), Duration::from_secs(900));
     while count() < wanted || faults + kills < wanted / 10 {
-        assert!(begun.elapsed() < Duration::from_secs(900), "too slow\n{}", crm.logs());
+        if begun.elapsed() >= bound {
+            crm.c.expired("all changes are made", bound, Vec::new());
+        }
         let one = [THREE[usize::try_from(random(&mut seed) % 3).expect("small")]];
         let (on, what): (&[&str], _) = match random(&mut seed) % 7 {
             0 | 1 => (&one, "dd if=/dev/zero of=$HA_VARLIB/crm/fill bs=4k 2>/dev/null"),

@@ -43,10 +43,7 @@ fn runs_once(c: &Cluster, service: &str, key: &str, turns_before: usize) {
 }
 
 fn both_orders(test: impl Fn([&'static str; 2]) + Sync) {
-    std::thread::scope(|scope| {
-        scope.spawn(|| test(["hello", "web"]));
-        test(["web", "hello"]);
-    });
+    crate::wait::in_parallel([["hello", "web"], ["web", "hello"]], test);
 }
 
 #[test]

@@ -34,15 +34,17 @@ fn change(c: &Cluster, node: &str, old: &str, new: &str) {
 
 pub fn must_say(c: &Cluster, what: &str, node: &str, words: &str) {
     let mut seen = String::new();
-    let found = c.lab.wait_for("the cause", crate::cluster::BOUND, || {
+    let found = crate::wait::holds_within(c.bound, || {
         seen = c.shell(node, "cl_status status 2>&1 | head -n 3").out;
         seen.contains(words)
     });
-    assert!(
-        found.is_ok(),
-        "{what}: {node} does not say \"{words}\":\n{seen}\n{}",
-        c.log(node)
-    );
+    if !found {
+        c.expired(
+            &format!("{what}: {node} says \"{words}\" instead of:\n{seen}"),
+            c.bound,
+            Vec::new(),
+        );
+    }
 }
 
 fn check_errors(test: &str, errors: &[UserError]) {

@@ -1,6 +1,7 @@
 //! S2.13: the node that reaches more ping nodes runs the resources.
 
 use crate::cluster::{Cluster, Setup, VIP};
+use crate::observer::Watch;
 use ha::lab::Watcher;
 use ha::sys::process;
 use std::time::Duration;
@@ -12,7 +13,7 @@ const OTHER: &str = "10.77.0.251";
 /// Twice ipfail's delay before it moves resources.
 const LONG: Duration = Duration::from_secs(3);
 
-fn cluster(test: &str, auto_failback: &'static str) -> Option<(Cluster, Watcher)> {
+fn cluster(test: &str, auto_failback: &'static str) -> Option<(Cluster, Watch)> {
     // An unprivileged user namespace has only one user.
     let (user, auth) = match process::is_root() {
         true => ("hacluster", ""),

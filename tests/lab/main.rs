@@ -2,8 +2,9 @@
 //! step that a test runs.
 //!
 //! Every test creates its own lab and removes it. Tests do not wait for fixed times. They poll until a condition holds,
-//! and fail with the logs of all nodes if it does not hold within [`cluster::BOUND`]. If the machine does not allow
-//! namespaces, the tests print `SKIPPED: reason` and pass.
+//! and fail with the logs of all nodes if it does not hold within [`cluster::BOUND`]. [`observer`] then decides whether
+//! that is a timeout or a violation. If the machine does not allow namespaces, the tests print `SKIPPED: reason` and
+//! pass.
 
 mod address;
 mod bad_input;
@@ -51,6 +52,8 @@ mod media;
 mod monitor;
 mod moves;
 mod nodes;
+#[path = "../observer.rs"]
+mod observer;
 mod old_machines;
 mod old_sites;
 mod oracle;
@@ -83,7 +86,10 @@ mod storms;
 mod strangers;
 mod succession;
 mod talk;
+mod timeouts;
 mod true_status;
+#[path = "../wait.rs"]
+mod wait;
 mod watchdog;
 mod watching;
 mod witness;

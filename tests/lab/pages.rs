@@ -3,7 +3,6 @@
 use crate::cluster::{BOUND, Cluster, Said, Setup, VIP, skipped};
 use crate::crm::{Crm, THREE};
 use std::path::Path;
-use std::time::Instant;
 
 const NODE: &str = "node1";
 
@@ -95,21 +94,23 @@ fn fits(shown: &[String], got: &[String]) -> bool {
 
 /// Runs a step. A status command is repeated until the cluster has settled, as a reader would repeat it.
 fn type_it(c: &Cluster, step: &Step) {
-    let begun = Instant::now();
-    let checks = step.command.ends_with("status");
     let shown = masked(&step.shown.join("\n"));
-    loop {
-        let said = c.shell(NODE, &format!("exec 2>&1\n{}", step.command)).out;
-        if fits(&shown, &masked(&said)) {
-            return;
-        }
-        assert!(
-            checks && begun.elapsed() < BOUND,
-            "# {}\n--- the page shows\n{}\n--- it prints\n{said}",
-            step.command,
-            step.shown.join("\n")
-        );
+    let mut said = String::new();
+    let mut prints_it = || {
+        said = c.shell(NODE, &format!("exec 2>&1\n{}", step.command)).out;
+        fits(&shown, &masked(&said))
+    };
+    let repeats = step.command.ends_with("status");
+    if prints_it() || repeats && crate::wait::holds_within(BOUND, prints_it) {
+        return;
     }
+    let what = format!(
+        "# {}\n--- the page shows\n{}\n--- it prints\n{said}",
+        step.command,
+        step.shown.join("\n")
+    );
+    assert!(repeats, "{what}");
+    c.expired(&what, BOUND, Vec::new());
 }
 
 #[test]

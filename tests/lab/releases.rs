@@ -63,8 +63,8 @@ fn wait_holder(c: &Cluster, address: Ipv4Addr, holder: &str) {
             .out
             .contains(&format!(" {address}/"))
     };
-    c.wait(&format!("only {holder} has {address}"), || {
-        TWO.iter().filter(has).eq([&holder])
+    c.wait_place(&address.to_string(), &[holder], || {
+        Some(TWO.iter().filter(has).map(|node| (*node).to_owned()).collect())
     });
 }
 

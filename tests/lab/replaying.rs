@@ -1,6 +1,7 @@
 //! Captured traffic is replayed to real nodes. The only effect is on the counters.
 
 use crate::cluster::{Cluster, Setup, VIP, skipped};
+use crate::observer::Watch;
 use crate::packets::clients_socket;
 use ha::lab::Watcher;
 use ha::sys::process;
@@ -83,7 +84,7 @@ struct Stage {
     c: Cluster,
     socket: UdpSocket,
     tape: Vec<Vec<u8>>,
-    watcher: Watcher,
+    watcher: Watch,
 }
 
 impl Stage {

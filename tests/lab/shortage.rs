@@ -173,7 +173,7 @@ fn never_twice(workers: [usize; 2], scenario: impl FnOnce(&Mutex<String>)) {
     let over = AtomicBool::new(false);
     let twice = Mutex::new(Vec::new());
     let what = Mutex::new(String::new());
-    thread::scope(|scope| {
+    let result = thread::scope(|scope| {
         scope.spawn(|| {
             while !over.load(Ordering::Relaxed) {
                 if is_alive(one) && is_alive(other) && is_alive(one) {
@@ -184,12 +184,12 @@ fn never_twice(workers: [usize; 2], scenario: impl FnOnce(&Mutex<String>)) {
         });
         let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| scenario(&what)));
         over.store(true, Ordering::Relaxed);
-        if let Err(why) = result {
-            std::panic::resume_unwind(why);
-        }
+        result
     });
+    // This comes first, so that a timeout in the scenario does not hide it.
     let twice = twice.into_inner().unwrap();
     assert!(twice.is_empty(), "two workers ran simultaneously: {twice:?}");
+    result.unwrap_or_else(|why| std::panic::resume_unwind(why));
 }
 
 /// The number of moves, and their seeded generator.
@@ -271,8 +271,8 @@ fn a_node_short_of_processes_memory_or_descriptors_releases_no_running_resource(
 
 /// Waits until one node has the group and its worker is the only one.
 fn settled(c: &Cluster, what: &str) {
-    let until = Instant::now() + BOUND * 2;
-    loop {
+    let mut seen = String::new();
+    let is_settled = || {
         let alive = [is_alive(0), is_alive(1)];
         let here = NODES.map(|n| {
             let status = c.status(n);
@@ -284,7 +284,7 @@ fn settled(c: &Cluster, what: &str) {
         });
         let holds = here.each_ref().map(|h| h.as_deref() == Some("running"));
         if holds == alive && alive[0] != alive[1] {
-            return;
+            return true;
         }
         // The status is older than the process check, so only a group that has definitely been released counts.
         for (i, node) in NODES.iter().enumerate() {
@@ -295,13 +295,11 @@ fn settled(c: &Cluster, what: &str) {
                 c.log(node)
             );
         }
-        assert!(
-            Instant::now() < until,
-            "{what}: alive {alive:?}, the group is {here:?}\n{}\n{}",
-            c.log(NODES[0]),
-            c.log(NODES[1])
-        );
-        thread::sleep(Duration::from_millis(50));
+        seen = format!("alive {alive:?}, the group is {here:?}");
+        false
+    };
+    if !crate::wait::holds_within(BOUND * 2, is_settled) {
+        c.expired(&format!("{what}: the group settles ({seen})"), BOUND * 2, Vec::new());
     }
 }
 

@@ -1,6 +1,7 @@
 //! Full, read-only and hanging disks stop neither heartbeats nor takeovers in either direction.
 
 use crate::cluster::{Cluster, Setup, VIP, skipped};
+use crate::observer::Watch;
 use ha::lab::Watcher;
 use ha::sys::process;
 use std::path::Path;
@@ -14,7 +15,7 @@ fn made(test: &str) -> Option<Cluster> {
     Setup::default().make(test)
 }
 
-fn start(c: &Cluster) -> Watcher {
+fn start(c: &Cluster) -> Watch {
     for node in ["hello", "web"] {
         c.start(node);
     }

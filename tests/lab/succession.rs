@@ -3,6 +3,7 @@
 //! another script of its group.
 
 use crate::cluster::{Cluster, Setup, VIP};
+use crate::observer::Watch;
 use ha::base::json::Json;
 use ha::lab::Watcher;
 use std::cell::Cell;
@@ -57,7 +58,7 @@ pass end
 
 struct Matrix {
     c: Cluster,
-    watcher: Watcher,
+    watcher: Watch,
     /// The number of hello's heartbeats that web had counted as late before a process was killed.
     late: Cell<u64>,
 }

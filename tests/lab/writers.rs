@@ -1,5 +1,5 @@
-//! A service that appends its node's name and the time to a file that all nodes share. The file shows where the service
-//! really ran, whatever heartbeat reports.
+//! A service that appends its node's name, the time and an instance ID to a file that all nodes share. The file shows
+//! where the service really ran, whatever heartbeat reports.
 
 use crate::cluster::Cluster;
 use std::path::PathBuf;
@@ -28,7 +28,7 @@ running() {{ [ -s $pid ] && kill -0 "$(cat $pid)" 2>/dev/null; }}
 case $1 in
 start)
 	running && exit 0
-	setsid sh -c 'while :; do echo {node} $(date +%s%3N) >>{file}; sleep 0.1; done' </dev/null >/dev/null 2>&1 &
+	setsid sh -c 'id=$(date +%s%N); while :; do echo {node} $(date +%s%3N) $id >>{file}; sleep 0.1; done' </dev/null >/dev/null 2>&1 &
 	echo $! >$pid ;;
 stop)
 	if running; then sleep {stop}; kill -9 "$(cat $pid)"; fi
@@ -47,8 +47,8 @@ esac
     pub fn writes(&self, service: &str) -> Vec<(String, u64)> {
         let text = std::fs::read_to_string(self.shared_file(service)).unwrap_or_default();
         let line = |line: &str| {
-            line.split_once(' ')
-                .and_then(|(node, at)| Some((node.to_owned(), at.parse().ok()?)))
+            let mut fields = line.split(' ');
+            Some((fields.next()?.to_owned(), fields.next()?.parse().ok()?))
         };
         text.lines().filter_map(line).collect()
     }
@@ -64,11 +64,11 @@ esac
     #[track_caller]
     pub fn wait_writers(&self, service: &str, nodes: &[&str]) {
         let begun = ha::sys::clock::wall_millis();
-        self.wait(&format!("{service} is running on {nodes:?}"), || {
+        self.wait_place(&format!("writer {service}"), nodes, || {
             let since = ha::sys::clock::wall_millis() - RECENT;
             let recent = self.writes(service).into_iter().filter(|(_, at)| *at >= since);
             let writers: std::collections::BTreeSet<String> = recent.map(|(node, _)| node).collect();
-            since >= begun && writers.iter().eq(nodes)
+            (since >= begun).then(|| Vec::from_iter(writers))
         });
     }
 }

@@ -4,9 +4,10 @@
 use crate::cpio::Archive;
 use crate::guest::{Answer, Guest};
 use crate::image::{add_program, image, in_order, libraries_with};
+use crate::wait;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Each scheduler is a separate module.
 const MODULES: [&str; 8] = [
@@ -171,11 +172,7 @@ impl Machine {
 
     #[track_caller]
     fn until(&mut self, what: &str, shell: &str) {
-        let until = Instant::now() + BOUND;
-        while self.run(shell).code != 0 {
-            assert!(Instant::now() < until, "{what}: not within {BOUND:?}");
-            std::thread::sleep(Duration::from_millis(300));
-        }
+        wait::until(what, BOUND, || self.run(shell).code == 0);
     }
 
     fn serve(&mut self, n: u32) {

@@ -1,12 +1,13 @@
 //! One virtual machine: QEMU, its command shell, its cables and its power switch.
 
 use crate::image::{Image, image};
+use crate::wait;
 use std::fs;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A boot takes 4 to 16 s on two cores without hardware acceleration, and longer on a busy host.
 const BOOT: Duration = Duration::from_secs(120);
@@ -128,13 +129,8 @@ impl Guest {
             .stdout(log.try_clone()?)
             .stderr(log)
             .spawn()?;
-        let until = Instant::now() + BOOT;
-        let orders = loop {
-            match UnixStream::connect(&orders) {
-                Ok(stream) => break stream,
-                Err(e) if Instant::now() > until => return Err(e),
-                Err(_) => std::thread::sleep(Duration::from_millis(20)),
-            }
+        let Some(orders) = wait::poll(BOOT, wait::LONGEST_PAUSE, || UnixStream::connect(&orders).ok()) else {
+            wait::timed_out(&format!("QEMU listens on {orders}"), BOOT, "");
         };
         let orders = BufReader::new(orders);
         Ok(Self {
@@ -150,9 +146,13 @@ impl Guest {
     pub fn ready(&mut self) -> io::Result<()> {
         self.orders.get_ref().set_read_timeout(Some(BOOT))?;
         let mut line = String::new();
-        self.orders
-            .read_line(&mut line)
-            .map_err(|e| io::Error::other(format!("{e}\n{}", self.console())))?;
+        match self.orders.read_line(&mut line) {
+            Ok(_) => {}
+            Err(e) if e.kind() == io::ErrorKind::WouldBlock => {
+                wait::timed_out(&format!("node{} boots", self.number), BOOT, &self.console())
+            }
+            Err(e) => return Err(io::Error::other(format!("{e}\n{}", self.console()))),
+        }
         match line.trim() {
             "ready" => Ok(()),
             other => Err(io::Error::other(format!(
@@ -244,10 +244,7 @@ impl Guest {
     }
 
     fn end(&mut self) {
-        let until = Instant::now() + Duration::from_secs(5);
-        while !self.is_off() && Instant::now() < until {
-            std::thread::sleep(Duration::from_millis(10));
-        }
+        wait::holds_within(Duration::from_secs(5), || self.is_off());
         let _ = self.qemu.kill();
         let _ = self.qemu.wait();
     }

@@ -2,14 +2,18 @@
 
 use crate::guest::{Answer, Cable, Guest};
 use crate::image::image;
+use crate::wait;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The timeout of every wait. Emulated machines are slow, and the host may be busy.
 pub const BOUND: Duration = Duration::from_secs(180);
 /// The timeout of one command.
 const SECONDS: u32 = 180;
+
+const HAS_ADDRESS: &str = "ip -4 addr | grep -q 10.77.0.100";
+const IS_PRIMARY: &str = "grep -q ro:Primary /proc/drbd";
 
 /// Only one pair of machines runs at a time, because they share two CPUs.
 static TURN: Mutex<()> = Mutex::new(());
@@ -112,10 +116,8 @@ impl Lab {
 
     /// Waits until a machine has powered itself off. A reset has the same effect here.
     pub fn until_off(&mut self, n: usize) {
-        let until = Instant::now() + BOUND;
-        while !self.guest(n).is_off() {
-            assert!(Instant::now() < until, "node{n}: still on\n{}", self.state());
-            std::thread::sleep(Duration::from_millis(100));
+        if !wait::holds_within(BOUND, || self.guest(n).is_off()) {
+            self.expired(&format!("node{n} is off"), Vec::new());
         }
         self.guests[n - 1] = None;
     }
@@ -141,31 +143,44 @@ impl Lab {
 
     /// Waits until a shell command succeeds.
     pub fn until(&mut self, n: usize, what: &str, shell: &str) {
-        let until = Instant::now() + BOUND;
-        loop {
-            let seconds = u32::try_from((until - Instant::now()).as_secs())
-                .unwrap_or(0)
-                .clamp(1, 20);
-            let order = format!("until {{ {shell}\n}} >/dev/null 2>&1; do sleep 0.5; done");
-            let answer = self
-                .guest(n)
-                .order(&order, seconds)
-                .unwrap_or_else(|e| panic!("node{n}: {what}: {e}"));
-            if answer.code == 0 {
-                return;
-            }
-            if Instant::now() + Duration::from_secs(1) >= until {
-                panic!("node{n}: {what}: not within {BOUND:?}\n{}", self.state());
+        if !self.succeeds(n, what, shell) {
+            self.expired(&format!("node{n}: {what}"), Vec::new());
+        }
+    }
+
+    /// Whether a shell command succeeds within [`BOUND`].
+    fn succeeds(&mut self, n: usize, what: &str, shell: &str) -> bool {
+        let order = format!("until {{ {shell}\n}} >/dev/null 2>&1; do sleep 0.5; done");
+        wait::holds_within(BOUND, || {
+            let answer = self.guest(n).order(&order, 20);
+            answer.unwrap_or_else(|e| panic!("node{n}: {what}: {e}")).code == 0
+        })
+    }
+
+    /// The running machines on which a shell command succeeds. A machine that does not answer is included.
+    fn machines_where(&mut self, shell: &str) -> Vec<usize> {
+        let holds = |guest: &mut Guest| !guest.is_off() && guest.order(shell, 20).map_or(true, |a| a.code == 0);
+        let guests = self.guests.iter_mut().flatten();
+        guests
+            .filter_map(|guest| holds(guest).then_some(guest.number))
+            .collect()
+    }
+
+    /// Fails the test after an expired wait. This is a timeout only if there is no sign of a split brain.
+    fn expired(&mut self, what: &str, mut violations: Vec<String>) -> ! {
+        for (check, most) in [(HAS_ADDRESS, 1), (IS_PRIMARY, 1), ("dmesg | grep -qi split-brain", 0)] {
+            let machines = self.machines_where(check);
+            if machines.len() > most {
+                violations.push(format!("\"{check}\" succeeds on machines {machines:?}"));
             }
         }
+        wait::expired(what, BOUND, &violations, &self.state())
     }
 
     /// Waits until a shell command succeeds on either machine.
     pub fn until_either(&mut self, what: &str, shell: &str) {
-        let until = Instant::now() + BOUND;
-        while ![1, 2].into_iter().any(|n| self.run(n, shell).code == 0) {
-            assert!(Instant::now() < until, "{what}: not within {BOUND:?}\n{}", self.state());
-            std::thread::sleep(Duration::from_millis(200));
+        if !wait::holds_within(BOUND, || [1, 2].into_iter().any(|n| self.run(n, shell).code == 0)) {
+            self.expired(what, Vec::new());
         }
     }
 
@@ -194,12 +209,20 @@ impl Lab {
 
     /// Waits until a machine has the group: address, device and file system.
     pub fn until_serving(&mut self, n: usize) {
-        self.until(
-            n,
-            "it has the group",
-            "ip -4 addr | grep -q 10.77.0.100 && grep -q ro:Primary /proc/drbd && grep -q ' /mnt ' /proc/mounts && \
-             cl_status rscstatus | grep -qxE 'local|foreign|all'",
+        let what = format!("node{n} has the group");
+        let serves = format!(
+            "{HAS_ADDRESS} && {IS_PRIMARY} && grep -q ' /mnt ' /proc/mounts && \
+             cl_status rscstatus | grep -qxE 'local|foreign|all'"
         );
+        if !self.succeeds(n, &what, &serves) {
+            // The machines are not sampled during the wait, so the time at which the peer acquired it is unknown.
+            let holders = self.machines_where(&format!("{HAS_ADDRESS} || {IS_PRIMARY}"));
+            let wrong = holders.into_iter().filter(|holder| *holder != n);
+            self.expired(
+                &what,
+                wrong.map(|holder| format!("node{holder} has the group")).collect(),
+            );
+        }
     }
 
     /// Creates metadata on both disks and connects them. The disks are empty, so the initial sync is skipped.

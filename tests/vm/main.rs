@@ -14,4 +14,6 @@ mod image;
 mod lab;
 mod media;
 mod split_brain;
+#[path = "../wait.rs"]
+mod wait;
 mod witness;

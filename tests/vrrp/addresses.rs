@@ -1,6 +1,7 @@
 //! The addresses that hb_vrrp adds: their attributes, their leases, and what they must not affect.
 
-use crate::pair::{NODES, Pair, Program, VIP, keepalived};
+use crate::pair::{NODES, Pair, Program, keepalived};
+use crate::wait::in_parallel;
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -99,23 +100,19 @@ fn an_ipv6_lease_does_not_take_the_route_of_the_host_with_it() {
             true,
         ),
     ];
-    std::thread::scope(|s| {
-        for (n, (own, is_first)) in table.into_iter().enumerate() {
-            s.spawn(move || {
-                let Some(pair) = Pair::up(&format!("prefix{n}"), [Program::Ours; 2]) else {
-                    return;
-                };
-                run(&pair, 0, if is_first { own } else { "true" });
-                let mut program = pair.start(0, &instance(1, "eth0", 100, "1", "fe80::50\nfd00::50/64"));
-                pair.owner(0, "fd00::50");
-                run(&pair, 0, if is_first { "true" } else { own });
-                sleep(Duration::from_millis(2500));
-                pair.signal(0, "TERM");
-                program.wait().expect("it ends");
-                let route = run(&pair, 0, "ip -6 route show fd00::/64");
-                assert!(route.contains("expires 86"), "{own}: {route}");
-            });
-        }
+    in_parallel(table.into_iter().enumerate(), |(n, (own, is_first))| {
+        let Some(pair) = Pair::up(&format!("prefix{n}"), [Program::Ours; 2]) else {
+            return;
+        };
+        run(&pair, 0, if is_first { own } else { "true" });
+        let mut program = pair.start(0, &instance(1, "eth0", 100, "1", "fe80::50\nfd00::50/64"));
+        pair.owner(0, "fd00::50");
+        run(&pair, 0, if is_first { "true" } else { own });
+        sleep(Duration::from_millis(2500));
+        pair.signal(0, "TERM");
+        program.wait().expect("it ends");
+        let route = run(&pair, 0, "ip -6 route show fd00::/64");
+        assert!(route.contains("expires 86"), "{own}: {route}");
     });
 }
 
@@ -145,7 +142,7 @@ fn with_short_intervals_a_killed_master_stops_answering_within_an_interval() {
             |priority| instance(1, "eth0", priority, interval, "10.77.0.100/24"),
             "10.77.0.100",
         );
-        let watcher = pair.lab.watch(VIP).expect("the client watches");
+        let watcher = pair.watch();
         let since = ha::lab::Watcher::now();
         pair.lab.kill(NODES[0]).expect("they die");
         pair.owner(1, "10.77.0.100");

@@ -1,6 +1,7 @@
 //! FRR's vrrpd as a peer. It was written independently of keepalived, and always uses a virtual MAC address.
 
 use crate::pair::{KINDS, Kind, NODES, Pair, Program, libraries};
+use crate::wait::in_parallel;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -85,10 +86,7 @@ fn the_address_moves_between_ours_and_frr() {
         Ok(_) => return println!("SKIPPED: VRRP with FRR: it needs root"),
         Err(why) => return println!("SKIPPED: VRRP with FRR: {why}"),
     };
-    std::thread::scope(|s| {
-        for (kind, version) in [(KINDS[2], 2), (KINDS[7], 3), (KINDS[3], 3)] {
-            let packages = &packages;
-            s.spawn(move || story(packages, kind, version));
-        }
+    in_parallel([(KINDS[2], 2), (KINDS[7], 3), (KINDS[3], 3)], |(kind, version)| {
+        story(&packages, kind, version)
     });
 }

@@ -3,6 +3,7 @@
 //! Interface ethN has the addresses 10.N.0.1/24 and fd00:N::1/64. The other end of its cable is called plugN.
 
 use crate::pair::{BOUND, Program, built, keepalived, libraries};
+use crate::wait;
 use ha::sys::namespace::Namespaces;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -157,11 +158,9 @@ impl Host {
     }
 
     #[track_caller]
-    pub fn wait(&self, what: &str, mut holds: impl FnMut() -> bool) {
-        let until = Instant::now() + BOUND;
-        while !holds() {
-            assert!(Instant::now() < until, "timed out: {what}\n{}", self.read("log"));
-            std::thread::sleep(Duration::from_millis(100));
+    pub fn wait(&self, what: &str, holds: impl FnMut() -> bool) {
+        if !wait::holds_within(BOUND, holds) {
+            wait::timed_out(what, BOUND, &self.read("log"));
         }
     }
 }

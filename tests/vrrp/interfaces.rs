@@ -1,6 +1,7 @@
 //! Faults of a master's interface: it is unplugged, set down, flushed, renamed or recreated.
 
 use crate::pair::{KINDS, Kind, Pair, Program};
+use crate::wait::in_parallel;
 
 /// Creates the instance's interface. Unlike a physical one, it can be deleted.
 fn make(node: usize) -> String {
@@ -58,15 +59,11 @@ fn faults_and_repairs(kind: Kind) {
 
 #[test]
 fn the_address_leaves_an_interface_that_fails_and_returns_when_it_is_repaired() {
-    std::thread::scope(|s| {
-        // Authentication is irrelevant here.
-        for kind in KINDS
-            .into_iter()
-            .filter(|k| ["v3", "v6", "quarter", "vmac"].contains(&k.name))
-        {
-            s.spawn(move || faults_and_repairs(kind));
-        }
-    });
+    // Authentication is irrelevant here.
+    let kinds = KINDS
+        .into_iter()
+        .filter(|k| ["v3", "v6", "quarter", "vmac"].contains(&k.name));
+    in_parallel(kinds, faults_and_repairs);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The real program with real sockets, on two lab nodes that each run hb_vrrp or Debian's keepalived.
 
-use crate::pair::{KINDS, Kind, NODES, Pair, Program, VIP, built, keepalived};
+use crate::pair::{KINDS, Kind, NODES, Pair, Program, built, keepalived};
+use crate::wait::in_parallel;
 
 /// The node with the higher priority starts, shuts down cleanly, returns and crashes.
 fn moves(kind: Kind, programs: [Program; 2]) {
@@ -28,11 +29,7 @@ const V_IS_MASTER: &str = r#""name":"V","state":"MASTER""#;
 
 #[test]
 fn the_address_moves_between_two_of_ours() {
-    std::thread::scope(|s| {
-        for kind in KINDS {
-            s.spawn(move || moves(kind, [Program::Ours; 2]));
-        }
-    });
+    in_parallel(KINDS, |kind| moves(kind, [Program::Ours; 2]));
 }
 
 #[test]
@@ -45,18 +42,14 @@ fn the_address_moves_between_ours_and_keepalived() {
         [Program::Ours, Program::Keepalived],
         [Program::Keepalived, Program::Ours],
     ] {
-        std::thread::scope(|s| {
-            for kind in KINDS {
-                s.spawn(move || moves(kind, programs));
-            }
-        });
+        in_parallel(KINDS, |kind| moves(kind, programs));
     }
 }
 
 /// How long both nodes have the address after `end` has killed the first one, in microseconds.
 fn second_owner(name: &str, kind: Kind, end: impl Fn(&Pair)) -> Option<u64> {
     let pair = Pair::up(name, [Program::Ours; 2])?;
-    let watcher = pair.lab.watch(VIP).expect("the client watches");
+    let watcher = pair.watch();
     let _first = pair.start(0, &kind.file(0, ""));
     pair.owner(0, "10.77.0.100");
     let _second = pair.start(1, &kind.file(1, ""));
@@ -371,10 +364,13 @@ fn groups_and_weights_work_beside_keepalived() {
         println!("SKIPPED: VRRP beside keepalived: {why}");
         return;
     }
-    std::thread::scope(|s| {
-        s.spawn(|| groups_and_weights([Program::Ours, Program::Keepalived]));
-        s.spawn(|| groups_and_weights([Program::Keepalived, Program::Ours]));
-    });
+    in_parallel(
+        [
+            [Program::Ours, Program::Keepalived],
+            [Program::Keepalived, Program::Ours],
+        ],
+        groups_and_weights,
+    );
 }
 
 #[test]

@@ -11,9 +11,13 @@ mod host;
 mod interfaces;
 mod keywords;
 mod lab;
+#[path = "../observer.rs"]
+mod observer;
 mod original;
 mod pair;
 mod programs;
 mod rehearsal;
 mod simulator;
 mod vmac;
+#[path = "../wait.rs"]
+mod wait;

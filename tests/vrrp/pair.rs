@@ -1,5 +1,7 @@
 //! Two lab nodes, the programs that can run on them, and the kinds of instance.
 
+use crate::observer::{Observer, Watch};
+use crate::wait;
 use ha::lab::{Inside, Lab, Options};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -20,6 +22,7 @@ pub enum Program {
 pub struct Pair {
     pub lab: Lab,
     programs: [Program; 2],
+    observer: Observer,
 }
 
 /// A kind of instance: its configuration lines and its addresses.
@@ -124,7 +127,11 @@ impl Pair {
         let mut options = Options::new(&format!("vrrp-{name}-{}", std::process::id()));
         options.program = Some(built("hb_lab"));
         match Lab::up(&options) {
-            Ok(lab) => Some(Self { lab, programs }),
+            Ok(lab) => Some(Self {
+                lab,
+                programs,
+                observer: Observer::default(),
+            }),
             Err(e) if e.to_string().contains("namespace") => {
                 println!("SKIPPED: VRRP on real nodes: {e}");
                 None
@@ -173,16 +180,37 @@ impl Pair {
         self.shell(node, "ip -o address").contains(&format!(" {address}/"))
     }
 
+    pub fn watch(&self) -> Watch {
+        self.observer.watch(&self.lab, VIP)
+    }
+
+    /// Fails the test after an expired wait. This is a timeout only if nothing else has gone wrong.
+    #[track_caller]
+    fn expired(&self, what: &str, mut violations: Vec<String>) -> ! {
+        violations.extend(self.observer.violations(&self.lab));
+        wait::expired(what, BOUND, &violations, &self.lab.logs())
+    }
+
     #[track_caller]
     pub fn wait(&self, what: &str, holds: impl FnMut() -> bool) {
-        if let Err(why) = self.lab.wait_for(what, BOUND, holds) {
-            panic!("{why}");
+        if !wait::holds_within(BOUND, holds) {
+            self.expired(what, Vec::new());
         }
     }
 
     #[track_caller]
     pub fn owner(&self, node: usize, address: &str) {
-        let what = format!("{address} is on {} alone", NODES[node]);
-        self.wait(&what, || self.has(node, address) && !self.has(1 - node, address));
+        let holders = || {
+            Some(
+                (0..2)
+                    .filter(|n| self.has(*n, address))
+                    .map(|n| NODES[n].to_owned())
+                    .collect(),
+            )
+        };
+        let timing = (BOUND, wait::LONGEST_PAUSE);
+        if let Err(violations) = self.observer.wait_for_place(address, &[NODES[node]], timing, holders) {
+            self.expired(&format!("{address} is on {} alone", NODES[node]), violations);
+        }
     }
 }

@@ -1,6 +1,8 @@
 //! `hb_lab up --vrrp`, run from the command line.
 
+use crate::observer::Observer;
 use crate::pair::{BOUND, Pair, Program, built};
+use crate::wait;
 use ha::lab::Lab;
 use std::fs;
 use std::path::PathBuf;
@@ -41,8 +43,9 @@ impl Desk {
     fn moves(&self, first: &str, second: &str) {
         let lab = Lab::attach(&self.name).expect("it is up");
         let until = |line: &str, words: &str| {
-            lab.wait_for(words, BOUND, || self.run(line).contains(words))
-                .unwrap_or_else(|why| panic!("{why}"))
+            if !wait::holds_within(BOUND, || self.run(line).contains(words)) {
+                wait::expired(words, BOUND, &Observer::default().violations(&lab), &lab.logs());
+            }
         };
         for node in [first, second] {
             assert_eq!(self.run(&format!("start -l LAB {node}")), "");

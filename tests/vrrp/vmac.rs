@@ -1,6 +1,7 @@
 //! `use_vmac`, as seen by a client and by the administrator.
 
 use crate::pair::{KINDS, Kind, NODES, Pair, Program};
+use crate::wait::in_parallel;
 use ha::lab::CLIENT;
 
 const STATE: &str = "ip -br link; cd /proc/sys/net/ipv4/conf/eth0; cat arp_ignore arp_announce";
@@ -48,9 +49,12 @@ fn story(kind: Kind, address: &str, name: &str, mac: &str) {
 
 #[test]
 fn a_client_sees_one_mac_address_whichever_node_is_master() {
-    std::thread::scope(|s| {
-        s.spawn(|| story(KINDS[7], "10.77.0.100", "vrrp.51", "00:00:5e:00:01:33"));
-        s.spawn(|| story(KINDS[8], "2001:db8::100", "vrrp6.51", "00:00:5e:00:02:33"));
+    let cases = [
+        (KINDS[7], "10.77.0.100", "vrrp.51", "00:00:5e:00:01:33"),
+        (KINDS[8], "2001:db8::100", "vrrp6.51", "00:00:5e:00:02:33"),
+    ];
+    in_parallel(cases, |(kind, address, interface, mac)| {
+        story(kind, address, interface, mac)
     });
 }
 
@@ -120,8 +124,5 @@ fn a_backup_yields_to_the_returning_address_owner() {
         let _owner = pair.start(0, &file(0, "priority 255"));
         pair.owner(0, "10.77.0.1");
     };
-    std::thread::scope(|s| {
-        s.spawn(|| run(KINDS[2]));
-        s.spawn(|| run(KINDS[7]));
-    });
+    in_parallel([KINDS[2], KINDS[7]], run);
 }
