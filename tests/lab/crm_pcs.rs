@@ -118,6 +118,7 @@ impl Site {
                 {{ echo '#!/bin/sh'; export -p | grep ' HA_'; echo "exec $tool \"\$@\""; }} >"sbin/${{tool##*/}}"
             done
             chmod 755 sbin/*
+            for name in passwd group hosts ld.so.cache alternatives; do [ ! -e /etc/$name ] || cp -a /etc/$name ../pcs-etc; done
             for name in {daemons}; do ln -s "$HA_LIBDIR/crmd" lib/pacemaker/$name; done
             ln -s /usr/sbin/fence_dummy "$HA_FENCEDIR""#,
             usr = usr.display()
@@ -127,13 +128,12 @@ impl Site {
         Some(Self { crm, layers })
     }
 
-    /// Runs a script with pcs installed. The build machine's Corosync and Pacemaker files are hidden.
+    /// Runs a script with pcs installed. It sees a minimal /etc, and none of the machine's Pacemaker files.
     fn shell(&self, script: &str) -> Said {
         let (layers, etc) = (&self.layers, self.file("pcs-etc"));
         let script = format!(
             "set -e; mount -t overlay -o lowerdir={layers} usr /usr
-            [ -d /etc/corosync ] || mount -t overlay -o lowerdir={etc}:/etc etc /etc
-            mount --bind {etc}/corosync /etc/corosync
+            mount --bind {etc} /etc
             for d in /var/lib/pacemaker /var/lib/pcsd; do [ ! -d $d ] || mount -t tmpfs empty $d; done
             {script}"
         );
