@@ -36,7 +36,31 @@ pub fn holds_within(bound: Duration, mut holds: impl FnMut() -> bool) -> bool {
 /// Fails the test with a timeout. Tests with several nodes use [`expired`].
 #[track_caller]
 pub fn timed_out(what: &str, bound: Duration, details: &str) -> ! {
+    assert!(
+        !reports_a_crash(details),
+        "VIOLATION: a program crashed\nfound after waiting {bound:?} for: {what}\n{details}"
+    );
     panic!("{MARKER}{what}: not within {bound:?}\n{details}");
+}
+
+/// Whether the logs show a stack overflow, or a death from SIGILL, SIGABRT, SIGBUS or SIGSEGV. No test sends those.
+/// `tests/run` itself detects panics.
+pub fn reports_a_crash(logs: &str) -> bool {
+    let is_fatal = |rest: &str| {
+        let number = rest
+            .trim_start_matches([':', ' '])
+            .split(|c: char| !c.is_ascii_digit())
+            .next();
+        matches!(number, Some("4" | "6" | "7" | "11"))
+    };
+    logs.contains("has overflowed its stack") || logs.split("signal").skip(1).any(is_fatal)
+}
+
+/// Turns a timeout in `test` into a violation. Use it where the check for lost writes comes after the waits.
+#[track_caller]
+pub fn without_retry(test: impl FnOnce()) {
+    let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(test));
+    assert!(ended.is_ok(), "the test failed, and a retry could hide a lost write");
 }
 
 /// Fails the test after an expired wait. This is a timeout only if no violation was observed.

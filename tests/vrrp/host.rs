@@ -33,6 +33,13 @@ until [ "$(ip -o link show up | grep -c 'state UP')" = 6 ]; do sleep 0.2; done
 echo ready
 "#;
 
+/// Prints the signal that killed the daemon, if any did.
+const HOW_IT_ENDED: &str = r#"
+if [ -n "$pid" ] && ! kill -0 $pid 2>/dev/null; then
+    wait $pid; status=$?
+    if [ $status -gt 128 ]; then echo "the daemon was killed by signal $((status - 128))"; fi
+fi"#;
+
 pub struct Host {
     /// unshare(1), and the output of the shell inside it. All processes die when the shell's input is closed.
     shell: Mutex<(Child, BufReader<ChildStdout>)>,
@@ -157,10 +164,15 @@ impl Host {
         std::thread::scope(|s| s.spawn(enter).join().expect("no panic").expect("the namespace"))
     }
 
+    /// The daemon's log, and how the daemon ended.
+    pub fn details(&self) -> String {
+        self.read("log") + &self.shell(HOW_IT_ENDED)
+    }
+
     #[track_caller]
     pub fn wait(&self, what: &str, holds: impl FnMut() -> bool) {
         if !wait::holds_within(BOUND, holds) {
-            wait::timed_out(what, BOUND, &self.read("log"));
+            wait::timed_out(what, BOUND, &self.details());
         }
     }
 }

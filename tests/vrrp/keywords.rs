@@ -1,6 +1,7 @@
 //! Keywords and options whose effects the differential test cannot see.
 
 use crate::host::Host;
+use crate::wait::reports_a_crash;
 use std::net::UdpSocket;
 use std::os::unix::net::UnixDatagram;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -128,6 +129,31 @@ fn a_killed_daemon_leaves_no_accept_filter_for_the_next_one() {
     host.start();
     host.wait("it is master again", || host.has("10.0.0.9"));
     assert!(receives());
+}
+
+#[test]
+fn a_reload_restores_an_accept_filter_that_was_deleted() {
+    let Some(host) = Host::with(&instance(9, "no_accept")) else {
+        return;
+    };
+    let is_filtered = || host.shell("nft list tables").contains("hb_vrrp_accept");
+    host.start();
+    host.wait("it is master", || host.has("10.0.0.9"));
+    assert!(is_filtered());
+    assert_eq!(host.shell("nft flush ruleset; kill -HUP $pid"), "");
+    host.wait("the filter is restored", is_filtered);
+}
+
+#[test]
+fn an_expired_wait_is_a_violation_if_the_daemon_crashed() {
+    let Some(host) = Host::with(&instance(9, "")) else {
+        return;
+    };
+    host.start();
+    host.wait("it is master", || host.has("10.0.0.9"));
+    assert!(!reports_a_crash(&host.details()));
+    host.shell("kill -ABRT $pid");
+    host.wait("the crash is reported", || reports_a_crash(&host.details()));
 }
 
 /// The window is much shorter than a poll, so a thread sends continuously while the address comes and goes.

@@ -74,6 +74,14 @@ impl AcceptFilter {
         self.update(&wanted(machine) | &self.filtered);
     }
 
+    /// Like [`Self::raise`], but also restores tables that another program has deleted.
+    pub fn rewrite(&mut self, machine: &Machine) {
+        let addresses = &wanted(machine) | &self.filtered;
+        if !addresses.is_empty() {
+            self.set(addresses);
+        }
+    }
+
     /// Removes the addresses that no master filters. Call this after they have been withdrawn.
     pub fn lower(&mut self, machine: &Machine) {
         self.update(wanted(machine));

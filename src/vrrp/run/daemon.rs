@@ -553,7 +553,7 @@ impl Daemon {
         let stay: Vec<Address> = old.iter().filter(|a| fixed.contains(a)).cloned().collect();
         self.addresses.fix(&mut Survey::new(&mut self.netlink), &old, &stay);
         let actions = self.machine.reload(ha_sys::now(), loaded.config);
-        self.accept_filter.raise(&self.machine);
+        self.accept_filter.rewrite(&self.machine);
         self.apply(actions);
         self.accept_filter.lower(&self.machine);
         self.addresses.fix(&mut Survey::new(&mut self.netlink), &stay, &fixed);
