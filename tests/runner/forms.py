@@ -54,6 +54,7 @@ def all_forms() -> list[Form]:
     kills = [f"crm_kills::no_acknowledged_change_is_lost_when_{event}"
              for event in ("the_crmd_of_the_dc_is_killed", "the_dc_loses_its_power")]
     history = "crm_history::every_call_holds_under_changing_faults"
+    cleanups = "crm_fencing::cleanup_at_any_moment_of_starts_stops_and_moves_costs_no_more_than_the_agent_takes"
     oracle = [f"oracle::the_status_of_{mode}_agrees_with_a_client" for mode in ("haresources", "the_crm", "vrrp")]
     shortage = ["shortage::a_node_short_of_processes_memory_or_descriptors_releases_no_running_resource",
                 "shortage::a_crm_node_with_a_shortage_releases_no_running_resource"]
@@ -79,6 +80,7 @@ def all_forms() -> list[Form]:
              [Test("lab", test, {"CRM_KILLS": 200}, load=1.0) for test in kills], ("lab",)),
         Form("history", "every crm reply during 30 minutes of faults",
              [Test("lab", history, {"HA_TEST_SEED": 0x5EED_CAFE + n, "CRM_HISTORY": 300}, load=0.8) for n in range(6)], ("lab",)),
+        Form("cleanups", "50 cleanups during starts, stops and moves", [Test("lab", cleanups, {"CRM_CLEANUPS": 50})], ("lab",)),
         Form("oracle", "the status during 68 faults in each mode", random_walks(oracle, range(1, 3), 34), ("lab",)),
         Form("shortage", "50 moves on a node that is short of resources", random_walks(shortage, range(2, 3), 50), ("lab",)),
         Form("scripts", "each resource script monitored for a minute", [Test("lab", scripts, {"HA_TEST_COUNT": 60})], ("lab",)),

@@ -1,9 +1,9 @@
-"""Runs the long forms for `tests/run long`, and records each piece that passes so that a later run can resume."""
+"""Runs the long forms for `tests/run long`, and records the result of each piece so that a later run can resume."""
 
 import argparse
 import os
 import sys
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import report
@@ -40,43 +40,56 @@ def verdict(result: Result) -> str:
     return "passed" if result.clean else "SKIPPED" if result.ok else "FAILED"
 
 
+@dataclass(frozen=True)
+class Record:
+    verdict: str
+    wall: float
+    cpu: float
+
+
 class Records:
-    """The log of each piece, and the wall and CPU time of each piece that has passed, for one state of the source."""
+    """The log and the result of each piece, for one state of the source."""
 
     def __init__(self, directory: Path) -> None:
         directory.mkdir(parents=True, exist_ok=True)
         self.directory = directory
-        # The pieces that did not pass in this run.
-        self.failures: dict[Job, Result] = {}
 
     def log(self, job: Job) -> Path:
         return self.directory / log_name(job)
 
-    def passed(self, job: Job) -> tuple[float, float] | None:
+    def get(self, job: Job) -> Record | None:
         try:
-            wall, cpu = self.log(job).with_suffix(".passed").read_text().split()
-            return float(wall), float(cpu)
+            word, wall, cpu = self.log(job).with_suffix(".result").read_text().split()
+            return Record(word, float(wall), float(cpu))
         except (FileNotFoundError, ValueError):
             return None
 
+    def verdict(self, job: Job) -> str:
+        record = self.get(job)
+        return record.verdict if record else "unfinished"
+
+    def is_due(self, job: Job) -> bool:
+        """A piece that failed is not run again while its log exists, because a rare failure would pass the next time."""
+        word = self.verdict(job)
+        return word != "passed" and not (word == "FAILED" and self.log(job).exists())
+
+    def forget(self, job: Job) -> None:
+        self.log(job).with_suffix(".result").unlink(missing_ok=True)
+
     def add(self, result: Result) -> None:
         print(report.progress_line(result, verdict(result)), flush=True)
-        if result.clean:
-            self.log(result.job).with_suffix(".passed").write_text(f"{result.wall:.1f} {result.cpu:.1f}\n")
-        else:
-            self.failures[result.job] = result
+        self.log(result.job).with_suffix(".result").write_text(f"{verdict(result)} {result.wall:.1f} {result.cpu:.1f}\n")
+        if not result.clean:
             print(*(result.skips if result.ok else report.excerpt(result)[:10]), sep="\n", flush=True)
 
 
 def row(form: Form, jobs: list[Job], records: Records) -> list[str]:
-    passed = [record for job in jobs if (record := records.passed(job))]
-    # A piece that failed matters more than one that was skipped.
-    bad = sorted((records.failures[job] for job in jobs if job in records.failures), key=lambda result: result.ok)
-    times = passed + [(result.wall, result.cpu) for result in bad]
-    outcome = verdict(bad[0]) if bad else "passed" if len(passed) == len(jobs) else "unfinished"
-    wall, cpu = (f"{sum(pair[column] for pair in times):.0f}" for column in (0, 1))
-    log = str(records.log(bad[0].job)) if bad else ""
-    return [form.name, form.description, f"{len(passed)}/{len(jobs)}", outcome, wall, cpu, log]
+    verdicts = [records.verdict(job) for job in jobs]
+    outcome = next(word for word in ("FAILED", "SKIPPED", "unfinished", "passed") if word in verdicts)
+    found = [record for job in jobs if (record := records.get(job))]
+    wall, cpu = f"{sum(record.wall for record in found):.0f}", f"{sum(record.cpu for record in found):.0f}"
+    log = str(records.log(jobs[verdicts.index(outcome)])) if outcome in ("FAILED", "SKIPPED") else ""
+    return [form.name, form.description, f"{verdicts.count('passed')}/{len(jobs)}", outcome, wall, cpu, log]
 
 
 def table(rows: list[list[str]], alignments: str) -> str:
@@ -89,13 +102,15 @@ def run(forms: list[Form], programs: dict[str, Program], directory: Path) -> int
     plan = [(form, [job_of(piece, programs) for piece in form.pieces]) for form in forms]
     pieces = [job for _, jobs in plan for job in jobs]
     records = Records(directory)
-    remaining = [job for job in pieces if not records.passed(job)]
+    remaining = list(filter(records.is_due, pieces))
+    for job in remaining:
+        records.forget(job)
     print(f"pieces to run: {len(remaining)} of {len(pieces)}; logs: {directory}", flush=True)
     queue = Queue(directory, records.add)
     queue.catch_signals()
     try:
         queue.run(remaining)
-        status = 0 if all(map(records.passed, pieces)) else 1
+        status = 0 if all(records.verdict(job) == "passed" for job in pieces) else 1
     except Interrupted as interrupt:
         status = interrupt.exit_status
     heading = ["name", "covers", "pieces", "result", "wall s", "CPU s", "log of the first failing piece"]

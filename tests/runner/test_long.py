@@ -34,11 +34,15 @@ class RunTest(unittest.TestCase):
     def runs(self) -> list[str]:
         return sorted((self.directory / "runs").read_text().split())
 
-    def test_a_second_run_repeats_only_the_pieces_that_did_not_pass(self) -> None:
+    def test_a_second_run_repeats_a_failed_piece_only_if_its_log_was_deleted(self) -> None:
         forms = {"one": ["a_pass", "b_timeout_pass"], "two": ["c_skip_pass"], "three": ["d_vanish_pass"]}
         rows = [["1/2", "FAILED", "b_timeout_pass"], ["0/1", "SKIPPED", "c_skip_pass"], ["0/1", "FAILED", "d_vanish_pass"]]
         self.assertEqual(self.run_forms(**forms), (1, rows))
         self.assertEqual(len(self.runs()), 4)
+        self.assertEqual(self.run_forms(**forms), (1, [rows[0], ["1/1", "passed"], rows[2]]))
+        self.assertEqual(len(self.runs()), 5)
+        for log in self.directory.glob("records/*.log"):
+            log.unlink()
         self.assertEqual(self.run_forms(**forms), (0, [["2/2", "passed"], ["1/1", "passed"], ["1/1", "passed"]]))
         self.assertEqual((len(self.runs()), self.runs().count("a_pass")), (7, 1))
 
