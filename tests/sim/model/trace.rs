@@ -1,7 +1,7 @@
 //! What happened in a run: the last steps or all of them, and a hash of everything that the daemons did.
 //!
 //! The hash must survive a restructuring of the daemon. It therefore covers no job numbers, and no `Debug` output of
-//! the daemon's types.
+//! the daemon's types, and none of its wording.
 
 use super::plan::Fault;
 use ha_base::ids::{MediumId, ResourceName};
@@ -139,7 +139,9 @@ fn line_of_action(action: &Action) -> Option<Line> {
             Line::Routine(format!("asks the witness {}", packet.escape_ascii()))
         }
         Action::Quorum(QuorumAction::Mark(is_marked)) => Line::Note(format!("sets the leave marker to {is_marked}")),
-        Action::Quorum(QuorumAction::Explain(reason)) => Line::Note(format!("explains a reset: {reason:?}")),
+        Action::Quorum(QuorumAction::Explain(reason)) => {
+            Line::Note(format!("sets the reset marker to {}", reason.is_some()))
+        }
         Action::RememberNodes { table } => {
             Line::Routine(format!("saves {:?}", [&table.nodes, &table.deleted, &table.peers]))
         }
@@ -159,7 +161,11 @@ fn line_of_task(task: &Task) -> Option<Line> {
         Task::Abort { .. } => Line::Note("aborts a script".to_owned()),
         Task::Fence { command, .. } => {
             let whom = command.node.as_ref().map_or("", |n| n.as_str());
-            Line::Note(format!("fence: {} {whom}", command.verb.as_str()))
+            Line::Note(format!(
+                "fence with device {}: {} {whom}",
+                command.device,
+                command.verb.as_str()
+            ))
         }
         Task::Remember { held } => Line::Note(format!("remembers [{}]", list(held))),
         Task::Renew { at, addresses, .. } => {

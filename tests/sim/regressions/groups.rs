@@ -36,6 +36,7 @@ fn failures_that_both_nodes_forget_during_a_cut_start_a_group_once() {
 }
 
 /// The peer counted as holding nothing a second before it counted as dead, so its group was started before it was fenced.
+/// More than one check prevents that now.
 #[test]
 fn a_peer_that_is_cut_off_before_it_has_reported_is_fenced_first() {
     check(
@@ -112,7 +113,7 @@ fn a_legacy_request_may_time_out_while_the_owner_is_stopping_the_group() {
     );
 }
 
-/// Both nodes stayed in the move for an hour.
+/// Both nodes stayed in the move for an hour. No single check prevents that now, so this is only a scenario.
 #[test]
 fn hb_takeover_during_a_move_ends() {
     for node in [0, 1] {

@@ -119,6 +119,7 @@ fn a_group_that_is_released_for_an_unready_node_stays_reserved() {
 }
 
 /// In legacy mode, "not mine" from one node made the asking node start a group that another node still had.
+/// The owner's claims now prevent that too.
 #[test]
 fn a_legacy_node_waits_for_the_reply_of_the_owner() {
     let config = Config {
