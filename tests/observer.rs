@@ -17,7 +17,7 @@ use std::time::Duration;
 #[derive(Debug, Default)]
 struct Record {
     watchers: Vec<(Ipv4Addr, Weak<Watcher>)>,
-    /// The violations seen by watchers that have been dropped.
+    /// The violations seen by watchers that have been dropped, and during waits that then succeeded.
     past: Vec<String>,
     /// The nodes on which the last successful wait found each address or service.
     places: BTreeMap<String, Vec<String>>,
@@ -89,8 +89,14 @@ impl Observer {
             }
             (nodes == expected).then_some(nodes)
         });
-        let nodes = found.ok_or_else(|| Vec::from_iter(violations))?;
-        self.record().places.insert(thing.to_owned(), nodes);
+        let Some(nodes) = found else {
+            return Err(Vec::from_iter(violations));
+        };
+        let mut record = self.record();
+        // Without an earlier wait, it is not known where `thing` was allowed to be.
+        if record.places.insert(thing.to_owned(), nodes).is_some() {
+            record.past.extend(violations);
+        }
         Ok(())
     }
 

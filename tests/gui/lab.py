@@ -43,6 +43,9 @@ def until(what, condition, seconds=30):
             shared = [address for lab in LABS for address in lab.shared_addresses()]
             if shared:
                 raise AssertionError(f"two nodes have {shared}; {message}")
+            crashes = [line for lab in LABS for line in lab.crashes()]
+            if crashes:
+                raise AssertionError(f"a program crashed: {crashes}; {message}")
             raise TimedOut(message)
         time.sleep(min(max((time.monotonic() - start) / 8, 0.05), 0.25))
 
@@ -129,6 +132,11 @@ class Lab:
         listings = [self.run(node, "ip", "-o", "address", "show", "scope", "global", check=False) for node in self.nodes]
         found = [address for text in listings for address in set(re.findall(r" inet6? ([^/ ]+)", text))]
         return sorted({address for address in found if found.count(address) > 1})
+
+    def crashes(self):
+        """The log lines that report a crash; see tests/wait.rs."""
+        logs = [file.read_text(errors="replace") for file in self.root.glob("*/log/*") if file.is_file()]
+        return re.findall(r".*(?:panicked at|has overflowed its stack|signal:? (?:4|6|7|11)\b).*", "\n".join(logs))
 
     def down(self):
         if self in LABS:

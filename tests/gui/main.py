@@ -32,8 +32,11 @@ class Result(unittest.TextTestResult):
         self.panics = {}
 
     def record(self, test, err):
-        name = name_of(test)
-        self.panics.setdefault(name, []).append(panic(name, err[1]))
+        name, error = name_of(test), err[1]
+        # A timeout in a `finally` clause must not hide the failure that it replaced.
+        while error:
+            self.panics.setdefault(name, []).append(panic(name, error))
+            error = error.__context__
 
     def addError(self, test, err):
         self.record(test, err)

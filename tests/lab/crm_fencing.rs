@@ -284,8 +284,7 @@ fn a_node_on_which_a_stop_fails_is_fenced_and_an_administrator_may_ask_for_it() 
     only(&[&on, &now]);
 }
 
-/// The number of cleanups at random times. The full scenario has 50:
-/// `CRM_CLEANUPS=50 cargo test --release --test lab cleanup_at_any_moment -- --nocapture`.
+/// The number of cleanups at random times. `tests/run long cleanups` has 50.
 fn cleanups() -> u64 {
     let set = std::env::var("CRM_CLEANUPS").ok();
     set.and_then(|n| n.parse().ok()).unwrap_or(6)

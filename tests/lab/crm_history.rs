@@ -13,8 +13,7 @@ use std::time::{Duration, Instant};
 
 const FIVE: [&str; 5] = ["node1", "node2", "node3", "node4", "node5"];
 
-/// How many seconds to inject faults for. The full scenario takes half an hour:
-/// `CRM_HISTORY=1800 cargo test --release --test lab every_call_holds -- --nocapture`.
+/// How many seconds to inject faults for. `tests/run long history` takes half an hour.
 fn seconds() -> u64 {
     let set = std::env::var("CRM_HISTORY").ok();
     set.and_then(|n| n.parse().ok()).unwrap_or(15)
@@ -188,7 +187,7 @@ fn every_call_holds_under_changing_faults() {
             .unwrap_or(0x5eed_cafe),
     );
     let (mut faults, mut whole) = (0, Vec::new());
-    let run = || {
+    crate::wait::without_retry(|| {
         std::thread::scope(|scope| {
             for node in FIVE {
                 let (crm, calls, done) = (&crm, &calls, &done);
@@ -235,10 +234,7 @@ fn every_call_holds_under_changing_faults() {
             crm.c.start(node);
         }
         crm.wait_partition(&FIVE, true);
-    };
-    // This turns a timeout into a violation, because a retry could hide a lost write.
-    let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(run));
-    assert!(ended.is_ok(), "the test ended before its history was checked");
+    });
     let last = read_of(&crm.cib("node1").expect("it is a member"));
     let calls = calls.into_inner().expect("no one panics with it");
     let found = broken(&calls, &last);

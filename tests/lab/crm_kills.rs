@@ -1,14 +1,14 @@
 //! Acknowledged changes are never lost, whichever process is killed.
 
 use crate::crm::{Crm, THREE, dummy, vip};
+use crate::wait::{in_parallel, without_retry};
 use ha::crm::cib::{Cib, Edit};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// The number of kills. The full scenario has 200:
-/// `CRM_KILLS=200 cargo test --release --test lab no_acknowledged_change -- --nocapture`.
+/// The number of kills. `tests/run long kills` has 200.
 fn kills() -> u64 {
     std::env::var("CRM_KILLS")
         .ok()
@@ -76,8 +76,8 @@ fn missing(cib: &Cib, acknowledged: &Acknowledged) -> Vec<String> {
 fn killed(test: &str, kill: fn(&Crm, &str)) {
     let all = kills();
     let firsts = (0..all).step_by(usize::try_from(KILLS_OF_ONE).expect("a small number"));
-    crate::wait::in_parallel(firsts, |first| {
-        killed_in_one(&format!("{test}-{first}"), first, KILLS_OF_ONE.min(all - first), kill);
+    in_parallel(firsts, |first| {
+        without_retry(|| killed_in_one(&format!("{test}-{first}"), first, KILLS_OF_ONE.min(all - first), kill));
     });
 }
 
@@ -193,8 +193,7 @@ fn the_core_and_the_master_of_heartbeat_are_killed_and_nothing_moves() {
     }
 }
 
-/// The number of changes that must be acknowledged while disks fail. The full scenario has 1000:
-/// `CRM_DISKS=1000 cargo test --release --test lab disks_fill_and_fail -- --nocapture`.
+/// The number of changes that must be acknowledged while disks fail. `tests/run long disks` has 1000.
 fn changes_on_bad_disks() -> usize {
     let set = std::env::var("CRM_DISKS").ok();
     set.and_then(|n| n.parse().ok()).unwrap_or(60)
@@ -207,6 +206,10 @@ const WRITER: &str = "n=0; while [ -e $HA_VARLIB/go ]; do n=$((n+1)); name=chang
 /// Every node keeps its CIB on a 4 MiB disk that is full, read-only or healthy. Meanwhile, the daemons are killed.
 #[test]
 fn no_acknowledged_change_is_lost_while_disks_fill_and_fail() {
+    without_retry(change_while_disks_fill_and_fail);
+}
+
+fn change_while_disks_fill_and_fail() {
     if !ha::sys::process::is_root() {
         return crate::cluster::skipped("disks that fail: they need root to mount them");
     }

@@ -87,6 +87,42 @@ fn an_expired_wait_during_or_after_a_split_brain_is_a_violation() {
 }
 
 #[test]
+fn an_expired_wait_is_a_violation_after_a_crash_but_not_after_a_kill() {
+    let setup = Setup {
+        more: "respawn root /bin/sleep 1000\n".into(),
+        ..Setup::default()
+    };
+    let Some(mut c) = setup.started("expired-crash") else {
+        return;
+    };
+    let kill = |c: &Cluster, signal: u8| {
+        c.wait("the client is killed", || {
+            c.shell("web", &format!("kill -{signal} $(pidof sleep)")).code == Some(0)
+        });
+        c.wait_log("web", &format!("was killed by signal {signal}"));
+    };
+    kill(&c, 9);
+    assert_timeout(&mut c, never);
+    kill(&c, 6);
+    assert_violation(&mut c, never, "a program crashed");
+}
+
+#[test]
+fn a_wrong_node_is_remembered_even_if_its_wait_succeeds() {
+    let Some(mut c) = Setup::default().make("expired-detour") else {
+        return;
+    };
+    let seen = |nodes: &'static [&str]| {
+        let mut nodes = nodes.iter();
+        move || nodes.next().map(|node| vec![(*node).to_owned()])
+    };
+    c.wait_place("db", &["hello"], seen(&["web", "hello"]));
+    assert_timeout(&mut c, never);
+    c.wait_place("db", &["hello"], seen(&["web", "hello"]));
+    assert_violation(&mut c, never, "web acquired db");
+}
+
+#[test]
 fn an_expired_wait_is_a_violation_if_a_service_ran_twice() {
     let Some(mut c) = Setup::default().make("expired-writers") else {
         return;
