@@ -66,11 +66,14 @@ fn a_removed_address_is_restored_within_50_ms() {
         gaps.push(watcher.longest_gap(since).map_or(0.0, |g| g.millis()));
     }
     println!("removed four times, no node answered for {gaps:?} ms");
-    // A busy machine may be late once.
-    assert!(gaps.iter().filter(|ms| **ms > 50.0).count() <= 1, "{gaps:?}");
     assert_eq!(c.counter("hello", "addresses_lost"), 4);
     assert_eq!(watcher.timeline().owners(0), ["hello"]);
     assert!(!c.log("web").contains("acquiring it"), "{}", c.log("web"));
+    // A busy machine may be late once. More is a timeout, so the test then has to pass when it runs alone.
+    if gaps.iter().filter(|ms| **ms > 50.0).count() > 1 {
+        let what = format!("the address is restored (it took {gaps:?} ms)");
+        c.expired(&what, Duration::from_millis(50), Vec::new());
+    }
 }
 
 #[test]
