@@ -120,12 +120,12 @@ impl Groups {
 
     /// Whether all the information needed to place an unowned group is available.
     pub(super) fn may_start(&self, caught_up: &dyn Fn(&NodeName) -> bool) -> bool {
-        let legacy = self.mode == AutoFailback::Legacy;
+        let never_reports = |p: &Peer| self.mode == AutoFailback::Legacy && p.is_hb3();
         let mut live = self
             .peers
             .values()
             .filter(|p| p.alive && !self.has_self_fenced(&p.name));
-        live.all(|p| (legacy || self.is_known(p)) && caught_up(&p.name) && !p.incomplete)
+        live.all(|p| (never_reports(p) || self.is_known(p)) && caught_up(&p.name) && !p.incomplete)
     }
 
     /// Whether the node has reported its groups, holds nothing yet, or has had time to report. Heartbeat 3.0.6 in

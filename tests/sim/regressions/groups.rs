@@ -13,7 +13,7 @@ use ha_scripts::job::Verb;
 fn failures_that_both_nodes_forget_during_a_cut_start_a_group_once() {
     let reload = [0, 1].map(|node| Fault::ReloadOne(node, 0));
     let takeover = [0, 1].map(|node| Fault::Takeover(node, Set::ALL));
-    for commands in [reload, takeover] {
+    for (auto_failback, commands) in [("on", reload.clone()), ("on", takeover), ("legacy", reload)] {
         let faults = |f: &mut Faults| {
             f.fail_starts(0..200_000);
             f.power_off(0..1000, 0);
@@ -29,9 +29,11 @@ fn failures_that_both_nodes_forget_during_a_cut_start_a_group_once() {
                 && !h.has(node, WEB, at)
                 && !h.hears(node, 1 - node, at..at + 4000)
         };
-        check(fenced(2), faults, |h| {
-            has_failed_unheard(h, 0) && has_failed_unheard(h, 1)
-        });
+        let config = Config {
+            auto_failback,
+            ..fenced(2)
+        };
+        check(config, faults, |h| has_failed_unheard(h, 0) && has_failed_unheard(h, 1));
     }
 }
 
