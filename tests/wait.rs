@@ -5,6 +5,7 @@
 
 #![allow(dead_code, reason = "each test program uses a part of this module")]
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// The beginning of the panic message of a timeout.
@@ -92,5 +93,14 @@ pub fn in_parallel<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(T)
     });
     if let Some(panic) = results.into_iter().find_map(Result::err) {
         std::panic::resume_unwind(panic);
+    }
+}
+
+/// Sets the flag that stops a test's own threads, even if the test panics.
+pub struct SetOnDrop<'a>(pub &'a AtomicBool);
+
+impl Drop for SetOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
     }
 }

@@ -114,14 +114,7 @@ fn run_cut(crm: &Crm, cut: &Cut, watcher: &Watcher, time: Duration) -> Row {
             let (done, samples) = (&done, &samples);
             scope.spawn(move || check(crm, node, done, samples));
         }
-        // Stops the sampling threads even if this code panics.
-        struct End<'a>(&'a AtomicBool);
-        impl Drop for End<'_> {
-            fn drop(&mut self) {
-                self.0.store(true, Ordering::Relaxed);
-            }
-        }
-        let _end = End(&done);
+        let _end = crate::wait::SetOnDrop(&done);
         cut.make(crm);
         crm.c.wait(&format!("cut {name}: the partitions"), || cut.is_seen(crm));
         settled = begun.elapsed();

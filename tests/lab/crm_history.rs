@@ -194,14 +194,7 @@ fn every_call_holds_under_changing_faults() {
                 scope.spawn(move || write(crm, node, calls, done));
                 scope.spawn(move || check(crm, node, calls, done));
             }
-            // Stops the test's own threads even if this code panics.
-            struct End<'a>(&'a AtomicBool);
-            impl Drop for End<'_> {
-                fn drop(&mut self) {
-                    self.0.store(true, Ordering::Relaxed);
-                }
-            }
-            let _end = End(&done);
+            let _end = crate::wait::SetOnDrop(&done);
             let until = Instant::now() + Duration::from_secs(seconds());
             let mut hurt = BTreeMap::new();
             while Instant::now() < until {

@@ -96,14 +96,7 @@ fn killed_in_one(test: &str, first: u64, kills: u64, kill: fn(&Crm, &str)) {
             let (crm, done, acknowledged, count) = (&crm, &done, &acknowledged, &count);
             scope.spawn(move || commit(crm, node, done, acknowledged, count));
         }
-        // Stops the test's own threads even if this code panics.
-        struct End<'a>(&'a AtomicBool);
-        impl Drop for End<'_> {
-            fn drop(&mut self) {
-                self.0.store(true, Ordering::Relaxed);
-            }
-        }
-        let _end = End(&done);
+        let _end = crate::wait::SetOnDrop(&done);
         for n in 0..kills {
             let before = count.load(Ordering::Relaxed);
             crm.c
