@@ -12,7 +12,7 @@
 //! | `/etc/ha.d/authkeys` | root:root | 600 | the administrator | master |
 //! | `/run/heartbeat.lock` | root:root | 600 | master | master |
 //! | `/run/heartbeat.renewal` | root:root | 600 | master | lrmd |
-//! | `/run/heartbeat.held`, `/run/heartbeat.clients` | root:root | 600 | master | the next master |
+//! | `/run/heartbeat.held`, `/run/heartbeat.clients` | root:root | 600 | master | the next start |
 //! | `/run/heartbeat.quorum` | root:root | 600 | core, through an inherited descriptor | master, the next core |
 //! | `/run/heartbeat.haresources`, `/run/heartbeat.failure` | root:root | 600 | master | commands run by root |
 //! | `/run/heartbeat.scripts`, `/run/heartbeat.agents` | root:root | 700 | running scripts | the next master or lrmd |
@@ -231,7 +231,7 @@ pub fn outdater() -> PathBuf {
     run().join("heartbeat/dopd/outdater")
 }
 
-/// The groups that this node holds. The master writes this file for its successor (`heartbeat -R`).
+/// The groups that this node holds. A start after all processes were killed reads this file.
 pub fn held() -> PathBuf {
     run().join("heartbeat.held")
 }
@@ -246,7 +246,7 @@ pub fn scripts() -> PathBuf {
     run().join("heartbeat.scripts")
 }
 
-/// The respawn programs and their PIDs. The master writes this file for its successor.
+/// The respawn programs and their PIDs, for the same purpose as [`held`].
 pub fn respawned() -> PathBuf {
     run().join("heartbeat.clients")
 }

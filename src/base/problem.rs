@@ -18,10 +18,10 @@
 //! | `heartbeat/groups/events.rs`, `orphans.rs`, `fencing.rs`, `heartbeat/groups/fencing/devices.rs` | failover; fencing and STONITH devices |
 //! | `heartbeat/groups/inquiry.rs`, `lookout.rs`, `lease.rs`, `heartbeat/process/lease.rs`, `address/keeper/mod.rs` | address conflicts; leases |
 //! | `heartbeat/groups/messages.rs`, `hb3.rs`, `waking.rs`, `tickle.rs` | reports from peers; 3.0.6 peers; resuming from suspend; client connections |
-//! | `heartbeat/process/master.rs`, `heartbeat/process/master/begin.rs`, `orders.rs` | reload, shutdown and hung processes; startup; `resource ADDRESS start: ...` |
-//! | `heartbeat/process/master/core_process.rs`, `heir_process.rs`, `heartbeat/process/lookout/supervisor.rs` | supervision of the core, heir and lookout processes |
+//! | `heartbeat/process/master/begin.rs`, `reload.rs`, `orders.rs` | startup; reload; `resource ADDRESS start: ...` |
+//! | `heartbeat/supervisor/mod.rs`, `clients.rs`, `heartbeat/process/master/children.rs`, `clients.rs` | shutdown; dead and hung processes; `respawn` programs |
 //! | `heartbeat/process/core.rs`, `heartbeat/process/core/ports.rs`, `heartbeat/process/lookout/mod.rs` | `core: ...`; flooded links; `lookout: ...` |
-//! | `heartbeat/process/respawn.rs`, `watchdog.rs`, `state.rs`, `node_files.rs` | `respawn` programs; the watchdog; corrupt state files |
+//! | `heartbeat/process/watchdog.rs`, `state.rs`, `node_files.rs` | the watchdog; corrupt state files |
 //! | `heartbeat/api/mod.rs`, `ipc/server.rs`, `command.rs`, `place.rs` | rejected client requests; FIFOs |
 //! | `heartbeat/monitor/mod.rs`, `heartbeat/monitor/checks/machine.rs`, `heartbeat/ipfail/mod.rs`, `heartbeat/tools/manager.rs` | hb_monitor; ipfail; ResourceManager |
 //! | `scripts/runner.rs`, `time_limit.rs`, `left.rs` | `resource NAME start: ...`; timeouts; scripts inherited from a previous process |

@@ -43,6 +43,12 @@ pub struct Raised {
     rows: Vec<Row>,
 }
 
+impl From<Vec<Row>> for Raised {
+    fn from(rows: Vec<Row>) -> Self {
+        Self { rows }
+    }
+}
+
 impl Raised {
     /// Returns whether the rows have changed.
     pub fn apply(&mut self, now: Instant, effect: Effect<'_>, text: &str) -> bool {

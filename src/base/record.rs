@@ -3,7 +3,7 @@
 //!
 //! [`record!`] derives the encoder and decoder from the type, so adding a variant or field takes one line.
 
-use crate::ids::{JobId, MediumId, NodeName, ResourceName};
+use crate::ids::{Generation, JobId, MediumId, NodeName, ResourceName};
 use crate::time::{Duration, Instant};
 use crate::wire::Mac;
 use std::net::{IpAddr, SocketAddr};
@@ -166,25 +166,21 @@ impl Record for bool {
     }
 }
 
-impl Record for JobId {
-    fn write(&self, out: &mut Vec<u8>) {
-        self.0.write(out);
-    }
+/// Implements `Record` for types that wrap a number.
+macro_rules! wrappers {
+    ($($type:ty)*) => { $(
+        impl Record for $type {
+            fn write(&self, out: &mut Vec<u8>) {
+                self.0.write(out);
+            }
 
-    fn read(from: &mut &[u8]) -> Option<Self> {
-        u64::read(from).map(Self)
-    }
+            fn read(from: &mut &[u8]) -> Option<Self> {
+                Record::read(from).map(Self)
+            }
+        }
+    )* };
 }
-
-impl Record for MediumId {
-    fn write(&self, out: &mut Vec<u8>) {
-        self.0.write(out);
-    }
-
-    fn read(from: &mut &[u8]) -> Option<Self> {
-        usize::read(from).map(Self)
-    }
-}
+wrappers!(Generation JobId MediumId);
 
 /// Encoded as text, because program paths come from ha.cf.
 impl Record for PathBuf {
@@ -247,6 +243,16 @@ impl<A: Record, B: Record> Record for (A, B) {
 
     fn read(from: &mut &[u8]) -> Option<Self> {
         Some((A::read(from)?, B::read(from)?))
+    }
+}
+
+impl<T: Record> Record for Box<T> {
+    fn write(&self, out: &mut Vec<u8>) {
+        T::write(self, out);
+    }
+
+    fn read(from: &mut &[u8]) -> Option<Self> {
+        T::read(from).map(Self::new)
     }
 }
 

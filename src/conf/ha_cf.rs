@@ -21,7 +21,9 @@ pub use quorum::{Quorum, Witness};
 use super::access::{Accounts, ApiAuth};
 use super::{Complaints, Parsed};
 use ha_base::ids::{LinkName, NodeName};
+use ha_base::record;
 use ha_base::time::Duration;
+use std::fmt;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
@@ -202,6 +204,17 @@ pub struct ClientLine {
     /// The time between SIGTERM and SIGKILL when the program is stopped.
     pub patience: Duration,
 }
+
+/// The line as written in ha.cf, with whitespace normalized.
+impl fmt::Display for ClientLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let directive = if self.failfast { "failfast" } else { "respawn" };
+        write!(f, "{directive} {} {}", self.user, self.program.display())?;
+        self.args.iter().try_for_each(|arg| write!(f, " {arg}"))
+    }
+}
+
+record!(for struct ClientLine { failfast, user, program, args, line, patience });
 
 /// The parsed ha.cf, with defaults applied.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,6 +4,7 @@
 //! * [`messaging`], [`groups`], [`api`]: the three parts; [`report`]: their state for display;
 //! * [`view`], [`transitions`]: the types in which these parts expose their state; [`journal`]: recent log lines;
 //! * [`tools`], [`ipfail`], [`monitor`]: the commands, and two clients of the daemon;
+//! * [`supervisor`]: a second state machine, which keeps the processes of the first running; [`texts`]: the files;
 //! * [`process`]: the processes that run the state machine; [`media`], [`check`]: its links and its files;
 //! * `news`: events for clients and the transition list; `notices`: events for the rc.d scripts.
 //!
@@ -28,6 +29,8 @@ mod repeats;
 pub mod report;
 mod settings;
 mod shown;
+pub mod supervisor;
+pub mod texts;
 pub mod tools;
 pub mod transitions;
 pub mod view;

@@ -30,7 +30,7 @@ pub struct RcScripts {
 }
 
 /// The names in rc.d that harc would run.
-fn check() -> Vec<String> {
+pub fn installed() -> Vec<String> {
     let Ok(entries) = std::fs::read_dir(paths::config().join("rc.d")) else {
         return Vec::new();
     };
@@ -78,9 +78,10 @@ fn with_fields(env: &[(String, String)], fields: &[(String, String)]) -> Vec<(St
 }
 
 impl RcScripts {
-    pub fn new(env: Vec<(String, String)>, limit: Duration) -> Self {
+    /// `types` are the [`installed`] scripts.
+    pub fn new(types: Vec<String>, env: Vec<(String, String)>, limit: Duration) -> Self {
         Self {
-            types: check(),
+            types,
             env,
             limit,
             waiting: VecDeque::new(),
@@ -90,14 +91,8 @@ impl RcScripts {
         }
     }
 
-    /// Rescans rc.d.
-    pub fn reload(&mut self, env: Vec<(String, String)>, limit: Duration) {
-        (self.types, self.env, self.limit) = (check(), env, limit);
-    }
-
-    /// The message types that have a script.
-    pub fn types(&self) -> &[String] {
-        &self.types
+    pub fn reload(&mut self, types: Vec<String>, env: Vec<(String, String)>, limit: Duration) {
+        (self.types, self.env, self.limit) = (types, env, limit);
     }
 
     pub fn push(&mut self, kind: &str, fields: Vec<(String, String)>) {

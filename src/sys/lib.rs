@@ -1,7 +1,7 @@
 //! System call wrappers. This is the only crate that uses `unsafe`, `libc::` or `nix::`.
 //!
 //! * processes: [`process`], [`child`] (scripts), [`program`] (clients), [`signals`], [`interrupt`], [`sections`];
-//! * communication: [`mailbox`] (threads), [`pair`], [`fifo`], [`local`], [`mark`], [`poll`];
+//! * communication: [`mailbox`] (threads), [`pair`], [`fifo`], [`local`], [`mark`], [`slate`], [`poll`];
 //! * networking: [`udp`], [`icmp`], [`raw_ip`], [`packet`], [`ethernet`], [`tcp`], [`netlink`], [`inet_diag`],
 //!   [`namespace`];
 //! * the system: [`mod@clock`], [`files`], [`disk`], [`tty`], [`terminal`], [`watchdog`], [`reboot`], [`systemd`].
@@ -37,6 +37,7 @@ pub mod reboot;
 pub mod reply;
 pub mod sections;
 pub mod signals;
+pub mod slate;
 pub mod systemd;
 pub mod tcp;
 pub mod terminal;

@@ -358,6 +358,18 @@ impl Cluster {
             .collect()
     }
 
+    /// Kills the heartbeat process with this title, and waits until the daemon is complete again.
+    #[track_caller]
+    pub fn replace_process(&self, node: &str, title: &str) {
+        let old = self.processes(node, title);
+        assert_eq!(old.len(), 1, "{title}: {old:?}");
+        self.run(node, &["kill", "-9", &old[0].to_string()]).good("kill -9");
+        self.wait(&format!("{title} of {node} has a successor"), || {
+            let all = ["master control process", "core process", "heir"];
+            self.processes(node, title) != old && all.iter().all(|title| self.processes(node, title).len() == 1)
+        });
+    }
+
     /// What `hb_lab status` prints.
     pub fn lab_status(&self) -> String {
         let mut command = std::process::Command::new(&self.lab.plan.program);

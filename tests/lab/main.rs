@@ -43,6 +43,7 @@ mod fencing;
 #[path = "../bench/flood.rs"]
 #[allow(dead_code, reason = "shared with the benchmarks")]
 mod flood;
+mod inheritance;
 mod installed;
 mod ipfail;
 mod lease;

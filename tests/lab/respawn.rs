@@ -165,6 +165,10 @@ fn a_program_is_not_restarted_after_exit_100_or_if_it_keeps_dying_immediately() 
     assert_eq!((count(&c, "exits 100"), count(&c, "exits 3")), (1, 11));
     assert_eq!(client(&c, 0).get("state").text(), "done");
     c.wait_log("hello", "respawning too fast");
+    c.replace_process("hello", "master control process");
+    c.all_active(&["hello"]);
+    let states = [0, 1].map(|n| client(&c, n).get("state").text().to_owned());
+    assert_eq!(states, ["done", "given up"], "the heir inherits both states");
     // The administrator has fixed the program, and signals that with a reload.
     c.reload("hello").good("reload");
     c.wait("it is tried again", || count(&c, "exits 3") > 11);

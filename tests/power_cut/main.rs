@@ -85,7 +85,7 @@ fn cases() -> [Case; 8] {
             "clients",
             "heartbeat.clients",
             b"no boot\n",
-            || respawn_file::write(&[]).expect("written"),
+            || respawn_file::write("").expect("written"),
             |new| new.len() > 30 && new.ends_with(b"\n"),
         ),
         (

@@ -39,7 +39,7 @@ const COMPUTED: &[(&str, &str, &[&str])] = &[
     ("src/drbd/dopd/run/drbdadm.rs",          "{title}: {why}",   &[": drbdadm ...: ..."]),
     ("src/crm/lrmd/calls.rs",                 "{}: {reason}",     &["failed with ... (status ..., expected ...) after"]),
     ("src/heartbeat/process/master/begin.rs", "{complaint}",      &[]),
-    ("src/heartbeat/process/master.rs",       "reload: {complaint}", &["keeping the running configuration"]),
+    ("src/heartbeat/process/master/reload.rs", "reload: {complaint}", &["keeping the running configuration"]),
     ("src/vrrp/run/daemon.rs",                "{complaint}",      &[]),
     ("src/vrrp/run/worker.rs",                "{complaint}",      &[]),
     ("src/heartbeat/monitor/mod.rs",                    "{line}",           &["keeping the previous checks"]),

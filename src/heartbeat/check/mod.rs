@@ -20,6 +20,7 @@ pub mod quorum;
 mod read;
 pub mod refusals;
 
+pub use crate::texts::Texts;
 pub use node::node_name;
 
 use ha_base::auth::Keyring;
@@ -28,7 +29,6 @@ use ha_base::paths;
 use ha_base::secret;
 use ha_base::sorted;
 use ha_conf::{Complaint, HaCf, Haresources, Severity, authkeys, ha_cf, haresources, hostcache, lives};
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 /// The paths of the three files.
@@ -142,58 +142,6 @@ impl Files {
 }
 
 const LARGEST_CIB: u64 = 64 << 20;
-
-/// The files as they were read, so that a reload can tell which have changed. An unreadable file is empty.
-#[derive(Clone, PartialEq, Eq, Default)]
-pub struct Texts {
-    pub ha_cf: String,
-    pub haresources: String,
-    pub authkeys: String,
-    pub witness_key: String,
-}
-
-impl Texts {
-    /// Parses ha.cf, and adds the key of the witness.
-    pub fn parse_ha_cf(&self, me: &NodeName) -> Option<HaCf> {
-        let mut cf = ha_cf::parse(Path::new("ha.cf"), &self.ha_cf, me).value?;
-        if let Some(witness) = cf.quorum.as_mut().and_then(|quorum| quorum.witness.as_mut()) {
-            witness.key = Some(ha_conf::witness_key::parse(Path::new("witness.key"), &self.witness_key).value?);
-        }
-        Some(cf)
-    }
-
-    pub fn has_groups(&self) -> bool {
-        let parsed = haresources::parse(Path::new("haresources"), &self.haresources, &[]);
-        parsed.value.is_some_and(|all| !all.groups.is_empty())
-    }
-}
-
-impl Texts {
-    /// Keeps the secrets of these files out of this process's log and status.
-    pub fn learn_secrets(&self) {
-        let settings = [&self.ha_cf, &self.haresources]
-            .into_iter()
-            .flat_map(|text| text.lines());
-        secret::learn(
-            settings
-                .filter(|l| !l.trim_start().starts_with('#'))
-                .flat_map(secret::values),
-        );
-        let keys = authkeys::parse(Path::new("authkeys"), &self.authkeys).value;
-        let keys = keys.iter().flat_map(|ring| ring.keys.values());
-        secret::learn(keys.map(|key| String::from_utf8_lossy(key.secret()).into_owned()));
-    }
-}
-
-impl fmt::Debug for Texts {
-    /// Never shows the keys.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Texts")
-            .field("ha_cf", &self.ha_cf)
-            .field("haresources", &self.haresources)
-            .finish_non_exhaustive()
-    }
-}
 
 /// The result of [`load`]. A value is present if and only if its file has no errors.
 #[derive(Debug)]

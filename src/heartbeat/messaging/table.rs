@@ -13,6 +13,7 @@ use super::layer::{ClusterEvent, Messaging};
 use super::node::{Link, Node, NodeStatus};
 use ha_base::ids::NodeName;
 use ha_base::msg::{Message, fields};
+use ha_base::record;
 use ha_base::time::{Duration, Instant, Now};
 use ha_conf::Autojoin;
 use ha_conf::ha_cf::NodeKind;
@@ -36,6 +37,8 @@ pub struct Table {
     pub deleted: String,
     pub peers: String,
 }
+
+record!(for struct Table { nodes, deleted, peers });
 
 /// The commands handled here, as values of `t` in the FIFO and on the wire.
 pub const COMMANDS: [&str; 4] = ["addnode", "delnode", "setweight", "setsite"];

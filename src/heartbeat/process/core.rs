@@ -9,7 +9,7 @@ mod witness;
 use self::ports::Ports;
 use self::settings::{first_message, read_settings};
 use self::witness::WitnessSocket;
-use super::link::{NodeTexts, ToCore, ToMaster};
+use super::link::{ToCore, ToMaster};
 use super::status_report::StatusReport;
 use super::{logger, quorum_files, say, watchdog};
 use crate::groups::Task;
@@ -504,7 +504,7 @@ impl Driver {
                 Action::DropClient { client } => self.server.drop_client(client),
                 Action::RememberNodes { table } => self.remember(table),
                 Action::NeedGeneration { above } => {
-                    say::to_master(&mut self.master, &ToMaster::NeedGeneration { above: above.0 });
+                    say::to_master(&mut self.master, &ToMaster::NeedGeneration { above });
                 }
                 // `reload` has already matched the ports to the new ha.cf.
                 Action::MediaChanged => {}
@@ -538,12 +538,7 @@ impl Driver {
     }
 
     fn remember(&mut self, table: Table) {
-        let texts = NodeTexts {
-            nodes: table.nodes,
-            deleted: table.deleted,
-            peers: table.peers,
-        };
-        say::to_master(&mut self.master, &ToMaster::Nodes { texts });
+        say::to_master(&mut self.master, &ToMaster::Nodes { table });
     }
 
     /// Sends the queued packets before exiting, and notifies the master.

@@ -1,37 +1,23 @@
 //! The messages between the master and the core, the heir and the client launcher. Each message is one packet on a
 //! socket pair. [`record!`] generates the type, writer and reader from one definition.
 
-pub use crate::check::Texts;
 use crate::groups::lease::{Found, Leased};
 use crate::groups::lookout::AddressEvent;
 use crate::groups::task::Task;
+use crate::messaging::Table;
+use crate::supervisor::{Checkpoint, Circumstances, Configuration};
 use crate::view::ClientReport;
-use ha_base::ids::{JobId, MediumId, ResourceName};
+use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
 use ha_base::raised::Row;
 use ha_base::record;
 use ha_scripts::job::Outcome;
 use std::net::{IpAddr, SocketAddr};
-use std::ops::Range;
 use std::path::PathBuf;
 
 record! {
     /// From the master to the core.
     pub enum ToCore {
-        Begin {
-            texts: Texts,
-            me: String,
-            uuid: [u8; 16],
-            generation: u64,
-            seed: u64,
-            resumed: Option<Vec<ResourceName>>,
-            leftovers: Vec<ResourceName>,
-            /// `conf::Accounts` as text: the users and groups that the names in `apiauth` resolve to.
-            accounts: String,
-            remembered: NodeTexts,
-            has_lease_filter: bool,
-            is_marked: bool,
-            last_reset: Option<String>,
-        },
+        Begin { checkpoint: Box<Checkpoint>, circumstances: Circumstances },
         /// The file descriptor accompanies the message.
         Opened {
             medium: MediumId,
@@ -43,7 +29,7 @@ record! {
         NotOpened { medium: MediumId, what: String, why: String },
         /// A script or STONITH device from [`ToMaster::Do`] has finished.
         Ended { job: JobId, outcome: Outcome },
-        Reload { texts: Texts, accounts: String, has_lease_filter: bool },
+        Reload { configuration: Configuration, has_lease_filter: bool },
         Stop,
         Debug { more: bool },
         /// The state of the `respawn` clients.
@@ -69,7 +55,7 @@ record! {
         /// The reply to [`Task::Renew`]. It is not sent if the kernel rejected the renewal.
         Renewed { number: u64, found: Vec<(Leased, Found)> },
         /// The answer to [`ToMaster::NeedGeneration`].
-        Generation { generation: u64 },
+        Generation { generation: Generation },
         /// A report from the lookout process.
         Sighted { seen: AddressEvent },
         /// Tells the core to exit, after [`ToMaster::Released`].
@@ -78,21 +64,13 @@ record! {
 }
 
 record! {
-    /// From the master to the heir.
+    /// From the master to the heir: the descriptors that it keeps open. Everything else is in the checkpoint.
     pub enum ToHeir {
-        /// The loaded configuration files.
-        Keep { texts: Texts },
         /// As [`ToCore::Watchdog`]. While a copy is open, the death of a process does not close the device.
         Watchdog,
-        /// Generations that are reserved on disk and not yet used.
-        Generations { left: Range<u64> },
         /// The read end of a script's output accompanies the message. While it is open, a service that has inherited
         /// the write end can write.
         Output { title: String },
-        /// A shutdown was requested. The heir process continues it if it takes over.
-        Stopping,
-        /// The clean shutdown is complete, so the heir process must not take over.
-        Goodbye,
     }
 }
 
@@ -114,9 +92,9 @@ record! {
         Notice { kind: String, fields: Vec<(String, String)> },
         /// A clean shutdown has released everything. Heartbeats continue until [`ToCore::End`].
         Released,
-        Nodes { texts: NodeTexts },
+        Nodes { table: Table },
         /// A peer has already seen this generation.
-        NeedGeneration { above: u64 },
+        NeedGeneration { above: Generation },
         LookUpWitness,
         /// Store or remove the leave marker.
         Mark { is_marked: bool },
@@ -137,18 +115,7 @@ record! {
     }
 }
 
-record! {
-    /// hostcache, delhostcache and hb_peers as text.
-    #[derive(Default)]
-    pub struct NodeTexts {
-        pub nodes: String,
-        pub deleted: String,
-        pub peers: String,
-    }
-}
-
 // Parts of the messages that are defined elsewhere.
-record!(for struct Texts { ha_cf, haresources, authkeys, witness_key });
 record!(for struct ClientReport { user, command, failfast, state, pid, since, restarts, last });
 record!(for enum Found { Renewed, Gone, Permanent });
 

@@ -14,8 +14,6 @@ use std::sync::OnceLock;
 struct Shared {
     /// Used only by the writer.
     logged: Mailbox<Raised>,
-    /// Used only by the master: the core process that was last notified.
-    told: Mailbox<Option<u32>>,
     rows: Mailbox<Vec<Row>>,
     /// Holds one byte for each change of the rows.
     read: UnixStream,
@@ -24,13 +22,15 @@ struct Shared {
 
 static SHARED: OnceLock<Shared> = OnceLock::new();
 
-pub fn start() -> io::Result<()> {
+/// `rows` are the problems that a previous master had found.
+pub fn start(rows: Vec<Row>) -> io::Result<()> {
     let (read, write) = UnixStream::pair()?;
     read.set_nonblocking(true)?;
     write.set_nonblocking(true)?;
+    let logged = Mailbox::default();
+    *logged.lock() = Raised::from(rows);
     SHARED.get_or_init(|| Shared {
-        logged: Mailbox::default(),
-        told: Mailbox::default(),
+        logged,
         rows: Mailbox::default(),
         read,
         write,
@@ -54,12 +54,11 @@ pub fn fd<'a>() -> Option<BorrowedFd<'a>> {
     SHARED.get().map(|shared| shared.read.as_fd())
 }
 
-/// Returns all rows, unless the core process with this pid already has them.
-pub fn news(core: Option<u32>) -> Option<Vec<Row>> {
+/// Returns all rows if they have changed.
+pub fn news() -> Option<Vec<Row>> {
     let shared = SHARED.get()?;
-    let changed = (&shared.read).read(&mut [0; 256]).is_ok();
-    let is_new = std::mem::replace(&mut *shared.told.lock(), core) != core;
-    (changed || is_new).then(|| shared.rows.lock().clone())
+    let has_changed = (&shared.read).read(&mut [0; 256]).is_ok();
+    has_changed.then(|| shared.rows.lock().clone())
 }
 
 #[cfg(test)]
@@ -68,11 +67,10 @@ mod tests {
 
     #[test]
     fn the_master_gets_the_rows_while_the_writer_is_blocked_on_the_next_line() {
-        start().unwrap();
+        start(Vec::new()).unwrap();
         take(Effect::Event, "the roof leaks");
         let _writer = SHARED.get().unwrap().logged.lock();
-        assert!(news(None).unwrap().iter().any(|row| row.text == "the roof leaks"));
-        assert_eq!(news(None), None);
-        assert!(news(Some(7)).is_some(), "another core");
+        assert!(news().unwrap().iter().any(|row| row.text == "the roof leaks"));
+        assert_eq!(news(), None);
     }
 }

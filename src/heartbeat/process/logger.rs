@@ -73,8 +73,8 @@ pub fn start_writer(cf: &HaCf, faults: Arc<FileFaults>) -> io::Result<(OwnedFd, 
 }
 
 /// Starts copying log lines to the journal and the problem list. The master also works without them.
-pub fn start_readers() {
-    if let Err(e) = log_problems::start().and_then(|()| journal::start()) {
+pub fn start_readers(problems: Vec<ha_base::raised::Row>) {
+    if let Err(e) = log_problems::start(problems).and_then(|()| journal::start()) {
         log::error!("cannot write the journal ({e}); hb_report will have no log lines from this node");
     }
 }

@@ -2,13 +2,12 @@
 //!
 //! * `start`: the `heartbeat` command: check, start, stop, reload, status
 //! * `daemon`: the entry point of heartbeatd, which contains the following processes
-//! * `master`: runs as root, opens media, runs scripts, keeps the state that outlives the core, and starts the others
+//! * `master`: runs as root; opens media, runs scripts, and connects [`crate::supervisor`] to the other processes
 //! * `core`: unprivileged; connects [`crate::Daemon`] to the sockets, the FIFOs and the clock
 //! * `heir`: a spare master, which sleeps until the master dies
 //! * `lookout`: monitors the virtual IPs locally and on the network, with only raw packet privileges
 //! * `client`: the launcher for a `respawn` client
-//! * `respawn`: the master's supervision of these clients; `respawn_rules`: their restart policy; `respawn_file`: their
-//!   list for the next master
+//! * `respawn_file`: the list of these clients, for a start after all processes were killed
 //! * `watchdog`: the device that resets the machine
 //! * `quorum_files`: the quorum lease in /run
 //! * `lease`: the master's renewal of held addresses
@@ -25,7 +24,7 @@
 //! * `state`: the generation, uuid, pid and held-group files, which survive a power failure
 //!
 //! Any one process may die. The master restarts the core, heir and lookout processes, and the heir replaces the master.
-//! Held groups stay up, the peers see a new generation, and nothing moves.
+//! Held groups stay up, and the peers see a new generation.
 
 pub mod access;
 pub mod client;
@@ -43,9 +42,7 @@ pub mod master;
 pub mod node_files;
 mod quorum_files;
 mod reload_report;
-pub mod respawn;
 pub mod respawn_file;
-pub mod respawn_rules;
 pub mod role;
 mod say;
 pub mod start;

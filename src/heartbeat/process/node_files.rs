@@ -2,7 +2,7 @@
 //! hung disk does not delay scripts or signals.
 
 use super::file_faults::FileFaults;
-use super::link::NodeTexts;
+use crate::messaging::Table;
 use ha_base::paths;
 use ha_base::problem::IN_STATE;
 use ha_base::time::Duration;
@@ -36,8 +36,8 @@ fn peers(path: &Path, text: &str) -> (String, Vec<Complaint>) {
 
 /// Returns the valid lines of the files. A corrupt file is reported line by line and saved as `hostcache.damaged`,
 /// whereas heartbeat 3.0.6 deletes it.
-pub fn read() -> NodeTexts {
-    NodeTexts {
+pub fn read() -> Table {
+    Table {
         nodes: read_one(&paths::hostcache(), hosts),
         deleted: read_one(&paths::delhostcache(), hosts),
         peers: read_one(&paths::peers(), peers),
@@ -72,7 +72,7 @@ fn read_one(path: &Path, reader: Reader) -> String {
 }
 
 /// Whether the texts can be parsed without errors.
-pub fn is_good(texts: &NodeTexts) -> bool {
+pub fn is_good(texts: &Table) -> bool {
     let all: [(&String, Reader); 3] = [(&texts.nodes, hosts), (&texts.deleted, hosts), (&texts.peers, peers)];
     all.iter()
         .all(|(text, reader)| text.len() as u64 <= LARGEST && reader(Path::new(""), text).1.is_empty())
@@ -81,7 +81,7 @@ pub fn is_good(texts: &NodeTexts) -> bool {
 #[derive(Default)]
 struct Slot {
     /// Only the newest texts, which replace any that have not been written yet.
-    next: Option<NodeTexts>,
+    next: Option<Table>,
     busy: bool,
 }
 
@@ -107,7 +107,7 @@ impl NodeFiles {
         Ok(Self { slot })
     }
 
-    pub fn write(&self, texts: NodeTexts) {
+    pub fn write(&self, texts: Table) {
         self.slot.update(|slot| slot.next = Some(texts));
     }
 
@@ -123,7 +123,7 @@ pub fn put(path: &Path, text: &str) -> io::Result<()> {
 }
 
 fn write_loop(slot: &Mailbox<Slot>, faults: &FileFaults) {
-    let (mut written, mut wanted) = (NodeTexts::default(), NodeTexts::default());
+    let (mut written, mut wanted) = (Table::default(), Table::default());
     loop {
         let failed = written != wanted;
         slot.update(|slot| slot.busy = false);

@@ -1,19 +1,13 @@
 //! The role of a process (master, core, heir and so on), which is passed in environment variables. The process title is
 //! only informative.
 
-use std::ops::Range;
-
 /// `master`, `core`, `heir`, `lookout` or `client`. Not set for a command.
 pub const ROLE: &str = "HEARTBEAT_ROLE";
-/// Set for a master that replaces another. It is the number of inherited descriptors: the files, the time of the last
-/// heartbeat, and possibly the watchdog.
+/// Set for a master that replaces another. It is the number of inherited descriptors: the checkpoint, the time of the
+/// last heartbeat, and possibly the watchdog.
 pub const RESUME: &str = "HEARTBEAT_RESUME";
-/// Set, with `RESUME`, if the previous master was shutting down.
-pub const STOPPING: &str = "HEARTBEAT_STOPPING";
 /// Set, with `RESUME`, if descriptors for script outputs follow the others. It holds their titles, one per line.
 pub const OUTPUTS: &str = "HEARTBEAT_OUTPUTS";
-/// Set, with `RESUME`, to the unused generations that are reserved on disk, in the format of [`range`].
-pub const GENERATIONS: &str = "HEARTBEAT_GENERATIONS";
 /// Set if descriptor 3 is waiting for the master's startup result.
 pub const READY: &str = "HEARTBEAT_READY";
 /// Set when log lines also go to standard error.
@@ -25,9 +19,3 @@ pub const CORE_TITLE: &str = "heartbeat: core process";
 pub const HEIR_TITLE: &str = "heartbeat: heir";
 pub const LOOKOUT_TITLE: &str = "heartbeat: lookout";
 pub const CLIENT_TITLE: &str = "heartbeat: client to be";
-
-/// Parses `FROM-END`, where the end is exclusive.
-pub fn range(text: &str) -> Option<Range<u64>> {
-    let (from, end) = text.split_once('-')?;
-    Some(from.parse().ok()?..end.parse().ok()?)
-}

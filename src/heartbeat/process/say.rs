@@ -83,10 +83,7 @@ pub fn for_lookout(ask: &AddressRequest) -> Waits {
 
 fn for_heir(said: &ToHeir) -> Waits {
     match said {
-        ToHeir::Keep { .. } => Waits::Newest("keep"),
         ToHeir::Watchdog => Waits::Newest("watchdog"),
-        ToHeir::Generations { .. } => Waits::Newest("generations"),
-        ToHeir::Stopping => Waits::Once,
-        ToHeir::Output { .. } | ToHeir::Goodbye => Waits::Each,
+        ToHeir::Output { .. } => Waits::Each,
     }
 }

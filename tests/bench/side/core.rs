@@ -6,8 +6,9 @@ use ha::base::paths;
 use ha::base::record::Record;
 use ha::heartbeat::groups::Task;
 use ha::heartbeat::groups::lease::Found;
-use ha::heartbeat::process::link::{NodeTexts, ToCore, ToMaster};
+use ha::heartbeat::process::link::{ToCore, ToMaster};
 use ha::heartbeat::process::role::ROLE;
+use ha::heartbeat::supervisor::{Checkpoint, Circumstances, Configuration};
 use ha::heartbeat::{check, media};
 use ha::ipc::{CommandFifo, Server};
 use ha::scripts::job::{Exit, Outcome};
@@ -49,19 +50,21 @@ pub fn run(command: &[String], seconds: u64) -> io::Result<()> {
         .stdout(Stdio::from(Mark::new()?.fd().try_clone_to_owned()?))
         .spawn()?;
     let mut link = End::new(ours);
-    let begin = ToCore::Begin {
+    let configuration = Configuration {
         texts: loaded.texts,
-        me: me.to_string(),
-        uuid: [7; 16],
-        generation: sys::wall().0,
-        seed: 1,
-        resumed: None,
-        leftovers: Vec::new(),
-        has_lease_filter: false,
-        accounts: String::new(),
-        remembered: NodeTexts::default(),
-        is_marked: false,
-        last_reset: None,
+        ..Configuration::default()
+    };
+    let begin = ToCore::Begin {
+        checkpoint: Box::new(Checkpoint {
+            generation: Some(ha::ids::Generation(sys::wall().0)),
+            ..Checkpoint::new(me.clone(), [7; 16], configuration, 0..0)
+        }),
+        circumstances: Circumstances {
+            is_replacement: false,
+            seed: 1,
+            has_lease_filter: false,
+            is_marked: false,
+        },
     };
     link.send(begin.encode(), None);
     let mut stop_at = ha::base::time::Instant::NEVER;

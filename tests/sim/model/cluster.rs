@@ -2,25 +2,25 @@
 
 mod faults;
 mod leases;
+mod master;
 mod questions;
 mod quorum;
 mod scripts;
 
 use self::quorum::{drifted, undrifted};
-use super::hb3::Hb3;
 use super::machine::Machine;
 use super::net::Net;
-use super::plan::{Config, Fault, Plan};
+use super::plan::{Config, Fault, Plan, Victim};
 use super::program::Program;
 use super::trace::{Line, Trace};
 use super::watch::Watch;
-use ha_base::auth::{Key, Keyring, Method};
-use ha_base::ids::{Generation, JobId, MediumId, NodeName, ResourceName};
+use ha_base::ids::{JobId, MediumId, NodeName, ResourceName};
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::{HaCf, Haresources, ha_cf, haresources};
 use ha_heartbeat::groups::Task;
 use ha_heartbeat::groups::lookout::AddressEvent;
 use ha_heartbeat::messaging::random::Random;
+use ha_heartbeat::supervisor::{Child, FromCore, Input};
 use ha_heartbeat::{Action, Daemon, Event};
 use ha_scripts::job::{Exit, FenceCommand, FenceVerb, Outcome};
 use std::collections::{BTreeMap, BinaryHeap};
@@ -87,10 +87,17 @@ enum What {
         node: usize,
         resource: ResourceName,
     },
-    /// A daemon that died is restarted, unless another fault has hit it meanwhile.
-    Resume {
+    /// A new core has loaded, unless another fault has hit it meanwhile.
+    CoreLoaded {
         node: usize,
         life: u64,
+    },
+    /// The core and the heir process notice that the master has died.
+    Succession {
+        node: usize,
+    },
+    MasterTimer {
+        node: usize,
     },
 }
 
@@ -134,7 +141,8 @@ pub struct Sim {
     pub(super) machines: Vec<Machine>,
     pub(super) names: Vec<NodeName>,
     files: BTreeMap<usize, (Vec<HaCf>, Haresources)>,
-    keys: Keyring,
+    /// The number of reloads. Each changes a comment, because a master ignores files that have not changed.
+    reloads: u64,
     pub trace: Trace,
     watch: Watch,
     broken: Option<String>,
@@ -180,7 +188,6 @@ impl Sim {
                 (variant, (cfs, groups))
             })
             .collect();
-        let key = Key::new(Method::Crc, Vec::new());
         let mut sim = Self {
             seed,
             now: Instant::from_millis(0),
@@ -190,10 +197,7 @@ impl Sim {
                 .collect(),
             names,
             files,
-            keys: Keyring {
-                active: 1,
-                keys: [(1, key)].into(),
-            },
+            reloads: 0,
             trace: Trace::new(config.keeps_trace),
             watch: Watch::new(&config),
             random,
@@ -433,12 +437,14 @@ impl Sim {
         if self.machines[node].is_leaving && self.machines[node].ours().is_some_and(Daemon::has_left) {
             actions.push(Action::Stopped);
         }
+        let mut answers = Vec::new();
         if let Some(daemon) = &self.machines[node].daemon {
             let active = daemon.is_active();
             let mistaken = daemon.ours().is_some_and(|d| d.idle_errors() > 0);
             if active != self.machines[node].active {
                 self.machines[node].active = active;
                 self.watch.changed();
+                answers.extend(self.tell_master(node, FromCore::Active));
             }
             if mistaken {
                 self.broken(format!(
@@ -447,36 +453,24 @@ impl Sim {
                 ));
             }
         }
-        let mut answers = Vec::new();
         for action in actions {
+            if self.dies_now(node, Victim::Core) {
+                return;
+            }
             self.trace.action(self.now, node, &action);
             match action {
                 Action::Send { medium, bytes } => self.send(node, medium, bytes),
+                Action::Do(_) if self.machines[node].master.is_none() => {}
                 Action::Do(task) => answers.extend(self.carry_out(node, task)),
                 Action::Quorum(action) => answers.extend(self.perform_for_quorum(node, action)),
-                Action::Stopped if self.config.quorum && !self.machines[node].is_leaving => {
-                    self.machines[node].is_leaving = true;
-                    answers.push(Event::Leave);
-                }
                 Action::Stopped => {
-                    let m = &mut self.machines[node];
-                    (m.reset_at, m.quorum.record) = (Instant::NEVER, Default::default());
-                    let left: Vec<_> = m.managed().cloned().collect();
-                    let again = m.daemon.as_ref().and_then(Program::hb3).and_then(Hb3::restarts_after);
-                    m.daemon_gone(Some(self.now));
-                    m.held.clear();
-                    if m.hb3 {
-                        // heartbeat 3.0.6 kills its children when it exits.
-                        m.scripts.clear();
-                    }
-                    let life = m.life;
-                    if let Some(after) = again {
-                        self.push(self.now + after, What::Boots { node, life });
-                    }
-                    self.watch.changed();
-                    if !left.is_empty() {
-                        self.broken(format!("{} has stopped and leaves {left:?}", self.names[node]));
-                    }
+                    let is_leaving = self.machines[node].is_leaving;
+                    let message = if is_leaving {
+                        FromCore::Stopped
+                    } else {
+                        FromCore::Released
+                    };
+                    answers.extend(self.tell_master(node, message));
                 }
                 Action::Reply { .. }
                 | Action::Signal { .. }
@@ -484,14 +478,12 @@ impl Sim {
                 | Action::MediaChanged
                 | Action::Notice { .. } => {}
                 Action::NeedGeneration { above } => {
-                    let (m, generation) = (&mut self.machines[node], Generation(above.0 + 1));
-                    (m.generation, m.written) = (generation, Some(Generation(above.0 + Generation::AHEAD)));
-                    answers.push(Event::Generation { generation });
+                    answers.extend(self.tell_master(node, FromCore::NeedGeneration(above)));
                 }
-                // All simulated nodes are listed in ha.cf, so only the peer state needs to be saved for the next start.
                 Action::RememberNodes { table } => {
                     self.saves += 1;
-                    self.machines[node].peers = table.peers;
+                    self.machines[node].nodes = table.clone();
+                    answers.extend(self.tell_master(node, FromCore::Nodes(table)));
                 }
             }
         }
@@ -500,19 +492,19 @@ impl Sim {
         }
     }
 
-    /// Performs a task as the master would, and returns the reply if there is an immediate one.
-    fn carry_out(&mut self, node: usize, task: Task) -> Option<Event> {
+    /// Performs a task as the master would, and returns the immediate replies.
+    fn carry_out(&mut self, node: usize, task: Task) -> Vec<Event> {
         match task {
-            Task::Run { job, command } => self.order_script(node, job, command),
+            Task::Run { job, command } => return self.tell_master(node, FromCore::Run(job, command)),
             Task::Abort { job } => self.abort_script(node, job),
             Task::Fence { job, command } => self.fence(node, job, &command),
-            Task::Remember { held } => self.machines[node].held = held,
-            Task::Renew { number, addresses, .. } => return Some(self.renew(node, number, addresses)),
+            Task::Remember { held } => return self.tell_master(node, FromCore::Remember(held)),
+            Task::Renew { number, addresses, .. } => return vec![self.renew(node, number, addresses)],
             Task::Keep { .. } => unreachable!("the simulator has no client programs"),
             Task::Drop { addresses } => self.drop_now(node, &addresses),
             Task::Lookout { ask } => self.lookout(node, ask),
         }
-        None
+        Vec::new()
     }
 
     /// Delivers the master's reply in the same turn. It draws no random number, so existing seeds keep their schedules.
@@ -601,7 +593,7 @@ impl Sim {
             }
             What::Boots { node, life } => {
                 if self.machines[node].life == life && self.machines[node].daemon.is_none() {
-                    self.start(node, None, false);
+                    self.start(node);
                 }
             }
             What::FenceEnds {
@@ -641,15 +633,13 @@ impl Sim {
             } => self.deliver(node, is_request, &packet),
             What::Watchdog { node } => self.check_watchdog(node),
             What::LeaseEnds { node, resource } => self.lease_ends(node, &resource),
-            What::Resume { node, life } => {
-                if self.machines[node].life == life
-                    && self.machines[node].powered
-                    && self.machines[node].daemon.is_none()
-                {
-                    let held = self.machines[node].held.clone();
-                    self.start(node, Some(held), true);
+            What::CoreLoaded { node, life } => {
+                if self.machines[node].life == life {
+                    self.signal_master(node, Input::Started(Child::Core, Ok(())));
                 }
             }
+            What::Succession { node } => self.succeed_master(node),
+            What::MasterTimer { node } => self.signal_master(node, Input::Timer),
             What::Fault(fault) => {
                 self.trace.add(self.now, None, Line::Fault(fault.clone()));
                 self.watch.changed();

@@ -1,12 +1,14 @@
 //! One machine: its daemon, its running scripts and its resources.
 
-use super::plan::Config;
+use super::plan::{Config, Victim};
 use super::program::Program;
 use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
 use ha_base::time::{Duration, Instant};
 use ha_conf::Haresources;
+use ha_heartbeat::messaging::Table;
 use ha_heartbeat::messaging::quorum::Inherited;
 use ha_heartbeat::messaging::random::Random;
+use ha_heartbeat::supervisor::Supervisor;
 use ha_heartbeat::{Daemon, Event};
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 use std::collections::{BTreeMap, VecDeque};
@@ -46,30 +48,47 @@ pub struct Script {
 }
 
 #[derive(Debug)]
+pub struct Master {
+    pub supervisor: Supervisor,
+    /// The checkpoint as it was last saved.
+    pub saved: Vec<u8>,
+    /// The time that the next core takes to load.
+    pub load_time: Duration,
+    /// The deadline for which a timer has been queued.
+    pub wake: Instant,
+}
+
+#[derive(Debug)]
 pub struct Machine {
     pub powered: bool,
     pub frozen: bool,
     /// heartbeat 3.0.6 is installed.
     pub hb3: bool,
+    pub master: Option<Master>,
+    /// The checkpoint as the master last saved it, while there is a heir process to keep it.
+    pub heir: Option<Vec<u8>>,
+    /// The process that is killed next, and the number of its steps until then.
+    pub doomed: Option<(Victim, u64)>,
+    /// The core's state machine.
     pub daemon: Option<Program>,
     /// When the daemon's timer is due.
     pub wake: Instant,
-    pub generation: Generation,
     /// The number of daemons that have run here. Replies to an earlier one are dropped.
     pub life: u64,
-    /// The variant of its configuration files.
+    /// The variant of the configuration files that it has loaded, or loads at its next start.
     pub variant: usize,
+    /// The variant on disk, if that has been edited since.
+    pub edited: Option<usize>,
     pub packets: VecDeque<(MediumId, Arc<[u8]>)>,
     /// Events other than packets that a frozen daemon has not seen yet.
     pub waiting: Vec<Event>,
     pub resources: BTreeMap<ResourceName, Resource>,
     pub scripts: BTreeMap<u64, Script>,
-    /// Scripts that wait for those of an earlier daemon.
-    pub delayed: Vec<(JobId, Command)>,
     /// When a script last ended, which may have given an address a new lease.
     pub script_ended_at: Instant,
     /// The active resources that the trace last recorded.
     pub traced: Vec<ResourceName>,
+    /// The contents of heartbeat.held.
     pub held: Vec<ResourceName>,
     /// The addresses that the lookout process watches.
     pub watched: Vec<String>,
@@ -78,8 +97,8 @@ pub struct Machine {
     /// The `generation` stored on disk, or `None` before the first start.
     pub written: Option<Generation>,
     pub disk_fails: bool,
-    /// The contents of hb_peers.
-    pub peers: String,
+    /// The contents of hostcache, delhostcache and hb_peers.
+    pub nodes: Table,
     /// The offset of its wall clock, in seconds.
     pub skew: i64,
     /// The number of messages sent in the current window.
@@ -105,16 +124,18 @@ impl Machine {
             hb3,
             powered: false,
             frozen: false,
+            master: None,
+            heir: None,
+            doomed: None,
             daemon: None,
             wake: Instant::NEVER,
-            generation: Generation(0),
             life: 0,
             variant: 0,
+            edited: None,
             packets: VecDeque::new(),
             waiting: Vec::new(),
             resources: BTreeMap::new(),
             scripts: BTreeMap::new(),
-            delayed: Vec::new(),
             script_ended_at: Instant::default(),
             traced: Vec::new(),
             held: Vec::new(),
@@ -122,7 +143,7 @@ impl Machine {
             unstoppable: None,
             written: None,
             disk_fails: false,
-            peers: String::new(),
+            nodes: Table::default(),
             skew,
             sent: 0,
             active: false,
@@ -194,6 +215,7 @@ impl Machine {
 
     pub fn power_off(&mut self) {
         self.daemon_gone(None);
+        (self.master, self.heir, self.doomed) = (None, None, None);
         self.powered = false;
         (self.reset_at, self.quorum.record) = (Instant::NEVER, Default::default());
         self.scripts.clear();
@@ -215,7 +237,11 @@ impl Machine {
         self.life += 1;
         self.packets.clear();
         self.waiting.clear();
-        self.delayed.clear();
+        self.disown_scripts();
+    }
+
+    /// The results of the running scripts will not reach the core.
+    pub fn disown_scripts(&mut self) {
         self.scripts.values_mut().for_each(|script| script.job = None);
     }
 

@@ -208,6 +208,18 @@ impl Config {
     }
 }
 
+/// One of the daemon's processes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Victim {
+    Master,
+    Core,
+    Heir,
+}
+
+impl Victim {
+    pub const ALL: [Self; 3] = [Self::Master, Self::Core, Self::Heir];
+}
+
 /// A fault, or an action of the administrator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
@@ -253,10 +265,17 @@ pub enum Fault {
     Thaw(usize),
     /// The machine loses power, which stops everything on it.
     PowerOff(usize),
-    /// The daemon dies and leaves its resources running. Its master restarts it after the given time.
+    /// The core dies and leaves its resources running. Its replacement takes the given time to load.
     DaemonDies {
         node: usize,
         back_after: Duration,
+    },
+    /// Kills one process just before the given number of further steps, or immediately if that is 0. The steps of the
+    /// core are its actions. Those of the other two are the supervisor's inputs and orders.
+    Kill {
+        node: usize,
+        victim: Victim,
+        steps: u64,
     },
     /// SIGTERM.
     Stop(usize),
@@ -280,6 +299,8 @@ pub enum Fault {
     /// All nodes get this variant of the configuration, and reload it one shortly after another.
     Reload(usize),
     ReloadOne(usize, usize),
+    /// A node gets this variant of the configuration, and does not reload it.
+    Edit(usize, usize),
     /// Sets the failure rates of starts and stops, per thousand.
     Scripts {
         start_fails: u64,

@@ -1,12 +1,11 @@
 //! Handles the master's messages to the core.
 
-use super::settings::parse;
 use super::{Driver, ask_for};
 use crate::Event;
 use crate::groups::readiness;
-use crate::process::link::{Texts, ToCore};
+use crate::process::link::ToCore;
 use crate::process::watchdog;
-use ha_base::ids::Generation;
+use crate::supervisor::Configuration;
 use ha_base::record::Record;
 use ha_base::time::Duration;
 use ha_ipc::log_pipe;
@@ -60,10 +59,9 @@ impl Driver {
             }
             ToCore::Ended { job, outcome } => self.feed(Event::JobEnded { job, outcome }),
             ToCore::Reload {
-                texts,
-                accounts,
+                configuration,
                 has_lease_filter,
-            } => self.reload(&texts, &accounts, has_lease_filter),
+            } => self.reload(&configuration, has_lease_filter),
             ToCore::Stop => self.feed(Event::Stop),
             ToCore::Debug { more } => {
                 let level = if more { 1 } else { 0 };
@@ -93,9 +91,7 @@ impl Driver {
                 self.feed(Event::Renewed { number, found });
             }
             ToCore::Sighted { seen } => self.feed(Event::Sighted { seen }),
-            ToCore::Generation { generation } => self.feed(Event::Generation {
-                generation: Generation(generation),
-            }),
+            ToCore::Generation { generation } => self.feed(Event::Generation { generation }),
             ToCore::WatchdogFault { fault } => self.feed(Event::WatchdogFault { fault }),
             ToCore::WitnessAt { host, address } => self.witness.resolved(&host, address),
             ToCore::Marked => self.feed(Event::Marked),
@@ -106,8 +102,9 @@ impl Driver {
         }
     }
 
-    fn reload(&mut self, texts: &Texts, accounts: &str, has_lease_filter: bool) {
-        let Some((cf, haresources, keys)) = parse(texts, accounts, has_lease_filter, &self.me) else {
+    fn reload(&mut self, configuration: &Configuration, has_lease_filter: bool) {
+        configuration.texts.learn_secrets();
+        let Some((cf, haresources, keys)) = configuration.parse(&self.me, has_lease_filter) else {
             log::error!("core: cannot parse the new files; keeping the old configuration");
             return;
         };

@@ -1,5 +1,6 @@
 use super::*;
 use crate::groups::lookout::AddressRequest;
+use crate::texts::Texts;
 use ha_base::record::Record;
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
@@ -20,6 +21,11 @@ fn every_message_round_trips() {
         haresources: "a 10.0.0.1\n".into(),
         authkeys: "auth 1\n1 crc\n".into(),
     };
+    let configuration = Configuration {
+        texts,
+        accounts: "group b 2 3\n".into(),
+        rc_scripts: vec!["status".into()],
+    };
     let key: ResourceName = "10.0.0.1/24".parse().unwrap();
     let outcome = |exit| Outcome {
         exit,
@@ -28,36 +34,17 @@ fn every_message_round_trips() {
     };
     let to_core = [
         ToCore::Begin {
-            is_marked: true,
-            last_reset: Some("why".into()),
-            texts: texts.clone(),
-            me: "a".into(),
-            uuid: [7; 16],
-            generation: 9,
-            seed: u64::MAX,
-            resumed: Some(vec![key.clone()]),
-            leftovers: Vec::new(),
-            has_lease_filter: true,
-            accounts: "user a 1\n".into(),
-            remembered: NodeTexts {
-                nodes: "n1\tuuid\n".into(),
-                deleted: String::new(),
-                peers: "n2\t5\t77\n".into(),
+            checkpoint: Box::new(Checkpoint {
+                generation: Some(Generation(9)),
+                last_reset: Some("why".into()),
+                ..Checkpoint::new("a".parse().unwrap(), [7; 16], configuration.clone(), 10..99)
+            }),
+            circumstances: Circumstances {
+                is_replacement: true,
+                seed: u64::MAX,
+                has_lease_filter: true,
+                is_marked: false,
             },
-        },
-        ToCore::Begin {
-            is_marked: false,
-            last_reset: None,
-            texts: texts.clone(),
-            me: "a".into(),
-            uuid: [0; 16],
-            generation: 1,
-            seed: 0,
-            resumed: None,
-            leftovers: Vec::new(),
-            has_lease_filter: true,
-            accounts: String::new(),
-            remembered: NodeTexts::default(),
         },
         ToCore::Opened {
             medium: MediumId(3),
@@ -95,9 +82,8 @@ fn every_message_round_trips() {
             outcome: outcome(Exit::NotStarted("no process".into())),
         },
         ToCore::Reload {
-            texts: texts.clone(),
+            configuration,
             has_lease_filter: true,
-            accounts: "group b 2 3\n".into(),
         },
         ToCore::Renewed {
             number: 7,
@@ -216,7 +202,7 @@ fn every_message_round_trips() {
             signal: 10,
         },
         ToMaster::Nodes {
-            texts: NodeTexts {
+            table: Table {
                 nodes: "n1\tuuid\n".into(),
                 deleted: "n2\tuuid\n".into(),
                 peers: "n2\t5\t77\n".into(),

@@ -18,7 +18,6 @@ mod connections;
 mod interfaces;
 pub mod link;
 mod other_ports;
-pub mod supervisor;
 
 use self::announcer::Announcer;
 use self::arp_listener::ArpListener;

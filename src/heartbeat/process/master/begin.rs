@@ -1,49 +1,46 @@
-//! Master startup, either from the configuration files or from the state that the previous master left.
+//! Master startup, either from the configuration files or from the checkpoint of the previous master.
 
+use super::children::Children;
+use super::clients::ClientProcesses;
 use super::edit_watch::EditWatch;
 use super::orders::Orders;
-use super::quorum::QuorumFiles;
+use super::quorum::{self, QuorumFiles};
+use super::run_files::RunFiles;
 use super::{Master, PAUSE};
 use crate::check::{self, Texts};
+use crate::messaging::Table;
 use crate::process::file_faults::FileFaults;
 use crate::process::lease::Leases;
 use crate::process::lease_thread::LeaseThread;
-use crate::process::link::{NodeTexts, ToHeir};
-use crate::process::logger;
-use crate::process::lookout::supervisor::Supervisor;
 use crate::process::node_files::{self, NodeFiles};
-use crate::process::respawn::Programs;
-use crate::process::respawn_file::{self, Entry};
-use crate::process::role::{self, FOREGROUND, GENERATIONS, OUTPUTS, READY, RESUME, ROLE, STOPPING};
+use crate::process::role::{FOREGROUND, OUTPUTS, READY, RESUME, ROLE};
 use crate::process::state_writer::StateWriter;
 use crate::process::status_file::StatusFile;
 use crate::process::watchdog::Watchdog;
-use crate::process::{access, quorum_files, state};
+use crate::process::{access, logger, respawn_file, state};
+use crate::supervisor::clients::Clients;
+use crate::supervisor::{Checkpoint, Configuration, Supervisor};
 use ha_address::own_routes::put_back_lost;
-use ha_address::resident::Resident;
-use ha_base::ids::{Generation, NodeName, ResourceName};
+use ha_base::ids::{Generation, NodeName};
 use ha_base::paths;
 use ha_base::record::Record;
-use ha_base::time::{Duration, Instant};
+use ha_base::time::Duration;
 use ha_conf::access::OWN_USER;
 use ha_conf::hostcache::{self, uuid_of_name};
 use ha_conf::{Autojoin, Complaint, HaCf};
 use ha_ipc::server::Server;
 use ha_ipc::{CommandFifo, pid_file, place};
+use ha_scripts::environment;
 use ha_scripts::fence::Fences;
-use ha_scripts::left::{Left, Notes};
-use ha_scripts::rc::RcScripts;
-use ha_scripts::{Jobs, environment};
+use ha_scripts::rc::{self, RcScripts};
 use ha_sys::disk;
 use ha_sys::mark::Mark;
-use ha_sys::netlink::Netlink;
 use ha_sys::pair::End;
 use ha_sys::signals::Signals;
+use ha_sys::slate::Slate;
 use ha_sys::{files, process};
-use std::collections::VecDeque;
 use std::fs;
-use std::io::{self, Read};
-use std::ops::Range;
+use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
@@ -52,206 +49,180 @@ use std::sync::Arc;
 /// A dead master's lock is released well within this time.
 const LOCK_WITHIN: Duration = Duration::from_secs(5);
 
-/// Why there is a new master.
-pub(super) enum Beginning {
-    /// A fresh start. The `heartbeat` command waits on `ready`, unless the master runs in the foreground.
-    Started { ready: Option<End>, foreground: bool },
-    /// The previous master died.
-    Inherited(Legacy),
-}
-
-/// The state that the heir process has kept from the previous master.
+/// The descriptors that this process was started with. A fresh start has none of those that the heir process keeps.
 #[derive(Default)]
-pub(super) struct Legacy {
-    files: Option<OwnedFd>,
-    last_heartbeat: Option<OwnedFd>,
+pub(super) struct Beginning {
+    /// The `heartbeat` command waits on this link, unless the master runs in the foreground.
+    pub ready: Option<End>,
+    is_in_foreground: bool,
+    slate: Option<Slate>,
+    last_heartbeat: Option<Mark>,
     watchdog: Option<OwnedFd>,
     /// The outputs of scripts and of the services that they started, each with its title.
     outputs: Vec<(String, OwnedFd)>,
-    generations: Range<u64>,
-    stopping: bool,
 }
 
 impl Beginning {
-    /// Reads the state that the previous process passed in the environment and in descriptors.
     pub(super) fn read() -> io::Result<Self> {
         let is_set = |name| std::env::var_os(name).is_some();
-        let (resumed, foreground, stopping) = (is_set(RESUME), is_set(FOREGROUND), is_set(STOPPING));
-        let handed = match std::env::var(RESUME) {
-            Ok(count) => count.parse().unwrap_or(1),
-            Err(_) => usize::from(is_set(READY)),
-        };
+        let (is_awaited, is_in_foreground) = (is_set(READY), is_set(FOREGROUND));
+        let kept: usize = std::env::var(RESUME).map_or(0, |count| count.parse().unwrap_or(0));
         let titles = std::env::var(OUTPUTS).unwrap_or_default();
-        let generations = std::env::var(GENERATIONS).unwrap_or_default();
-        for name in [ROLE, RESUME, GENERATIONS, OUTPUTS, READY, FOREGROUND, STOPPING] {
+        for name in [ROLE, RESUME, OUTPUTS, READY, FOREGROUND] {
             process::unset_env(name);
         }
-        let titles: Vec<String> = titles.lines().map(str::to_owned).collect();
-        let mut handed = process::inherited(handed + titles.len())?;
-        let pipes = handed.split_off(handed.len() - titles.len());
-        let mut handed = handed.into_iter();
-        if !resumed {
-            let ready = handed.next().map(End::new);
-            return Ok(Self::Started { ready, foreground });
+        if kept == 0 {
+            return Ok(Self {
+                ready: process::inherited(is_awaited.into())?.pop().map(End::new),
+                is_in_foreground,
+                ..Self::default()
+            });
         }
-        Ok(Self::Inherited(Legacy {
-            files: handed.next(),
-            last_heartbeat: handed.next(),
-            watchdog: handed.next(),
-            outputs: titles.into_iter().zip(pipes).collect(),
-            generations: role::range(&generations).unwrap_or_default(),
-            stopping,
-        }))
+        let mut fds = process::inherited(kept + titles.lines().count())?;
+        let outputs = titles.lines().map(str::to_owned).zip(fds.split_off(kept)).collect();
+        let mut fds = fds.into_iter();
+        Ok(Self {
+            slate: fds.next().map(Slate::of),
+            last_heartbeat: fds.next().map(Mark::of),
+            watchdog: fds.next(),
+            outputs,
+            ..Self::default()
+        })
     }
 
-    /// An error is returned together with the descriptor of the command that is waiting for it.
-    pub(super) fn begin(self) -> Result<Master, (Option<End>, io::Error)> {
-        let (legacy, ready, foreground) = match self {
-            Self::Started { ready, foreground } => (None, ready, foreground),
-            Self::Inherited(legacy) => (Some(legacy), None, false),
+    /// Does everything that precedes starting the other processes.
+    pub(super) fn begin(self) -> io::Result<Master> {
+        let inherited = self.slate.as_ref().map(read_checkpoint).transpose()?;
+        let resumed = inherited.is_some();
+        let (me, mut cf, texts, complaints) = match &inherited {
+            Some(checkpoint) => loaded_files(checkpoint)?,
+            None => read_files()?,
         };
-        match prepare(legacy, foreground) {
-            Ok(mut master) => {
-                master.ready = ready;
-                if master.ready.is_none() {
-                    master.lookout.begin();
-                }
-                Ok(master)
-            }
-            Err(e) => Err((ready, e)),
+        let lock = take_lock(resumed)?;
+        let signals = Signals::catch()?;
+        let file_faults = Arc::<FileFaults>::default();
+        let (log_pipe, log_places) = logger::start_writer(&cf, Arc::clone(&file_faults))?;
+        logger::init(&me, log_pipe.try_clone()?, cf.debug, self.is_in_foreground);
+        logger::start_readers(inherited.iter().flat_map(|c| c.problems.clone()).collect());
+        for complaint in &complaints {
+            log::warn!(target: &complaint.target(), "{complaint}");
         }
+        take_place(resumed, &cf)?;
+        let checkpoint = match inherited {
+            Some(checkpoint) => {
+                let held = ha_base::text::count(checkpoint.held.len(), "held group");
+                let stop = checkpoint.stopping.map_or("", |_| " and continuing the shutdown");
+                log::error!("the master process died; the heir process is taking over with {held}{stop}");
+                checkpoint
+            }
+            None => first_checkpoint(me.clone(), &cf, texts)?,
+        };
+        let priority = cf.realtime.then_some(cf.rtprio);
+        let leases = LeaseThread::start(Leases::new(&mut cf, resumed)?, priority)?;
+        let env = environment::script_env(&cf, &me);
+        let state_writer = Arc::new(StateWriter::start(Arc::clone(&file_faults), priority)?);
+        let master = Master {
+            signals,
+            _lock: lock,
+            slate: self.slate.map_or_else(|| Slate::new("heartbeat checkpoint"), Ok)?,
+            children: Children::default(),
+            clients: ClientProcesses::default(),
+            orders: Orders::new(environment::resource_env(&cf, &me), self.outputs)?,
+            leases,
+            fences: Fences::new(env.clone()),
+            rc: RcScripts::new(checkpoint.configuration.rc_scripts.clone(), env, cf.resource_timeout),
+            watchdog: (self.watchdog)
+                .map(|device| Watchdog::keep(device, cf.watchdog.as_deref()))
+                .ok_or_else(|| "it has not been opened".to_owned()),
+            quorum: QuorumFiles::open(&cf, Arc::clone(&state_writer), Arc::clone(&file_faults))?,
+            last_heartbeat: self.last_heartbeat.map_or_else(Mark::new, Ok)?,
+            fifos: [
+                CommandFifo::create(&paths::fifo())?,
+                Server::create(&paths::state())?,
+                place::old_end(&paths::fifo())?,
+                place::old_end(&paths::register())?,
+            ],
+            log_pipe,
+            log_places,
+            run_files: RunFiles::new(Arc::clone(&state_writer)),
+            node_files: NodeFiles::start(Arc::clone(&file_faults))?,
+            status_file: StatusFile::start(Arc::clone(&file_faults))
+                .inspect_err(|e| log::warn!("cannot start a thread to write the status file: {e}"))
+                .ok(),
+            state_writer,
+            file_faults,
+            faults_told: Vec::new(),
+            disks_at: ha_sys::now(),
+            edits: EditWatch::new(),
+            ready: None,
+            done: false,
+            supervisor: Supervisor::new(ha_sys::now(), checkpoint),
+            cf,
+        };
+        master.reset_unless_leased();
+        Ok(master)
     }
 }
 
-/// Reads the files from disk. An heir uses the files that its master had loaded if the new ones are invalid, or if they
-/// change the quorum settings, which only a reload announces to the peers.
-fn read_files(me: &NodeName, legacy: Option<OwnedFd>) -> io::Result<(HaCf, Texts, Vec<Complaint>)> {
-    let mut loaded = check::load(me);
-    let mut bytes = Vec::new();
-    if let Some(fd) = legacy {
-        fs::File::from(fd).read_to_end(&mut bytes)?;
-    }
-    let running = match ToHeir::decode(&bytes) {
-        Some(ToHeir::Keep { texts }) => Some(texts),
-        Some(_) | None => None,
-    };
-    let refusal = check::stops_all(running.as_ref().is_some_and(Texts::has_groups), &loaded);
-    loaded.complaints.extend(refusal);
-    let usable = loaded.is_usable();
-    let running = running.and_then(|texts| Some((texts.parse_ha_cf(me)?, texts)));
-    let is_allowed = |new: &HaCf| {
-        running
-            .as_ref()
-            .is_none_or(|(old, _)| old.quorum == new.quorum && quorum_files::refusal(old, new).is_none())
-    };
-    if let Some(cf) = loaded.cf.filter(|cf| usable && is_allowed(cf)) {
-        return Ok((cf, loaded.texts, loaded.complaints));
-    }
-    if let Some((cf, texts)) = running {
-        return Ok((cf, texts, loaded.complaints));
-    }
-    Err(io::Error::other(format!(
-        "configuration errors:\n{}",
-        check::report(&loaded.complaints)
-    )))
-}
+type Files = (NodeName, HaCf, Texts, Vec<Complaint>);
 
-/// Does everything that precedes starting the core and the heir.
-fn prepare(legacy: Option<Legacy>, foreground: bool) -> io::Result<Master> {
-    let resumed = legacy.is_some();
-    let legacy = legacy.unwrap_or_default();
+fn read_files() -> io::Result<Files> {
     let me = check::node_name().map_err(|e| io::Error::other(e.to_string()))?;
-    let (mut cf, texts, complaints) = read_files(&me, legacy.files)?;
-    let lock = take_lock(resumed)?;
-    let signals = Signals::catch()?;
-    let file_faults = Arc::<FileFaults>::default();
-    let (log_pipe, log_places) = logger::start_writer(&cf, Arc::clone(&file_faults))?;
-    logger::init(&me, log_pipe.try_clone()?, cf.debug, foreground);
-    logger::start_readers();
-    for complaint in &complaints {
-        log::warn!(target: &complaint.target(), "{complaint}");
+    let loaded = check::load(&me);
+    let is_usable = loaded.is_usable();
+    match loaded.cf.filter(|_| is_usable) {
+        Some(cf) => Ok((me, cf, loaded.texts, loaded.complaints)),
+        None => Err(io::Error::other(format!(
+            "configuration errors:\n{}",
+            check::report(&loaded.complaints)
+        ))),
     }
-    take_place(resumed, &cf)?;
-    // A clean shutdown or a reboot removes this list.
-    let held = state::read_held();
-    let held = if resumed {
-        held
-    } else {
-        check::edits::held_after_edits(held)
-    };
-    say_beginning(resumed, legacy.stopping, &held);
-    let priority = cf.realtime.then_some(cf.rtprio);
-    let leases = LeaseThread::start(Leases::new(&mut cf, resumed)?, priority)?;
-    let (jobs, left) = scripts(&me, &cf, legacy.outputs);
-    let env = environment::script_env(&cf, &me);
-    let state_writer = Arc::new(StateWriter::start(Arc::clone(&file_faults), priority)?);
-    let remembered = node_files::read();
-    let mut master = Master {
-        signals,
-        uuid: uuid(&me, &cf, &remembered)?,
-        fifo: CommandFifo::create(&paths::fifo())?,
-        register: Server::create(&paths::state())?,
-        old_fifo: place::old_end(&paths::fifo())?,
-        old_register: place::old_end(&paths::register())?,
-        me: me.clone(),
+}
+
+fn read_checkpoint(slate: &Slate) -> io::Result<Checkpoint> {
+    Checkpoint::decode(&slate.read()?).ok_or_else(|| io::Error::other("the checkpoint is invalid"))
+}
+
+fn loaded_files(checkpoint: &Checkpoint) -> io::Result<Files> {
+    let (me, texts) = (checkpoint.me.clone(), checkpoint.configuration.texts.clone());
+    texts.learn_secrets();
+    let cf = texts.parse_ha_cf(&me);
+    let cf = cf.ok_or_else(|| io::Error::other("the checkpoint is invalid"))?;
+    Ok((me, cf, texts, Vec::new()))
+}
+
+/// Adds what else a start or a reload reads from /etc.
+pub(super) fn configuration(cf: &HaCf, texts: Texts) -> Configuration {
+    Configuration {
         texts,
         accounts: access::accounts(&cf.apiauth).to_string(),
-        generation: Generation(0),
-        generations: legacy.generations,
-        _lock: lock,
-        held,
-        held_changed: false,
-        remembered,
-        state_writer: Arc::clone(&state_writer),
-        node_files: NodeFiles::start(Arc::clone(&file_faults))?,
-        fences: Fences::new(env.clone()),
-        jobs,
-        leases,
-        resident: Resident::default(),
-        netlink: Netlink::open()?,
-        lookout: Supervisor::new(&cf, &me, log_pipe.try_clone()?),
-        left,
-        orders: Orders::default(),
-        programs: Programs::new(
-            ha_sys::now(),
-            &cf.clients,
-            env.clone(),
-            client_programs(resumed),
-            state_writer,
-        ),
-        rc: RcScripts::new(env, cf.resource_timeout),
-        watchdog: legacy
-            .watchdog
-            .map(|device| Watchdog::keep(device, cf.watchdog.as_deref())),
-        last_heartbeat: legacy.last_heartbeat.map_or_else(Mark::new, |fd| Ok(Mark::of(fd)))?,
-        watchdog_error: "it has not been opened".to_owned(),
-        quorum: QuorumFiles::open(&cf)?,
-        released: false,
-        log_pipe,
-        log_places,
-        status_file: StatusFile::start(Arc::clone(&file_faults))
-            .inspect_err(|e| log::warn!("cannot start a thread to write the status file: {e}"))
-            .ok(),
-        file_faults,
-        faults_told: Vec::new(),
-        disks_at: ha_sys::now(),
-        edits: EditWatch::new(),
-        core: None,
-        core_at: Instant::NEVER,
-        core_deaths: VecDeque::new(),
-        heir: None,
-        ready: None,
-        stopping: legacy.stopping.then(ha_sys::now),
-        done: false,
-        cf,
-    };
-    master.reset_unless_leased();
-    master.start_core(resumed)?;
-    master.start_heir();
-    Ok(master)
+        rc_scripts: rc::installed(),
+    }
 }
 
-fn uuid(me: &NodeName, cf: &HaCf, remembered: &NodeTexts) -> io::Result<[u8; 16]> {
+/// Collects the state of a fresh start from disk. It includes the groups and clients of a daemon that was killed, whose
+/// lists only a clean shutdown or a reboot removes.
+fn first_checkpoint(me: NodeName, cf: &HaCf, texts: Texts) -> io::Result<Checkpoint> {
+    log::info!(
+        "Configuration validated. Starting heartbeat {}",
+        env!("CARGO_PKG_VERSION")
+    );
+    let reserved = state::next_generations(Generation(0)).map_err(|e| {
+        let why = format!("{} cannot be written: {e}", paths::generation().display());
+        io::Error::new(e.kind(), why)
+    })?;
+    let nodes = node_files::read();
+    let uuid = uuid(&me, cf, &nodes)?;
+    Ok(Checkpoint {
+        held: check::edits::held_after_edits(state::read_held()),
+        nodes,
+        clients: Clients::new(ha_sys::now(), &cf.clients, respawn_file::read()),
+        last_reset: quorum::take_last_reset(),
+        ..Checkpoint::new(me, uuid, configuration(cf, texts), reserved)
+    })
+}
+
+fn uuid(me: &NodeName, cf: &HaCf, remembered: &Table) -> io::Result<[u8; 16]> {
     if cf.uuid_from_name {
         return Ok(uuid_of_name(me));
     }
@@ -282,49 +253,6 @@ fn take_place(resumed: bool, cf: &HaCf) -> io::Result<()> {
         put_back_lost(cf.deadtime);
     }
     needed_unless(resumed, pid_file::write())
-}
-
-fn say_beginning(resumed: bool, stopping: bool, held: &[ResourceName]) {
-    if resumed {
-        log::error!(
-            "the master process died; the heir process is taking over with {}{}",
-            ha_base::text::count(held.len(), "held group"),
-            if stopping { " and continuing the shutdown" } else { "" }
-        );
-    } else {
-        log::info!(
-            "Configuration validated. Starting heartbeat {}",
-            env!("CARGO_PKG_VERSION")
-        );
-    }
-}
-
-/// The resource script runner, and the scripts that the previous master left running.
-fn scripts(me: &NodeName, cf: &HaCf, outputs: Vec<(String, OwnedFd)>) -> (Jobs, Vec<Left>) {
-    let mut jobs = Jobs::new(
-        vec![paths::resource_d(), paths::init_d()],
-        environment::resource_env(cf, me),
-    );
-    let mut left = Vec::new();
-    match Notes::at(paths::scripts(), "master") {
-        Ok(notes) => {
-            left = notes.find();
-            jobs.note_in(notes);
-        }
-        Err(e) => log::error!("{e}; a new master process would not find the running scripts"),
-    }
-    for (title, pipe) in outputs {
-        jobs.read_on(ha_sys::now(), title, pipe);
-    }
-    (jobs, left)
-}
-
-/// The clients that an earlier heartbeat recorded. A client that is still running is always adopted. One that was no
-/// longer being restarted gets a new chance at a fresh start.
-fn client_programs(resumed: bool) -> Vec<Entry> {
-    let mut found = respawn_file::read();
-    found.retain(|f| resumed || f.process.is_some());
-    found
 }
 
 /// Retries briefly. The kernel may close the socket by which the heir detects its master's death just before it

@@ -1,11 +1,8 @@
-//! Detects configuration files that have been edited but not reloaded, and publishes the loaded haresources.
+//! Detects configuration files that have been edited but not reloaded.
 
-use super::Master;
-use crate::check::{Files, edits};
-use crate::process::link::ToCore;
-use ha_base::paths;
+use crate::check::{Files, Texts, edits};
+use crate::process::state_writer::StateWriter;
 use ha_base::time::{Duration, Instant};
-use ha_sys::files;
 use ha_sys::inotify::DirectoryWatch;
 use ha_sys::poll::Want;
 use std::path::Path;
@@ -17,7 +14,7 @@ const POLL: Duration = Duration::from_secs(10);
 
 pub(super) struct EditWatch {
     watch: Option<DirectoryWatch>,
-    pub due: Instant,
+    due: Instant,
 }
 
 impl EditWatch {
@@ -31,6 +28,31 @@ impl EditWatch {
     pub fn want(&self) -> Option<Want<'_>> {
         self.watch.as_ref().map(|watch| Want::read(watch.fd()))
     }
+
+    pub fn deadline(&self) -> Instant {
+        self.due
+    }
+
+    /// Makes the next [`Self::check`] compare the files.
+    pub fn hurry(&mut self) {
+        self.due = Instant::default();
+    }
+
+    /// Returns the edited files, if a comparison was due and the disk has responded.
+    pub fn check(&mut self, state_writer: &StateWriter, loaded: &Texts, crm: bool) -> Option<Vec<String>> {
+        let now = ha_sys::now();
+        if self.watch.as_ref().is_some_and(DirectoryWatch::has_changed) {
+            self.due = self.due.min(now + SETTLE);
+        }
+        if now < self.due {
+            return None;
+        }
+        let texts = loaded.clone();
+        let edited = state_writer.ask("edits", move || edits::edited_files(&texts, crm));
+        let is_watched = edited.is_some() && self.watch.is_some();
+        self.due = if is_watched { Instant::NEVER } else { now + POLL };
+        Some(edited?.iter().map(|file| file.display().to_string()).collect())
+    }
 }
 
 fn watch_files() -> std::io::Result<DirectoryWatch> {
@@ -42,36 +64,4 @@ fn watch_files() -> std::io::Result<DirectoryWatch> {
         }
     }
     Ok(watch)
-}
-
-impl Master {
-    pub(super) fn check_edits(&mut self) {
-        let now = ha_sys::now();
-        if self.edits.watch.as_ref().is_some_and(DirectoryWatch::has_changed) {
-            self.edits.due = self.edits.due.min(now + SETTLE);
-        }
-        if now < self.edits.due {
-            return;
-        }
-        let (texts, crm) = (self.texts.clone(), self.cf.crm);
-        let edited = self.state_writer.ask("edits", move || edits::edited_files(&texts, crm));
-        let is_watched = edited.is_some() && self.edits.watch.is_some();
-        self.edits.due = if is_watched { Instant::NEVER } else { now + POLL };
-        if let Some(files) = edited {
-            let files = files.iter().map(|file| file.display().to_string()).collect();
-            self.tell_core(&ToCore::Edited { files });
-        }
-    }
-
-    /// Call this whenever a core has been given the configuration.
-    pub(super) fn configuration_loaded(&mut self) {
-        self.edits.due = Instant::default();
-        let (file, text) = (paths::loaded_haresources(), self.texts.haresources.clone());
-        let crm = self.cf.crm;
-        self.state_writer
-            .write("loaded haresources", file.clone(), move || match crm {
-                true => std::fs::remove_file(&file).or(Ok(())),
-                false => files::put_legacy(&file, text.as_bytes(), 0o600),
-            });
-    }
 }

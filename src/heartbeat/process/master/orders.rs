@@ -1,89 +1,148 @@
 //! The start, stop and status operations that the core has requested. The master performs those of the built-in
 //! `IPaddr` itself, and runs scripts for the rest.
 
-use super::Master;
+use super::children::Children;
 use crate::groups::group::ADDRESS_SCRIPTS;
+use crate::process::lease_thread::LeaseThread;
 use crate::process::link::ToCore;
-use crate::process::{say, state};
 use ha_address::agent::{Action, Agent, LEASE_SECONDS};
 use ha_address::resident::Resident;
 use ha_address::{Spec, Survey};
-use ha_base::ids::{JobId, NodeName, ResourceName};
+use ha_base::ids::{JobId, ResourceName};
 use ha_base::paths;
-use ha_base::problem::IN_STATE;
 use ha_base::time::{Duration, Instant};
-use ha_conf::{GroupSpec, haresources};
+use ha_scripts::Jobs;
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
+use ha_scripts::left::{Left, Notes};
+use ha_sys::netlink::Netlink;
 use std::collections::VecDeque;
-use std::path::Path;
+use std::io;
+use std::net::IpAddr;
+use std::os::fd::{BorrowedFd, OwnedFd};
 
 /// After this much time spent on addresses or on starting scripts, the master reads its pending input.
 const AT_A_STRETCH: Duration = Duration::from_millis(20);
 
-#[derive(Debug, Default)]
 pub(super) struct Orders {
-    /// Not examined yet, or waiting for a script of an earlier core.
-    pub new: Vec<(JobId, Command)>,
+    jobs: Jobs,
+    /// The scripts that the previous master left running.
+    left: Vec<Left>,
+    resident: Resident,
+    netlink: Netlink,
     addresses: VecDeque<(JobId, Command, Spec)>,
     scripts: VecDeque<(JobId, Command)>,
 }
 
 impl Orders {
+    /// `outputs` are those of the previous master's scripts, and of the services that they started.
+    pub fn new(env: Vec<(String, String)>, outputs: Vec<(String, OwnedFd)>) -> io::Result<Self> {
+        let mut jobs = Jobs::new(vec![paths::resource_d(), paths::init_d()], env);
+        let mut left = Vec::new();
+        match Notes::at(paths::scripts(), "master") {
+            Ok(notes) => {
+                left = notes.find();
+                jobs.note_in(notes);
+            }
+            Err(e) => log::error!("{e}; a new master process would not find the running scripts"),
+        }
+        for (title, pipe) in outputs {
+            jobs.read_on(ha_sys::now(), title, pipe);
+        }
+        Ok(Self {
+            jobs,
+            left,
+            resident: Resident::default(),
+            netlink: Netlink::open()?,
+            addresses: VecDeque::new(),
+            scripts: VecDeque::new(),
+        })
+    }
+
+    pub fn set_env(&mut self, env: Vec<(String, String)>) {
+        self.jobs.set_env(env);
+    }
+
     pub fn deadline(&self) -> Instant {
-        match self.addresses.is_empty() && self.scripts.is_empty() {
-            true => Instant::NEVER,
-            false => Instant::default(),
+        if !self.addresses.is_empty() || !self.scripts.is_empty() {
+            return Instant::default();
         }
+        let own = self.jobs.deadline().min(self.resident.deadline());
+        self.left.iter().map(Left::deadline).fold(own, Instant::min)
     }
-}
 
-impl Master {
-    /// Addresses come first, because clients are waiting for them. A new master must know about everything that does
-    /// not expire, so the held groups are saved before running a script or adding an address without a lease.
-    pub(super) fn run_orders(&mut self) {
-        self.sort_orders();
-        if self.cf.lease().is_none() {
-            self.note_held();
-        }
-        self.run_addresses();
-        self.note_held();
-        let until = ha_sys::now() + AT_A_STRETCH;
-        while ha_sys::now() < until
-            && let Some((job, command)) = self.orders.scripts.pop_front()
-        {
-            self.jobs.start(ha_sys::now(), job, command);
-            self.leave_output_to_heir();
-        }
-        if self.orders.addresses.is_empty() {
-            self.resident
-                .announce_again(ha_sys::now(), &mut Survey::new(&mut self.netlink));
+    pub fn fds(&self) -> impl Iterator<Item = BorrowedFd<'_>> {
+        self.jobs.fds().into_iter().chain(self.left.iter().map(Left::fd))
+    }
+
+    pub fn outputs(&self) -> impl Iterator<Item = (&str, BorrowedFd<'_>)> {
+        self.jobs.outputs()
+    }
+
+    pub fn add(&mut self, job: JobId, command: Command) {
+        match (self.own_address(&command), command.verb) {
+            // Go backwards, because removing the first address of a subnet makes the kernel rebuild the routes of all
+            // the others.
+            (Some(spec), Verb::Stop) => self.addresses.push_front((job, command, spec)),
+            (Some(spec), Verb::Start | Verb::Status) => self.addresses.push_back((job, command, spec)),
+            (None, _) => self.scripts.push_back((job, command)),
         }
     }
 
-    /// An order waits while a script that a dead core or master started for the same group is still running. Two
-    /// scripts of a group never run concurrently, and `status` is meaningless during an unfinished start.
-    fn sort_orders(&mut self) {
-        if self.orders.new.is_empty() {
-            return;
-        }
-        let mut busy: Vec<ResourceName> = self.jobs.disowned().cloned().collect();
-        busy.extend(self.left.iter().map(|left| left.resource.clone()));
-        let groups = if busy.is_empty() { Vec::new() } else { self.groups() };
-        for (job, command) in std::mem::take(&mut self.orders.new) {
-            if busy
-                .iter()
-                .any(|other| may_disturb(&groups, &command.resource.name, other))
-            {
-                self.orders.new.push((job, command));
+    pub fn abort(&mut self, job: JobId) {
+        self.jobs.abort(ha_sys::now(), job);
+    }
+
+    /// Discards the requests of a core that has died. Its running scripts continue.
+    pub fn disown(&mut self) {
+        self.addresses.clear();
+        self.scripts.clear();
+        self.jobs.disown();
+    }
+
+    /// The resources for which scripts of an earlier core or master are running.
+    pub fn disowned(&self) -> Vec<ResourceName> {
+        let left = self.left.iter().map(|left| &left.resource);
+        self.jobs.disowned().chain(left).cloned().collect()
+    }
+
+    /// Stops announcing an address that another host claims.
+    pub fn be_silent(&mut self, ip: IpAddr) {
+        self.resident.be_silent(ip);
+    }
+
+    pub fn drop_addresses(&mut self, leases: &LeaseThread, addresses: Vec<String>) {
+        leases.lock().drop_now(&mut self.netlink, addresses);
+    }
+
+    /// Tells the core the results of its scripts.
+    pub fn report_ended(&mut self, leases: &LeaseThread, children: &mut Children) {
+        let now = ha_sys::now();
+        for ended in self.jobs.tick(now) {
+            if !ended.wanted {
+                log::info!(
+                    "a script started for the previous core process has exited: {}",
+                    ended.title
+                );
                 continue;
             }
-            match (self.own_address(&command), command.verb) {
-                // Go backwards, because removing the first address of a subnet makes the kernel rebuild the routes of
-                // all the others.
-                (Some(spec), Verb::Stop) => self.orders.addresses.push_front((job, command, spec)),
-                (Some(spec), Verb::Start | Verb::Status) => self.orders.addresses.push_back((job, command, spec)),
-                (None, _) => self.orders.scripts.push_back((job, command)),
-            }
+            leases.wait_for_renewal();
+            let (job, outcome) = (ended.job, ended.outcome);
+            children.tell_core(&ToCore::Ended { job, outcome });
+        }
+        self.left.retain_mut(|left| !left.is_over(now));
+    }
+
+    pub fn start_scripts(&mut self, children: &mut Children) {
+        let until = ha_sys::now() + AT_A_STRETCH;
+        while ha_sys::now() < until
+            && let Some((job, command)) = self.scripts.pop_front()
+        {
+            self.jobs.start(ha_sys::now(), job, command);
+            children.leave_outputs_to_heir(self.jobs.newest_output());
+        }
+        if self.addresses.is_empty() {
+            self.resident
+                .announce_again(ha_sys::now(), &mut Survey::new(&mut self.netlink));
         }
     }
 
@@ -96,11 +155,10 @@ impl Master {
         address.parse().ok().filter(|_| is_ours)
     }
 
-    fn run_addresses(&mut self) {
-        let lifetime = self.cf.lease().map(|lease| lease.lifetime);
+    /// `lifetime` is that of a lease.
+    pub fn run_addresses(&mut self, lifetime: Option<Duration>, leases: &LeaseThread, children: &mut Children) {
         let mut survey = Survey::new(&mut self.netlink);
         let stops = self
-            .orders
             .addresses
             .iter()
             .filter(|(_, command, _)| command.verb == Verb::Stop);
@@ -108,16 +166,14 @@ impl Master {
         let begun = ha_sys::now();
         let (mut leased, mut others) = (Vec::new(), Vec::new());
         while ha_sys::now() < begun + AT_A_STRETCH
-            && let Some((job, command, spec)) = self.orders.addresses.pop_front()
+            && let Some((job, command, spec)) = self.addresses.pop_front()
         {
             let outcome = act(&mut self.resident, begun, &mut survey, &command, &spec, lifetime);
             if command.verb == Verb::Stop {
-                self.leases.wait_for_renewal();
+                leases.wait_for_renewal();
             }
             tell_log(&command, &outcome);
-            if let Some(core) = &mut self.core {
-                say::to_core(&mut core.link, &ToCore::Ended { job, outcome }, None);
-            }
+            children.tell_core(&ToCore::Ended { job, outcome });
             // The core has the same priority, and may be waiting for this CPU.
             std::thread::yield_now();
             let has_lease = matches!(survey.find(&spec), Ok(Some(held)) if held.address.valid.is_some());
@@ -128,32 +184,8 @@ impl Master {
             }
         }
         if !leased.is_empty() || !others.is_empty() {
-            self.leases.lock().changed(&leased, &others);
+            leases.lock().changed(&leased, &others);
         }
-    }
-
-    fn note_held(&mut self) {
-        if !std::mem::take(&mut self.held_changed) {
-            return;
-        }
-        let held = self.held.clone();
-        self.state_writer.write("held groups", paths::held(), move || {
-            state::write_held(&held).inspect_err(|e| {
-                log::error!(
-                    target: IN_STATE, "{} cannot be written ({e}); a new master process would not know which groups are held",
-                    paths::held().display()
-                );
-            })
-        });
-    }
-
-    /// The resources of each line of haresources.
-    fn groups(&self) -> Vec<Vec<ResourceName>> {
-        let nodes: Vec<NodeName> = self.cf.normal_nodes().cloned().collect();
-        let parsed = haresources::parse(Path::new("haresources"), &self.texts.haresources, &nodes);
-        let groups = parsed.value.map_or_else(Vec::new, |h| h.groups);
-        let names = |g: GroupSpec| g.resources.into_iter().map(|r| r.name).collect();
-        groups.into_iter().map(names).collect()
     }
 }
 
@@ -201,11 +233,4 @@ fn tell_log(command: &Command, outcome: &Outcome) {
             outcome.log_as_script(&title, &script, &format!("{} {verb}", resource.args.join(" ")))
         }
     }
-}
-
-/// Whether the two may belong to the same group. A resource that is no longer in haresources may belong to any.
-fn may_disturb(groups: &[Vec<ResourceName>], a: &ResourceName, b: &ResourceName) -> bool {
-    let of = |name: &ResourceName| groups.iter().filter(|g| g.contains(name)).count();
-    let together = groups.iter().any(|g| g.contains(a) && g.contains(b));
-    together || of(a) == 0 || of(b) == 0
 }

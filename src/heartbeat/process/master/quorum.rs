@@ -1,27 +1,77 @@
 //! The master's part in the quorum protocol: the files, the name of the witness, and the reset of a machine without a lease.
 
-use super::Master;
 use crate::messaging::quorum::checksum;
+use crate::process::file_faults::FileFaults;
 use crate::process::link::ToCore;
 use crate::process::quorum_files;
+use crate::process::state_writer::StateWriter;
 use ha_base::paths;
 use ha_base::record::Record;
 use ha_base::time::Duration;
 use ha_conf::HaCf;
 use ha_conf::ha_cf::Witness;
 use ha_ipc::log_pipe;
+use ha_sys::pair::End;
 use ha_sys::{files, reboot};
 use std::io;
 use std::net::{IpAddr, ToSocketAddrs};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::{Arc, Mutex, PoisonError};
 
 const RESOLVER_STACK: usize = 256 * 1024;
 
-impl Master {
+#[derive(Debug)]
+pub(super) struct QuorumFiles {
+    lease: std::fs::File,
+    is_marked: bool,
+    /// The name and address of the witness, and the core that last asked for them.
+    resolved: Arc<Mutex<Option<(String, IpAddr)>>>,
+    resolved_for: Option<u32>,
+    state_writer: Arc<StateWriter>,
+    faults: Arc<FileFaults>,
+}
+
+impl QuorumFiles {
+    pub fn open(cf: &HaCf, state_writer: Arc<StateWriter>, faults: Arc<FileFaults>) -> io::Result<Self> {
+        let is_marked = match agreed_text(cf) {
+            // A peer with the previous settings may be getting the votes of another witness, or for another key.
+            Some(text) => {
+                let has_changed = files::read_note(&paths::agreed_settings()).is_ok_and(|agreed| agreed != text);
+                // If the disk cannot be read, assume that the marker exists.
+                has_changed || paths::leave_marker().try_exists().unwrap_or(true)
+            }
+            None => {
+                // On a frozen file system, even removing a file that does not exist blocks.
+                for file in [paths::leave_marker(), paths::agreed_settings()] {
+                    if has_booted() && file.exists() {
+                        let _ = std::fs::remove_file(file);
+                    }
+                }
+                false
+            }
+        };
+        Ok(Self {
+            lease: quorum_files::open()?,
+            is_marked,
+            resolved: Arc::default(),
+            resolved_for: None,
+            state_writer,
+            faults,
+        })
+    }
+
+    pub fn lease(&self) -> BorrowedFd<'_> {
+        self.lease.as_fd()
+    }
+
+    pub fn is_marked(&self) -> bool {
+        self.is_marked
+    }
+
     /// Resets the machine if a previous daemon has left resources without a lease. Opening the watchdog would feed it.
-    pub(super) fn reset_unless_leased(&self) {
-        let settings = self.cf.quorum.as_ref().map(checksum);
-        if self.watchdog.is_some() || !quorum_files::record().demands_reset(ha_sys::now(), settings) {
+    pub fn reset_unless_leased(&self, cf: &HaCf) {
+        let settings = cf.quorum.as_ref().map(checksum);
+        if !quorum_files::record().demands_reset(ha_sys::now(), settings) {
             return;
         }
         log::error!("CRIT: a previous heartbeat process left resources without a quorum lease; resetting this node");
@@ -30,9 +80,9 @@ impl Master {
 
     /// Resets the machine if a new core would apply settings that the peers have not acknowledged. They still count on
     /// this node to self-fence under the old ones.
-    pub(super) fn reset_if_change_is_pending(&self) {
+    pub fn reset_if_change_is_pending(&self, cf: &HaCf) {
         let record = quorum_files::record();
-        if record.needs_watchdog() && self.cf.quorum.as_ref().map(checksum) != Some(record.settings) {
+        if record.needs_watchdog() && cf.quorum.as_ref().map(checksum) != Some(record.settings) {
             log::error!("CRIT: heartbeat died during a change of the quorum settings; resetting this node");
             self.reset("heartbeat died during a change of the quorum settings");
         }
@@ -47,16 +97,13 @@ impl Master {
         std::process::exit(1);
     }
 
-    pub(super) fn mark(&mut self, is_marked: bool) {
-        self.quorum.is_marked = is_marked;
+    /// `core` is told when the marker is on disk.
+    pub fn mark(&mut self, is_marked: bool, cf: &HaCf, core: Option<End>) {
+        self.is_marked = is_marked;
         let content = is_marked.then(|| "This node has shut down cleanly. See hb_quorum(7).\n".to_owned());
-        let (file, faults) = (paths::leave_marker(), self.file_faults.clone());
-        let link = self
-            .core
-            .as_ref()
-            .filter(|_| is_marked)
-            .and_then(|core| core.link.try_clone().ok());
-        if let Some(text) = agreed_text(&self.cf).filter(|_| !is_marked) {
+        let (file, faults) = (paths::leave_marker(), self.faults.clone());
+        let link = core.filter(|_| is_marked);
+        if let Some(text) = agreed_text(cf).filter(|_| !is_marked) {
             let file = paths::agreed_settings();
             self.state_writer.write("agreed settings", file.clone(), move || {
                 put_or_remove(&file, Some(text))
@@ -71,7 +118,7 @@ impl Master {
         });
     }
 
-    pub(super) fn explain_self_fencing(&self, reason: Option<String>) {
+    pub fn explain_self_fencing(&self, reason: Option<String>) {
         let file = paths::self_fenced();
         let content = reason.map(|reason| format!("{reason}\n"));
         self.state_writer
@@ -79,15 +126,13 @@ impl Master {
     }
 
     /// Gives a new core the last address. A core that asks again has had no reply, and gets the next address of the name.
-    pub(super) fn look_up_witness(&mut self) {
-        let witness = self.cf.quorum.as_ref().and_then(|quorum| quorum.witness.clone());
-        let link = self.core.as_ref().and_then(|core| core.link.try_clone().ok());
+    pub fn look_up_witness(&mut self, cf: &HaCf, core: Option<u32>, link: Option<End>) {
+        let witness = cf.quorum.as_ref().and_then(|quorum| quorum.witness.clone());
         let (Some(Witness { host, port, .. }), Some(mut link)) = (witness, link) else {
             return;
         };
-        let core = self.core.as_ref().map(|core| core.process.id());
-        let is_new_core = std::mem::replace(&mut self.quorum.resolved_for, core) != core;
-        let resolved = self.quorum.resolved.clone();
+        let is_new_core = std::mem::replace(&mut self.resolved_for, core) != core;
+        let resolved = self.resolved.clone();
         let resolver = std::thread::Builder::new().stack_size(RESOLVER_STACK);
         // After any failure, the core asks again.
         let _ = resolver.spawn(move || {
@@ -107,15 +152,6 @@ impl Master {
             }
         });
     }
-
-    /// Tells the core whether the watchdog is fit for self-fencing.
-    pub(super) fn report_watchdog(&mut self) {
-        let fault = match &self.watchdog {
-            Some(watchdog) => watchdog.fault(self.cf.deadtime),
-            None => Some(self.watchdog_error.clone()),
-        };
-        self.tell_core(&ToCore::WatchdogFault { fault });
-    }
 }
 
 fn agreed_text(cf: &HaCf) -> Option<String> {
@@ -133,52 +169,16 @@ fn put_or_remove(file: &std::path::Path, content: Option<String>) -> io::Result<
     }
 }
 
-/// What the master keeps for the next core.
-#[derive(Debug)]
-pub(super) struct QuorumFiles {
-    pub lease: std::fs::File,
-    pub is_marked: bool,
-    pub last_reset: Option<String>,
-    /// The name and address of the witness, and the core that last asked for them.
-    resolved: Arc<Mutex<Option<(String, IpAddr)>>>,
-    resolved_for: Option<u32>,
+/// The lease file does not survive a boot.
+fn has_booted() -> bool {
+    !paths::quorum_lease().exists()
 }
 
-impl QuorumFiles {
-    pub fn open(cf: &HaCf) -> io::Result<Self> {
-        // The lease file does not survive a boot.
-        let has_booted = !paths::quorum_lease().exists();
-        let last_reset = has_booted
-            .then(|| files::read_note(&paths::self_fenced()).ok())
-            .flatten();
-        let last_reset = last_reset.map(|text| ha_base::text::line(text.trim()).into_owned());
-        if let Some(why) = &last_reset {
-            log::warn!("this node was reset while self-fencing because {why}");
-            let _ = std::fs::remove_file(paths::self_fenced());
-        }
-        let is_marked = match agreed_text(cf) {
-            // A peer with the previous settings may be getting the votes of another witness, or for another key.
-            Some(text) => {
-                let has_changed = files::read_note(&paths::agreed_settings()).is_ok_and(|agreed| agreed != text);
-                // If the disk cannot be read, assume that the marker exists.
-                has_changed || paths::leave_marker().try_exists().unwrap_or(true)
-            }
-            None => {
-                // On a frozen file system, even removing a file that does not exist blocks.
-                for file in [paths::leave_marker(), paths::agreed_settings()] {
-                    if has_booted && file.exists() {
-                        let _ = std::fs::remove_file(file);
-                    }
-                }
-                false
-            }
-        };
-        Ok(Self {
-            lease: quorum_files::open()?,
-            is_marked,
-            last_reset,
-            resolved: Arc::default(),
-            resolved_for: None,
-        })
-    }
+/// Why this machine was reset, if that is why it has just booted. Call this before [`QuorumFiles::open`].
+pub(super) fn take_last_reset() -> Option<String> {
+    let text = has_booted().then(|| files::read_note(&paths::self_fenced()).ok())??;
+    let why = ha_base::text::line(text.trim()).into_owned();
+    log::warn!("this node was reset while self-fencing because {why}");
+    let _ = std::fs::remove_file(paths::self_fenced());
+    Some(why)
 }

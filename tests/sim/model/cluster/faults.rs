@@ -1,20 +1,15 @@
-//! Machine faults, network faults and administrator actions, and how daemons start and resume.
+//! Machine faults, network faults and administrator actions.
 
-use super::quorum::undrifted;
-use super::{SICK_FOR, Sim, What};
-use crate::model::hb3::Hb3;
+use super::{SICK_FOR, Sim};
 use crate::model::plan::{ALL_KILLED, Fault};
-use crate::model::program::Program;
-use crate::model::trace::Line;
-use ha_base::ids::{Generation, MediumId, ResourceName};
+use ha_base::ids::{MediumId, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
-use ha_conf::hostcache::Remembered;
-use ha_conf::{Repair, lives};
+use ha_conf::Repair;
+use ha_heartbeat::Event;
 use ha_heartbeat::groups::lookout::AddressEvent;
 use ha_heartbeat::groups::{Set, repair};
-use ha_heartbeat::{Daemon, Event, Settings};
-use std::path::Path;
+use ha_heartbeat::supervisor::Input;
 
 impl Sim {
     pub(super) fn nets(&self, net: Option<usize>) -> Vec<usize> {
@@ -77,21 +72,13 @@ impl Sim {
             }
             Fault::Thaw(node) => self.thaw(node),
             Fault::PowerOff(node) => self.machines[node].power_off(),
-            Fault::DaemonDies { node, back_after } => {
-                if self.machines[node].daemon.is_some() {
-                    self.machines[node].daemon_gone(Some(self.now));
-                    if back_after >= ALL_KILLED {
-                        // The kernel feeds the watchdog when its last descriptor is closed.
-                        self.feed(node);
-                    }
-                    let life = self.machines[node].life;
-                    self.push(self.now + back_after, What::Resume { node, life });
-                }
-            }
-            Fault::Stop(node) => self.handle(node, Event::Stop),
+            Fault::DaemonDies { node, back_after } if back_after >= ALL_KILLED => self.kill_all(node),
+            Fault::DaemonDies { node, back_after } => self.kill_core(node, back_after),
+            Fault::Kill { node, victim, steps } => self.doom(node, victim, steps),
+            Fault::Stop(node) => self.signal_master(node, Input::Stop),
             Fault::Start(node) => {
                 if self.machines[node].daemon.is_none() {
-                    self.start(node, None, false);
+                    self.start(node);
                 }
             }
             Fault::Standby(node, set) => self.handle(node, command("ask_resources", set, "me")),
@@ -108,6 +95,7 @@ impl Sim {
                 }
             }
             Fault::ReloadOne(node, variant) => self.reload(node, variant),
+            Fault::Edit(node, variant) => self.machines[node].edited = Some(variant),
             Fault::Scripts {
                 start_fails,
                 stop_fails,
@@ -120,7 +108,7 @@ impl Sim {
                 self.handle(by, Event::Local { message });
             }
             Fault::ClockStep { node, seconds } => self.machines[node].skew += seconds,
-            Fault::StateLost(node) => (self.machines[node].written, self.machines[node].peers) = (None, String::new()),
+            Fault::StateLost(node) => (self.machines[node].written, self.machines[node].nodes) = Default::default(),
             Fault::DiskFails(node) => self.machines[node].disk_fails = true,
             Fault::DiskRecovers(node) => self.machines[node].disk_fails = false,
             Fault::Repair => self.repair(),
@@ -164,91 +152,6 @@ impl Sim {
             .collect()
     }
 
-    /// With `replaces`, the master or the heir process starts the daemon to replace one that died.
-    pub(super) fn start(&mut self, node: usize, resumed: Option<Vec<ResourceName>>, replaces: bool) {
-        if !replaces && !self.open_watchdog(node) {
-            return;
-        }
-        let now = self.clock(node);
-        let m = &mut self.machines[node];
-        m.powered = true;
-        let silent = m
-            .silent
-            .take()
-            .filter(|_| replaces)
-            .map_or(Duration::ZERO, |at| self.now - at);
-        let taken = m.written.is_some_and(|last| replaces && m.generation < last);
-        m.generation = if taken {
-            Generation(m.generation.0 + 1)
-        } else if !m.disk_fails {
-            let next = Generation::after(m.written, now.wall.0);
-            m.written = Some(Generation(next.0 + Generation::AHEAD - 1));
-            next
-        } else if replaces {
-            m.generation.unwritten_after(now.wall.0)
-        } else {
-            // "hb_generation cannot be written". Init or the administrator retries later.
-            self.trace
-                .note(self.now, Some(node), "does not start: its disk fails".to_owned());
-            return;
-        };
-        m.life += 1;
-        let (cfs, haresources) = &self.files[&m.variant];
-        if self.config.excuses_abandoned {
-            m.abandon_unlisted(haresources);
-        }
-        let mut uuid = [0; 16];
-        uuid[15] = node as u8 + 1;
-        let settings = Settings {
-            me: self.names[node].clone(),
-            uuid,
-            generation: m.generation,
-            cf: cfs[node].clone(),
-            haresources: haresources.clone(),
-            keys: self.keys.clone(),
-            seed: self.random.draw(),
-            resumed,
-            leftovers: if replaces { Vec::new() } else { m.held.clone() },
-            quorum: m.quorum.clone(),
-            remembered: Remembered {
-                peers: lives::parse(Path::new("hb_peers"), &m.peers).value.unwrap_or_default(),
-                ..Default::default()
-            },
-        };
-        self.trace.add(self.now, Some(node), Line::Started);
-        let (program, actions) = if m.hb3 {
-            // The model keeps no state between restarts.
-            let (hb3, actions) = Hb3::new(now, settings);
-            (Program::Hb3(Box::new(hb3)), actions)
-        } else {
-            let (mut daemon, mut actions) = Daemon::new(now, settings);
-            actions.extend(daemon.was_silent(now, silent));
-            if self.config.quorum {
-                actions.extend(daemon.handle(now, Event::WatchdogFault { fault: None }));
-            }
-            if self.config.doubtful {
-                daemon.doubt_idle();
-            }
-            (Program::Ours(Box::new(daemon)), actions)
-        };
-        m.wake = undrifted(program.deadline(), m.drift);
-        m.daemon = Some(program);
-        self.watch.changed();
-        self.after(node, actions);
-        for net in 0..self.net.nets() {
-            if self.net.is_down(net, node) {
-                let why = "the interface is down".to_owned();
-                self.handle(
-                    node,
-                    Event::MediumBroken {
-                        medium: MediumId(net),
-                        why,
-                    },
-                );
-            }
-        }
-    }
-
     /// Resumes a frozen daemon. It handles pending input either before or after its timer, at random.
     pub(super) fn thaw(&mut self, node: usize) {
         if !std::mem::take(&mut self.machines[node].frozen) {
@@ -266,24 +169,13 @@ impl Sim {
         }
     }
 
-    pub(super) fn reload(&mut self, node: usize, variant: usize) {
-        self.machines[node].variant = variant;
-        let (cfs, haresources) = &self.files[&variant];
-        let event = Event::Reload {
-            cf: Box::new(cfs[node].clone()),
-            haresources: haresources.clone(),
-            keys: self.keys.clone(),
-        };
-        self.handle(node, event);
-    }
-
     pub(super) fn repair(&mut self) {
         self.net.heal();
         self.start_witness();
         (self.config.start_fails, self.config.stop_fails) = (0, 0);
         self.config.fence_fails = 0;
         for node in 0..self.machines.len() {
-            self.machines[node].disk_fails = false;
+            (self.machines[node].disk_fails, self.machines[node].doomed) = (false, None);
             self.thaw(node);
             self.set_carrier(node, true);
             for net in 0..self.net.nets() {

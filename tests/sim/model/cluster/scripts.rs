@@ -1,11 +1,9 @@
-//! Resource scripts, as the master runs them. A script outlives the daemon that asked for it, and the next daemon's
-//! scripts for the same group wait until it has ended.
+//! Resource scripts, as the master runs them. A script outlives the core that asked for it.
 
 use super::{Sim, What};
 use crate::model::trace::Line;
-use ha_base::ids::{JobId, ResourceName};
+use ha_base::ids::JobId;
 use ha_base::time::Duration;
-use ha_conf::GroupSpec;
 use ha_heartbeat::Event;
 use ha_scripts::job::{Command, Exit, Verb};
 
@@ -13,24 +11,13 @@ use ha_scripts::job::{Command, Exit, Verb};
 const ABORTED_AFTER: Duration = Duration::from_millis(10);
 
 impl Sim {
-    pub(super) fn order_script(&mut self, node: usize, job: JobId, command: Command) {
-        let machine = &self.machines[node];
-        let groups = &self.files[&machine.variant].1.groups;
-        let is_in_the_way = |other| may_share_a_group(groups, &command.resource.name, other);
-        if machine.disowned_scripts().any(is_in_the_way) {
-            self.machines[node].delayed.push((job, command));
-        } else {
-            self.begin_script(node, job, command);
-        }
-    }
-
     pub(super) fn abort_script(&mut self, node: usize, job: JobId) {
         if let Some(number) = self.machines[node].abort(job) {
             self.push(self.now + ABORTED_AFTER, What::ScriptEnds { node, number });
         }
     }
 
-    fn begin_script(&mut self, node: usize, job: JobId, command: Command) {
+    pub(super) fn begin_script(&mut self, node: usize, job: JobId, command: Command) {
         if let Some(why) = self.watch.script(node, &self.machines[node], &command)
             && !self.machines[node].hb3
         {
@@ -64,18 +51,7 @@ impl Sim {
         self.watch.changed();
         match script.job {
             Some(job) => self.handle(node, Event::JobEnded { job, outcome }),
-            None => {
-                for (job, command) in std::mem::take(&mut self.machines[node].delayed) {
-                    self.order_script(node, job, command);
-                }
-            }
+            None => self.report_disowned(node),
         }
     }
-}
-
-/// A resource that haresources does not list may belong to any group.
-fn may_share_a_group(groups: &[GroupSpec], a: &ResourceName, b: &ResourceName) -> bool {
-    let has = |group: &GroupSpec, name: &ResourceName| group.resources.iter().any(|r| r.name == *name);
-    let is_listed = |name| groups.iter().any(|g| has(g, name));
-    !is_listed(a) || !is_listed(b) || groups.iter().any(|g| has(g, a) && has(g, b))
 }

@@ -1,0 +1,87 @@
+//! The parts of the checkpoint that are also kept in /run, for commands and for a start after all processes were killed.
+
+use crate::process::state_writer::StateWriter;
+use crate::process::{respawn_file, state};
+use crate::supervisor::Checkpoint;
+use ha_base::ids::ResourceName;
+use ha_base::paths;
+use ha_base::problem::IN_STATE;
+use ha_sys::files;
+use std::fs;
+use std::sync::Arc;
+
+#[derive(Debug)]
+pub(super) struct RunFiles {
+    state_writer: Arc<StateWriter>,
+    /// The checkpoint has changed since the last update.
+    is_stale: bool,
+    /// What this master has written.
+    held: Option<Vec<ResourceName>>,
+    clients: Option<String>,
+}
+
+impl RunFiles {
+    pub fn new(state_writer: Arc<StateWriter>) -> Self {
+        Self {
+            state_writer,
+            is_stale: false,
+            held: None,
+            clients: None,
+        }
+    }
+
+    pub fn mark_stale(&mut self) {
+        self.is_stale = true;
+    }
+
+    /// Writes the lists that have changed.
+    pub fn update(&mut self, checkpoint: &Checkpoint) {
+        if !std::mem::take(&mut self.is_stale) {
+            return;
+        }
+        if self.held.as_ref() != Some(&checkpoint.held) {
+            let held = self.held.insert(checkpoint.held.clone()).clone();
+            self.state_writer.write("held groups", paths::held(), move || {
+                state::write_held(&held).inspect_err(|e| {
+                    log::error!(
+                        target: IN_STATE, "{} cannot be written ({e}); if heartbeat is killed, its next start will not know which groups are held",
+                        paths::held().display()
+                    );
+                })
+            });
+        }
+        let clients = respawn_file::print(checkpoint.clients.all());
+        if self.clients.as_ref() != Some(&clients) {
+            self.clients = Some(clients.clone());
+            self.state_writer.write("client programs", paths::respawned(), move || {
+                respawn_file::write(&clients).inspect_err(|e| {
+                    log::error!(
+                        target: IN_STATE, "{} cannot be written ({e}); if heartbeat is killed, its next start will start a second copy of each client",
+                        paths::respawned().display()
+                    );
+                })
+            });
+        }
+    }
+
+    /// Publishes the loaded haresources. With the crm, there is none.
+    pub fn write_haresources(&self, text: Option<String>) {
+        let file = paths::loaded_haresources();
+        self.state_writer
+            .write("loaded haresources", file.clone(), move || match text {
+                Some(text) => files::put_legacy(&file, text.as_bytes(), 0o600),
+                None => fs::remove_file(&file).or(Ok(())),
+            });
+    }
+
+    /// Removes the files when the master exits, except for those that list something that may still be running.
+    pub fn remove(&self, checkpoint: &Checkpoint) {
+        if !checkpoint.clients.any_runs() {
+            respawn_file::remove();
+        }
+        if checkpoint.held.is_empty() {
+            state::remove_held();
+            let _ = fs::remove_file(paths::loaded_haresources());
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! The one value that a replacement master or core inherits.
+
+use super::clients::Clients;
+use super::restarts::Children;
+use crate::Settings;
+use crate::messaging::Table;
+use crate::messaging::quorum::Inherited;
+use crate::texts::Texts;
+use ha_base::auth::Keyring;
+use ha_base::ids::{Generation, NodeName, ResourceName};
+use ha_base::raised::Row;
+use ha_base::record;
+use ha_base::time::Instant;
+use ha_conf::hostcache::{self, Remembered};
+use ha_conf::{Accounts, HaCf, Haresources, authkeys, haresources, lives};
+use std::ops::Range;
+use std::path::Path;
+
+record! {
+    /// What a start or a reload has read from /etc. Nothing else reads it.
+    #[derive(Default)]
+    pub struct Configuration {
+        pub texts: Texts,
+        /// The users and groups that the names in `apiauth` resolve to, in the format of [`Accounts`].
+        pub accounts: String,
+        /// The message types that have a script in rc.d.
+        pub rc_scripts: Vec<String>,
+    }
+}
+
+record! {
+    /// The state of the daemon that outlives its processes. The master saves it before it acts on a change.
+    pub struct Checkpoint {
+        pub me: NodeName,
+        pub uuid: [u8; 16],
+        pub configuration: Configuration,
+        /// The generation that was used last. It is `None` until the first core begins.
+        pub generation: Option<Generation>,
+        /// The unused generations that are reserved on disk.
+        pub reserved: Range<u64>,
+        /// The groups that may be running on this node.
+        pub held: Vec<ResourceName>,
+        pub nodes: Table,
+        pub children: Children,
+        pub clients: Clients,
+        /// The problems that are known only from the log.
+        pub problems: Vec<Row>,
+        /// Why this machine was reset while self-fencing, if that is why it booted.
+        pub last_reset: Option<String>,
+        /// When a clean shutdown was requested.
+        pub stopping: Option<Instant>,
+    }
+}
+
+record! {
+    /// What a new core is told in addition to the checkpoint.
+    pub struct Circumstances {
+        /// An earlier core of this daemon has run.
+        pub is_replacement: bool,
+        pub seed: u64,
+        pub has_lease_filter: bool,
+        /// The leave marker of the quorum protocol is set.
+        pub is_marked: bool,
+    }
+}
+
+impl Configuration {
+    /// Parses the same bytes that the master has checked.
+    pub fn parse(&self, me: &NodeName, has_lease_filter: bool) -> Option<(HaCf, Haresources, Keyring)> {
+        let mut cf = self.texts.parse_ha_cf(me)?;
+        cf.accounts = Accounts::read(&self.accounts);
+        cf.has_lease_filter = has_lease_filter;
+        let nodes: Vec<NodeName> = cf.normal_nodes().cloned().collect();
+        let haresources = match cf.crm {
+            true => Haresources::default(),
+            false => haresources::parse(Path::new("haresources"), &self.texts.haresources, &nodes).value?,
+        };
+        let keys = authkeys::parse(Path::new("authkeys"), &self.texts.authkeys).value?;
+        cf.autojoin_conflict(&haresources)
+            .is_none()
+            .then_some((cf, haresources, keys))
+    }
+}
+
+impl Checkpoint {
+    /// A daemon that has not run anything yet.
+    pub fn new(me: NodeName, uuid: [u8; 16], configuration: Configuration, reserved: Range<u64>) -> Self {
+        Self {
+            me,
+            uuid,
+            configuration,
+            generation: None,
+            reserved,
+            held: Vec::new(),
+            nodes: Table::default(),
+            children: Children::default(),
+            clients: Clients::default(),
+            problems: Vec::new(),
+            last_reset: None,
+            stopping: None,
+        }
+    }
+
+    /// The settings of a new core. The quorum `record` is separate, because the core itself writes it.
+    pub fn settings(
+        &self,
+        circumstances: &Circumstances,
+        record: crate::messaging::quorum::record::Record,
+    ) -> Option<Settings> {
+        let (cf, haresources, keys) = self.configuration.parse(&self.me, circumstances.has_lease_filter)?;
+        // The master has already reported any corrupt entries.
+        let hosts = |name, text: &str| hostcache::parse(Path::new(name), text).value.unwrap_or_default();
+        let peers = lives::parse(Path::new("hb_peers"), &self.nodes.peers);
+        let is_replacement = circumstances.is_replacement;
+        Some(Settings {
+            me: self.me.clone(),
+            uuid: self.uuid,
+            generation: self.generation?,
+            cf,
+            haresources,
+            keys,
+            seed: circumstances.seed,
+            resumed: is_replacement.then(|| self.held.clone()),
+            leftovers: if is_replacement { Vec::new() } else { self.held.clone() },
+            quorum: Inherited {
+                record,
+                is_marked: circumstances.is_marked,
+                last_reset: self.last_reset.clone(),
+            },
+            remembered: Remembered {
+                nodes: hosts("hostcache", &self.nodes.nodes),
+                deleted: hosts("delhostcache", &self.nodes.deleted),
+                peers: peers.value.unwrap_or_default(),
+            },
+        })
+    }
+}

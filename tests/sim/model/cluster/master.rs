@@ -1,0 +1,328 @@
+//! The master and heir processes. The decisions are those of the real [`Supervisor`], whose orders are carried out here.
+
+use super::quorum::{KEY, undrifted};
+use super::{Sim, What};
+use crate::model::hb3::Hb3;
+use crate::model::machine::Master;
+use crate::model::plan::Victim;
+use crate::model::program::Program;
+use crate::model::trace::Line;
+use ha_base::ids::{Generation, MediumId};
+use ha_base::record::Record;
+use ha_base::time::{Duration, Instant};
+use ha_heartbeat::supervisor::{Checkpoint, Child, Circumstances, Configuration, FromCore, Input, Order, Supervisor};
+use ha_heartbeat::texts::Texts;
+use ha_heartbeat::{Daemon, Event};
+use std::ops::Range;
+
+/// The time that the replacement of a killed process takes to load.
+const LOAD_TIME: Duration = Duration::from_millis(5);
+
+impl Sim {
+    /// Starts the daemon from the files on disk, and powers on the machine if necessary.
+    pub(super) fn start(&mut self, node: usize) {
+        // Another start is like a restart of the service, if only the core is missing.
+        (self.machines[node].master, self.machines[node].heir) = (None, None);
+        if !self.open_watchdog(node) {
+            return;
+        }
+        self.machines[node].powered = true;
+        self.machines[node].silent = None;
+        let reserved = self.reserve(node, Generation(0));
+        if reserved.is_empty() {
+            // "hb_generation cannot be written". Init or the administrator retries later.
+            let text = "does not start: its disk fails".to_owned();
+            return self.trace.note(self.now, Some(node), text);
+        }
+        let m = &mut self.machines[node];
+        m.variant = m.edited.take().unwrap_or(m.variant);
+        let mut uuid = [0; 16];
+        uuid[15] = node as u8 + 1;
+        let checkpoint = Checkpoint {
+            held: m.held.clone(),
+            nodes: m.nodes.clone(),
+            ..Checkpoint::new(self.names[node].clone(), uuid, self.read_files(node), reserved)
+        };
+        self.become_master(node, checkpoint, Duration::ZERO);
+    }
+
+    pub(super) fn reload(&mut self, node: usize, variant: usize) {
+        (self.machines[node].variant, self.machines[node].edited) = (variant, None);
+        self.reloads += 1;
+        let (configuration, clients) = (self.read_files(node), Vec::new());
+        self.signal_master(node, Input::Reload { configuration, clients });
+    }
+
+    fn read_files(&self, node: usize) -> Configuration {
+        let variant = self.machines[node].variant;
+        let texts = Texts {
+            ha_cf: format!("{}# {}\n", self.config.ha_cf(variant), self.reloads),
+            haresources: self.config.haresources(variant),
+            authkeys: "auth 1\n1 crc\n".to_owned(),
+            witness_key: KEY.map(|byte| format!("{byte:02x}")).concat(),
+        };
+        Configuration {
+            texts,
+            ..Configuration::default()
+        }
+    }
+
+    fn reserve(&mut self, node: usize, used: Generation) -> Range<u64> {
+        let earliest = self.clock(node).wall.0.max(used.0 + 1);
+        let m = &mut self.machines[node];
+        if m.disk_fails {
+            return 0..0;
+        }
+        let first = Generation::after(m.written, earliest).0;
+        m.written = Some(Generation(first + Generation::AHEAD - 1));
+        first..first + Generation::AHEAD
+    }
+
+    fn become_master(&mut self, node: usize, checkpoint: Checkpoint, load_time: Duration) {
+        self.machines[node].master = Some(Master {
+            saved: checkpoint.encode(),
+            supervisor: Supervisor::new(self.clock(node).mono, checkpoint),
+            load_time,
+            wake: Instant::NEVER,
+        });
+        self.report_disowned(node);
+    }
+
+    pub(super) fn report_disowned(&mut self, node: usize) {
+        let resources = self.machines[node].disowned_scripts().cloned().collect();
+        self.signal_master(node, Input::Disowned(resources));
+    }
+
+    /// Gives the master an input that does not come from the core.
+    pub(super) fn signal_master(&mut self, node: usize, input: Input) {
+        for event in self.supervise(node, input) {
+            self.handle(node, event);
+        }
+    }
+
+    /// Returns the master's messages to the core.
+    pub(super) fn tell_master(&mut self, node: usize, message: FromCore) -> Vec<Event> {
+        self.supervise(node, Input::Core(message))
+    }
+
+    fn supervise(&mut self, node: usize, input: Input) -> Vec<Event> {
+        let (now, drift) = (self.clock(node), self.machines[node].drift);
+        self.take_step(node);
+        let Some(master) = &mut self.machines[node].master else {
+            return Vec::new();
+        };
+        let orders = master.supervisor.handle(now, input);
+        let wake = undrifted(master.supervisor.deadline(), drift);
+        if std::mem::replace(&mut master.wake, wake) != wake && wake != Instant::NEVER {
+            self.push(wake, What::MasterTimer { node });
+        }
+        let mut events = Vec::new();
+        for order in orders {
+            self.take_step(node);
+            events.extend(self.perform(node, order));
+        }
+        events
+    }
+
+    fn perform(&mut self, node: usize, order: Order) -> Vec<Event> {
+        let m = &mut self.machines[node];
+        let Some(master) = &mut m.master else { return Vec::new() };
+        let checkpoint = master.supervisor.checkpoint();
+        match order {
+            Order::Save => {
+                master.saved = checkpoint.encode();
+                m.heir.iter_mut().for_each(|kept| kept.clone_from(&master.saved));
+                m.held.clone_from(&checkpoint.held);
+            }
+            Order::Start(Child::Core) if !master.load_time.is_zero() => {
+                let (at, life) = (self.now + master.load_time, m.life);
+                self.push(at, What::CoreLoaded { node, life });
+            }
+            Order::Start(child) => {
+                if child == Child::Heir {
+                    m.heir = Some(master.saved.clone());
+                }
+                return self.supervise(node, Input::Started(child, Ok(())));
+            }
+            Order::Reserve(used) => {
+                let reserved = self.reserve(node, used);
+                return self.supervise(node, Input::Reserved(reserved));
+            }
+            Order::BeginCore { is_replacement } => {
+                let checkpoint = checkpoint.clone();
+                self.begin_core(node, &checkpoint, is_replacement);
+            }
+            Order::ReloadCore => {
+                let parsed = checkpoint
+                    .configuration
+                    .parse(&checkpoint.me, self.config.has_lease_filter);
+                let (cf, haresources, keys) = parsed.expect("the files of the simulator are valid");
+                let cf = Box::new(cf);
+                return vec![Event::Reload { cf, haresources, keys }];
+            }
+            Order::RaiseGeneration(generation) => return vec![Event::Generation { generation }],
+            Order::StopCore => return vec![Event::Stop],
+            Order::EndCore if self.config.quorum => {
+                m.is_leaving = true;
+                return vec![Event::Leave];
+            }
+            // Without the quorum protocol, the core exits immediately.
+            Order::EndCore => return self.tell_master(node, FromCore::Stopped),
+            Order::Run(job, command) => self.begin_script(node, job, command),
+            Order::Client(_) => unreachable!("the simulator has no client programs"),
+            Order::ReportClients => {}
+            Order::Exit => self.exit(node),
+        }
+        Vec::new()
+    }
+
+    fn begin_core(&mut self, node: usize, checkpoint: &Checkpoint, is_replacement: bool) {
+        let now = self.clock(node);
+        let m = &mut self.machines[node];
+        let silent = m.silent.take().map_or(Duration::ZERO, |at| self.now - at);
+        m.life += 1;
+        let circumstances = Circumstances {
+            is_replacement,
+            seed: self.random.draw(),
+            has_lease_filter: self.config.has_lease_filter,
+            is_marked: m.quorum.is_marked,
+        };
+        let settings = checkpoint.settings(&circumstances, m.quorum.record);
+        let settings = settings.expect("the files of the simulator are valid");
+        if self.config.excuses_abandoned {
+            m.abandon_unlisted(&settings.haresources);
+        }
+        self.trace.add(self.now, Some(node), Line::Started);
+        let (program, actions) = if m.hb3 {
+            // The model keeps no state between restarts.
+            let (hb3, actions) = Hb3::new(now, settings);
+            (Program::Hb3(Box::new(hb3)), actions)
+        } else {
+            let (mut daemon, mut actions) = Daemon::new(now, settings);
+            actions.extend(daemon.was_silent(now, silent));
+            if self.config.quorum {
+                actions.extend(daemon.handle(now, Event::WatchdogFault { fault: None }));
+            }
+            if self.config.doubtful {
+                daemon.doubt_idle();
+            }
+            (Program::Ours(Box::new(daemon)), actions)
+        };
+        m.wake = undrifted(program.deadline(), m.drift);
+        m.daemon = Some(program);
+        self.watch.changed();
+        self.after(node, actions);
+        for net in 0..self.net.nets() {
+            if self.net.is_down(net, node) {
+                let (medium, why) = (MediumId(net), "the interface is down".to_owned());
+                self.handle(node, Event::MediumBroken { medium, why });
+            }
+        }
+    }
+
+    fn exit(&mut self, node: usize) {
+        let m = &mut self.machines[node];
+        (m.reset_at, m.quorum.record) = (Instant::NEVER, Default::default());
+        let left: Vec<_> = m.managed().cloned().collect();
+        let again = m.daemon.as_ref().and_then(Program::hb3).and_then(Hb3::restarts_after);
+        m.daemon_gone(Some(self.now));
+        (m.master, m.heir, m.doomed) = (None, None, None);
+        if m.hb3 {
+            // heartbeat 3.0.6 kills its children when it exits.
+            m.scripts.clear();
+        }
+        let life = m.life;
+        if let Some(after) = again {
+            self.push(self.now + after, What::Boots { node, life });
+        }
+        self.watch.changed();
+        if !left.is_empty() {
+            self.broken(format!("{} has stopped and leaves {left:?}", self.names[node]));
+        }
+    }
+
+    pub(super) fn doom(&mut self, node: usize, victim: Victim, steps: u64) {
+        self.machines[node].doomed = Some((victim, steps.max(1)));
+        if steps == 0 {
+            self.dies_now(node, victim);
+        }
+    }
+
+    /// Whether a process of this node is still to be killed.
+    pub fn is_doomed(&self, node: usize) -> bool {
+        self.machines[node].doomed.is_some()
+    }
+
+    fn take_step(&mut self, node: usize) {
+        if self.machines[node].master.is_some() {
+            self.dies_now(node, Victim::Master);
+            self.dies_now(node, Victim::Heir);
+        }
+    }
+
+    /// Counts a step of the process, and kills it if its time has come.
+    pub(super) fn dies_now(&mut self, node: usize, process: Victim) -> bool {
+        let m = &mut self.machines[node];
+        let Some((_, steps)) = m.doomed.as_mut().filter(|(victim, _)| *victim == process) else {
+            return false;
+        };
+        *steps -= 1;
+        if m.doomed.take_if(|(_, steps)| *steps == 0).is_none() {
+            return false;
+        }
+        self.trace.note(self.now, Some(node), format!("{process:?} is killed"));
+        self.watch.fault();
+        match process {
+            Victim::Core => self.kill_core(node, LOAD_TIME),
+            Victim::Master if m.master.take().is_some() => {
+                // The core completes the event that it is handling.
+                m.disown_scripts();
+                self.push(self.now, What::Succession { node });
+            }
+            Victim::Heir if m.heir.take().is_some() => {
+                self.signal_master(node, Input::Died(Child::Heir, "killed".to_owned()));
+            }
+            Victim::Master | Victim::Heir => {}
+        }
+        true
+    }
+
+    pub(super) fn kill_core(&mut self, node: usize, load_time: Duration) {
+        let m = &mut self.machines[node];
+        if m.daemon.is_none() {
+            return;
+        }
+        m.daemon_gone(Some(self.now));
+        self.watch.changed();
+        m.master.iter_mut().for_each(|master| master.load_time = load_time);
+        self.report_disowned(node);
+        self.signal_master(node, Input::Died(Child::Core, "killed".to_owned()));
+    }
+
+    pub(super) fn kill_all(&mut self, node: usize) {
+        let m = &mut self.machines[node];
+        (m.master, m.heir) = (None, None);
+        if m.daemon.is_some() {
+            m.daemon_gone(Some(self.now));
+            self.watch.changed();
+            // The kernel feeds the watchdog when its last descriptor is closed.
+            self.feed(node);
+        }
+    }
+
+    pub(super) fn succeed_master(&mut self, node: usize) {
+        let m = &mut self.machines[node];
+        if m.master.is_some() {
+            return;
+        }
+        let Some(saved) = m.heir.take() else {
+            return self.kill_all(node);
+        };
+        // A core that was still loading has been silent since its predecessor died.
+        let silent_since = m.silent.filter(|_| m.daemon.is_none()).unwrap_or(self.now);
+        m.daemon_gone(Some(silent_since));
+        self.watch.changed();
+        let checkpoint = Checkpoint::decode(&saved).expect("the master has saved a checkpoint");
+        self.become_master(node, checkpoint, LOAD_TIME);
+    }
+}
