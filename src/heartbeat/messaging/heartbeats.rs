@@ -22,8 +22,8 @@ impl Messaging {
         });
     }
 
-    pub(super) fn take_status(&mut self, now: Now, at: Instant, i: usize, message: &Message) {
-        let (keepalive, deadtime, warntime) = (self.cf.keepalive, self.cf.deadtime, self.cf.warntime);
+    pub(super) fn take_heartbeat(&mut self, now: Now, at: Instant, i: usize) {
+        let (keepalive, warntime) = (self.cf.keepalive, self.cf.warntime);
         let node = &mut self.nodes[i];
         // The silence across a restart is counted but not logged, because the restart has already been reported.
         if let Some(heard) = node.heard.filter(|_| node.sending || node.succeeded) {
@@ -68,6 +68,11 @@ impl Messaging {
         if !node.is_dead() && at - node.since >= keepalive * 2 {
             node.heard_steadily = node.heard;
         }
+    }
+
+    /// Records what the latest heartbeat of node `i` says about it.
+    pub(super) fn take_status(&mut self, now: Now, i: usize, message: &Message) {
+        let (keepalive, deadtime, node) = (self.cf.keepalive, self.cf.deadtime, &mut self.nodes[i]);
         node.speaks_protocol = message.get(fields::PROTOCOL).is_some();
         if let Some(dt) = message.hex(fields::DEADTIME) {
             node.dt = Duration::from_millis(dt).clamp(keepalive * 2, deadtime * 10 + LONGEST_DT);

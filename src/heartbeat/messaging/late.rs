@@ -47,7 +47,8 @@ impl Messaging {
     }
 
     pub(super) fn heartbeat_came(&mut self, i: usize, at: Instant, seq: Seq) {
-        (self.nodes[i].last_heartbeat, self.nodes[i].overdue) = (seq, false);
+        let node = &mut self.nodes[i];
+        (node.last_heartbeat, node.overdue) = (node.last_heartbeat.max(seq), false);
         self.leave_to_others(i, self.late_from(at));
     }
 

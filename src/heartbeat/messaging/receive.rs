@@ -356,19 +356,24 @@ impl Messaging {
         self.acknowledge(now, i, seq, &message);
         self.forward(medium, &message);
         let newest = self.nodes[i].window.last() == Some(seq);
+        // An older heartbeat is a sign of life, but describes a past state.
+        let is_latest_status = is_status && seq >= self.nodes[i].last_heartbeat;
         if is_status {
             if newest {
                 self.take_ballot(now.mono, &name, &message);
             }
             self.take_carried_acknowledgement(now, i, &message);
-            self.take_status(now, at, i, &message);
+            self.take_heartbeat(now, at, i);
+            if is_latest_status {
+                self.take_status(now, i, &message);
+            }
             self.heartbeat_came(i, at, seq);
             self.keep_step(now, i);
         }
         if newest {
             self.nodes[i].clock = Some(clock(at, ts));
         }
-        if is_status {
+        if is_latest_status {
             self.take_relay_request(now, i, &message);
         }
         if !self.is_for_me(&message) {
@@ -443,6 +448,7 @@ impl Messaging {
         let node = &mut self.nodes[i];
         node.generation = Some(generation);
         node.ours = None;
+        node.last_heartbeat = Seq(0);
         node.acks = super::acks::Acks::default();
         node.window.restart_at(seq);
         node.sending = false;

@@ -702,3 +702,19 @@ fn the_highest_sequence_number_is_not_special() {
     a.timer(at(100));
     assert!(!a.nodes()[1].is_dead());
 }
+
+#[test]
+fn a_retransmitted_heartbeat_sets_neither_the_status_nor_the_deadtime_back() {
+    let up = |generation, seq| packet(generation, seq, "status", &[("st", "up"), ("dt", "12c")]);
+    let mut a = messaging("a", 1);
+    for packet in [up(5, 1), heartbeat(5, 3), up(5, 2)] {
+        a.receive(at(0), M, &packet);
+    }
+    assert_eq!(statuses(&mut a, "b"), [NodeStatus::Up, NodeStatus::Active]);
+    assert_eq!(a.nodes()[1].dt, Duration::from_millis(500));
+    // The newest heartbeat counts even if other messages have overtaken it, and so does the first of a generation.
+    for packet in [up(6, 1), packet(6, 3, "starting", &[]), heartbeat(6, 2)] {
+        a.receive(at(0), M, &packet);
+    }
+    assert_eq!(statuses(&mut a, "b"), [NodeStatus::Up, NodeStatus::Active]);
+}
