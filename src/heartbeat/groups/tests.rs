@@ -419,3 +419,16 @@ fn an_hb3_node_that_got_no_answer_to_its_standby_is_not_waited_for() {
     bed.wait(Duration::from_secs(600));
     assert!(!bed.groups.is_stable(), "its scripts are at work");
 }
+
+#[test]
+fn an_expired_reservation_does_not_shorten_another_wait() {
+    let mut bed = Bed::new("off");
+    let now = bed.now.mono;
+    bed.groups.hold_off = now + Duration::from_secs(30);
+    bed.groups.groups[0].moving = Some((name("b"), now + Duration::from_secs(1)));
+    bed.holds("local", true, "");
+    bed.wait(Duration::from_millis(29_900));
+    assert_eq!(bed.here(), NOTHING);
+    bed.wait(Duration::from_millis(200));
+    assert_eq!(bed.here(), ["web"]);
+}
