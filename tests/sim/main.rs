@@ -10,6 +10,7 @@ mod isolation;
 mod judge;
 mod leases;
 mod model;
+mod moves;
 mod quorum;
 mod regressions;
 mod relay;

@@ -8,14 +8,22 @@ use ha_base::ids::{NodeName, ResourceName};
 use ha_base::json::{Json, list, object};
 use ha_base::msg::request::field;
 use ha_base::msg::{Message, fields};
+use ha_base::sorted;
 
 /// The message type. `info` is `standby` or `takeover`.
 pub const MOVE: &str = "hb_move";
-/// The field that lists the groups, separated by spaces. A group is named by its key or by any of its resources.
+/// The field that lists the groups, separated by spaces. A peer names a group by its key, and a command may also use
+/// any of its resources.
 pub const GROUPS: &str = "hb_keys";
 /// The field that requests a dry run. The reply is the phase [`PLANNED`], with the plan as JSON.
 pub const DRY: &str = "hb_dry_run";
 pub const PLANNED: &str = "planned";
+
+/// Whether a peer's request applies to a group. A request that names no groups applies to its whole set.
+pub(super) fn selects(request: &Message) -> impl Fn(&ResourceName) -> bool {
+    let keys: Option<sorted::Set<&str>> = request.get(GROUPS).map(|keys| keys.split_ascii_whitespace().collect());
+    move |key| keys.as_ref().is_none_or(|keys| keys.contains(key.as_str()))
+}
 
 /// The planned outcome for one group.
 struct Planned {

@@ -7,6 +7,8 @@
 mod taking;
 
 use super::batched_release::BatchedRelease;
+use super::by_name::{GROUPS, selects};
+use super::files::MAX_MESSAGE;
 use super::group::Group;
 use super::manager::{GroupOrder, Groups, Phase, later};
 use super::messages::TO;
@@ -332,7 +334,8 @@ impl Groups {
                     again: if ours { now + ASK_AGAIN } else { Instant::NEVER },
                     until,
                 };
-                self.say_standby(set, "me", Some(&to));
+                let keys = h.keys.clone();
+                self.say_standby(set, "me", Some(&to), &keys);
             }
             Step::Asked { .. } => {}
             Step::Releasing { until } if now >= until => {
@@ -356,7 +359,7 @@ impl Groups {
                     if let Some(h) = &mut self.moves.handover {
                         h.step = Step::Given { until };
                     }
-                    self.say_standby(set, "done", Some(&to));
+                    self.say_standby(set, "done", Some(&to), &[]);
                 } else if let Some(stuck) = keys.iter().find(|k| {
                     self.group_index(Some(k.as_str()))
                         .is_some_and(|i| self.groups[i].word() == "blocked")
@@ -430,14 +433,25 @@ impl Groups {
         self.tell(None);
     }
 
-    fn say_standby(&mut self, set: Set, info: &str, to: Option<&NodeName>) {
+    /// A request names its `keys` if they fit. Heartbeat 3.0.6 and version 0.2.0 read only the set.
+    fn say_standby(&mut self, set: Set, info: &str, to: Option<&NodeName>, keys: &[ResourceName]) {
         let mut message = Message::new("ask_resources")
             .with(fields::RSC_HOLD, set.as_str())
             .with(fields::INFO, info);
         if let Some(to) = to.filter(|_| self.order.len() > 2) {
             message.set(TO, to.as_str());
         }
-        let message = self.with_claims(message);
+        let mut message = self.with_claims(message);
+        let keys = keys.iter().map(ResourceName::as_str).collect::<Vec<_>>().join(" ");
+        let used: usize = message
+            .fields()
+            .iter()
+            .filter_map(|f| message.get(&f.name))
+            .map(str::len)
+            .sum();
+        if !keys.is_empty() && used + keys.len() <= MAX_MESSAGE {
+            message.set(GROUPS, keys);
+        }
         self.orders.push(GroupOrder::Send(message));
     }
 
@@ -457,7 +471,7 @@ impl Groups {
             return;
         }
         match message.get(fields::INFO) {
-            Some("me") => self.peer_gives(from, number, set),
+            Some("me") => self.peer_gives(from, number, set, &selects(message)),
             Some("other") => self.peer_is_ready(from),
             Some("done") => self.peer_is_done(from),
             other => log::warn!("node {from}: unknown standby message {other:?}; ignored"),

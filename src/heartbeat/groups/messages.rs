@@ -482,12 +482,7 @@ impl Groups {
         };
         // Skip a group that is already moving to that node.
         let on_its_way = |key: &ResourceName| self.moves.brings(key, from);
-        // A 3.0.6 node names only the set.
-        let wanted = |key: &ResourceName| {
-            message
-                .get(super::takeover::KEYS)
-                .is_none_or(|keys| keys.split_ascii_whitespace().any(|k| k == key.as_str()))
-        };
+        let wanted = super::by_name::selects(message);
         let keys = self.keys_held(|g| set.holds(g.spec.node == *from) && wanted(g.key()) && !on_its_way(g.key()));
         if keys.is_empty() {
             return;

@@ -9,8 +9,6 @@ use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::time::{Duration, Instant};
 
-/// Extension field: the groups of the set that are still wanted, separated by spaces.
-pub(super) const KEYS: &str = "hb_keys";
 /// The time within which the owner must begin the move.
 const BEGIN_WITHIN: Duration = Duration::from_secs(30);
 /// The delay before repeating a request to a peer running this implementation, which may not have had the group yet.
@@ -238,7 +236,7 @@ impl Groups {
         if held {
             let word = if set == Set::NONE { "none" } else { set.as_str() };
             let message = Message::new("hb_takeover").with(fields::RSC_HOLD, word).with(
-                KEYS,
+                super::by_name::GROUPS,
                 keys.iter().map(ResourceName::as_str).collect::<Vec<_>>().join(" "),
             );
             self.orders.push(GroupOrder::Send(message));

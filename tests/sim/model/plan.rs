@@ -290,6 +290,12 @@ pub enum Fault {
         restarts: u32,
     },
     Takeover(usize, Set),
+    /// `hb_takeover` or `hb_standby` with the name of one group.
+    Move {
+        node: usize,
+        group: usize,
+        takes: bool,
+    },
     /// A group's address is deleted from a machine that has it. The lookout process may or may not detect that.
     AddressDeleted {
         node: usize,

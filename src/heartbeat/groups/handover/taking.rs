@@ -54,7 +54,13 @@ impl Moves {
 }
 
 impl Groups {
-    pub(super) fn peer_gives(&mut self, from: &NodeName, asked: (Generation, Seq), set: Set) {
+    pub(super) fn peer_gives(
+        &mut self,
+        from: &NodeName,
+        asked: (Generation, Seq),
+        set: Set,
+        is_named: &dyn Fn(&ResourceName) -> bool,
+    ) {
         if self.fencing_blocks() {
             log::warn!(
                 "node {from}: not answering its standby request, because a node that may also have the groups has not been fenced yet"
@@ -105,7 +111,7 @@ impl Groups {
         let keys: Vec<ResourceName> = self
             .groups
             .iter()
-            .filter(|g| mirrored.holds(g.spec.node == me) && peer.holds(g.key()))
+            .filter(|g| mirrored.holds(g.spec.node == me) && is_named(g.key()) && peer.holds(g.key()))
             .map(|g| g.key().clone())
             .collect();
         log::info!(
@@ -134,7 +140,7 @@ impl Groups {
             until: self.scripts.now.mono + MOVE_WITHIN,
         });
         self.wanted_phase("releasing", from);
-        self.say_standby(set, "other", Some(from));
+        self.say_standby(set, "other", Some(from), &[]);
     }
 
     pub(super) fn giver_has_released(&mut self, from: &NodeName) {
@@ -147,7 +153,7 @@ impl Groups {
         self.empty.local |= mirrored.local;
         self.empty.foreign |= mirrored.foreign;
         self.take_from_hb3(from, mirrored);
-        // The request names a set, of which the peer may have released only some groups.
+        // A request that names only a set may have covered more groups than the peer has released.
         let peer = self.peers.get(from).filter(|peer| !peer.is_hb3());
         keys.retain(|key| peer.is_none_or(|peer| !peer.holds(key)));
         log::info!("standby: acquire {} resources of {from}", names(&keys));
@@ -196,7 +202,7 @@ impl Groups {
             let keys = names(&t.keys);
             self.note(false, Kind::Move, &keys, text);
             self.end_taking();
-            self.say_standby(set, "done", Some(&from));
+            self.say_standby(set, "done", Some(&from), &[]);
         }
     }
 

@@ -8,7 +8,7 @@ use ha_base::time::Duration;
 use ha_conf::Repair;
 use ha_heartbeat::Event;
 use ha_heartbeat::groups::lookout::AddressEvent;
-use ha_heartbeat::groups::{Set, repair};
+use ha_heartbeat::groups::{Set, by_name, repair};
 use ha_heartbeat::supervisor::Input;
 
 impl Sim {
@@ -86,6 +86,12 @@ impl Sim {
             Fault::Takeover(node, set) => {
                 let event = command("hb_takeover", set, "");
                 self.handle(node, event);
+            }
+            Fault::Move { node, group, takes } => {
+                let message = Message::new(by_name::MOVE)
+                    .with(fields::INFO, if takes { "takeover" } else { "standby" })
+                    .with(by_name::GROUPS, self.config.groups[group].1[0]);
+                self.handle(node, Event::Local { message });
             }
             Fault::AddressDeleted { node, group, seen } => self.delete_address(node, group, seen),
             Fault::Reload(variant) => {

@@ -4,6 +4,7 @@ use super::Sim;
 use crate::model::program::Program;
 use ha_base::ids::ResourceName;
 use ha_heartbeat::Daemon;
+use ha_heartbeat::view::View;
 
 impl Sim {
     /// How often the nodes have written their state files.
@@ -58,6 +59,11 @@ impl Sim {
     /// The daemon of a node, or `None` for a 3.0.6 node.
     pub fn daemon(&self, node: usize) -> Option<&Daemon> {
         self.machines[node].ours()
+    }
+
+    /// The status of a node whose daemon is running.
+    pub fn view(&self, node: usize) -> View<'_> {
+        self.daemon(node).expect("it is running").view(self.clock(node))
     }
 
     /// The output of `cl_status rscstatus` on a 3.0.6 node.

@@ -1,0 +1,53 @@
+//! Commands that name one group.
+
+use crate::model::{Config, Fault, Sim};
+use crate::unheard::{run, settled};
+
+fn fail_starts(sim: &mut Sim, start_fails: u64) {
+    let stop_fails = 0;
+    sim.fault(Fault::Scripts {
+        start_fails,
+        stop_fails,
+    });
+}
+
+/// The keys in the taker's log of moves.
+fn moved_to(sim: &Sim, node: usize) -> Vec<String> {
+    let view = sim.view(node);
+    let moves = view
+        .transitions
+        .iter()
+        .filter(|t| t.text.ends_with("is handing it over to this node"));
+    moves.map(|t| t.subject.clone()).collect()
+}
+
+#[test]
+fn moving_one_group_keeps_the_failure_records_of_the_others() {
+    let to_second_node = |group, takes| Fault::Move {
+        node: usize::from(takes),
+        group,
+        takes,
+    };
+    for (nodes, takes) in [(2, false), (2, true), (3, false), (3, true)] {
+        let config = Config {
+            auto_failback: "off",
+            groups: vec![(0, &["web"]), (0, &["db"])],
+            strict: true,
+            ..Config::slow(nodes)
+        };
+        let mut sim = settled(1, config);
+        fail_starts(&mut sim, 1000);
+        sim.fault(to_second_node(1, takes));
+        while !sim.running_on("db").contains(&1) {
+            run(&mut sim, 1);
+        }
+        fail_starts(&mut sim, 0);
+        run(&mut sim, 40_000);
+        assert_eq!(sim.view(1).groups[1].here, "failed", "{}", sim.report("db"));
+        sim.fault(to_second_node(0, takes));
+        run(&mut sim, 10_000);
+        assert_eq!(sim.running_on("web"), [1]);
+        assert_eq!(sim.view(1).groups[1].here, "failed", "{}", sim.report("db"));
+        assert_eq!(moved_to(&sim, 1), ["db", "web"]);
+    }
+}
