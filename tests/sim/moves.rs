@@ -2,6 +2,7 @@
 
 use crate::model::{Config, Fault, Sim};
 use crate::unheard::{run, settled};
+use ha_base::time::Duration;
 
 fn fail_starts(sim: &mut Sim, start_fails: u64) {
     let stop_fails = 0;
@@ -49,5 +50,32 @@ fn moving_one_group_keeps_the_failure_records_of_the_others() {
         assert_eq!(sim.running_on("web"), [1]);
         assert_eq!(sim.view(1).groups[1].here, "failed", "{}", sim.report("db"));
         assert_eq!(moved_to(&sim, 1), ["db", "web"]);
+    }
+}
+
+#[test]
+fn req_resource_does_not_start_a_group_that_is_being_handed_over() {
+    let config = Config {
+        auto_failback: "off",
+        groups: vec![(0, &["db"])],
+        strict: true,
+        ..Config::slow(3)
+    };
+    for node in [0, 2] {
+        let mut sim = settled(1, config.clone());
+        sim.fault(Fault::Weather {
+            loss: 0,
+            repeats: 0,
+            delay: Duration::from_millis(50),
+            jitter: Duration::ZERO,
+        });
+        let (group, takes) = (0, false);
+        sim.fault(Fault::Move { node: 0, group, takes });
+        for _ in 0..200 {
+            sim.fault(Fault::Request { node, group });
+            run(&mut sim, 5);
+        }
+        run(&mut sim, 10_000);
+        assert_eq!(sim.running_on("db"), [1]);
     }
 }

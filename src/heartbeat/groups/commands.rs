@@ -2,6 +2,7 @@
 
 use super::by_name::MOVE;
 use super::manager::{GroupOrder, Groups, Phase};
+use super::peer::{Claim, ClaimState};
 use super::set::Set;
 use super::{health, readiness, repair};
 use ha_base::ids::{NodeName, ResourceName};
@@ -89,12 +90,21 @@ impl Groups {
     }
 
     fn acquire_if_free(&mut self, i: usize, why: &str) {
-        let key = self.groups[i].key();
-        if let Some(owner) = self.peers.values().find(|p| p.alive && p.holds(key)) {
-            log::warn!(
-                "group {key}: {why}, but node {} has the group; request ignored",
-                owner.name
-            );
+        let (group, key) = (&self.groups[i], self.groups[i].key());
+        // A group that is being handed over belongs to its taker.
+        let claims = self.peers.values().filter(|p| p.alive);
+        let owners = claims.filter_map(|p| match p.claims.get(key)? {
+            Claim {
+                state: ClaimState::Moving(to),
+                ..
+            } => Some(to),
+            claim => claim.holds().then_some(&p.name),
+        });
+        if let Some(owner) = owners
+            .chain(group.moving.iter().map(|(to, _)| to))
+            .find(|node| **node != self.me)
+        {
+            log::warn!("group {key}: {why}, but node {owner} has the group; request ignored");
         } else if self.fencing_blocks() {
             log::warn!(
                 "group {key}: {why}, but a node that may have the group has not been fenced yet; request ignored"

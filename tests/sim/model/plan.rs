@@ -296,6 +296,11 @@ pub enum Fault {
         group: usize,
         takes: bool,
     },
+    /// `req_resource` with the key of a group.
+    Request {
+        node: usize,
+        group: usize,
+    },
     /// A group's address is deleted from a machine that has it. The lookout process may or may not detect that.
     AddressDeleted {
         node: usize,

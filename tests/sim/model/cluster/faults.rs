@@ -93,6 +93,12 @@ impl Sim {
                     .with(by_name::GROUPS, self.config.groups[group].1[0]);
                 self.handle(node, Event::Local { message });
             }
+            Fault::Request { node, group } => {
+                let message = Message::new("ip-request-resp")
+                    .with(fields::DEST, self.names[node].as_str())
+                    .with(fields::IPADDR, self.config.groups[group].1[0]);
+                self.handle(node, Event::Local { message });
+            }
             Fault::AddressDeleted { node, group, seen } => self.delete_address(node, group, seen),
             Fault::Reload(variant) => {
                 for node in 0..self.machines.len() {
