@@ -163,3 +163,40 @@ fn an_interface_that_only_the_start_sets_up_is_no_fault_but_a_deleted_one_is() {
         c.run("web", &["hb_standby", "--dry-run"]).out.contains("no other node")
     });
 }
+
+#[test]
+fn a_core_that_was_backlogged_learns_that_the_carrier_is_gone() {
+    let setup = Setup {
+        nodes: vec!["hello"],
+        deadtime: "30s",
+        ..Setup::haresources(&format!("hello {VIP}\n"))
+    };
+    let Some(c) = setup.make("carrier-backlog") else {
+        return;
+    };
+    c.change_ha_cf("bcast eth0", "bcast br0");
+    c.shell("hello", BRIDGE).good("a bridge");
+    c.start("hello");
+    c.stable(&["hello"]);
+    let signal = |signal: &str, title: &str| {
+        let pid = c.processes("hello", title)[0].to_string();
+        c.run("hello", &["kill", signal, &pid]).good("kill");
+    };
+    signal("-STOP", "core process");
+    // The files of these reloads fill the socket to the core.
+    for round in 1..=16 {
+        let text = format!("hello {VIP}\n{}", format!("# comment {round:09}\n").repeat(4500));
+        c.lab.write("hello", "ha.d/haresources", &text).expect("written");
+        signal("-HUP", "master control process");
+        c.wait("the reload is accepted", || {
+            c.log("hello").matches("reload: the files have changed").count() == round
+        });
+    }
+    set_eth0(&c, "hello", "down");
+    // The kernel delays a change of carrier by up to a second.
+    std::thread::sleep(Duration::from_secs(2));
+    signal("-CONT", "core process");
+    c.wait("the status reports the carrier", || {
+        c.run("hello", &["cl_status", "status"]).out.contains("no carrier")
+    });
+}

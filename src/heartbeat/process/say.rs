@@ -3,7 +3,7 @@
 
 use super::link::{ToCore, ToHeir, ToMaster};
 use crate::groups::Task;
-use crate::groups::lookout::AddressRequest;
+use crate::groups::lookout::{AddressEvent, AddressRequest};
 use ha_base::record::Record;
 use ha_sys::pair::{End, Waits};
 use std::os::fd::OwnedFd;
@@ -39,8 +39,7 @@ fn for_core(said: &ToCore) -> Waits {
         ToCore::Stop | ToCore::End | ToCore::Marked => Waits::Once,
         // These are bounded by the core's requests.
         ToCore::Begin { .. } | ToCore::Opened { .. } | ToCore::NotOpened { .. } | ToCore::Ended { .. } => Waits::Each,
-        // Sent only to a core that is reading.
-        ToCore::Sighted { .. } => Waits::Each,
+        ToCore::Sighted { seen } => from_lookout(seen),
     }
 }
 
@@ -78,6 +77,24 @@ pub fn for_lookout(ask: &AddressRequest) -> Waits {
         | AddressRequest::Announce { .. }
         | AddressRequest::Tickle { .. }
         | AddressRequest::Search { .. } => Waits::Once,
+    }
+}
+
+/// Most reports are sent only on a change, so the newest must arrive.
+pub fn from_lookout(seen: &AddressEvent) -> Waits {
+    match seen {
+        AddressEvent::Dark { .. } => Waits::Newest("dark"),
+        AddressEvent::Stranded { .. } => Waits::Newest("stranded"),
+        AddressEvent::Cards { .. } => Waits::Newest("cards"),
+        AddressEvent::Connections { .. } => Waits::Newest("connections"),
+        // Another host can cause any number of these, and a conflict that lasts is reported again.
+        AddressEvent::Foreign { .. } => Waits::Newest("foreign"),
+        // These are bounded by the addresses, the interfaces and the core's requests.
+        AddressEvent::Began
+        | AddressEvent::Answered { .. }
+        | AddressEvent::Lost { .. }
+        | AddressEvent::LinkUp { .. }
+        | AddressEvent::NewMac { .. } => Waits::Once,
     }
 }
 

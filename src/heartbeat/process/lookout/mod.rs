@@ -25,12 +25,12 @@ use self::connections::Watch;
 use self::interfaces::Interfaces;
 use self::link::Begin;
 use self::other_ports::OtherPorts;
-use super::logger;
+use super::{logger, say};
 use crate::groups::lookout::{AddressEvent, AddressRequest};
 use ha_base::record::Record;
 use ha_base::time::{Duration, Instant};
 use ha_sys::netlink::{News, Notifications};
-use ha_sys::pair::{End, Got, Waits};
+use ha_sys::pair::{End, Got};
 use ha_sys::poll::{Want, wait};
 use ha_sys::{process, signals};
 use std::io;
@@ -121,12 +121,7 @@ struct Lookout {
 
 impl Lookout {
     fn tell(&mut self, seen: &AddressEvent) {
-        // The connection list is always complete.
-        let waits = match seen {
-            AddressEvent::Connections { .. } => Waits::Newest("connections"),
-            _ => Waits::Once,
-        };
-        self.master.send_as(waits, seen.encode(), None);
+        self.master.send_as(say::from_lookout(seen), seen.encode(), None);
     }
 
     /// Returns false if the master has exited.

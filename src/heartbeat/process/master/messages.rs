@@ -54,10 +54,7 @@ impl Master {
         {
             self.orders.be_silent(spec.ip);
         }
-        // Do not queue more than a core that has stopped reading can take.
-        if self.children.link(Child::Core).is_some_and(|link| !link.wants_write()) {
-            self.children.tell_core(&ToCore::Sighted { seen });
-        }
+        self.children.tell_core(&ToCore::Sighted { seen });
     }
 
     fn core_said(&mut self, said: ToMaster) {
