@@ -41,6 +41,8 @@ pub struct Remembered {
     pub nodes: Vec<Entry>,
     pub deleted: Vec<Entry>,
     pub peers: Vec<super::lives::Life>,
+    /// The nodes that were added at run time. They are passed to a replacement core, but not stored.
+    pub joined: Vec<NodeName>,
 }
 
 /// Formats a UUID, as in `eb65c0ca-f8d0-4053-9f5e-1b612508c6db`.

@@ -285,6 +285,7 @@ impl Daemon {
         }
         loop {
             self.lift(now);
+            self.retire_nodes(now);
             self.publish_late(now);
             self.share_standing(now);
             let messaging = &self.messaging;
@@ -334,6 +335,17 @@ impl Daemon {
         }
         if let Some(table) = self.messaging.take_table(now.mono) {
             self.out.push(Action::RememberNodes { table });
+        }
+    }
+
+    fn retire_nodes(&mut self, now: Now) {
+        let idle = self
+            .messaging
+            .retiring()
+            .filter(|node| self.groups.can_do_without(node));
+        for node in idle.cloned().collect::<Vec<_>>() {
+            self.messaging.retire(node);
+            self.lift(now);
         }
     }
 

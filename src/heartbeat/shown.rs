@@ -87,6 +87,7 @@ impl Messaging {
                 groups.claimed_elsewhere(now),
                 groups.strays(now),
                 groups.unapplied_lines(),
+                self.retiring().map(retiring).collect(),
             ]
             .concat(),
             awaited: self.awaited(now),
@@ -131,5 +132,15 @@ fn link_view(node: &Node, name: &LinkName, link: Link, now: Instant) -> LinkView
         up: link != Link::Dead,
         since: figures.map_or(Duration::ZERO, |f| now - f.since),
         loss: figures.map_or_else(Loss::default, |f| f.tally.loss(now)),
+    }
+}
+
+fn retiring(node: &NodeName) -> Notice {
+    Notice {
+        text: format!(
+            "node {node} is no longer in ha.cf, but stays a member while it has groups; stop heartbeat there"
+        ),
+        bad: false,
+        since: None,
     }
 }

@@ -16,6 +16,7 @@ mod regressions;
 mod relay;
 mod replay;
 mod restarts;
+mod retirement;
 mod scale;
 mod scenarios;
 mod seeds;

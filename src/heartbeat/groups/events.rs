@@ -84,6 +84,7 @@ impl Groups {
             }
             ClusterEvent::Left { node } => {
                 self.cancel_with(node, "it was deleted");
+                self.fencing.forget(node);
                 self.order.retain(|n| n != node);
                 self.set_peers();
             }

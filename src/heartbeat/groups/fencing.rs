@@ -145,6 +145,11 @@ pub(super) struct Fencing {
 }
 
 impl Fencing {
+    /// Forgets a node that is no longer a member, even if it has yet to be fenced.
+    pub(super) fn forget(&mut self, name: &NodeName) {
+        self.nodes.remove(name);
+    }
+
     /// Whether a device can reset the node. `None` while that is not known.
     fn covers(&self, node: &NodeName) -> Option<bool> {
         if self.is_self_fencing || self.devices.iter().any(|d| d.covers(node) == Some(true)) {
@@ -169,9 +174,7 @@ impl Groups {
     pub(super) fn set_fencing(&mut self, cf: &HaCf) {
         let (now, specs) = (self.scripts.now.mono, &cf.fencing);
         self.fencing.fences_idle = cf.fencing_has_delay;
-        let peers = &self.peers;
-        self.fencing.nodes.retain(|name, _| peers.contains_key(name));
-        for name in self.peers.keys() {
+        for name in cf.normal_nodes().filter(|name| **name != self.me) {
             self.fencing.nodes.entry(name.clone()).or_insert_with(Node::new);
         }
         let same = self.fencing.devices.iter().map(|d| &d.spec).eq(specs);
@@ -189,6 +192,10 @@ impl Groups {
 
     /// Records that a node has responded. `fresh` means that it was previously dead or unknown.
     pub(super) fn fencing_heard(&mut self, name: &NodeName, fresh: bool) {
+        // A node that was added at run time can be fenced once it has been seen.
+        if fresh && self.peers.contains_key(name) {
+            self.fencing.nodes.entry(name.clone()).or_insert_with(Node::new);
+        }
         let Some(node) = self.fencing.nodes.get_mut(name) else {
             return;
         };

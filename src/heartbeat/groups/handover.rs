@@ -97,6 +97,11 @@ impl Moves {
         self.handover.is_some() || self.taking.is_some()
     }
 
+    /// Whether this node is currently giving groups to the given node, or taking groups from it.
+    pub fn involves(&self, node: &NodeName) -> bool {
+        self.handover.as_ref().is_some_and(|h| h.to == *node) || self.taking.as_ref().is_some_and(|t| t.from == *node)
+    }
+
     /// Whether a move is in progress or queued.
     pub fn is_any(&self) -> bool {
         self.is_under_way() || !self.queue.is_empty()

@@ -5,8 +5,9 @@
 
 use super::files::Obstacle;
 use super::group::Group;
-use super::manager::Groups;
+use super::manager::{Groups, Phase};
 use super::messages::Digests;
+use super::peer::Peer;
 use crate::view::Notice;
 use ha_base::ids::NodeName;
 use ha_base::time::{Instant, Now};
@@ -20,7 +21,9 @@ impl Groups {
         self.scripts.now = now;
         self.touch();
         self.mode = cf.auto_failback;
-        self.order = cf.normal_nodes().cloned().collect();
+        // Only the message layer removes a node.
+        let unlisted = self.order.iter().filter(|node| !cf.normal_nodes().any(|n| n == *node));
+        self.order = cf.normal_nodes().chain(unlisted).cloned().collect();
         self.deadtime = cf.deadtime;
         self.initdead = cf.initdead;
         self.scripts.limit = cf.resource_timeout;
@@ -45,6 +48,16 @@ impl Groups {
             // Its haresources is compared again with its next message.
             peer.digest = None;
         }
+    }
+
+    /// Whether a peer is known to have no group, and to be neither giving nor taking one.
+    pub fn can_do_without(&self, node: &NodeName) -> bool {
+        let is_idle = |p: &Peer| !p.claims.values().any(|c| c.holds() || c.is_moving());
+        let is_known = |p: &Peer| !p.alive || self.is_known(p);
+        self.groups.is_empty()
+            || (self.phase != Phase::Waiting
+                && !self.moves.involves(node)
+                && self.peers.get(node).is_none_or(|p| is_idle(p) && is_known(p)))
     }
 
     /// Gives each line to the group with its key. Groups without a line remain until they are stopped.

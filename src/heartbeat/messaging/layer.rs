@@ -259,22 +259,23 @@ impl Messaging {
             }
             self.nodes.push(node);
         }
-        for mut stays in known {
-            if self.cf.autojoin != Autojoin::None && stays.joined && self.nodes.len() < MAX_NODES {
-                // The upper layers have just read an ha.cf that does not list this node.
-                self.events.push_back(ClusterEvent::Joined {
-                    node: stays.name.clone(),
-                });
+        for mut unlisted in known {
+            self.table_changed |= unlisted.joined;
+            unlisted.joined &= self.cf.autojoin != Autojoin::None;
+            let is_alive = unlisted.heard.is_some() && !unlisted.is_dead();
+            if unlisted.is_ping() || self.index(&unlisted.name).is_some() {
+                log::info!("node {}: no longer in ha.cf", unlisted.name);
+                self.table_changed = true;
+            } else if (unlisted.joined || is_alive) && self.nodes.len() < MAX_NODES {
                 let media = || self.media.iter().filter(|m| m.ping.is_none());
-                stays.links.retain(|link, _| media().any(|m| m.link == *link));
+                unlisted.links.retain(|link, _| media().any(|m| m.link == *link));
                 for medium in media() {
-                    stays.links.entry(medium.link.clone()).or_insert(Link::Dead);
+                    unlisted.links.entry(medium.link.clone()).or_insert(Link::Dead);
                 }
-                self.nodes.push(stays);
-                continue;
+                self.nodes.push(unlisted);
+            } else {
+                self.retire(unlisted.name);
             }
-            log::info!("node {}: no longer in ha.cf", stays.name);
-            self.table_changed = true;
         }
         self.mark_configured();
     }

@@ -7,6 +7,9 @@
 //! * through hb_addnode on one node, which must reach all live nodes. With `autojoin none`, such a node stays until the
 //!   next start or reload that does not find it in ha.cf. Otherwise it is saved.
 //!
+//! A live node that a reload does not find in ha.cf is *retiring*. It stays a member until it has no groups, because
+//! they would otherwise be started a second time.
+//!
 //! This module performs no I/O. [`Messaging::take_table`] returns the text for the caller to write.
 
 use super::layer::{ClusterEvent, Messaging};
@@ -36,9 +39,11 @@ pub struct Table {
     pub nodes: String,
     pub deleted: String,
     pub peers: String,
+    /// See [`Remembered::joined`].
+    pub joined: Vec<NodeName>,
 }
 
-record!(for struct Table { nodes, deleted, peers });
+record!(for struct Table { nodes, deleted, peers, joined });
 
 /// The commands handled here, as values of `t` in the FIFO and on the wire.
 pub const COMMANDS: [&str; 4] = ["addnode", "delnode", "setweight", "setsite"];
@@ -70,8 +75,11 @@ impl Messaging {
             let i = match known {
                 Some(i) => i,
                 None if keeps && !gone && self.index(&entry.name).is_none() && self.nodes.len() < MAX_NODES => {
-                    log::info!("node {}: joined earlier; restored from hostcache", entry.name);
-                    self.push_node(now.mono, entry.name.clone());
+                    let joined = self.cf.autojoin != Autojoin::None || remembered.joined.contains(&entry.name);
+                    if joined {
+                        log::info!("node {}: joined earlier; restored from hostcache", entry.name);
+                    }
+                    self.push_node(now.mono, entry.name.clone(), joined);
                     self.nodes.len() - 1
                 }
                 None => {
@@ -112,12 +120,12 @@ impl Messaging {
         self.index(name).filter(|i| !self.nodes[*i].is_ping())
     }
 
-    fn push_node(&mut self, now: Instant, name: NodeName) {
+    fn push_node(&mut self, now: Instant, name: NodeName, joined: bool) {
         let digit = self.random.below(10);
         let mut node = Node::new(name, NodeKind::Normal, now, self.cf.deadtime, digit);
         let media = self.media.iter().filter(|m| m.ping.is_none());
         node.links = media.map(|m| (m.link.clone(), Link::Dead)).collect();
-        node.joined = true;
+        node.joined = joined;
         self.events.push_back(ClusterEvent::Joined {
             node: node.name.clone(),
         });
@@ -129,7 +137,7 @@ impl Messaging {
     fn add(&mut self, now: Instant, name: NodeName, why: &str) {
         log::info!("node {name}: Adding new node[{name}] to configuration: {why}");
         self.deleted.retain(|d| d.name != name);
-        self.push_node(now, name);
+        self.push_node(now, name, true);
         if let Some(node) = self.nodes.last_mut() {
             node.status = NodeStatus::Dead;
         }
@@ -145,6 +153,22 @@ impl Messaging {
         self.deleted.push(entry_of(&node));
         self.table_changed = true;
         self.events.push_back(ClusterEvent::Left { node: name.clone() });
+    }
+
+    /// The members that are neither in ha.cf nor were added at run time.
+    pub fn retiring(&self) -> impl Iterator<Item = &NodeName> {
+        let is_listed = |node: &Node| self.cf.nodes.iter().any(|spec| spec.name == node.name);
+        // The nodes in ha.cf come first.
+        let last = self.nodes.iter().rev().take_while(move |node| !is_listed(node));
+        last.filter(|node| !node.joined).map(|node| &node.name)
+    }
+
+    /// Removes a node that is no longer in ha.cf.
+    pub fn retire(&mut self, name: NodeName) {
+        log::info!("node {name}: no longer in ha.cf");
+        self.nodes.retain(|node| node.name != name);
+        self.table_changed = true;
+        self.events.push_back(ClusterEvent::Left { node: name });
     }
 
     /// Handles an authentic message from an unknown node. Returns true if the node was added.
@@ -430,6 +454,7 @@ impl Messaging {
             nodes: hostcache::print(&nodes),
             deleted: hostcache::print(&self.deleted),
             peers: lives::print(&peers),
+            joined: members().filter(|n| n.joined).map(|n| n.name.clone()).collect(),
         }
     }
 
@@ -437,7 +462,7 @@ impl Messaging {
     pub(super) fn mark_configured(&mut self) {
         for i in 0..self.nodes.len() {
             let name = self.nodes[i].name.clone();
-            self.nodes[i].joined = !self.nodes[i].is_ping() && !self.cf.normal_nodes().any(|n| *n == name);
+            self.nodes[i].joined &= !self.cf.normal_nodes().any(|n| *n == name);
             let before = self.deleted.len();
             self.deleted.retain(|d| d.name != name);
             self.table_changed |= before != self.deleted.len();

@@ -41,6 +41,7 @@ pub fn read() -> Table {
         nodes: read_one(&paths::hostcache(), hosts),
         deleted: read_one(&paths::delhostcache(), hosts),
         peers: read_one(&paths::peers(), peers),
+        joined: Vec::new(),
     }
 }
 
@@ -135,6 +136,7 @@ fn write_loop(slot: &Mailbox<Slot>, faults: &FileFaults) {
             slot.next.take().or_else(|| failed.then(|| wanted.clone()))
         };
         wanted = slot.take(newest);
+        written.joined.clone_from(&wanted.joined);
         for (path, new, old) in [
             (paths::hostcache(), &wanted.nodes, &mut written.nodes),
             (paths::delhostcache(), &wanted.deleted, &mut written.deleted),

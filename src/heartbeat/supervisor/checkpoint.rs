@@ -131,6 +131,7 @@ impl Checkpoint {
                 nodes: hosts("hostcache", &self.nodes.nodes),
                 deleted: hosts("delhostcache", &self.nodes.deleted),
                 peers: peers.value.unwrap_or_default(),
+                joined: self.nodes.joined.clone(),
             },
         })
     }

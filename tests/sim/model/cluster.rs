@@ -168,8 +168,9 @@ impl Sim {
             .map(|variant| {
                 let cfs = names
                     .iter()
-                    .map(|me| {
-                        let mut cf = ha_cf::parse(Path::new("ha.cf"), &config.ha_cf(variant), me)
+                    .enumerate()
+                    .map(|(node, me)| {
+                        let mut cf = ha_cf::parse(Path::new("ha.cf"), &config.ha_cf(node, variant), me)
                             .value
                             .expect("the configuration of the simulator is good");
                         for witness in cf.quorum.iter_mut().flat_map(|quorum| &mut quorum.witness) {

@@ -21,6 +21,8 @@ pub struct Config {
     pub groups: Vec<GroupLine>,
     /// The variants of haresources, if they are not derived from `groups`. No resource may then ever run twice.
     pub files: Vec<String>,
+    /// The number of nodes in each variant of ha.cf, if that changes. A node that is removed keeps its file.
+    pub members: Vec<usize>,
     /// The minimum and maximum duration of a script.
     pub script: (Duration, Duration),
     /// Scripts that hang are killed after this time.
@@ -79,6 +81,7 @@ impl Config {
                 (0, &["10.0.0.3", "db", "mail"]),
             ],
             files: Vec::new(),
+            members: Vec::new(),
             script: (Duration::from_millis(5), Duration::from_millis(80)),
             resource_timeout: Duration::from_secs(20),
             start_fails: 0,
@@ -147,8 +150,8 @@ impl Config {
         format!("n{}", i + 1)
     }
 
-    /// The contents of ha.cf. `variant` changes with a reload.
-    pub fn ha_cf(&self, variant: usize) -> String {
+    /// The contents of a node's ha.cf. `variant` changes with a reload.
+    pub fn ha_cf(&self, node: usize, variant: usize) -> String {
         let keepalive = if variant % 2 == 1 {
             self.keepalive / 2
         } else {
@@ -165,7 +168,8 @@ impl Config {
         for n in 0..self.nets {
             let _ = write!(text, " eth{n}");
         }
-        for i in 0..self.nodes {
+        let members = self.members.get(variant).copied().filter(|members| node < *members);
+        for i in 0..members.unwrap_or(self.nodes) {
             let _ = write!(text, "\nnode {}", Self::node_name(i));
         }
         text.push('\n');

@@ -112,7 +112,7 @@ fn what_was_remembered_is_there_after_a_start_and_the_deleted_stay_out() {
     again.remembered = Remembered {
         nodes: read(&nodes),
         deleted: read(&deleted),
-        peers: Vec::new(),
+        ..Remembered::default()
     };
     assert_eq!(names(&Messaging::new(at(0), &again)), ["a", "b", "c", "d"]);
     // A deleted node cannot rejoin. One that is in ha.cf is a member anyway, unless the daemon is resuming.

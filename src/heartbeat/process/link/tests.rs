@@ -206,6 +206,7 @@ fn every_message_round_trips() {
                 nodes: "n1\tuuid\n".into(),
                 deleted: "n2\tuuid\n".into(),
                 peers: "n2\t5\t77\n".into(),
+                joined: vec!["n1".parse().unwrap()],
             },
         },
         ToMaster::Stopped,

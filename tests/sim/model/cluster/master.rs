@@ -56,7 +56,7 @@ impl Sim {
     fn read_files(&self, node: usize) -> Configuration {
         let variant = self.machines[node].variant;
         let texts = Texts {
-            ha_cf: format!("{}# {}\n", self.config.ha_cf(variant), self.reloads),
+            ha_cf: format!("{}# {}\n", self.config.ha_cf(node, variant), self.reloads),
             haresources: self.config.haresources(variant),
             authkeys: "auth 1\n1 crc\n".to_owned(),
             witness_key: KEY.map(|byte| format!("{byte:02x}")).concat(),
