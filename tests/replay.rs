@@ -126,8 +126,8 @@ fn replay(session: &Session) -> (Replayed, Vec<String>) {
         haresources: resources,
         keys,
         seed: 1,
-        resumed: None,
-        leftovers: Vec::new(),
+        is_replacement: false,
+        groups: Default::default(),
         remembered: Default::default(),
         quorum: Default::default(),
     };

@@ -291,7 +291,7 @@ fn looks_like_address(word: &str) -> bool {
     bytes.first().is_some_and(u8::is_ascii_digit) && dots >= 3
 }
 
-fn resource(word: &str) -> Result<ResourceSpec, String> {
+pub fn resource(word: &str) -> Result<ResourceSpec, String> {
     let name: ResourceName = word.parse().map_err(|e: BadName| e.to_string())?;
     let (script, rest) = if looks_like_address(word) {
         ("IPaddr", Some(word))

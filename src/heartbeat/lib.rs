@@ -90,14 +90,14 @@ pub struct Daemon {
 impl Daemon {
     pub fn new(now: Now, settings: Settings) -> (Self, Vec<Action>) {
         let messaging = Messaging::new(now, &settings);
-        let mut groups = Groups::new(
+        let groups = Groups::new(
             now,
             settings.me,
             &settings.cf,
             settings.haresources,
-            settings.resumed.as_deref(),
+            settings.is_replacement,
+            settings.groups,
         );
-        groups.inherit(now, &settings.leftovers);
         let mut messaging = messaging;
         messaging.set_pinned(groups.preferred_nodes());
         let mut daemon = Self {

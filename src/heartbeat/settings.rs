@@ -1,8 +1,9 @@
 //! The state machine's initial settings.
 
+use crate::groups::inheritance::Inheritance;
 use crate::messaging::quorum::Inherited;
 use ha_base::auth::Keyring;
-use ha_base::ids::{Generation, NodeName, ResourceName};
+use ha_base::ids::{Generation, NodeName};
 use ha_conf::hostcache::Remembered;
 use ha_conf::{HaCf, Haresources};
 
@@ -17,11 +18,10 @@ pub struct Settings {
     pub keys: Keyring,
     /// The seed for the random delays. The same seed gives the same trace.
     pub seed: u64,
-    /// `Some` if this daemon replaces another (`heartbeat -R`, or a dead core). It lists the groups that were held,
-    /// which are checked with `status` and adopted.
-    pub resumed: Option<Vec<ResourceName>>,
-    /// The groups that a killed daemon held on this machine. Empty if `resumed` is set.
-    pub leftovers: Vec<ResourceName>,
+    /// An earlier core of this daemon has died.
+    pub is_replacement: bool,
+    /// The groups of that core, or of a daemon that was killed.
+    pub groups: Inheritance,
     /// hostcache, delhostcache and hb_peers.
     pub remembered: Remembered,
     pub quorum: Inherited,

@@ -52,8 +52,8 @@ fn a_client_is_notified_when_a_ping_node_dies_and_when_it_returns() {
             .value
             .expect("a good file"),
         seed: 1,
-        resumed: None,
-        leftovers: Vec::new(),
+        is_replacement: false,
+        groups: Default::default(),
         remembered: Default::default(),
     };
     let (mut daemon, actions) = Daemon::new(at(0), settings);

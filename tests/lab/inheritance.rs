@@ -6,6 +6,7 @@ use std::time::Duration;
 
 const NODES: [&str; 2] = ["hello", "web"];
 const MASTER: &str = "master control process";
+const CORE: &str = "core process";
 
 /// Both nodes are running, and hello has `db`, whose stop takes this many seconds.
 fn started(test: &str, haresources: &str, stop: &str) -> Option<Cluster> {
@@ -82,4 +83,26 @@ fn the_heir_takes_over_without_the_files_and_still_reports_a_refused_reload() {
     c.wait("the refusal is still reported", is_reported);
     c.wait_writers("db", &["hello"]);
     assert_eq!(c.turns("db"), ["hello"]);
+}
+
+#[test]
+fn a_process_that_dies_during_a_reload_leaves_no_service_behind() {
+    crate::wait::in_parallel([("core", CORE), ("master", MASTER)], |(name, victim)| {
+        let old = format!("hello {VIP} www db cache\n");
+        let Some(c) = started(&format!("inherit-reload-{name}"), &old, "3") else {
+            return;
+        };
+        c.wait_writers("cache", &["hello"]);
+        write_on_both(&c, "ha.d/haresources", &format!("hello {VIP} www\nweb db\n"));
+        // `heartbeat -r` would wait until the change is complete.
+        for node in NODES {
+            c.shell(node, "kill -HUP $(cat /run/heartbeat.pid)").good("a reload");
+        }
+        c.wait_log("hello", "its line has changed; stopping db, cache");
+        c.replace_process("hello", victim);
+        c.wait_writers("db", &["web"]);
+        c.wait_writers("cache", &[]);
+        assert_eq!(c.turns("db"), ["hello", "web"]);
+        assert!(!c.log("hello").contains("resource www stop"), "{}", c.log("hello"));
+    });
 }

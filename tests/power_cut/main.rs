@@ -10,7 +10,7 @@ use ha::base::{ids, paths};
 use ha::crm::cib::{Cib, Element, document};
 use ha::crm::crmd::store::Store;
 use ha::crm::membership::Mark;
-use ha::heartbeat::process::{node_files, respawn_file, state, status_file};
+use ha::heartbeat::process::{held_file, node_files, respawn_file, state, status_file};
 use ha::lab::Watcher;
 use ha::sys::{files, namespace, process};
 use std::path::{Path, PathBuf};
@@ -76,8 +76,7 @@ fn cases() -> [Case; 8] {
             "heartbeat.held",
             b"one\n",
             || {
-                let held: Vec<ids::ResourceName> = ["one", "two"].map(|n| n.parse().expect("a name")).to_vec();
-                state::write_held(&held).expect("written");
+                held_file::write("one\ntwo\n").expect("written");
             },
             |new| new == b"one\ntwo\n",
         ),

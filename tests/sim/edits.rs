@@ -45,7 +45,7 @@ fn file(random: &mut Random, nodes: usize) -> String {
         .collect()
 }
 
-fn check_running(sim: &Sim, file: &str) -> Result<(), String> {
+pub fn check_running(sim: &Sim, file: &str) -> Result<(), String> {
     for resource in ADDRESSES.into_iter().chain(SERVICES) {
         let (on, listed) = (
             sim.running_on(resource),

@@ -2,7 +2,6 @@
 
 mod carrier;
 mod edits;
-mod expected_failures;
 mod forgetting;
 mod hb3;
 mod idle;
@@ -20,5 +19,6 @@ mod retirement;
 mod scale;
 mod scenarios;
 mod seeds;
+mod succession;
 mod traces;
 mod unheard;

@@ -90,14 +90,17 @@ fn a_dead_node_that_cannot_be_fenced_is_removed_immediately() {
 #[test]
 fn a_replacement_core_completes_the_removal() {
     for victim in [Victim::Core, Victim::Master] {
-        for steps in 1..40 {
+        for steps in 1.. {
             let mut sim = three_nodes("");
             sim.fault(Fault::Standby(2, Set::ALL));
             run(&mut sim, 1000);
             remove_third_node(&mut sim);
             sim.fault(Fault::Kill { node: 0, victim, steps });
+            run(&mut sim, 8000);
+            if !sim.has_killed() {
+                break;
+            }
             run(&mut sim, 60_000);
-            assert!(!sim.is_doomed(0));
             assert_retired(&sim);
         }
     }

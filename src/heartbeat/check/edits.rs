@@ -2,7 +2,7 @@
 
 use super::{Files, Texts, read};
 use ha_base::ids::ResourceName;
-use ha_base::sorted::{self, Map};
+use ha_base::sorted::Map;
 use ha_base::{paths, secret};
 use ha_conf::{GroupSpec, Haresources, haresources};
 use std::fmt;
@@ -138,32 +138,6 @@ fn statements(text: &str) -> impl Iterator<Item = Vec<&str>> {
     let words = |line| str::split_whitespace(line).take_while(|word| !word.starts_with('#'));
     let lines = text.lines().map(move |line| words(line).collect::<Vec<_>>());
     lines.filter(|words| !words.is_empty())
-}
-
-/// Translates the groups that were held under `old` into the groups of `new` that contain their resources. A group
-/// without a successor keeps its name.
-fn successors(held: &[ResourceName], old: &Haresources, new: &Haresources) -> Vec<ResourceName> {
-    let mut all = Vec::new();
-    for key in held {
-        let resources = old.groups.iter().filter(|g| g.key() == key).flat_map(|g| &g.resources);
-        let continues = |g: &&GroupSpec| g.key() == key || resources.clone().any(|r| g.resources.contains(r));
-        let is_unchanged = |g: &GroupSpec| g.key() == key && resources.clone().eq(&g.resources);
-        match new.groups.iter().any(is_unchanged) || !new.groups.iter().any(|g| continues(&g)) {
-            true => all.push(key.clone()),
-            false => all.extend(new.groups.iter().filter(continues).map(|g| g.key().clone())),
-        }
-    }
-    sorted::sort(&mut all);
-    all.dedup();
-    all
-}
-
-/// The current names of the groups that a killed daemon held, since haresources may have been edited in the meantime.
-pub fn held_after_edits(held: Vec<ResourceName>) -> Vec<ResourceName> {
-    match loaded_haresources().and_then(|old| Some((old, parse(&paths::haresources())?))) {
-        Some((old, new)) => successors(&held, &old, &new),
-        None => held,
-    }
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ mod addresses;
 mod change;
 mod claim;
 mod grant;
+mod inheritance;
 mod outcome;
 mod stopping;
 
@@ -303,23 +304,6 @@ impl Group {
         self.stamp = scripts.now.wall.0;
         self.request_grant(scripts);
         self.begin(scripts, 0);
-    }
-
-    /// Adopts a group that was running here before heartbeat restarted.
-    pub fn adopt(&mut self, scripts: &mut ScriptQueue) {
-        self.adopting = true;
-        self.acquire(scripts, "it was running here before heartbeat restarted");
-    }
-
-    /// Marks the group as left behind by a killed daemon. It stays claimed until it is acquired or released.
-    pub fn mark_leftover(&mut self, now: Now) {
-        self.stamp = now.wall.0;
-        self.last = "a previous heartbeat process did not stop it".to_owned();
-        self.settle(now.mono, State::Leftover);
-    }
-
-    pub fn is_leftover(&self) -> bool {
-        self.state == State::Leftover
     }
 
     /// The last resource that may be up if the scripts got as far as `at`.

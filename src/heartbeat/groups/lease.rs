@@ -333,7 +333,7 @@ mod tests {
             let groups = haresources::parse(Path::new("haresources"), lines, &[me.clone(), other]);
             let groups = groups.value.expect("good groups");
             let mut node = Self {
-                groups: Groups::new(at(0), me.clone(), &cf, groups, None),
+                groups: Groups::new(at(0), me.clone(), &cf, groups, false, Default::default()),
                 now: at(0),
             };
             let (addresses, down) = (Vec::new(), Vec::new());

@@ -60,7 +60,7 @@ impl Node {
     fn with_peer_b(cf: &str) -> Self {
         let (cf, haresources) = files(cf);
         let mut node = Self {
-            groups: Groups::new(at(0), "a".parse().unwrap(), &cf, haresources, None),
+            groups: Groups::new(at(0), "a".parse().unwrap(), &cf, haresources, false, Default::default()),
             now: at(0),
             seq: 0,
             reset: None,

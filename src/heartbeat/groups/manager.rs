@@ -6,6 +6,7 @@ use super::files::Files;
 use super::group::{Group, ScriptQueue};
 use super::handover::Moves;
 use super::hb3::Failback;
+use super::inheritance::Inheritance;
 use super::isolation::IsolationState;
 use super::lease::Leases;
 use super::lookout::Lookout;
@@ -18,7 +19,7 @@ use super::shared::SharedResources;
 use super::strays::Strays;
 use super::task::Task;
 use super::waking::Waking;
-use ha_base::ids::{NodeName, ResourceName};
+use ha_base::ids::NodeName;
 use ha_base::msg::Message;
 use ha_base::sorted::{self, Map};
 use ha_base::time::{Duration, Instant, Now};
@@ -102,8 +103,8 @@ pub struct Groups {
     pub(super) failback: Failback,
     /// No unowned group is started before this time, because a handover was cancelled and its taker may not know yet.
     pub(super) hold_off: Instant,
-    /// The held groups, as last saved by the master process.
-    pub(super) remembered: Vec<ResourceName>,
+    /// What the master process has last been asked to save.
+    pub(super) remembered: Inheritance,
     pub(super) orders: Vec<GroupOrder>,
     pub(super) counts: Counts,
     pub(super) notes: Notes,
@@ -148,7 +149,14 @@ struct IdleState {
 }
 
 impl Groups {
-    pub fn new(now: Now, me: NodeName, cf: &HaCf, haresources: Haresources, resumed: Option<&[ResourceName]>) -> Self {
+    pub fn new(
+        now: Now,
+        me: NodeName,
+        cf: &HaCf,
+        haresources: Haresources,
+        is_replacement: bool,
+        inheritance: Inheritance,
+    ) -> Self {
         let mut groups = Self {
             me,
             mode: cf.auto_failback,
@@ -179,9 +187,9 @@ impl Groups {
             shared: SharedResources::default(),
             told: Announced::default(),
             tell_at: Instant::NEVER,
-            failback: Failback::new(resumed.is_some()),
+            failback: Failback::new(is_replacement),
             hold_off: now.mono,
-            remembered: Vec::new(),
+            remembered: Inheritance::default(),
             orders: Vec::new(),
             counts: Counts::default(),
             notes: Notes::default(),
@@ -199,19 +207,8 @@ impl Groups {
         groups.set_takeovers(cf);
         groups.set_peers();
         groups.set_fencing(cf);
-        groups.groups = haresources
-            .groups
-            .into_iter()
-            .map(|spec| Group::new(spec, now.mono))
-            .collect();
-        groups.make_index();
-        groups.find_shared_resources();
+        groups.inherit(inheritance, haresources);
         groups.file_loaded(now, None);
-        for key in resumed.unwrap_or(&[]) {
-            if let Some(i) = groups.find_previous_group(key) {
-                groups.groups[i].adopt(&mut groups.scripts);
-            }
-        }
         groups
     }
 
@@ -494,19 +491,6 @@ impl Groups {
 
     pub(super) fn next_tell(&self) -> Instant {
         self.scripts.now.mono + TELL_EVERY
-    }
-
-    fn remember(&mut self) {
-        let held = self
-            .groups
-            .iter()
-            .filter(|g| g.claim().is_some_and(|c| c.holds()) && g.may_be_running())
-            .map(Group::key);
-        if !held.clone().eq(&self.remembered) {
-            let held: Vec<ResourceName> = held.cloned().collect();
-            self.remembered.clone_from(&held);
-            self.orders.push(GroupOrder::Do(Task::Remember { held }));
-        }
     }
 }
 

@@ -31,7 +31,7 @@
 //! * `isolation`: an isolated node starts nothing and releases its groups
 //! * `reload`: applying an edited haresources; `files`, `layout`: nodes whose files differ; `shared`: resources in
 //!   several groups
-//! * `leftovers`: groups that a killed daemon left running
+//! * `inheritance`: what the next core or daemon learns about the groups, and how it continues
 //! * `strays`: services that are running here although another node has their group
 //! * `tickle`: sharing the connections to virtual IPs with the next owner
 //! * `waking`: resuming after a long stall
@@ -53,11 +53,11 @@ pub mod group;
 mod handover;
 mod hb3;
 pub mod health;
+pub mod inheritance;
 mod inquiry;
 pub mod isolation;
 mod layout;
 pub mod lease;
-mod leftovers;
 pub mod lookout;
 #[cfg(test)]
 mod lookout_tests;

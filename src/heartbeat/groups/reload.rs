@@ -11,7 +11,7 @@ use super::peer::Peer;
 use crate::view::Notice;
 use ha_base::ids::NodeName;
 use ha_base::time::{Instant, Now};
-use ha_conf::{HaCf, Haresources};
+use ha_conf::{GroupSpec, HaCf, Haresources};
 
 const REMOVED: &str = "it is no longer in haresources";
 
@@ -32,10 +32,19 @@ impl Groups {
         self.set_lease(cf.lease());
         self.set_takeovers(cf);
         let old = std::mem::replace(&mut self.digests, Digests::of(&haresources));
-        self.match_groups(now.mono, haresources);
+        let me = self.me.clone();
+        self.match_groups(haresources, |spec, now| {
+            let mut group = Group::new(spec, now);
+            group.edited = true;
+            // A node with the same file may have started it in place of this one.
+            group.wants_failback = group.spec.node == me;
+            group
+        });
         if old.file != self.digests.file {
             self.file_loaded(now, Some(&old.file));
         }
+        // A resource that could not be added is tried again, even if the file is the same.
+        self.files.unsettled = true;
         let mut forgotten = false;
         for group in &mut self.groups {
             forgotten |= group.failed_at.is_some();
@@ -61,7 +70,7 @@ impl Groups {
     }
 
     /// Gives each line to the group with its key. Groups without a line remain until they are stopped.
-    fn match_groups(&mut self, now: Instant, haresources: Haresources) {
+    pub(super) fn match_groups(&mut self, haresources: Haresources, new_group: impl Fn(GroupSpec, Instant) -> Group) {
         let mut old = std::mem::take(&mut self.groups);
         for spec in haresources.groups {
             self.groups.push(match old.iter().position(|g| g.key() == spec.key()) {
@@ -70,13 +79,7 @@ impl Groups {
                     group.redefine(spec);
                     group
                 }
-                None => {
-                    let mut group = Group::new(spec, now);
-                    group.edited = true;
-                    // A node with the same file may have started it in place of this one.
-                    group.wants_failback = group.spec.node == self.me;
-                    group
-                }
+                None => new_group(spec, self.scripts.now.mono),
             });
         }
         for mut gone in old.into_iter().filter(|g| !g.is_stopped()) {

@@ -1,9 +1,10 @@
 //! The tasks that groups delegate. The same type is used here, in the master process that runs them, and in the
 //! simulator.
 
+use super::inheritance::Inheritance;
 use super::lease::Leased;
 use super::lookout::AddressRequest;
-use ha_base::ids::{JobId, ResourceName};
+use ha_base::ids::JobId;
 use ha_base::record;
 use ha_base::time::Instant;
 use ha_scripts::job::{Command, FenceCommand};
@@ -18,8 +19,8 @@ record! {
         Abort { job: JobId },
         /// Run a STONITH device. It completes like a script.
         Fence { job: JobId, command: FenceCommand },
-        /// Save the currently held groups, in file order, for the process that takes over if this one dies.
-        Remember { held: Vec<ResourceName> },
+        /// Save this for the process that takes over if this one dies.
+        Remember { groups: Inheritance },
         /// Renew the leases of these addresses, counting from the heartbeat at `at`. The reply is a
         /// [`crate::Event::Renewed`].
         Renew { number: u64, at: Instant, addresses: Vec<Leased> },

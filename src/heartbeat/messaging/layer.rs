@@ -205,8 +205,8 @@ impl Messaging {
         };
         messaging.lay_out(now.mono);
         messaging.configure_quorum(now.mono, Some(settings.quorum.clone()));
-        messaging.recall(now, &settings.remembered, settings.resumed.is_some());
-        if settings.resumed.is_some() {
+        messaging.recall(now, &settings.remembered, settings.is_replacement);
+        if settings.is_replacement {
             // The previous process's ping results are unknown. Assume recent answers; the peers' timing shows if that
             // was wrong.
             messaging.media.iter_mut().for_each(|m| m.answered = Some(now.mono));

@@ -49,8 +49,8 @@ fn settings(me: &str, cf: &str, generation: u64) -> Settings {
         haresources: Default::default(),
         keys: keys("auth 1\n1 sha1 secret\n"),
         seed: 7,
-        resumed: None,
-        leftovers: Vec::new(),
+        is_replacement: false,
+        groups: Default::default(),
         remembered: Default::default(),
     }
 }

@@ -160,9 +160,9 @@ impl Driver {
     fn begin(&mut self, settings: Settings) -> io::Result<()> {
         self.witness.follow(&settings.cf);
         let broken = self.open_all()?;
-        let silent = match settings.resumed {
-            Some(_) => self.last_heartbeat.age().unwrap_or_default(),
-            None => Duration::ZERO,
+        let silent = match settings.is_replacement {
+            true => self.last_heartbeat.age().unwrap_or_default(),
+            false => Duration::ZERO,
         };
         let (mut daemon, mut actions) = Daemon::new(ha_sys::clock(), settings);
         actions.extend(daemon.was_silent(ha_sys::clock(), silent));

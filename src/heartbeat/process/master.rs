@@ -249,7 +249,7 @@ impl Master {
         }
         let checkpoint = self.supervisor.checkpoint();
         match self.watchdog {
-            Ok(watchdog) if checkpoint.held.is_empty() && !is_guarded => watchdog.disarm(),
+            Ok(watchdog) if checkpoint.groups.held.is_empty() && !is_guarded => watchdog.disarm(),
             Ok(watchdog) => log::error!(
                 "CRIT: watchdog {}: left armed because resources were not released; it will reset this machine",
                 watchdog.path.display()

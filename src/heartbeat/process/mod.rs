@@ -7,7 +7,7 @@
 //! * `heir`: a spare master, which sleeps until the master dies
 //! * `lookout`: monitors the virtual IPs locally and on the network, with only raw packet privileges
 //! * `client`: the launcher for a `respawn` client
-//! * `respawn_file`: the list of these clients, for a start after all processes were killed
+//! * `respawn_file`, `held_file`: the lists of clients and of groups, for a start after all processes were killed
 //! * `watchdog`: the device that resets the machine
 //! * `quorum_files`: the quorum lease in /run
 //! * `lease`: the master's renewal of held addresses
@@ -21,7 +21,7 @@
 //! * `status_report`, `status_file`: the status file, which cl_status reads if the daemon hangs
 //! * `systemd`: keepalive notifications for heartbeat's unit
 //! * `state_writer`: the thread that writes the state files, because a disk may hang
-//! * `state`: the generation, uuid, pid and held-group files, which survive a power failure
+//! * `state`: the generation and uuid files, which survive a power failure
 //!
 //! Any one process may die. The master restarts the core, heir and lookout processes, and the heir replaces the master.
 //! Held groups stay up, and the peers see a new generation.
@@ -32,6 +32,7 @@ pub mod core;
 pub mod daemon;
 pub mod file_faults;
 mod heir;
+pub mod held_file;
 mod lease;
 mod lease_thread;
 pub mod link;

@@ -1,7 +1,7 @@
 //! The files that carry state across processes and reboots. Each is replaced atomically, so a power failure leaves
 //! either the old or the new version.
 
-use ha_base::ids::{Generation, NodeName, ResourceName};
+use ha_base::ids::{Generation, NodeName};
 use ha_base::paths;
 use ha_conf::hostcache::Entry;
 use ha_sys::files;
@@ -144,21 +144,6 @@ fn new_uuid() -> io::Result<[u8; 16]> {
     uuid[6] = uuid[6] & 0x0f | 0x40;
     uuid[8] = uuid[8] & 0x3f | 0x80;
     Ok(uuid)
-}
-
-/// The groups that this node holds, for the next master.
-pub fn write_held(held: &[ResourceName]) -> io::Result<()> {
-    let lines: String = held.iter().map(|k| format!("{k}\n")).collect();
-    files::put_legacy(&paths::held(), lines.as_bytes(), 0o600)
-}
-
-pub fn read_held() -> Vec<ResourceName> {
-    let text = fs::read_to_string(paths::held()).unwrap_or_default();
-    text.lines().filter_map(|l| l.parse().ok()).collect()
-}
-
-pub fn remove_held() {
-    let _ = fs::remove_file(paths::held());
 }
 
 #[cfg(test)]

@@ -3,11 +3,12 @@
 use super::clients::Clients;
 use super::restarts::Children;
 use crate::Settings;
+use crate::groups::inheritance::Inheritance;
 use crate::messaging::Table;
 use crate::messaging::quorum::Inherited;
 use crate::texts::Texts;
 use ha_base::auth::Keyring;
-use ha_base::ids::{Generation, NodeName, ResourceName};
+use ha_base::ids::{Generation, NodeName};
 use ha_base::raised::Row;
 use ha_base::record;
 use ha_base::time::Instant;
@@ -38,8 +39,7 @@ record! {
         pub generation: Option<Generation>,
         /// The unused generations that are reserved on disk.
         pub reserved: Range<u64>,
-        /// The groups that may be running on this node.
-        pub held: Vec<ResourceName>,
+        pub groups: Inheritance,
         pub nodes: Table,
         pub children: Children,
         pub clients: Clients,
@@ -91,7 +91,7 @@ impl Checkpoint {
             configuration,
             generation: None,
             reserved,
-            held: Vec::new(),
+            groups: Inheritance::default(),
             nodes: Table::default(),
             children: Children::default(),
             clients: Clients::default(),
@@ -111,7 +111,6 @@ impl Checkpoint {
         // The master has already reported any corrupt entries.
         let hosts = |name, text: &str| hostcache::parse(Path::new(name), text).value.unwrap_or_default();
         let peers = lives::parse(Path::new("hb_peers"), &self.nodes.peers);
-        let is_replacement = circumstances.is_replacement;
         Some(Settings {
             me: self.me.clone(),
             uuid: self.uuid,
@@ -120,8 +119,8 @@ impl Checkpoint {
             haresources,
             keys,
             seed: circumstances.seed,
-            resumed: is_replacement.then(|| self.held.clone()),
-            leftovers: if is_replacement { Vec::new() } else { self.held.clone() },
+            is_replacement: circumstances.is_replacement,
+            groups: self.groups.clone(),
             quorum: Inherited {
                 record,
                 is_marked: circumstances.is_marked,

@@ -20,6 +20,7 @@ pub use restarts::Child;
 
 use self::clients::{ClientOrder, Clients, Exit, Process};
 use self::scripts::ScriptOrder;
+use crate::groups::inheritance::Inheritance;
 use crate::messaging::Table;
 use ha_base::ids::{Generation, JobId, ResourceName};
 use ha_base::problem::{Condition, EVENT};
@@ -64,7 +65,7 @@ pub enum Input {
 #[derive(Clone, Debug)]
 pub enum FromCore {
     Run(JobId, Command),
-    Remember(Vec<ResourceName>),
+    Remember(Inheritance),
     Nodes(Table),
     /// A peer has already seen this generation.
     NeedGeneration(Generation),
@@ -176,10 +177,9 @@ impl Supervisor {
             Input::Core(message) => self.hear_core(now, message),
         }
         if now.mono >= self.gives_up_at() {
-            log::error!(
-                "CRIT: stopping took longer than an hour; giving up with resources still held: {:?}",
-                self.checkpoint.held
-            );
+            let held = self.checkpoint.groups.held.iter();
+            let keys: Vec<_> = held.filter_map(|group| group.resources.first()).collect();
+            log::error!("CRIT: stopping took longer than an hour; giving up with resources still held: {keys:?}");
             self.core = Core::Stopped;
         }
         match self.core {
@@ -233,6 +233,8 @@ impl Supervisor {
     fn reload(&mut self, now: Instant, configuration: Configuration, clients: &[ClientLine]) {
         if configuration.texts != self.checkpoint.configuration.texts {
             self.scripts.set_file(&configuration.texts.haresources);
+            // The core forgets these too, unless it dies first.
+            self.change().groups.failed.clear();
             self.tell_core(Order::ReloadCore);
         }
         self.change().configuration = configuration;
@@ -269,7 +271,7 @@ impl Supervisor {
             Child::Core => {
                 self.core = Core::Absent;
                 self.scripts.forget();
-                let held = count(self.checkpoint.held.len(), "held group");
+                let held = count(self.checkpoint.groups.held.len(), "held group");
                 log::error!("the core process died ({status}); restarting it{delay}, with {held}");
             }
             Child::Heir => log::warn!(target: EVENT, "the heir process died ({status}); restarting it{delay}"),
@@ -280,7 +282,7 @@ impl Supervisor {
     fn hear_core(&mut self, now: Now, message: FromCore) {
         match message {
             FromCore::Run(job, command) => self.scripts.add(job, command),
-            FromCore::Remember(held) => self.change().held = held,
+            FromCore::Remember(groups) => self.change().groups = groups,
             FromCore::Nodes(table) => self.change().nodes = table,
             FromCore::NeedGeneration(above) => {
                 if Some(above) >= self.checkpoint.generation && above.is_possible(now.wall.0) {

@@ -72,8 +72,8 @@ impl Node {
             haresources: haresources::parse(file, RESOURCES, &nodes).value.expect("a good file"),
             keys: ring(),
             seed: 1,
-            resumed: None,
-            leftovers: Vec::new(),
+            is_replacement: false,
+            groups: Default::default(),
             remembered: Default::default(),
         };
         let (daemon, actions) = Daemon::new(now, settings);

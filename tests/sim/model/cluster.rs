@@ -153,6 +153,7 @@ pub struct Sim {
     inquiries: usize,
     stops: u64,
     resets: u64,
+    kills: u64,
     saves: u64,
     witness: Option<ha_witness::Witness>,
 }
@@ -214,6 +215,7 @@ impl Sim {
             inquiries: 0,
             stops: 0,
             resets: 0,
+            kills: 0,
             saves: 0,
             witness: None,
         };
@@ -285,6 +287,13 @@ impl Sim {
         for machine in &mut self.machines {
             machine.unstoppable = resource.parse().ok();
         }
+    }
+
+    /// A resource ends without a script.
+    pub fn lose_resource(&mut self, node: usize, resource: &str) {
+        self.machines[node]
+            .resources
+            .retain(|name, _| name.as_str() != resource);
     }
 
     /// Delivers an event from a local program or from the network to a node.
@@ -499,7 +508,7 @@ impl Sim {
             Task::Run { job, command } => return self.tell_master(node, FromCore::Run(job, command)),
             Task::Abort { job } => self.abort_script(node, job),
             Task::Fence { job, command } => self.fence(node, job, &command),
-            Task::Remember { held } => return self.tell_master(node, FromCore::Remember(held)),
+            Task::Remember { groups } => return self.tell_master(node, FromCore::Remember(groups)),
             Task::Renew { number, addresses, .. } => return vec![self.renew(node, number, addresses)],
             Task::Keep { .. } => unreachable!("the simulator has no client programs"),
             Task::Drop { addresses } => self.drop_now(node, &addresses),

@@ -4,7 +4,7 @@ use super::plan::{Config, Victim};
 use super::program::Program;
 use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
 use ha_base::time::{Duration, Instant};
-use ha_conf::Haresources;
+use ha_heartbeat::groups::inheritance::HeldGroup;
 use ha_heartbeat::messaging::Table;
 use ha_heartbeat::messaging::quorum::Inherited;
 use ha_heartbeat::messaging::random::Random;
@@ -28,8 +28,6 @@ pub struct Resource {
     pub lease: Option<Instant>,
     /// When the kernel checks the lease.
     pub checked_at: Option<Instant>,
-    /// See [`Config::excuses_abandoned`].
-    is_abandoned: bool,
 }
 
 impl Resource {
@@ -89,7 +87,7 @@ pub struct Machine {
     /// The active resources that the trace last recorded.
     pub traced: Vec<ResourceName>,
     /// The contents of heartbeat.held.
-    pub held: Vec<ResourceName>,
+    pub held: Vec<HeldGroup>,
     /// The addresses that the lookout process watches.
     pub watched: Vec<String>,
     /// Every `stop` of this resource fails and has no effect.
@@ -182,25 +180,6 @@ impl Machine {
         self.resources.iter().filter(|(_, r)| r.occupied).map(|(name, _)| name)
     }
 
-    /// Whether the resource may be active, and the invariants apply to it.
-    pub fn manages(&self, resource: &ResourceName) -> bool {
-        self.resources
-            .get(resource)
-            .is_some_and(|r| r.occupied && !r.is_abandoned)
-    }
-
-    pub fn managed(&self) -> impl Iterator<Item = &ResourceName> {
-        self.occupied().filter(|name| self.manages(name))
-    }
-
-    /// Exempts the active resources that the file does not list from the invariants, until they are started or stopped.
-    pub fn abandon_unlisted(&mut self, file: &Haresources) {
-        for (name, resource) in &mut self.resources {
-            let mut listed = file.groups.iter().flat_map(|g| &g.resources);
-            resource.is_abandoned |= resource.occupied && !listed.any(|r| r.name == *name);
-        }
-    }
-
     /// The resources for which scripts of an earlier daemon are still running.
     pub fn disowned_scripts(&self) -> impl Iterator<Item = &ResourceName> {
         let disowned = self.scripts.values().filter(|script| script.job.is_none());
@@ -264,7 +243,6 @@ impl Machine {
             Verb::Stop => config.stop_fails,
         };
         resource.occupied |= command.verb == Verb::Start;
-        resource.is_abandoned &= command.verb == Verb::Status;
         let span = (config.script.1 - config.script.0).as_millis() as u64;
         let mut took = config.script.0 + Duration::from_millis(random.below(span + 1));
         let mut exit = Exit::Code(0);

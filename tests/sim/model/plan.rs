@@ -23,6 +23,8 @@ pub struct Config {
     pub files: Vec<String>,
     /// The number of nodes in each variant of ha.cf, if that changes. A node that is removed keeps its file.
     pub members: Vec<usize>,
+    /// The variants of authkeys, if it changes.
+    pub keys: Vec<&'static str>,
     /// The minimum and maximum duration of a script.
     pub script: (Duration, Duration),
     /// Scripts that hang are killed after this time.
@@ -54,9 +56,6 @@ pub struct Config {
     pub drift: Vec<i64>,
     /// The whole trace is kept, not only its end.
     pub keeps_trace: bool,
-    /// A daemon that starts while a resource is active that its haresources does not list never stops that resource.
-    /// This exempts such a resource from the invariants. See `expected_failures`.
-    pub excuses_abandoned: bool,
 }
 
 /// A restart delay with this value means that all processes of the daemon were killed.
@@ -81,6 +80,7 @@ impl Config {
                 (0, &["10.0.0.3", "db", "mail"]),
             ],
             files: Vec::new(),
+            keys: Vec::new(),
             members: Vec::new(),
             script: (Duration::from_millis(5), Duration::from_millis(80)),
             resource_timeout: Duration::from_secs(20),
@@ -98,7 +98,6 @@ impl Config {
             quorum: false,
             drift: Vec::new(),
             keeps_trace: false,
-            excuses_abandoned: false,
         }
     }
 
@@ -451,7 +450,6 @@ impl Draft {
             Config::slow(nodes)
         };
         config.auto_failback = ["on", "off", "on", "off", "legacy"][r.below(5) as usize];
-        config.excuses_abandoned = true;
         config.nets = 1 + r.below(2) as usize;
         if nodes >= 3 {
             config.groups.push((2, &["10.0.0.4", "files"]));

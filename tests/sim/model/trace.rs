@@ -9,6 +9,7 @@ use ha_base::msg::{Message, fields, netstring};
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat::Action;
 use ha_heartbeat::groups::Task;
+use ha_heartbeat::groups::inheritance::Goal;
 use ha_heartbeat::groups::lookout::AddressRequest;
 use ha_heartbeat::messaging::quorum::QuorumAction;
 use ha_scripts::job::{Exit, Verb};
@@ -167,7 +168,19 @@ fn line_of_task(task: &Task) -> Option<Line> {
                 command.verb.as_str()
             ))
         }
-        Task::Remember { held } => Line::Note(format!("remembers [{}]", list(held))),
+        Task::Remember { groups } => {
+            let held = groups.held.iter().map(|group| {
+                let goal = match group.goal {
+                    Goal::Run => "run".to_owned(),
+                    Goal::Shrink { kept } => format!("keep {kept}"),
+                    Goal::Stop => "stop".to_owned(),
+                    Goal::Undecided => "undecided".to_owned(),
+                };
+                format!("[{}: {goal}]", list(&group.resources))
+            });
+            let failed = groups.failed.iter().map(|group| format!("[{}: failed]", group.key));
+            Line::Note(format!("remembers {}", list(&held.chain(failed).collect::<Vec<_>>())))
+        }
         Task::Renew { at, addresses, .. } => {
             Line::Routine(format!("renews [{}] from {} ms", list(addresses), at.as_millis()))
         }

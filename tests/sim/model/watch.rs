@@ -211,7 +211,7 @@ impl Watch {
             for b in a + 1..machines.len() {
                 let pair = a * machines.len() + b;
                 let (ma, mb) = (&machines[a], &machines[b]);
-                let twice = group.resources.iter().find(|r| ma.manages(r) && mb.manages(r));
+                let twice = group.resources.iter().find(|r| ma.occupies(r) && mb.occupies(r));
                 let (both, key) = (twice.is_some(), twice.unwrap_or(key));
                 if both && config.strict {
                     return Some(format!("{key} is up on n{} and n{} at once", a + 1, b + 1));
@@ -251,7 +251,7 @@ impl Watch {
         let is_cut_off = |i: usize| net.unplugged[i] || (config.ping && net.is_broken(0, i));
         let able = (0..machines.len()).any(|i| machines[i].listens() && machines[i].active && !is_cut_off(i));
         let able = able && (!config.quorum || has_clear_majority(machines, net));
-        let owned = machines.iter().any(|m| m.manages(key));
+        let owned = machines.iter().any(|m| m.occupies(key));
         let at_work = |m: &Machine| {
             m.scripts
                 .values()
@@ -303,7 +303,7 @@ fn has_clear_majority(machines: &[Machine], net: &Net) -> bool {
 fn resource_twice(machines: &[Machine]) -> Option<String> {
     let mut seen = std::collections::BTreeMap::new();
     for (i, machine) in machines.iter().enumerate() {
-        for name in machine.managed() {
+        for name in machine.occupied() {
             if let Some(other) = seen.insert(name, i) {
                 return Some(format!("{name} is running on n{} and n{} at once", other + 1, i + 1));
             }

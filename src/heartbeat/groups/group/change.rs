@@ -75,22 +75,24 @@ impl Group {
     /// Stops the outgoing resources of an idle group.
     pub fn stop_outgoing(&mut self, scripts: &mut ScriptQueue) {
         let (stay, stop) = self.divide();
-        let listed: Vec<ResourceSpec> = stop
-            .iter()
-            .filter(|r| self.listed_resources().contains(r))
-            .cloned()
-            .collect();
-        self.interrupted.extend(listed);
+        let kept = stay.len();
+        self.spec.resources = [stay, stop].concat();
+        self.shrink(scripts, kept);
+    }
+
+    /// Stops the resources after the first `kept`.
+    pub(super) fn shrink(&mut self, scripts: &mut ScriptQueue, kept: usize) {
+        let stop = &self.spec.resources[kept..];
+        let listed = stop.iter().filter(|r| self.listed_resources().contains(r));
+        self.interrupted.extend(listed.cloned().collect::<Vec<_>>());
         let names: Vec<&str> = stop.iter().map(|r| r.name.as_str()).collect();
         log::info!(
             "group {}: its line has changed; stopping {}",
             self.key(),
             names.join(", ")
         );
-        let first = stay.len();
-        self.spec.resources = [stay, stop].concat();
         self.shrinking = true;
-        self.go_restarting(scripts, Step::Stop, self.spec.resources.len() - 1, Some(first));
+        self.go_restarting(scripts, Step::Stop, self.spec.resources.len() - 1, Some(kept));
     }
 
     /// Ends [`Self::stop_outgoing`]. `kept` resources are still running.

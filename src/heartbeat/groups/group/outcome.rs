@@ -188,7 +188,13 @@ impl Group {
     }
 
     fn next_resource(&mut self, scripts: &mut ScriptQueue, busy: &Busy) -> Option<Done> {
-        let next = busy.at + 1;
+        // An adoption does not retry what a reload could not start, because a second failure would stop the group.
+        let failed = self
+            .change_failure
+            .as_ref()
+            .filter(|_| self.adopting)
+            .map(|(resource, _)| resource);
+        let next = busy.at + 1 + usize::from(failed.is_some() && failed == self.spec.resources.get(busy.at + 1));
         self.grant.confirmed = self.grant.confirmed.max(next);
         if next < self.spec.resources.len() {
             match busy.restart {

@@ -272,15 +272,20 @@ fn a_start_that_is_no_longer_wanted_is_not_begun() {
     assert_eq!(done, Some(Done::Released));
 }
 
+fn adopt(group: &mut Group, scripts: &mut ScriptQueue) {
+    *group = Group::leftover(group.spec.clone(), scripts.now);
+    group.acquire(scripts, "it ran before");
+}
+
 #[test]
 fn a_group_that_ran_before_is_stopped_from_its_last_resource() {
     let (mut g, mut b) = (group(&["ip", "web", "mail"]), scripts());
-    g.adopt(&mut b);
+    adopt(&mut g, &mut b);
     g.release(&mut b, "another node keeps it");
     let (seen, done) = simulate(&mut g, &mut b, &["ip status"]);
     assert_eq!(seen, ["ip status", "mail stop", "web stop", "ip stop"]);
     assert_eq!(done, Some(Done::Released));
-    g.adopt(&mut b);
+    adopt(&mut g, &mut b);
     let (seen, _) = simulate(&mut g, &mut b, &["ip start"]);
     assert_eq!(seen, ["ip status", "ip start", "mail stop", "web stop", "ip stop"]);
 }
@@ -425,7 +430,7 @@ fn a_start_that_could_not_run_goes_to_the_other_node_or_is_tried_again() {
 
     // Resources that ran earlier may still be running, so all of them are stopped.
     let (mut g, mut b) = (group(&["ip", "web"]), scripts());
-    g.adopt(&mut b);
+    adopt(&mut g, &mut b);
     assert_eq!(
         answer(&mut g, &mut b, not_started(), false),
         (Some("web stop".into()), None)

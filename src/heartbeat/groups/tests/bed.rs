@@ -38,7 +38,14 @@ impl Bed {
             wall: Wall(1_700_000_000),
         };
         let mut bed = Self {
-            groups: Groups::new(now, me, &cf, lines.value.expect("a good file"), None),
+            groups: Groups::new(
+                now,
+                me,
+                &cf,
+                lines.value.expect("a good file"),
+                false,
+                Default::default(),
+            ),
             now,
             seq: 0,
             fails: None,

@@ -272,7 +272,7 @@ fn a_process_that_takes_the_place_of_another_on_a_node_that_is_cut_off_knows_it_
         "keepalive 100ms\ndeadtime 500ms\ninitdead 1\nauto_failback on\nnode a b\nping 10.0.0.9\nbcast eth0\n",
         1,
     );
-    s.resumed = Some(Vec::new());
+    s.is_replacement = true;
     let mut a = Messaging::new(at(0), &s);
     a.timer(at(2000));
     assert!(a.is_isolated(at(2000).mono, |_| false));

@@ -120,7 +120,7 @@ fn what_was_remembered_is_there_after_a_start_and_the_deleted_stay_out() {
     let mut fresh = Messaging::new(at(0), &again);
     fresh.receive(at(1), M, &from("c", 3, 5, 1, "status", UP));
     assert_eq!(names(&fresh), ["a", "b"]);
-    again.resumed = Some(Vec::new());
+    again.is_replacement = true;
     assert_eq!(names(&Messaging::new(at(0), &again)), ["a"]);
     // Without autojoin, saved nodes that are not in ha.cf do not become members.
     let mut none = settings("a", CF, 2);

@@ -1,4 +1,5 @@
 use super::*;
+use crate::groups::inheritance::{HeldGroup, Inheritance};
 use crate::groups::lookout::AddressRequest;
 use crate::texts::Texts;
 use ha_base::record::Record;
@@ -156,8 +157,12 @@ fn every_message_round_trips() {
             job: JobId(6),
             command: fence(FenceVerb::Hosts, None),
         },
-        Task::Remember { held: vec![key] },
-        Task::Remember { held: vec![] },
+        Task::Remember {
+            groups: Inheritance {
+                held: vec![HeldGroup::leftover(vec![key])],
+                failed: Vec::new(),
+            },
+        },
         Task::Renew {
             number: 7,
             at: Instant::from_millis(12_345),

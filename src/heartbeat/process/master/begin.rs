@@ -8,6 +8,7 @@ use super::quorum::{self, QuorumFiles};
 use super::run_files::RunFiles;
 use super::{Master, PAUSE};
 use crate::check::{self, Texts};
+use crate::groups::inheritance::{HeldGroup, Inheritance};
 use crate::messaging::Table;
 use crate::process::file_faults::FileFaults;
 use crate::process::lease::Leases;
@@ -17,17 +18,18 @@ use crate::process::role::{FOREGROUND, OUTPUTS, READY, RESUME, ROLE};
 use crate::process::state_writer::StateWriter;
 use crate::process::status_file::StatusFile;
 use crate::process::watchdog::Watchdog;
-use crate::process::{access, logger, respawn_file, state};
+use crate::process::{access, held_file, logger, respawn_file, state};
 use crate::supervisor::clients::Clients;
 use crate::supervisor::{Checkpoint, Configuration, Supervisor};
 use ha_address::own_routes::put_back_lost;
 use ha_base::ids::{Generation, NodeName};
 use ha_base::paths;
+use ha_base::problem::Condition;
 use ha_base::record::Record;
 use ha_base::time::Duration;
 use ha_conf::access::OWN_USER;
 use ha_conf::hostcache::{self, uuid_of_name};
-use ha_conf::{Autojoin, Complaint, HaCf};
+use ha_conf::{Autojoin, Complaint, HaCf, haresources};
 use ha_ipc::server::Server;
 use ha_ipc::{CommandFifo, pid_file, place};
 use ha_scripts::environment;
@@ -110,7 +112,7 @@ impl Beginning {
         take_place(resumed, &cf)?;
         let checkpoint = match inherited {
             Some(checkpoint) => {
-                let held = ha_base::text::count(checkpoint.held.len(), "held group");
+                let held = ha_base::text::count(checkpoint.groups.held.len(), "held group");
                 let stop = checkpoint.stopping.map_or("", |_| " and continuing the shutdown");
                 log::error!("the master process died; the heir process is taking over with {held}{stop}");
                 checkpoint
@@ -214,12 +216,34 @@ fn first_checkpoint(me: NodeName, cf: &HaCf, texts: Texts) -> io::Result<Checkpo
     let nodes = node_files::read();
     let uuid = uuid(&me, cf, &nodes)?;
     Ok(Checkpoint {
-        held: check::edits::held_after_edits(state::read_held()),
+        groups: Inheritance {
+            held: leftovers(cf, &texts),
+            failed: Vec::new(),
+        },
         nodes,
         clients: Clients::new(ha_sys::now(), &cf.clients, respawn_file::read()),
         last_reset: quorum::take_last_reset(),
         ..Checkpoint::new(me, uuid, configuration(cf, texts), reserved)
     })
+}
+
+/// The groups that a killed daemon held. The crm has no means of stopping them.
+fn leftovers(cf: &HaCf, texts: &Texts) -> Vec<HeldGroup> {
+    let listed = held_file::read();
+    if listed.is_empty() {
+        return listed;
+    }
+    let loaded = check::edits::loaded_haresources();
+    let current = haresources::parse(Path::new("haresources"), &texts.haresources, &[]).value;
+    let complete = |group: HeldGroup| {
+        let key = group.resources[0].clone();
+        let group = held_file::complete(group, loaded.as_ref(), current.as_ref()).filter(|_| !cf.crm);
+        if group.is_none() {
+            log::warn!(target: &Condition::ForgottenGroup.raise(""), "group {key} was running here, but is no longer in haresources; stop it manually");
+        }
+        group
+    };
+    listed.into_iter().filter_map(complete).collect()
 }
 
 fn uuid(me: &NodeName, cf: &HaCf, remembered: &Table) -> io::Result<[u8; 16]> {
@@ -249,7 +273,7 @@ fn take_place(resumed: bool, cf: &HaCf) -> io::Result<()> {
     }
     if !resumed {
         // The start fails here if the list cannot be kept.
-        state::write_held(&state::read_held())?;
+        held_file::write(&held_file::print(&held_file::read()))?;
         put_back_lost(cf.deadtime);
     }
     needed_unless(resumed, pid_file::write())

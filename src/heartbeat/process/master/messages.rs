@@ -97,7 +97,7 @@ impl Master {
     fn carry_out(&mut self, task: Task) {
         match task {
             Task::Run { job, command } => self.feed(Input::Core(FromCore::Run(job, command))),
-            Task::Remember { held } => self.feed(Input::Core(FromCore::Remember(held))),
+            Task::Remember { groups } => self.feed(Input::Core(FromCore::Remember(groups))),
             Task::Abort { job } => self.orders.abort(job),
             Task::Fence { job, command } => self.fences.order(ha_sys::now(), &self.cf.fencing, job, command),
             // These use a separate link.

@@ -1,9 +1,8 @@
 //! The parts of the checkpoint that are also kept in /run, for commands and for a start after all processes were killed.
 
 use crate::process::state_writer::StateWriter;
-use crate::process::{respawn_file, state};
+use crate::process::{held_file, respawn_file};
 use crate::supervisor::Checkpoint;
-use ha_base::ids::ResourceName;
 use ha_base::paths;
 use ha_base::problem::IN_STATE;
 use ha_sys::files;
@@ -16,7 +15,7 @@ pub(super) struct RunFiles {
     /// The checkpoint has changed since the last update.
     is_stale: bool,
     /// What this master has written.
-    held: Option<Vec<ResourceName>>,
+    held: Option<String>,
     clients: Option<String>,
 }
 
@@ -39,10 +38,11 @@ impl RunFiles {
         if !std::mem::take(&mut self.is_stale) {
             return;
         }
-        if self.held.as_ref() != Some(&checkpoint.held) {
-            let held = self.held.insert(checkpoint.held.clone()).clone();
+        let held = held_file::print(&checkpoint.groups.held);
+        if self.held.as_ref() != Some(&held) {
+            self.held = Some(held.clone());
             self.state_writer.write("held groups", paths::held(), move || {
-                state::write_held(&held).inspect_err(|e| {
+                held_file::write(&held).inspect_err(|e| {
                     log::error!(
                         target: IN_STATE, "{} cannot be written ({e}); if heartbeat is killed, its next start will not know which groups are held",
                         paths::held().display()
@@ -79,8 +79,8 @@ impl RunFiles {
         if !checkpoint.clients.any_runs() {
             respawn_file::remove();
         }
-        if checkpoint.held.is_empty() {
-            state::remove_held();
+        if checkpoint.groups.held.is_empty() {
+            held_file::remove();
             let _ = fs::remove_file(paths::loaded_haresources());
         }
     }

@@ -10,6 +10,7 @@ use crate::model::trace::Line;
 use ha_base::ids::{Generation, MediumId};
 use ha_base::record::Record;
 use ha_base::time::{Duration, Instant};
+use ha_heartbeat::groups::inheritance::{HeldGroup, Inheritance};
 use ha_heartbeat::supervisor::{Checkpoint, Child, Circumstances, Configuration, FromCore, Input, Order, Supervisor};
 use ha_heartbeat::texts::Texts;
 use ha_heartbeat::{Daemon, Event};
@@ -39,7 +40,10 @@ impl Sim {
         let mut uuid = [0; 16];
         uuid[15] = node as u8 + 1;
         let checkpoint = Checkpoint {
-            held: m.held.clone(),
+            groups: Inheritance {
+                held: m.held.clone(),
+                failed: Vec::new(),
+            },
             nodes: m.nodes.clone(),
             ..Checkpoint::new(self.names[node].clone(), uuid, self.read_files(node), reserved)
         };
@@ -58,7 +62,7 @@ impl Sim {
         let texts = Texts {
             ha_cf: format!("{}# {}\n", self.config.ha_cf(node, variant), self.reloads),
             haresources: self.config.haresources(variant),
-            authkeys: "auth 1\n1 crc\n".to_owned(),
+            authkeys: self.config.keys.get(variant).unwrap_or(&"auth 1\n1 crc\n").to_string(),
             witness_key: KEY.map(|byte| format!("{byte:02x}")).concat(),
         };
         Configuration {
@@ -132,7 +136,8 @@ impl Sim {
             Order::Save => {
                 master.saved = checkpoint.encode();
                 m.heir.iter_mut().for_each(|kept| kept.clone_from(&master.saved));
-                m.held.clone_from(&checkpoint.held);
+                let held = checkpoint.groups.held.iter();
+                m.held = held.map(|group| HeldGroup::leftover(group.resources.clone())).collect();
             }
             Order::Start(Child::Core) if !master.load_time.is_zero() => {
                 let (at, life) = (self.now + master.load_time, m.life);
@@ -189,9 +194,6 @@ impl Sim {
         };
         let settings = checkpoint.settings(&circumstances, m.quorum.record);
         let settings = settings.expect("the files of the simulator are valid");
-        if self.config.excuses_abandoned {
-            m.abandon_unlisted(&settings.haresources);
-        }
         self.trace.add(self.now, Some(node), Line::Started);
         let (program, actions) = if m.hb3 {
             // The model keeps no state between restarts.
@@ -223,7 +225,7 @@ impl Sim {
     fn exit(&mut self, node: usize) {
         let m = &mut self.machines[node];
         (m.reset_at, m.quorum.record) = (Instant::NEVER, Default::default());
-        let left: Vec<_> = m.managed().cloned().collect();
+        let left: Vec<_> = m.occupied().cloned().collect();
         let again = m.daemon.as_ref().and_then(Program::hb3).and_then(Hb3::restarts_after);
         m.daemon_gone(Some(self.now));
         (m.master, m.heir, m.doomed) = (None, None, None);
@@ -248,9 +250,18 @@ impl Sim {
         }
     }
 
-    /// Whether a process of this node is still to be killed.
-    pub fn is_doomed(&self, node: usize) -> bool {
-        self.machines[node].doomed.is_some()
+    /// Whether a [`crate::model::Fault::Kill`] has taken effect.
+    pub fn has_killed(&self) -> bool {
+        self.kills > 0
+    }
+
+    /// Whether the master is running with this variant of the files.
+    pub fn has_loaded(&self, node: usize, variant: usize) -> bool {
+        self.machines[node].master.as_ref().is_some_and(|master| {
+            let texts = &master.supervisor.checkpoint().configuration.texts;
+            texts.ha_cf.starts_with(&self.config.ha_cf(node, variant))
+                && texts.haresources == self.config.haresources(variant)
+        })
     }
 
     fn take_step(&mut self, node: usize) {
@@ -272,6 +283,7 @@ impl Sim {
         }
         self.trace.note(self.now, Some(node), format!("{process:?} is killed"));
         self.watch.fault();
+        self.kills += 1;
         match process {
             Victim::Core => self.kill_core(node, LOAD_TIME),
             Victim::Master if m.master.take().is_some() => {

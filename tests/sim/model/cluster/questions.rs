@@ -121,7 +121,7 @@ impl Sim {
             let key = resources[0];
             let name: ResourceName = key.parse().expect("a resource of ours");
             let owners: Vec<usize> = (0..self.machines.len())
-                .filter(|i| self.machines[*i].manages(&name))
+                .filter(|i| self.machines[*i].occupies(&name))
                 .collect();
             if owners.is_empty() && self.machines.iter().any(|m| m.is_stuck_with(&name)) {
                 continue;
@@ -160,7 +160,7 @@ impl Sim {
         let machine = &self.machines[node];
         let groups = self.files[&machine.variant].1.groups.iter();
         let held = groups.filter(|g| machine.occupies(g.key())).flat_map(|g| &g.resources);
-        match machine.managed().find(|name| !held.clone().any(|r| r.name == **name)) {
+        match machine.occupied().find(|name| !held.clone().any(|r| r.name == **name)) {
             Some(name) => Err(self.report(&format!("{name} is left running on {}", self.names[node]))),
             None => Ok(()),
         }
