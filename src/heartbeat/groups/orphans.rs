@@ -18,7 +18,8 @@ impl Groups {
                 Some(peer) => {
                     // A node that is only unready also claims `failed`, but it accepts a group that is released for it.
                     let declines = peer.failed(group.key()) && !peer.unready.contains(group.key());
-                    peer.holds(group.key()) || declines || !peer.can_serve()
+                    // A taker whose core has been replaced is not active yet, but may be starting the group.
+                    peer.holds(group.key()) || declines || !peer.alive || peer.leaving || peer.is_barred
                 }
                 None => *to != self.me,
             };
