@@ -1,10 +1,11 @@
 //! Random edits of haresources, which the nodes load in any order and with any delay. No resource may ever run twice,
-//! and afterwards exactly the resources of the last file must be running. Some clusters have cut links meanwhile.
+//! and afterwards exactly the resources of the last file must be running. Some clusters have cut links meanwhile,
+//! and in some a process is killed.
 //!
 //! `SIM_COUNT` and `SIM_FIRST` select other seeds.
 
 use crate::judge::number;
-use crate::model::plan::Config;
+use crate::model::plan::{Config, Victim};
 use crate::model::{Fault, Sim};
 use crate::relay::cut_links;
 use ha_base::time::Duration;
@@ -87,6 +88,10 @@ fn edit_twice(sim: &mut Sim, random: &mut Random, with_cuts: bool) -> Result<(),
                 1 if !with_cuts => sim.fault(Fault::PowerOff(node)),
                 _ => {
                     sim.fault(Fault::ReloadOne(node, variant));
+                    if !with_cuts && random.below(4) == 0 {
+                        let (victim, steps) = (Victim::ALL[random.below(3) as usize], random.below(30));
+                        sim.fault(Fault::Kill { node, victim, steps });
+                    }
                     continue;
                 }
             }

@@ -70,6 +70,12 @@ fn nothing_runs_twice_with_a_witness_or_quorum() {
     assert!(bad.is_empty(), "{}", bad.join("\n\n"));
 }
 
+#[test]
+fn invariants_hold_when_processes_are_killed_at_any_step() {
+    let bad = run_schedules(0..150, Some(Kind::Processes), 1);
+    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+}
+
 /// Most events do not affect the groups, so the daemon skips their evaluation. Forcing it must produce no actions.
 #[test]
 fn skipped_group_evaluations_are_not_needed() {
@@ -107,8 +113,9 @@ fn a_hundred_thousand_schedules() {
     let first = number("SIM_FIRST", 0);
     let count = number("SIM_COUNT", 100_000);
     let only = std::env::var("SIM_KIND").ok();
-    let only = only
-        .map(|word| Kind::parse(&word).expect("SIM_KIND is anything, planned, fenced, classic, fast, links or quorum"));
+    let only = only.map(|word| {
+        Kind::parse(&word).expect("SIM_KIND is anything, planned, fenced, classic, fast, links, quorum or processes")
+    });
     let bad = run_schedules(first..first + count, only, number("SIM_ENOUGH", 20) as usize);
     assert!(bad.is_empty(), "{}", bad.join("\n\n"));
     eprintln!("{count} schedules, all promises kept");

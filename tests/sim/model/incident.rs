@@ -1,6 +1,6 @@
 //! An incident is a fault or an administrator action, together with its end. Failing plans are shrunk by incident.
 
-use super::plan::{ALL_KILLED, Config, Fault, Kind};
+use super::plan::{ALL_KILLED, Config, Fault, Kind, Victim};
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat::groups::Set;
 use ha_heartbeat::messaging::random::Random;
@@ -75,7 +75,9 @@ impl Incident {
         let net = (config.nets > 1 && r.below(2) == 0).then(|| r.below(config.nets as u64) as usize);
         let planned = [8, 9, 9, 10, 10, 11, 12];
         let what = match kind {
-            Kind::Anything | Kind::Fenced | Kind::Hb3 | Kind::Fast => r.below(kinds),
+            Kind::Processes if r.below(3) == 0 => ALL_KINDS + 8,
+            Kind::Processes if r.below(2) == 0 => planned[r.below(planned.len() as u64) as usize],
+            Kind::Anything | Kind::Fenced | Kind::Hb3 | Kind::Fast | Kind::Processes => r.below(kinds),
             Kind::Quorum if r.below(4) == 0 => ALL_KINDS + 5 + r.below(3),
             Kind::Links | Kind::Quorum if r.below(2) == 0 => r.below(kinds),
             Kind::Links | Kind::Quorum => ALL_KINDS + r.below(5),
@@ -203,6 +205,10 @@ impl Incident {
                     }
                 }
             }
+            27 => {
+                let (group, takes) = (r.below(config.groups.len() as u64) as usize, r.below(2) == 0);
+                it.then(Fault::Move { node, group, takes });
+            }
             // Scripts fail or hang for a while.
             _ => {
                 let usual = Fault::Scripts {
@@ -215,6 +221,12 @@ impl Incident {
                 };
                 it.until(worse, usual);
             }
+        }
+        if kind == Kind::Processes && r.below(2) == 0 {
+            let (node, victim) = ([node, other][r.below(2) as usize], Victim::ALL[r.below(3) as usize]);
+            let steps = r.below(30);
+            it.begin
+                .insert(0, (Duration::ZERO, Fault::Kill { node, victim, steps }));
         }
         it
     }

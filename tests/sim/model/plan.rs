@@ -368,10 +368,13 @@ pub enum Kind {
     Links,
     /// All of that with a witness or `quorum on`, clock drift, and faults of the witness. Nothing ever runs twice.
     Quorum,
+    /// Any fault, and moves of named groups. Half of them kill one process at a random step. Two seeds in
+    /// three have fencing or quorum.
+    Processes,
 }
 
 impl Kind {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::Anything,
         Self::Planned,
         Self::Fenced,
@@ -379,6 +382,7 @@ impl Kind {
         Self::Fast,
         Self::Links,
         Self::Quorum,
+        Self::Processes,
     ];
 
     pub fn as_str(self) -> &'static str {
@@ -390,6 +394,7 @@ impl Kind {
             Self::Fast => "fast",
             Self::Links => "links",
             Self::Quorum => "quorum",
+            Self::Processes => "processes",
         }
     }
 
@@ -466,12 +471,17 @@ impl Draft {
             config.strict = true;
             config.deadtime = Duration::from_secs(20);
         }
-        if kind == Kind::Fenced || (kind == Kind::Fast && seed % 2 == 1) || matches!(variety, Some(1 | 2)) {
+        let is_fenced = match kind {
+            Kind::Fast => seed % 2 == 1,
+            Kind::Processes => seed % 3 == 1,
+            _ => kind == Kind::Fenced || matches!(variety, Some(1 | 2)),
+        };
+        if is_fenced {
             config.strict = true;
             config.fencing = "external/sim";
             config.fence_fails = [0, 300][r.below(2) as usize];
         }
-        if kind == Kind::Quorum {
+        if kind == Kind::Quorum || (kind == Kind::Processes && seed % 3 == 2) {
             (config.quorum, config.strict) = (true, true);
             config.drift = (0..=nodes).map(|_| [-10, 0, 10][r.below(3) as usize]).collect();
             config.fencing = ["external/sim", "", "", ""][r.below(4) as usize];

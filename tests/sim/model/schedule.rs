@@ -51,7 +51,7 @@ impl Schedule {
             Kind::Hb3 => 2,
             Kind::Links => 2 + (n % 4) as usize,
             Kind::Quorum => [2, 2, 2, 3, 2, 3, 2, 4, 2, 5][(n % 10) as usize],
-            Kind::Fast => 2 + (n / 2 % 2) as usize,
+            Kind::Fast | Kind::Processes => 2 + (n / 2 % 2) as usize,
             Kind::Anything | Kind::Planned | Kind::Fenced => NODES[(n / 10 % 20) as usize],
         };
         Self {
