@@ -1,9 +1,11 @@
-//! A reload removes the third node from ha.cf, while that node may still have a group.
+//! The third node is added to a running cluster or removed from it, and may have a group at that time.
 
 use crate::model::plan::Victim;
 use crate::model::{Config, Fault, Sim};
 use crate::unheard::run;
+use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
+use ha_heartbeat::Event;
 use ha_heartbeat::groups::Set;
 
 /// `db` is running on the third node, and each of its scripts takes three seconds.
@@ -104,4 +106,45 @@ fn a_replacement_core_completes_the_removal() {
             assert_retired(&sim);
         }
     }
+}
+
+fn node_command(sim: &mut Sim, kind: &str) {
+    let message = Message::new(kind).with(fields::NODELIST, "n3");
+    sim.event(0, Event::Local { message });
+}
+
+#[test]
+fn a_node_that_was_added_with_hb_addnode_is_fenced() {
+    let config = Config {
+        auto_failback: "off",
+        groups: vec![(0, &["db"])],
+        members: vec![2],
+        fencing: "external/sim",
+        strict: true,
+        ..Config::slow(3)
+    };
+    let mut sim = Sim::started(1, config);
+    sim.fault(Fault::PowerOff(2));
+    run(&mut sim, 30_000);
+    node_command(&mut sim, "addnode");
+    run(&mut sim, 30_000);
+    for fault in [Fault::Start(2), Fault::Takeover(2, Set::ALL)] {
+        sim.fault(fault);
+        run(&mut sim, 30_000);
+    }
+    assert_eq!(sim.running_on("db"), [2]);
+    sim.fault(Fault::Freeze(2));
+    run(&mut sim, 120_000);
+    assert_eq!(sim.running_on("db"), [0]);
+}
+
+#[test]
+fn a_node_that_was_removed_with_hb_delnode_is_no_longer_waited_for() {
+    let mut sim = three_nodes("external/sim");
+    sim.fault(Fault::Device { fails: 1000 });
+    sim.fault(Fault::PowerOff(2));
+    run(&mut sim, 12_000);
+    node_command(&mut sim, "delnode");
+    run(&mut sim, 7000);
+    assert_retired(&sim);
 }
