@@ -21,7 +21,14 @@ fn resources(timeout: usize) -> String {
     text + "</resources>"
 }
 
-fn fragments_refused(crm: &Crm, node: &str) -> u64 {
+fn replace(timeout: usize) -> Edit {
+    Edit::Replace {
+        section: "resources".into(),
+        xml: crate::crm::xml(&resources(timeout)),
+    }
+}
+
+fn fragments_received(crm: &Crm, node: &str) -> u64 {
     let text = crm.c.run(node, &["cat", "/proc/net/snmp"]).good("snmp");
     let mut lines = text.lines().filter(|l| l.starts_with("Ip: "));
     let (names, values) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
@@ -38,14 +45,22 @@ fn fragments_refused(crm: &Crm, node: &str) -> u64 {
 
 /// A fragmented message arrives only if no fragment is lost, and leftover fragments keep the kernel from reassembling
 /// other messages. Therefore no message may be fragmented.
+fn assert_every_message_fitted(crm: &Crm) {
+    for node in &crm.nodes {
+        assert_eq!(
+            fragments_received(crm, node),
+            0,
+            "{node}: a message was larger than a packet"
+        );
+        let log = crm.c.log(node);
+        assert!(!log.contains("clients are now paused"), "{log}");
+    }
+}
+
 #[test]
 fn large_changes_arrive_though_one_packet_of_five_is_lost() {
     let Some(crm) = Crm::started("crm-loss", &THREE) else {
         return;
-    };
-    let replace = |timeout: usize| Edit::Replace {
-        section: "resources".into(),
-        xml: crate::crm::xml(&resources(timeout)),
     };
     crm.apply("node1", &[replace(20)]);
     crm.wait_idle("node1");
@@ -60,13 +75,42 @@ fn large_changes_arrive_though_one_packet_of_five_is_lost() {
         took.push(since.elapsed().as_millis());
     }
     println!("{MANY} resources changed at 20 % loss: {took:?} ms");
-    for node in THREE {
-        assert_eq!(
-            fragments_refused(&crm, node),
-            0,
-            "{node}: a message was larger than a packet"
-        );
-        let log = crm.c.log(node);
-        assert!(!log.contains("clients are now paused"), "{log}");
+    assert_every_message_fitted(&crm);
+}
+
+/// A relay wraps each packet in another one. Loss causes relaying only occasionally, but a cut always does. Long node
+/// names and a second key enlarge both packets.
+#[test]
+fn relayed_changes_of_any_size_are_not_fragmented() {
+    let nodes = [
+        "cluster-node1.dc01.example.org",
+        "cluster-node2.dc01.example.org",
+        "cluster-node3.dc01.example.org",
+    ];
+    let Some(crm) = Crm::make("crm-relay", &nodes) else {
+        return;
+    };
+    for node in nodes {
+        let keys = "auth 1\n1 sha1 the-old-key\n2 sha1 the-new-key\n";
+        crm.c.lab.write(node, "ha.d/authkeys", keys).expect("authkeys");
+        crm.c.start(node);
     }
+    crm.wait_partition(&nodes, true);
+    crm.property(nodes[0], "stonith-enabled", "false");
+    // The DC is at one end of the cut, so both the requests to it and its commits are relayed.
+    let dc = crm.dc(nodes[0]).expect("a DC");
+    let far = nodes.into_iter().find(|node| *node != dc).expect("a member");
+    crm.c.lab.cut(&dc, far).expect("cut");
+    for (node, peer) in [(&*dc, far), (far, &*dc)] {
+        crm.c.wait("the status names the relay", || {
+            let status = crm.c.run(node, &["cl_status", "status"]).out;
+            status.contains(&format!("node {peer} is reachable only through"))
+        });
+    }
+    for length in (10..1000).step_by(20) {
+        crm.property(far, "cluster-name", &"x".repeat(length));
+    }
+    crm.apply(far, &[replace(20)]);
+    crm.wait_idle(far);
+    assert_every_message_fitted(&crm);
 }

@@ -12,9 +12,10 @@ use ha_base::msg::Message;
 use ha_base::time::{Duration, Instant};
 use std::collections::{BTreeMap, btree_map};
 
-/// The longest inline text. Together with the other fields of its message, it fits in an Ethernet frame.
-const INLINE: usize = 600;
-const PART: usize = 900;
+/// The longest inline text, and the longest part. Each fits in an Ethernet frame together with the other fields of its
+/// message and a relay's envelope, for node names of up to 30 characters and two keys.
+const INLINE: usize = 320;
+const PART: usize = 560;
 /// The number of parts per burst. The last one prompts the receiver to request more.
 const PARTS: usize = 48;
 /// Missing parts are requested after this time without progress. It exceeds heartbeat's retransmission time.
