@@ -13,7 +13,8 @@ use ha_base::time::{Duration, Instant};
 use std::collections::{BTreeMap, btree_map};
 
 /// The longest inline text, and the longest part. Each fits in an Ethernet frame together with the other fields of its
-/// message and a relay's envelope, for node names of up to 30 characters and two keys.
+/// message and a relay's envelope, even with node names of 30 characters and two SHA-1 keys. Longer signatures, or the
+/// additional one that is sent while a node is dead, leave less room for the names.
 const INLINE: usize = 320;
 const PART: usize = 560;
 /// The number of parts per burst. The last one prompts the receiver to request more.
