@@ -454,6 +454,9 @@ impl Job {
     fn tell(&self, outcome: &Outcome) {
         let (called, took) = (&self.called, outcome.took.as_secs_f32());
         let title = self.output.title();
+        if self.limit.is_cancelled() {
+            return log::info!("{title}: {called}: cancelled after {took:.3} s");
+        }
         let level = match &outcome.exit {
             Exit::Code(0) => level(self.quiet),
             // "not running" is a result, not a failure.

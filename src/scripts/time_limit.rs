@@ -51,7 +51,8 @@ enum Step {
 /// The remaining time of a process, and the signals sent to it so far.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TimeLimit {
-    limit: Duration,
+    /// `None` if the process was cancelled.
+    limit: Option<Duration>,
     term_to_kill: Duration,
     step: Step,
     /// When the next step is due.
@@ -62,7 +63,7 @@ impl TimeLimit {
     /// The timeout of a process that started at `began`.
     pub fn new(began: Instant, limit: Duration) -> Self {
         Self {
-            limit,
+            limit: Some(limit),
             term_to_kill: TERM_TO_KILL,
             step: Step::InTime,
             next: began + limit,
@@ -73,7 +74,7 @@ impl TimeLimit {
     pub fn end(now: Instant, process: &impl Process, term_to_kill: Duration) -> Self {
         process.terminate();
         Self {
-            limit: Duration::ZERO,
+            limit: None,
             term_to_kill,
             step: Step::Terminated,
             next: now + term_to_kill,
@@ -83,6 +84,11 @@ impl TimeLimit {
     /// When [`Self::enforce`] is due.
     pub fn deadline(&self) -> Instant {
         self.next
+    }
+
+    /// Whether the process was ended with [`Self::end`].
+    pub fn is_cancelled(&self) -> bool {
+        self.limit.is_none()
     }
 
     /// Whether a signal has been sent.
@@ -97,7 +103,7 @@ impl TimeLimit {
         }
         match self.step {
             Step::InTime => {
-                let limit = self.limit;
+                let limit = self.limit.unwrap_or_default();
                 log::warn!("{title} exceeded its timeout of {limit:?}, sending SIGTERM");
                 process.terminate();
                 (self.step, self.next) = (Step::Terminated, now + self.term_to_kill);

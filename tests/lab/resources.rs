@@ -206,3 +206,28 @@ fn neighbors_learn_of_the_new_owner_immediately() {
         known.out.contains("02:77:00:00:00:02")
     });
 }
+
+/// The standby calls `status` to find a second copy of the service. Such a call may hang when the owner dies, if it
+/// contacts the service.
+#[test]
+fn a_takeover_cancels_a_status_that_hangs_on_the_standby() {
+    let Some(c) = Setup::haresources(&format!("hello {VIP} db\n")).make("hung-standby") else {
+        return;
+    };
+    let hangs = format!(
+        r#"exec 9>"$mark.lock"
+flock -n 9 || echo "db $verb overlaps" >>"$calls"
+ip -4 addr | grep -q {VIP}/ || {{ echo "db $verb hangs" >>"$calls"; exec sleep 600; }}"#
+    );
+    c.recorder_in("ha.d/resource.d", "db", &hangs);
+    for node in ["hello", "web"] {
+        c.start(node);
+    }
+    c.wait("web checks the service", || c.calls("web") == ["db status hangs"]);
+    c.lab.power_off("hello").expect("off");
+    c.wait("web starts the service", || c.calls("web").contains(&"db start".into()));
+    assert_eq!(c.calls("web"), ["db status hangs", "db start"]);
+    let log = c.log("web");
+    assert!(log.contains("/db status: cancelled after"), "{log}");
+    assert!(!log.contains("timed out"), "{log}");
+}

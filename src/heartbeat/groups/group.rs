@@ -12,6 +12,7 @@ use self::grant::Grant;
 use super::carrier::Carrier;
 use super::health::Trouble;
 use super::readiness::Unready;
+use super::strays::StrayCheck;
 use ha_base::ids::{JobId, NodeName, ResourceName};
 use ha_base::problem::IN_STATE;
 use ha_base::time::{Duration, Instant, Now, Wall};
@@ -68,7 +69,8 @@ struct Busy {
     step: Step,
     /// Index of the resource.
     at: usize,
-    /// `None` while waiting for `retry`, or until starts are permitted again.
+    /// The running script: that of `step`, or a cancelled [`StrayCheck`] that precedes it. `None` while waiting for
+    /// `retry`, or until starts are permitted again.
     job: Option<JobId>,
     retry: Instant,
     tries: u32,
@@ -136,6 +138,8 @@ pub struct ScriptQueue {
     pub needs_grants: bool,
     /// The round of the latest claim that needed a grant.
     pub round: u64,
+    /// The running `status` of a service whose group is on another node.
+    pub stray_check: Option<StrayCheck>,
     pub aborts: Vec<JobId>,
     pub orders: Vec<(JobId, Command)>,
 }
@@ -146,6 +150,14 @@ impl ScriptQueue {
         let job = JobId(self.next_job);
         self.orders.push((job, command));
         job
+    }
+
+    /// Aborts the check for a stray copy of any of these resources, and returns its job.
+    fn cancel_stray_check(&mut self, resources: &[ResourceSpec]) -> Option<JobId> {
+        let check = self.stray_check.as_ref();
+        let job = check.filter(|c| resources.iter().any(|r| r.name == c.resource))?.job;
+        self.aborts.push(job);
+        Some(job)
     }
 }
 
@@ -376,7 +388,11 @@ impl Group {
         // While another node also claims the group, only run checks until one of the two has released it.
         let held = step.starts() && (scripts.no_starts || (self.adopting && self.contested));
         let held = held || (self.grant.awaited.is_some() && step != Step::Stop);
-        let job = (!held).then(|| self.order(scripts, step, at));
+        let check = match self.state {
+            State::Stopped => scripts.cancel_stray_check(&self.spec.resources),
+            State::Busy(_) | State::Running | State::Blocked | State::Leftover => None,
+        };
+        let job = check.or_else(|| (!held).then(|| self.order(scripts, step, at)));
         self.state = State::Busy(Busy {
             step,
             at,
@@ -442,6 +458,15 @@ impl Group {
         self.go(scripts, step, at, failure);
         if let State::Busy(busy) = &mut self.state {
             busy.restart = restart;
+        }
+    }
+
+    /// Begins the step that this check has delayed, if any.
+    pub fn stray_check_ended(&mut self, scripts: &mut ScriptQueue, job: JobId) {
+        if let State::Busy(busy) = &mut self.state
+            && busy.job.take_if(|running| *running == job).is_some()
+        {
+            self.go_on(scripts);
         }
     }
 

@@ -176,6 +176,7 @@ impl Groups {
                 no_starts: false,
                 needs_grants: false,
                 round: 0,
+                stray_check: None,
                 aborts: Vec::new(),
                 orders: Vec::new(),
             },

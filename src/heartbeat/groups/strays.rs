@@ -1,6 +1,9 @@
 //! Detects services that are running here although another node has their group, for example because they were also
 //! started at boot. Two copies of a database would write the same data, so this node checks when it starts serving and
 //! whenever a peer has taken a group.
+//!
+//! A check counts as one of the group's scripts, which run one at a time. It may hang, so a group that returns to this
+//! node cancels it.
 
 use super::group::{ADDRESS_SCRIPTS, Group};
 use super::manager::{Groups, later};
@@ -19,6 +22,13 @@ const CHECK_AFTER: Duration = Duration::from_secs(3);
 const CHECK_AGAIN: Duration = Duration::from_secs(10);
 const STATUS_LIMIT: Duration = Duration::from_secs(20);
 
+#[derive(Debug)]
+pub struct StrayCheck {
+    pub job: JobId,
+    pub resource: ResourceName,
+    pub group: ResourceName,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Strays {
     /// The groups to check, by key, and when.
@@ -26,7 +36,6 @@ pub(super) struct Strays {
     /// The resources of these groups that have yet to be checked. They are checked one at a time, as when a group
     /// starts.
     waiting: VecDeque<(ResourceName, ResourceSpec)>,
-    asked: Option<(JobId, (ResourceName, ResourceName))>,
     /// When each stray resource was found, by group and resource.
     found: Map<(ResourceName, ResourceName), Instant>,
 }
@@ -74,20 +83,24 @@ impl Groups {
     }
 
     fn ask_next_stray(&mut self) {
-        while self.strays.asked.is_none() {
+        while self.scripts.stray_check.is_none() {
             let Some((key, resource)) = self.strays.waiting.pop_front() else {
                 return;
             };
             if !self.groups.iter().any(|g| *g.key() == key && is_elsewhere(g)) {
                 continue;
             }
-            let asked = (key, resource.name.clone());
+            let name = resource.name.clone();
             let job = self.scripts.order(Command {
                 resource,
                 verb: Verb::Status,
                 limit: STATUS_LIMIT.min(self.scripts.limit),
             });
-            self.strays.asked = Some((job, asked));
+            self.scripts.stray_check = Some(StrayCheck {
+                job,
+                resource: name,
+                group: key,
+            });
         }
     }
 
@@ -108,9 +121,13 @@ impl Groups {
 
     /// Returns true if the script was one of these checks.
     pub(super) fn stray_ended(&mut self, job: JobId, outcome: &Outcome) -> bool {
-        let Some((_, asked)) = self.strays.asked.take_if(|(of, _)| *of == job) else {
+        let Some(check) = self.scripts.stray_check.take_if(|check| check.job == job) else {
             return false;
         };
+        for group in &mut self.groups {
+            group.stray_check_ended(&mut self.scripts, job);
+        }
+        let asked = (check.group, check.resource);
         let now = self.scripts.now.mono;
         let elsewhere = self.groups.iter().any(|g| *g.key() == asked.0 && is_elsewhere(g));
         let is_down = matches!(outcome.exit, Exit::Code(code) if says_stopped(code, &outcome.output));

@@ -119,13 +119,13 @@ impl Watch {
         self.groups.iter().position(|g| g.resources.contains(resource))
     }
 
-    /// Checks a script that is about to start. A running `status` script does not block it.
+    /// Checks a script that is about to start.
     pub fn script(&mut self, node: usize, machine: &Machine, command: &Command) -> Option<String> {
         let g = self.group_of(&command.resource.name)?;
         let busy = machine
             .scripts
             .values()
-            .find(|s| s.command.verb != Verb::Status && self.groups[g].resources.contains(&s.command.resource.name))?;
+            .find(|s| self.groups[g].resources.contains(&s.command.resource.name))?;
         Some(format!(
             "node {}: {} {} begins while {} {} of the same group runs",
             node + 1,

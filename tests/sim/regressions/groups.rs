@@ -167,3 +167,26 @@ fn a_node_may_stall_before_it_is_active() {
         },
     );
 }
+
+/// The group's scripts ran alongside the `status` of that check.
+#[test]
+fn a_group_may_return_while_its_service_is_checked_for_a_second_copy() {
+    let config = Config {
+        auto_failback: "off",
+        ..with_slow_scripts(Config::fast(2))
+    };
+    check(
+        config,
+        |f| {
+            f.at(0, Fault::Standby(0, Set::ALL));
+            f.some_time(5000..25_000, Fault::PowerOff(1));
+        },
+        |h| {
+            let returned = h.scripts(0, DB, Verb::Start).next();
+            let mut checks = ["db", "mail"]
+                .into_iter()
+                .flat_map(|r| h.script_ends(0, r, Verb::Status));
+            checks.any(|ended| Some(ended) == returned)
+        },
+    );
+}

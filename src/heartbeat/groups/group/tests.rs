@@ -24,6 +24,7 @@ fn group(words: &[&str]) -> Group {
 
 fn scripts() -> ScriptQueue {
     ScriptQueue {
+        stray_check: None,
         aborts: Vec::new(),
         needs_grants: false,
         round: 0,
@@ -86,6 +87,34 @@ fn s2_03_resources_start_left_to_right_and_stop_right_to_left() {
     let (seen, done) = simulate(&mut g, &mut b, &[]);
     assert_eq!(seen, ["web stop", "ip stop"]);
     assert_eq!((done, g.claim()), (Some(Done::Released), None));
+}
+
+#[test]
+fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
+    type Meanwhile = fn(&mut Group, &mut ScriptQueue);
+    const STARTS: [&str; 4] = ["ip status", "ip start", "web status", "web start"];
+    #[rustfmt::skip]
+    let table: [(bool, Meanwhile, &[&str]); 5] = [
+        // needs a grant, meanwhile             seen afterwards
+        (false, |_, _| {},                      &STARTS),
+        (false, |g, b| g.release(b, "test"),    &["ip stop"]),
+        (false, |_, b| b.no_starts = true,      &["ip status"]),
+        (true,  |_, _| {},                      &[]),
+        (true,  |g, b| g.grant(b),              &STARTS),
+    ];
+    for (row, (needs_grants, meanwhile, want)) in table.into_iter().enumerate() {
+        let (mut g, mut b) = (group(&["ip", "web"]), scripts());
+        let (job, resource, group) = (JobId(99), "web".parse().unwrap(), g.key().clone());
+        b.stray_check = Some(StrayCheck { job, resource, group });
+        b.needs_grants = needs_grants;
+        g.acquire(&mut b, "test");
+        meanwhile(&mut g, &mut b);
+        g.go_on(&mut b);
+        assert_eq!((&b.aborts[..], &b.orders[..]), (&[job][..], &[][..]), "row {row}");
+        b.stray_check = None;
+        g.stray_check_ended(&mut b, job);
+        assert_eq!(simulate(&mut g, &mut b, &[]).0, want, "row {row}");
+    }
 }
 
 fn running(words: &[&str]) -> (Group, ScriptQueue) {
