@@ -1,6 +1,7 @@
 //! hb_standby and hb_takeover, run on each node with each resource set.
 
 use crate::bed::{PRIMARY, Pair, Rows, SECONDARY, Setup, both_sides};
+use std::fs;
 use std::time::Instant;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -88,5 +89,26 @@ fn hb_takeover_with_each_set_on_each_node() {
             ("hb_takeover", PRIMARY, "foreign"),   // crossed
         ];
         run_steps(p, rows, &steps);
+    });
+}
+
+/// Heartbeat 3.0.6 reports the groups that it takes only when it has started them. Our node must not take them back.
+#[test]
+fn groups_that_the_hb3_starts_slowly_stay_there() {
+    both_sides("slow", &Setup::failback("off"), |p, _| {
+        p.started();
+        let watcher = p.watch();
+        let (mine, other) = p.services();
+        let file = format!("resource.d/{mine}");
+        let script = fs::read_to_string(p.lab.files(p.theirs).ha_d().join(&file)).expect("a script");
+        let script = script.replace("start)\n", "start)\n\tsleep 15\n");
+        p.lab
+            .script(p.theirs, &format!("ha.d/{file}"), &script)
+            .expect("a script");
+        p.forget_calls();
+        p.good(p.ours, &["hb_standby", "all"]);
+        p.settled(&[(p.theirs, mine), (p.theirs, other)], Instant::now());
+        assert_eq!(p.calls(p.ours), [format!("{mine} stop")]);
+        p.never_double(&watcher, 0);
     });
 }

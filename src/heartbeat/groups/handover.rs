@@ -365,6 +365,7 @@ impl Groups {
                         h.step = Step::Given { until };
                     }
                     self.say_standby(set, "done", Some(&to), &[]);
+                    self.released_for_hb3(&to, set);
                 } else if let Some(stuck) = keys.iter().find(|k| {
                     self.group_index(Some(k.as_str()))
                         .is_some_and(|i| self.groups[i].word() == "blocked")

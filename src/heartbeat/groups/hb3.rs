@@ -1,8 +1,8 @@
 //! Interoperation with heartbeat 3.0.6 peers: their messages, what they mean, and the workarounds that they need.
 //!
-//! 3.0.6 has no claims. It reports which of its two sets it holds, `local` (the groups that prefer it) and `foreign`,
-//! and it does so when its work *begins*. It takes only whole sets, and silently ignores requests while it is not
-//! stable.
+//! 3.0.6 has no claims. It reports which of its two sets it holds, `local` (the groups that prefer it) and `foreign`.
+//! It does so when its work *begins*, except as the taker of a move, when it reports only after its last script. It
+//! takes only whole sets, and silently ignores requests while it is not stable.
 //!
 //! A node is assumed to run 3.0.6 until it sends claims. All code specific to 3.0.6 is in this file. The other files
 //! call [`Peer::is_hb3`].
@@ -42,6 +42,8 @@ const FAILBACKS: u32 = 3;
 pub struct Hb3 {
     /// The sets that it holds, from its own point of view.
     set: Set,
+    /// The sets that we have released for it, and that it has not reported yet. It is starting their groups.
+    given: Set,
     /// When `set` or its stability last changed.
     calm_since: Instant,
     /// The node has returned after a partition, and until this time it may release everything and restart, regardless
@@ -88,7 +90,7 @@ impl Peer {
         (self.hears, self.incomplete) = (Hears::Us, false);
         self.leased_at.clear();
         match &mut self.speaks {
-            Speaks::Hb3(hb3) => hb3.gives_up = None,
+            Speaks::Hb3(hb3) => (hb3.gives_up, hb3.given) = (None, Set::NONE),
             Speaks::Claims => self.speaks = Speaks::default(),
         }
     }
@@ -112,7 +114,7 @@ impl Peer {
 
     pub fn hb3_has_nothing(&mut self) {
         if let Some(hb3) = self.hb3_mut() {
-            (hb3.set, hb3.gives_up) = (Set::NONE, None);
+            (hb3.set, hb3.given, hb3.gives_up) = (Set::NONE, Set::NONE, None);
         }
     }
 
@@ -205,15 +207,13 @@ impl Groups {
         hb3.set = match message.get(fields::RTYPE) {
             Some("full") => set,
             _ if set == Set::NONE => Set::NONE,
-            _ => Set {
-                local: had.local || set.local,
-                foreign: had.foreign || set.foreign,
-            },
+            _ => had.with(set),
         };
         if took_over {
             (hb3.has_all, hb3.took_over) = (true, number.max(hb3.took_over));
         }
         hb3.set.foreign |= number < hb3.took_over;
+        hb3.given = hb3.given.without(hb3.set);
         if stable && std::mem::take(&mut hb3.is_starting) && hb3.set.local {
             hb3.acquires_until = now + ACQUIRES_WITHIN;
         }
@@ -226,23 +226,25 @@ impl Groups {
         true
     }
 
-    /// A 3.0.6 node claims every group in the sets that it holds. It keeps the groups that it is releasing until it
-    /// sends `done` or `shutdone`, or becomes stable again.
+    /// A 3.0.6 node claims every group in the sets that it holds or has been given. It keeps the groups that it is
+    /// releasing until it sends `done` or `shutdone`, or becomes stable again.
     fn claims_of_hb3(&mut self, from: &NodeName) {
         let stamp = self.scripts.now.wall.0;
         let Some(peer) = self.peers.get_mut(from) else { return };
-        let Some(set) = peer.hb3().map(|c| c.set) else {
+        let Some((set, given)) = peer.hb3().map(|c| (c.set, c.given)) else {
             return;
         };
         peer.claims_text = None;
         for group in &self.groups {
             let key = group.key();
-            if set.holds(group.spec.node == *from) {
-                let claim = peer.claims.entry(key.clone()).or_insert(Claim {
-                    state: ClaimState::Running,
-                    stamp,
-                });
-                claim.state = ClaimState::Running;
+            let is_local = group.spec.node == *from;
+            if set.with(given).holds(is_local) {
+                let state = match set.holds(is_local) {
+                    true => ClaimState::Running,
+                    false => ClaimState::Starting,
+                };
+                let stamp = peer.claims.get(key).map_or(stamp, |claim| claim.stamp);
+                peer.claims.insert(key.clone(), Claim { state, stamp });
             } else if peer.stable {
                 peer.claims.remove(key);
             } else if let Some(claim) = peer.claims.get_mut(key) {
@@ -415,12 +417,20 @@ impl Groups {
         self.request(set, keys, Some(to), None, "it has failed on this node");
     }
 
-    /// The peer has given us its set `mirrored`. Its flags still show what it held, but it now holds nothing of that
-    /// set.
+    /// We have released our `set`. The peer now starts all of its groups, including those that were not running here.
+    pub(super) fn released_for_hb3(&mut self, to: &NodeName, set: Set) {
+        if let Some(hb3) = self.peers.get_mut(to).and_then(Peer::hb3_mut) {
+            hb3.given = hb3.given.with(set.mirrored());
+            self.claims_of_hb3(to);
+        }
+    }
+
+    /// The peer has given us its set `mirrored`. It now holds nothing of that set, whatever it last reported.
     pub(super) fn take_from_hb3(&mut self, from: &NodeName, mirrored: Set) {
-        let Some(peer) = self.peers.get_mut(from).filter(|p| p.is_hb3()) else {
-            return;
-        };
+        let Some(peer) = self.peers.get_mut(from) else { return };
+        let Some(hb3) = peer.hb3_mut() else { return };
+        let released = mirrored.mirrored();
+        (hb3.set, hb3.given) = (hb3.set.without(released), hb3.given.without(released));
         for group in &mut self.groups {
             if mirrored.holds(group.spec.node == self.me) {
                 peer.claims.remove(group.key());

@@ -53,6 +53,22 @@ impl Set {
         }
     }
 
+    #[must_use]
+    pub fn with(self, other: Self) -> Self {
+        Self {
+            local: self.local || other.local,
+            foreign: self.foreign || other.foreign,
+        }
+    }
+
+    #[must_use]
+    pub fn without(self, other: Self) -> Self {
+        Self {
+            local: self.local && !other.local,
+            foreign: self.foreign && !other.foreign,
+        }
+    }
+
     /// Whether a group belongs to the set, given whether it prefers the node whose set this is.
     pub fn holds(self, preferred_here: bool) -> bool {
         if preferred_here { self.local } else { self.foreign }
@@ -72,5 +88,17 @@ mod tests {
         assert_eq!(Set::parse("failback"), Some(Set::FOREIGN));
         assert_eq!(Set::parse("both"), None);
         assert_eq!(Set::LOCAL.mirrored(), Set::FOREIGN);
+    }
+
+    #[test]
+    fn unions_and_differences() {
+        for (set, other, with, without) in [
+            (Set::LOCAL, Set::FOREIGN, Set::ALL, Set::LOCAL),
+            (Set::ALL, Set::LOCAL, Set::ALL, Set::FOREIGN),
+            (Set::FOREIGN, Set::ALL, Set::ALL, Set::NONE),
+            (Set::NONE, Set::LOCAL, Set::LOCAL, Set::NONE),
+        ] {
+            assert_eq!((set.with(other), set.without(other)), (with, without));
+        }
     }
 }

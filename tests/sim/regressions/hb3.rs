@@ -33,6 +33,22 @@ fn release(h: &History) -> Option<Range<u64>> {
     Some(begun..first(h.sent(HB3), begun, |p| p.is_move("done"))?)
 }
 
+/// The period in which 3.0.6 is starting the groups that we have released for it.
+fn acquisition(h: &History) -> Option<Range<u64>> {
+    let begun = first(h.received(HB3, OURS), 0, |p| p.is_move("done"))?;
+    Some(begun..first(h.sent(HB3), begun, |p| p.is_move("done"))?)
+}
+
+/// 3.0.6 runs its scripts one at a time, so it needs about a minute for our groups. No resource may run twice.
+fn with_long_acquisition(config: Config) -> Config {
+    Config {
+        auto_failback: "off",
+        strict: true,
+        script: (Duration::from_secs(7), Duration::from_secs(8)),
+        ..config
+    }
+}
+
 /// When such a message reached us, if that was after a later one of the second kind.
 fn overtaken(h: &History, late: impl Fn(&Packet) -> bool, early: impl Fn(&Packet) -> bool) -> Option<u64> {
     let (mut newest, mut seen) = ((0, 0), Vec::new());
@@ -314,4 +330,57 @@ fn a_group_that_fails_here_while_the_peer_is_frozen_is_started_in_the_end() {
             h.scripts(OURS, DB, Verb::Start).any(|at| at < thawed) && !h.has(OURS, "db", thawed)
         },
     );
+}
+
+/// It reports the groups only after its last script. We concluded that it had not taken them, and started them again.
+#[test]
+fn groups_that_the_peer_starts_slowly_are_not_taken_back() {
+    for fault in [Fault::Standby(OURS, Set::ALL), Fault::Takeover(HB3, Set::ALL)] {
+        check(
+            with_long_acquisition(mixed()),
+            |f| f.at(60_000, fault.clone()),
+            |h| acquisition(h).is_some_and(|during| during.end - during.start > 60_000),
+        );
+    }
+}
+
+/// A group that has failed here is not released for the peer, so nothing was reserved for it.
+#[test]
+fn a_failed_group_is_not_retried_while_the_peer_starts_it() {
+    let config = Config {
+        auto_failback: "on",
+        groups: vec![(OURS, &[WEB, "web", "db", "mail"])],
+        ..with_long_acquisition(mixed())
+    };
+    check(
+        config,
+        |f| {
+            f.power_off(60_000..200_000, OURS);
+            f.fail_starts(200_000..500_000);
+        },
+        |h| {
+            let offered = first(h.sent(OURS), 0, |p| p.is_move("me")).expect("the group is offered");
+            // The retry is due after 30 s.
+            first(h.sent(HB3), offered, |p| p.is_move("done")) > Some(offered + 45_000)
+        },
+    );
+}
+
+#[test]
+fn groups_return_if_the_peer_goes_away_while_it_starts_them() {
+    for outage in [500, 60_000] {
+        check(
+            with_long_acquisition(mixed()),
+            |f| {
+                f.at(60_000, Fault::Standby(OURS, Set::ALL));
+                let off = f.within(95_000..130_000);
+                f.power_off(off..off + outage, HB3);
+            },
+            |h| {
+                let off = h.time_of(&Fault::PowerOff(HB3));
+                assert!(h.has(OURS, DB, u64::MAX), "the group never returned");
+                h.has(HB3, WEB, off) && acquisition(h).is_none()
+            },
+        );
+    }
 }
