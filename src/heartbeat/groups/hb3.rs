@@ -139,6 +139,11 @@ impl Peer {
         }
     }
 
+    /// The set that we have released for the peer and that it has not reported yet, as seen from this node.
+    pub fn unreported(&self) -> Option<Set> {
+        self.hb3().map(|c| c.given.mirrored()).filter(|set| *set != Set::NONE)
+    }
+
     /// Whether the peer has reported holding any set.
     pub fn may_hold_a_set(&self) -> bool {
         self.hb3().is_some_and(|c| c.set != Set::NONE)
@@ -227,9 +232,11 @@ impl Groups {
     }
 
     /// A 3.0.6 node claims every group in the sets that it holds or has been given. It keeps the groups that it is
-    /// releasing until it sends `done` or `shutdone`, or becomes stable again.
+    /// releasing until it sends `done` or `shutdone`, or is stable after the move has ended. During the move, it also
+    /// calls itself stable if it answers one of our reports.
     fn claims_of_hb3(&mut self, from: &NodeName) {
         let stamp = self.scripts.now.wall.0;
+        let is_giving = self.moves.giver_at_work() == Some(from);
         let Some(peer) = self.peers.get_mut(from) else { return };
         let Some((set, given)) = peer.hb3().map(|c| (c.set, c.given)) else {
             return;
@@ -245,7 +252,7 @@ impl Groups {
                 };
                 let stamp = peer.claims.get(key).map_or(stamp, |claim| claim.stamp);
                 peer.claims.insert(key.clone(), Claim { state, stamp });
-            } else if peer.stable {
+            } else if peer.stable && !is_giving {
                 peer.claims.remove(key);
             } else if let Some(claim) = peer.claims.get_mut(key) {
                 claim.state = ClaimState::Stopping;

@@ -9,8 +9,9 @@
 use super::group::Group;
 use super::manager::{GroupOrder, Groups};
 use super::peer::Peer;
+use super::set::Set;
 use super::task::Task;
-use ha_base::ids::ResourceName;
+use ha_base::ids::{NodeName, ResourceName};
 use ha_base::record;
 use ha_base::time::{Duration, Instant};
 use ha_conf::{GroupSpec, Haresources, haresources};
@@ -58,6 +59,8 @@ record! {
     pub struct Inheritance {
         pub held: Vec<HeldGroup>,
         pub failed: Vec<FailedGroup>,
+        /// The sets that were released for a peer that is still starting them, and cannot tell a new core.
+        pub unreported: Vec<(NodeName, Set)>,
     }
 }
 
@@ -95,6 +98,9 @@ impl Groups {
                 self.groups[i].inherit_failure(failed);
             }
         }
+        for (node, set) in &inheritance.unreported {
+            self.released_for_hb3(node, *set);
+        }
         self.remembered = inheritance;
     }
 
@@ -107,6 +113,9 @@ impl Groups {
                 .iter()
                 .filter_map(Group::as_failed)
                 .take(MOST_FAILURES)
+                .collect(),
+            unreported: (self.peers.values())
+                .filter_map(|p| p.unreported().map(|set| (p.name.clone(), set)))
                 .collect(),
         };
         if groups != self.remembered {

@@ -6,6 +6,8 @@ pub struct Set {
     pub foreign: bool,
 }
 
+ha_base::record!(for struct Set { local, foreign });
+
 impl Set {
     pub const NONE: Self = Self {
         local: false,

@@ -2,6 +2,7 @@
 
 use super::history::{History, Packet, first};
 use super::{DB, DEADTIME, SECOND, WEB, check, with_slow_scripts};
+use crate::model::plan::Victim;
 use crate::model::{Config, Fault};
 use ha_base::msg::fields;
 use ha_base::time::Duration;
@@ -383,4 +384,47 @@ fn groups_return_if_the_peer_goes_away_while_it_starts_them() {
             },
         );
     }
+}
+
+/// The peer tells a new core that it is stable and holds nothing.
+#[test]
+fn a_replacement_core_knows_what_the_peer_is_starting() {
+    for victim in [Victim::Core, Victim::Master] {
+        let kill = Fault::Kill {
+            node: OURS,
+            victim,
+            steps: 0,
+        };
+        check(
+            with_long_acquisition(mixed()),
+            |f| {
+                f.at(60_000, Fault::Standby(OURS, Set::ALL));
+                f.some_time(95_000..130_000, kill.clone());
+            },
+            |h| acquisition(h).is_some_and(|during| during.contains(&h.time_of(&kill))),
+        );
+    }
+}
+
+/// It answers a delayed report of ours by saying that it is stable. We then started the groups that it was stopping.
+#[test]
+fn groups_are_not_started_while_the_peer_stops_them() {
+    let config = Config {
+        strict: true,
+        ..with_slow_scripts(mixed())
+    };
+    check(
+        config,
+        |f| {
+            f.cut_one_way(20_000..22_500, OURS, HB3);
+            f.some_time(22_500..23_000, Fault::Standby(HB3, Set::ALL));
+            f.lose(22_500..28_000, 15);
+        },
+        |h| {
+            let says_it_is_idle = |p: &Packet| p.get(fields::ISSTABLE) == "1" && p.get(fields::RSC_HOLD) == "none";
+            release(h).is_some_and(|during| {
+                first(h.received(OURS, HB3), during.start, says_it_is_idle).is_some_and(|at| at < during.end)
+            })
+        },
+    );
 }

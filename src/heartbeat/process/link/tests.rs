@@ -161,6 +161,7 @@ fn every_message_round_trips() {
             groups: Inheritance {
                 held: vec![HeldGroup::leftover(vec![key])],
                 failed: Vec::new(),
+                unreported: vec![("node2".parse().unwrap(), crate::groups::Set::LOCAL)],
             },
         },
         Task::Renew {

@@ -218,7 +218,7 @@ fn first_checkpoint(me: NodeName, cf: &HaCf, texts: Texts) -> io::Result<Checkpo
     Ok(Checkpoint {
         groups: Inheritance {
             held: leftovers(cf, &texts),
-            failed: Vec::new(),
+            ..Inheritance::default()
         },
         nodes,
         clients: Clients::new(ha_sys::now(), &cf.clients, respawn_file::read()),

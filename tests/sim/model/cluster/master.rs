@@ -42,7 +42,7 @@ impl Sim {
         let checkpoint = Checkpoint {
             groups: Inheritance {
                 held: m.held.clone(),
-                failed: Vec::new(),
+                ..Inheritance::default()
             },
             nodes: m.nodes.clone(),
             ..Checkpoint::new(self.names[node].clone(), uuid, self.read_files(node), reserved)
