@@ -1,7 +1,7 @@
 //! Regressions with the model of heartbeat 3.0.6 as the peer.
 
 use super::history::{History, Packet, first};
-use super::{DB, DEADTIME, SECOND, WEB, check, with_slow_scripts};
+use super::{DB, DEADTIME, Faults, SECOND, WEB, check, with_slow_scripts};
 use crate::model::plan::Victim;
 use crate::model::{Config, Fault};
 use ha_base::msg::fields;
@@ -48,6 +48,14 @@ fn with_long_acquisition(config: Config) -> Config {
         script: (Duration::from_secs(7), Duration::from_secs(8)),
         ..config
     }
+}
+
+/// 3.0.6 begins a move on a lossy network. The repetition of our last lost report makes it report again meanwhile.
+fn standby_after_a_lost_report(f: &mut Faults, begin: u64, loss: u8) {
+    let healed = begin + 2500;
+    f.cut_one_way(begin..healed, OURS, HB3);
+    f.some_time(healed..healed + 500, Fault::Standby(HB3, Set::ALL));
+    f.lose(healed..healed + 5500, loss);
 }
 
 /// When such a message reached us, if that was after a later one of the second kind.
@@ -172,12 +180,7 @@ fn the_announcement_of_a_release_counts_even_if_it_arrives_late() {
     };
     check(
         config,
-        |f| {
-            // A repetition of our last lost report makes it report again.
-            f.cut_one_way(0..2500, OURS, HB3);
-            f.some_time(2500..3000, Fault::Standby(HB3, Set::ALL));
-            f.lose(2500..8000, 30);
-        },
+        |f| standby_after_a_lost_report(f, 0, 30),
         |h| {
             let Some(at) = overtaken(h, |p| p.reports("standby"), |_| true) else {
                 return false;
@@ -415,11 +418,7 @@ fn groups_are_not_started_while_the_peer_stops_them() {
     };
     check(
         config,
-        |f| {
-            f.cut_one_way(20_000..22_500, OURS, HB3);
-            f.some_time(22_500..23_000, Fault::Standby(HB3, Set::ALL));
-            f.lose(22_500..28_000, 15);
-        },
+        |f| standby_after_a_lost_report(f, 20_000, 15),
         |h| {
             let says_it_is_idle = |p: &Packet| p.get(fields::ISSTABLE) == "1" && p.get(fields::RSC_HOLD) == "none";
             release(h).is_some_and(|during| {
