@@ -266,3 +266,50 @@ fn an_added_service_that_has_failed_does_not_take_its_group_down_under_a_replace
         assert_running(&sim, 1);
     }
 }
+
+/// The new core is not active until it receives from its peer, or until initdead has expired.
+#[test]
+fn a_starting_peer_leaves_alone_the_groups_of_a_core_that_is_not_active_yet() {
+    let mut sim = settled(&Config {
+        initdead: Duration::from_secs(60),
+        ..pair(&["n1 db web\n"])
+    });
+    sim.fault(Fault::Stop(0));
+    run(&mut sim, 15_000);
+    let net = None;
+    sim.fault(Fault::Cut { net, from: 0, to: 1 });
+    sim.fault(Fault::Cut { net, from: 1, to: 0 });
+    run(&mut sim, 1_000);
+    sim.fault(Fault::Start(0));
+    run(&mut sim, 50_000);
+    let back_after = Duration::from_millis(5);
+    sim.fault(Fault::DaemonDies { node: 1, back_after });
+    run(&mut sim, 1_000);
+    sim.fault(Fault::Reconnect { net, from: 1, to: 0 });
+    run(&mut sim, 40_000);
+    assert!(sim.view(0).active && !sim.view(1).active, "{}", sim.state());
+    assert_eq!((sim.acquisitions(0), sim.running_on("web")), (0, vec![1]));
+}
+
+/// Its first claims can be lost, or be delayed while it waits for the state of its interfaces.
+#[test]
+fn a_starting_peer_waits_for_the_claims_of_a_new_core() {
+    for gap in (0..100).map(|n| n * 53) {
+        let mut sim = settled(&pair(&["n1 10.0.0.1 web\n"]));
+        let delay = Duration::from_millis(10);
+        sim.fault(Fault::Weather {
+            loss: 5,
+            repeats: 2,
+            delay,
+            jitter: delay,
+        });
+        sim.fault(Fault::Stop(0));
+        run(&mut sim, 30_000);
+        let back_after = Duration::from_millis(5);
+        sim.fault(Fault::DaemonDies { node: 1, back_after });
+        run(&mut sim, gap);
+        sim.fault(Fault::Start(0));
+        run(&mut sim, 30_000);
+        assert_eq!(sim.acquisitions(0), 0, "{gap}");
+    }
+}

@@ -48,6 +48,9 @@ impl Groups {
                 if joins && self.mode == AutoFailback::Legacy && self.phase == Phase::Serving {
                     self.let_legacy_have_its_own(node);
                 }
+                if fresh && self.phase == Phase::Waiting {
+                    self.tell_at = now.mono;
+                }
                 self.fencing_heard(node, fresh);
             }
             ClusterEvent::Restarted { node } => {

@@ -187,7 +187,7 @@ impl Groups {
             files: Files::default(),
             shared: SharedResources::default(),
             told: Announced::default(),
-            tell_at: Instant::NEVER,
+            tell_at: now.mono + TELL_EVERY,
             failback: Failback::new(is_replacement),
             hold_off: now.mono,
             remembered: Inheritance::default(),
@@ -419,9 +419,9 @@ impl Groups {
     }
 
     fn next_due(&self) -> Instant {
-        let mut at = match self.phase {
-            Phase::Serving | Phase::Stopping | Phase::Leaving { .. } if !self.must_catch_up() => self.tell_due(),
-            _ => Instant::NEVER,
+        let mut at = match self.phase == Phase::Stopped || self.must_catch_up() {
+            true => Instant::NEVER,
+            false => self.tell_due(),
         };
         at = at.min(self.grants_deadline());
         if self.phase == Phase::Waiting

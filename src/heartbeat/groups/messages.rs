@@ -140,7 +140,8 @@ impl Groups {
         if !unready.is_empty() && size + unready.len() <= MAX_MESSAGE {
             message.set(UNREADY, unready);
         }
-        if let Some(names) = self.unheard() {
+        // A node that is not active yet fences no other.
+        if let Some(names) = self.unheard().filter(|_| self.phase != Phase::Waiting) {
             message.set(UNHEARD, names);
         }
         let used = [CLAIMS, LINES, HEARS, UNREADY].map(|field| message.get(field).map_or(0, str::len));
@@ -163,7 +164,9 @@ impl Groups {
 
     /// Sends our claims when they have changed, and every `TELL_EVERY`.
     pub(super) fn tell_if_due(&mut self) {
-        if !matches!(self.phase, Phase::Serving | Phase::Stopping | Phase::Leaving { .. }) || self.must_catch_up() {
+        // A node that is not active yet reports only periodically, and to each peer that appears.
+        let is_early = self.phase == Phase::Waiting && self.scripts.now.mono < self.tell_due();
+        if is_early || self.phase == Phase::Stopped || self.must_catch_up() {
             return;
         }
         let told = self
@@ -219,10 +222,10 @@ impl Groups {
         }
         self.tell_at = self.next_tell();
         self.told.overdue_at = None;
-        // 3.0.6 nodes in legacy mode do not support `resource` messages, and complain about them. After our `shutdone`,
-        // such a message would keep them in transition until this node is dead.
+        // 3.0.6 nodes in legacy mode do not support `resource` messages, and complain about them. They expect none
+        // before our `starting`. After our `shutdone`, one would keep them in transition until this node is dead.
         let mut message = match (self.mode, self.phase) {
-            (AutoFailback::Legacy, _) | (_, Phase::Leaving { .. }) => Message::new("hb_claims"),
+            (AutoFailback::Legacy, _) | (_, Phase::Waiting | Phase::Leaving { .. }) => Message::new("hb_claims"),
             (AutoFailback::On | AutoFailback::Off, _) => Message::new("resource"),
         }
         .with(fields::RSC_HOLD, self.announced_set().as_str())

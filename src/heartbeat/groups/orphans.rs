@@ -129,13 +129,13 @@ impl Groups {
         live.all(|p| (never_reports(p) || self.is_known(p)) && caught_up(&p.name) && !p.incomplete)
     }
 
-    /// Whether the node has reported its groups, holds nothing yet, or has had time to report. Heartbeat 3.0.6 in
-    /// legacy mode never reports.
+    /// Whether the node has reported its groups, or has had time to. Even a node that is not active yet may hold groups,
+    /// because it can have inherited them.
     pub(super) fn is_known(&self, peer: &Peer) -> bool {
-        peer.told || !peer.active || self.scripts.now.mono - peer.silent_since >= self.tells_within()
+        peer.told || self.scripts.now.mono - peer.silent_since >= self.tells_within()
     }
 
-    /// The time within which an active node has either reported its groups or been declared dead. It may have been cut
+    /// The time within which a node has either reported its groups or been declared dead. It may have been cut
     /// off just before it would have reported.
     pub(super) fn tells_within(&self) -> Duration {
         self.patience().max(TELL_EVERY + self.deadtime)

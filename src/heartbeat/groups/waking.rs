@@ -147,7 +147,7 @@ impl Groups {
     pub(super) fn is_waking(&self) -> bool {
         let Some(waking) = &self.waking else { return false };
         let mut others = self.order.iter().filter(|n| **n != self.me);
-        let told = others.all(|n| self.peers.get(n).is_some_and(|p| p.alive && (p.told || !p.active)));
+        let told = others.all(|n| self.peers.get(n).is_some_and(|p| p.alive && p.told));
         !(waking.caught_up && told) && self.scripts.now.mono < waking.until
     }
 

@@ -2,7 +2,6 @@
 
 use super::history::{History, first};
 use super::{DB, SECOND, WEB, check, fenced, strict};
-use crate::model::plan::ALL_KILLED;
 use crate::model::{Config, Fault};
 use ha_base::msg::fields;
 use ha_base::time::Duration;
@@ -104,9 +103,9 @@ fn a_group_that_is_released_for_an_unready_node_stays_reserved() {
         config,
         |f| {
             f.at(0, Fault::Unplug(1));
-            let back_after = ALL_KILLED;
-            f.at(60_000, Fault::DaemonDies { node: 0, back_after });
-            f.some_time(60_100..62_000, Fault::Start(0));
+            // A starting node requests the groups that prefer it, even if it is not ready for them.
+            f.at(50_000, Fault::Stop(1));
+            f.some_time(60_000..62_000, Fault::Start(1));
             f.at(120_000, Fault::Plug(1));
         },
         |h| {
