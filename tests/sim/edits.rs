@@ -104,6 +104,13 @@ fn edit_twice(sim: &mut Sim, random: &mut Random, with_cuts: bool) -> Result<(),
             continue;
         }
         sim.run_for(settle)?;
+        // A master that dies before it has saved the files loses the reload, so the administrator repeats it.
+        for node in 0..nodes {
+            if !sim.has_loaded(node, variant) {
+                sim.fault(Fault::ReloadOne(node, variant));
+                sim.run_for(settle)?;
+            }
+        }
         check_running(sim, file)?;
     }
     Ok(())
