@@ -38,7 +38,10 @@ fn a_takeover_that_failed_after_a_true_death_is_remembered() {
     let mut sim = settled(1, config);
     starts_fail(&mut sim, true);
     sim.fault(Fault::PowerOff(0));
-    run(&mut sim, 20_000);
+    // A failing start may hang until its timeout.
+    while sim.view(1).groups[0].here != "failed" {
+        run(&mut sim, 1_000);
+    }
     starts_fail(&mut sim, false);
     sim.fault(Fault::Start(0));
     run(&mut sim, 60_000);

@@ -105,18 +105,19 @@ fn the_standby_takes_over_from_an_owner_without_a_majority() {
     ];
     for (faults, within, resets) in table {
         for seed in 0..5 {
-            // A node that was reset may be back before the end.
-            let auto_failback = "off";
-            let mut sim = settled(
-                seed,
-                Config {
-                    auto_failback,
-                    ..config(2)
-                },
-            );
+            let mut sim = settled(seed, config(2));
             wait(&mut sim, Duration::from_millis(seed * 130));
             apply(&mut sim, faults.clone());
-            wait(&mut sim, within);
+            let end = sim.now() + within;
+            while sim.resets() == 0 && sim.now() < end {
+                wait(&mut sim, Duration::from_millis(100));
+            }
+            // A node that was reset could otherwise be back in time to start the group itself.
+            if sim.resets() > 0 {
+                sim.fault(Fault::PowerOff(0));
+            }
+            let rest = end - sim.now();
+            wait(&mut sim, rest);
             assert_eq!(
                 (sim.owners(0), sim.resets()),
                 (vec![1], resets),

@@ -420,8 +420,10 @@ impl Sim {
         };
         log::trace!("---- {} at {} ms", self.names[node], self.now.as_millis());
         let mut actions = event(daemon);
-        // The driver occasionally fires the timer early, which must have no effect.
-        let mut spurious = self.config.early_timers && self.random.below(16) == 0;
+        // The driver occasionally fires the timer early, which must have no effect. The choice does not use the shared
+        // generator, so that the number of idle wake-ups has no influence on the rest of the run.
+        let is_chosen = Random::new(self.seed ^ self.now.as_millis()).below(16) == 0;
+        let mut spurious = self.config.early_timers && is_chosen;
         for turn in 0.. {
             let wake = undrifted(daemon.deadline(), drift);
             if wake > self.now && !std::mem::take(&mut spurious) {
