@@ -468,8 +468,6 @@ impl Groups {
                 log::info!("node {name} has not returned the groups that prefer this node; requesting them");
                 self.failback.over = true;
                 self.takeover_command(Set::LOCAL, None, None);
-                // The move begins at the next evaluation, which must not wait for another event.
-                self.touch();
             }
             Some(_) => {}
         }

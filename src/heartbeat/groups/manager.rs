@@ -11,6 +11,7 @@ use super::isolation::IsolationState;
 use super::lease::Leases;
 use super::lookout::Lookout;
 use super::messages::{Announced, Digests};
+use super::pace::Pace;
 use super::peer::Peer;
 use super::quorum::QuorumState;
 use super::report::Notes;
@@ -38,10 +39,6 @@ pub(super) const MOVING_FOR: Duration = Duration::from_secs(10);
 pub(super) const PASSED_ON: Duration = Duration::from_millis(2500);
 /// How long we keep running after `shutdone` for peers that need a retransmission, as in heartbeat 3.0.6.
 const LINGER: Duration = Duration::from_secs(1);
-
-/// Each evaluation is followed by a pause of one millisecond per this many groups, so that one evaluation covers many
-/// events.
-const GROUPS_A_MILLISECOND: usize = 25;
 
 /// An order from the resource manager to its driver. Orders are carried out in sequence.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -108,7 +105,11 @@ pub struct Groups {
     pub(super) orders: Vec<GroupOrder>,
     pub(super) counts: Counts,
     pub(super) notes: Notes,
-    idle: IdleState,
+    pace: Pace,
+    /// For each peer, whether any of its messages were missing.
+    gaps: Vec<bool>,
+    /// If set, no evaluation is skipped, and those that unexpectedly find work are counted.
+    idle_errors: Option<u64>,
     pub(super) leases: Leases,
     pub(super) lookout: Lookout,
     pub(super) isolation: IsolationState,
@@ -129,23 +130,6 @@ pub(super) struct Counts {
     pub(super) releases: u64,
     pub(super) failures: u64,
     pub(super) restarts: u64,
-}
-
-/// Tracks whether another evaluation could change anything. Most events are heartbeats, which change nothing here.
-#[derive(Debug, Default)]
-struct IdleState {
-    /// Consecutive evaluations that produced no orders. The second one picks up what the first one left.
-    evaluations: u8,
-    /// The time of the next evaluation, unless an event occurs first.
-    until: Instant,
-    /// The end of the pause after the last evaluation, and whether an evaluation is waiting for it.
-    pause_until: Instant,
-    put_off: bool,
-    /// For each peer, whether any of its messages were missing.
-    gaps: Vec<bool>,
-    /// If set, no evaluation is skipped, and those that unexpectedly find work are counted.
-    doubted: bool,
-    errors: u64,
 }
 
 impl Groups {
@@ -194,7 +178,9 @@ impl Groups {
             orders: Vec::new(),
             counts: Counts::default(),
             notes: Notes::default(),
-            idle: IdleState::default(),
+            pace: Pace::default(),
+            gaps: Vec::new(),
+            idle_errors: None,
             leases: Leases::default(),
             lookout: Lookout::default(),
             isolation: IsolationState::default(),
@@ -221,12 +207,12 @@ impl Groups {
 
     /// Records an event that may affect the placement of groups.
     pub(super) fn touch(&mut self) {
-        self.idle.evaluations = 0;
+        self.pace.touch();
     }
 
     /// Ends the pause between evaluations, for an isolated event that addresses are waiting for.
     pub(super) fn hurry(&mut self) {
-        self.idle.pause_until = Instant::default();
+        self.pace.hurry();
     }
 
     /// The nodes that haresources prefers for a group.
@@ -281,11 +267,11 @@ impl Groups {
     /// Evaluates even when idle, for the simulator. [`Self::idle_errors`] counts the evaluations that turned out to be
     /// needed.
     pub fn doubt_idle(&mut self) {
-        self.idle.doubted = true;
+        self.idle_errors = Some(0);
     }
 
     pub fn idle_errors(&self) -> u64 {
-        self.idle.errors
+        self.idle_errors.unwrap_or(0)
     }
 
     /// Moves every group towards its proper state. Call this after every event. `caught_up` reports whether no message
@@ -294,37 +280,39 @@ impl Groups {
         self.scripts.now = now;
         while self.order_shared_scripts() {}
         let gaps = self.peers.keys().map(|name| !caught_up(name));
-        if !gaps.clone().eq(self.idle.gaps.iter().copied()) {
-            self.idle.gaps = gaps.collect();
+        if !gaps.clone().eq(self.gaps.iter().copied()) {
+            self.gaps = gaps.collect();
             self.touch();
         }
-        if self.idle.evaluations >= 2 && now.mono < self.idle.until {
-            if self.idle.doubted {
-                // A lease that is due may be among them already.
-                let before = (self.orders.len(), self.scripts.orders.len());
-                self.evaluate(now, caught_up);
-                self.idle.errors += u64::from(before != (self.orders.len(), self.scripts.orders.len()));
-            }
-            return;
+        if now.mono < self.pace.due() {
+            return self.skip_evaluation(now, caught_up);
         }
-        self.idle.put_off = now.mono < self.idle.pause_until;
-        if self.idle.put_off {
-            if !self.scripts.orders.is_empty() {
-                self.remember();
-            }
-            return;
-        }
-        self.idle.pause_until = now.mono + Duration::from_millis((self.groups.len() / GROUPS_A_MILLISECOND) as u64);
-        self.evaluate(now, caught_up);
-        while self.order_shared_scripts() {
+        while now.mono >= self.pace.due() {
+            self.pace.begin(now.mono, self.groups.len());
             self.evaluate(now, caught_up);
+            while self.order_shared_scripts() {
+                self.evaluate(now, caught_up);
+            }
+            self.pace.end(self.next_due());
+            if !self.orders.is_empty() || !self.scripts.orders.is_empty() {
+                return self.touch();
+            }
+            if self.pace.is_at_rest() {
+                return;
+            }
         }
-        if self.orders.is_empty() && self.scripts.orders.is_empty() {
-            self.idle.evaluations = self.idle.evaluations.saturating_add(1);
-        } else {
-            self.touch();
+    }
+
+    fn skip_evaluation(&mut self, now: Now, caught_up: &dyn Fn(&NodeName) -> bool) {
+        if !self.scripts.orders.is_empty() {
+            self.remember();
         }
-        self.idle.until = self.next_due();
+        if let Some(errors) = self.idle_errors.filter(|_| self.pace.is_at_rest()) {
+            // A lease that is due may be among them already.
+            let before = (self.orders.len(), self.scripts.orders.len());
+            self.evaluate(now, caught_up);
+            self.idle_errors = Some(errors + u64::from(before != (self.orders.len(), self.scripts.orders.len())));
+        }
     }
 
     fn evaluate(&mut self, now: Now, caught_up: &dyn Fn(&NodeName) -> bool) {
@@ -408,14 +396,7 @@ impl Groups {
 
     /// When `Timer` is next due.
     pub fn deadline(&self) -> Instant {
-        let evaluate = if self.idle.put_off {
-            self.idle.pause_until
-        } else if self.idle.evaluations > 0 {
-            self.idle.until
-        } else {
-            self.next_due()
-        };
-        evaluate.min(self.leases_deadline())
+        self.pace.due().min(self.leases_deadline())
     }
 
     fn next_due(&self) -> Instant {

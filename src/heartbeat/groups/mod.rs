@@ -13,7 +13,7 @@
 //! A 3.0.6 peer knows only the sets `local` and `foreign`, so the same decisions are expressed in heartbeat 3.0.6's
 //! messages (`starting`, `resource`, `ask_resources`, `shutdone`, `hb_takeover`, `ip-request`).
 //!
-//! * `manager`: the state machine; `task`: the orders that the master carries out
+//! * `manager`: the state machine; `pace`: when it runs; `task`: the orders that the master carries out
 //! * `events`, `ended`: node events and script results; `orphans`, `conflicts`: groups with no owner or with two
 //! * `report`: external views of the groups
 //! * `messages`: sending and receiving messages; `changes`: incremental updates for many groups
@@ -64,6 +64,7 @@ mod lookout_tests;
 pub mod manager;
 pub mod messages;
 mod orphans;
+mod pace;
 pub mod peer;
 pub mod place;
 mod quorum;

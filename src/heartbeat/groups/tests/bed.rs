@@ -67,13 +67,10 @@ impl Bed {
     /// Runs until no orders remain; scripts finish immediately. Returns the messages to `b` and the scripts that ran.
     pub fn step(&mut self) -> Vec<String> {
         let mut seen = Vec::new();
-        let mut idle = 0;
         for _ in 0..100 {
             self.groups.settle(self.now, &|_| true);
             let orders = self.groups.take_orders();
-            // In a real cluster, the nodes' heartbeats trigger the second pass.
-            idle = if orders.is_empty() { idle + 1 } else { 0 };
-            if idle == 2 {
+            if orders.is_empty() {
                 return seen;
             }
             for order in orders {
