@@ -34,7 +34,7 @@ impl BatchedRelease {
     }
 
     /// When a shutdown stops waiting for the current batch.
-    pub fn overdue_at(&self) -> Instant {
+    fn overdue_at(&self) -> Instant {
         if self.has_left() {
             Instant::NEVER
         } else {
@@ -60,7 +60,7 @@ impl Groups {
             abreast: abreast(waiting.len()),
             waiting,
             on_the_way: Vec::new(),
-            since: self.scripts.now.mono,
+            since: self.clock.now(),
             why,
         }
     }
@@ -84,13 +84,13 @@ impl Groups {
         batched_release.on_the_way = batched_release
             .waiting
             .split_off(batched_release.waiting.len().saturating_sub(batched_release.abreast));
-        batched_release.since = self.scripts.now.mono;
+        batched_release.since = self.clock.now();
         self.release_all(&batched_release.on_the_way, &batched_release.why);
     }
 
     pub(super) fn go_on_with_stop(&mut self) {
         let mut last = std::mem::take(&mut self.last_batched_release);
-        if self.scripts.now.mono >= last.overdue_at() {
+        if self.clock.has_passed(last.overdue_at()) {
             self.release_all(&last.waiting, &last.why);
         } else {
             self.proceed(&mut last);

@@ -5,7 +5,7 @@
 
 use super::group::{Group, NextOwner};
 use super::lookout::addresses;
-use super::manager::{Groups, later};
+use super::manager::Groups;
 use super::peer::Peer;
 use super::readiness::Cause;
 use super::takeover::HEARD_WITHIN;
@@ -38,7 +38,7 @@ impl Carrier {
 
 impl Groups {
     pub(super) fn check_carriers(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         for i in 0..self.groups.len() {
             let group = &mut self.groups[i];
             let fault = self.lookout.cables.fault(addresses(group));
@@ -67,13 +67,15 @@ impl Groups {
     }
 
     fn hand_over_without_carrier(&mut self, i: usize, why: &str) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let group = &self.groups[i];
         let key = group.key().clone();
         let can_move = group.is_running() && !self.moves.takes_away(&key) && self.waking.is_none() && !self.is_alone(i);
         let at = &mut self.groups[i].carrier.hand_over_at;
         *at = at.or(Some(now + self.deadtime)).filter(|_| can_move);
-        let Some(due) = at.take_if(|at| now >= *at) else { return };
+        let Some(due) = at.take_if(|at| self.clock.has_passed(*at)) else {
+            return;
+        };
         let Some(to) = self.other_node_for(&key) else { return };
         // The fault that took our link may have taken that node too, and it is not declared dead before deadtime.
         if self.peers.get(&to).is_some_and(|p| !p.is_hb3() && p.said_at < due) {
@@ -89,19 +91,6 @@ impl Groups {
             self.groups[i].release(&mut self.scripts, why);
             self.groups[i].next_owner = Some(NextOwner::Successor);
         }
-    }
-
-    pub(super) fn carrier_deadline(&self) -> Instant {
-        let due = |g: &Group| {
-            [
-                g.carrier.hand_over_at,
-                g.wants_failback.then(|| g.carrier.stable_from()),
-            ]
-        };
-        let all = self.groups.iter().flat_map(due).flatten();
-        all.map(|at| later(at, self.scripts.now.mono))
-            .min()
-            .unwrap_or(Instant::NEVER)
     }
 }
 

@@ -73,7 +73,7 @@ impl Groups {
             .with(SUM, Value::hex(sum(claims.iter().map(|(key, claim)| (key, claim)))));
         self.orders.push(GroupOrder::Send(message));
         let waits = claims.iter().any(|(_, claim)| claim.is_moving());
-        self.told.overdue_at = waits.then(|| self.scripts.now.mono + CLAIMED_WITHIN);
+        self.told.overdue_at = waits.then(|| self.clock.now() + CLAIMED_WITHIN);
         self.told.claims = claims;
         true
     }

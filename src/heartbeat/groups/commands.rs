@@ -16,7 +16,7 @@ const REQUEST: &str = "reqid";
 impl Groups {
     /// Handles a message from a local script or command. Returns `Some` if the message should be sent on unchanged.
     pub fn local(&mut self, now: Now, message: Message) -> Option<Message> {
-        self.scripts.now = now;
+        self.set_time(now);
         self.touch();
         let id = message.get(REQUEST).map(str::to_owned);
         let set = message.get(fields::RSC_HOLD).map_or(Some(Set::ALL), Set::parse);

@@ -87,7 +87,7 @@ impl Groups {
         }
         if with_ours {
             // The peer may have missed our last message.
-            self.tell_at = self.tell_at.min(self.scripts.now.mono + self.deadtime / 4);
+            self.tell_at = self.tell_at.min(self.clock.now() + self.deadtime / 4);
         }
     }
 }

@@ -11,7 +11,7 @@ use ha_scripts::job::Outcome;
 impl Groups {
     /// Handles the completion of a script.
     pub fn job_ended(&mut self, now: Now, job: JobId, outcome: &Outcome) {
-        self.scripts.now = now;
+        self.set_time(now);
         self.touch();
         self.shared.job_ended(job);
         if self.stray_ended(job, outcome) || self.fencing_ended(job, outcome) {
@@ -72,7 +72,7 @@ impl Groups {
     fn note_done(&mut self, i: usize, done: &Done) {
         let group = &mut self.groups[i];
         match done {
-            Done::Limping { why } | Done::Blocked { why } => group.set_trouble(self.scripts.now.wall, why, false),
+            Done::Limping { why } | Done::Blocked { why } => group.set_trouble(self.clock.wall(), why, false),
             Done::Restarted => drop(group.trouble.take_if(|trouble| !trouble.awaits_check)),
             Done::Acquired => group.trouble = None,
             Done::Released | Done::Failed { .. } | Done::Changed | Done::Restored => {}
@@ -106,7 +106,7 @@ impl Groups {
 
     /// Records which node a group was released for.
     fn released(&mut self, i: usize) {
-        let until = self.scripts.now.mono + MOVING_FOR;
+        let until = self.clock.now() + MOVING_FOR;
         let to = match (self.phase, self.groups[i].next_owner.take()) {
             (Phase::Stopping, _) | (_, Some(NextOwner::Successor)) => self.successor(i),
             (_, Some(NextOwner::ThisNode)) => Some(self.me.clone()),
@@ -125,7 +125,7 @@ impl Groups {
         let key = self.groups[i].key();
         let is_free = !self.peers.values().any(|p| p.holds(key));
         if self.order.len() > 2 && is_free && !self.has_hb3_peer() && !self.is_alone(i) {
-            let until = self.scripts.now.mono + MOVING_FOR;
+            let until = self.clock.now() + MOVING_FOR;
             self.groups[i].moving = self.successor(i).map(|to| (to, until));
         }
     }

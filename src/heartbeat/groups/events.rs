@@ -16,7 +16,7 @@ const LOOKOUT_WITHIN: Duration = Duration::from_secs(2);
 impl Groups {
     /// Handles a message layer event.
     pub fn up(&mut self, now: Now, up: &ClusterEvent) {
-        self.scripts.now = now;
+        self.set_time(now);
         if !matches!(up, ClusterEvent::Message { from, message, .. } if *from == self.me || !is_ours(message.kind())) {
             self.touch();
         }
@@ -117,7 +117,7 @@ impl Groups {
     pub(super) fn serve_when_ready(&mut self) {
         let Some(by) = self.serve_by else { return };
         let is_known = self.lookout.cables.are_known || self.groups.iter().flat_map(addresses).next().is_none();
-        if is_known || self.scripts.now.mono >= by {
+        if is_known || self.clock.has_passed(by) {
             self.serve_by = None;
             if self.phase == Phase::Waiting {
                 self.serve();
@@ -127,8 +127,8 @@ impl Groups {
 
     fn serve(&mut self) {
         self.phase = Phase::Serving;
-        self.serving_since = self.scripts.now.mono;
-        self.tell_at = self.scripts.now.mono;
+        self.serving_since = self.clock.now();
+        self.tell_at = self.clock.now();
         // A set without any group is "held" by the node that it is local to, as in heartbeat 3.0.6.
         self.empty.local = true;
         if self.mode != AutoFailback::Legacy {

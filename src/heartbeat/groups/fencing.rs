@@ -18,7 +18,8 @@
 
 mod devices;
 
-use super::manager::{GroupOrder, Groups, Phase, later};
+use super::clock::Clock;
+use super::manager::{GroupOrder, Groups, Phase};
 use super::peer::{Claim, ClaimState};
 use crate::view::FencingView;
 use ha_base::ids::{JobId, NodeName};
@@ -172,7 +173,7 @@ impl Fencing {
 impl Groups {
     /// Applies the devices from ha.cf, preserving the state of the nodes.
     pub(super) fn set_fencing(&mut self, cf: &HaCf) {
-        let (now, specs) = (self.scripts.now.mono, &cf.fencing);
+        let (now, specs) = (self.clock.now(), &cf.fencing);
         self.fencing.fences_idle = cf.fencing_has_delay;
         for name in cf.normal_nodes().filter(|name| **name != self.me) {
             self.fencing.nodes.entry(name.clone()).or_insert_with(Node::new);
@@ -212,7 +213,7 @@ impl Groups {
 
     /// Records that a node has died. Returns true if it must be fenced before its groups are taken over.
     pub(super) fn fencing_died(&mut self, name: &NodeName) -> bool {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let nothing = self.holds_nothing(name);
         let left = nothing && self.peers.get(name).is_none_or(|p| p.leaving);
         let idle = nothing && self.all_are_held(name) && !self.fencing.fences_idle;
@@ -276,7 +277,7 @@ impl Groups {
 
     /// Schedules the fencing of idle nodes when a group loses its owner, because one of them may have started it.
     fn wake_idle(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let idle = |n: &Node| matches!(n.state, State::Idle);
         let names = self.fencing.nodes.iter().filter(|(_, n)| idle(n));
         let names: Vec<NodeName> = names.map(|(name, _)| name.clone()).collect();
@@ -292,7 +293,7 @@ impl Groups {
 
     /// Fences a dead node whose address still answers. Returns true if the takeover must wait for the fencing.
     pub(super) fn fence_for_answer(&mut self, name: &NodeName) -> bool {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let covered = self.fencing.covers(name) == Some(true);
         let Some(node) = self.fencing.nodes.get_mut(name).filter(|_| covered) else {
             return false;
@@ -441,13 +442,12 @@ impl Groups {
     /// Queries and checks the devices, and resets the nodes that are due.
     pub(super) fn go_on_with_fencing(&mut self) {
         self.ask_devices();
-        let now = self.scripts.now.mono;
         let patience = self.deadtime.max(Duration::from_secs(4));
         for (name, node) in &mut self.fencing.nodes {
             let Some(peer) = self.peers.get(name) else { continue };
             // A 3.0.6 node in legacy mode never reports its groups.
-            let silent = peer.active && now - peer.silent_since >= patience;
-            if matches!(node.state, State::Doubtful) && peer.alive && (peer.told || silent) {
+            let is_silent = || peer.active && self.clock.has_passed(peer.silent_since + patience);
+            if matches!(node.state, State::Doubtful) && peer.alive && (peer.told || is_silent()) {
                 node.state = State::Alive;
             }
         }
@@ -474,7 +474,7 @@ impl Groups {
                 continue;
             }
             self.remind(&name);
-            if self.fencing.nodes.get(&name).is_some_and(|n| n.pauses_until(now)) {
+            if self.fencing.nodes.get(&name).is_some_and(|n| n.has_paused(&self.clock)) {
                 self.try_from(&name, 0);
             }
         }
@@ -531,32 +531,6 @@ impl Groups {
         true
     }
 
-    pub(super) fn fencing_deadline(&self) -> Instant {
-        let now = self.scripts.now.mono;
-        let mut at = Instant::NEVER;
-        if !matches!(self.phase, Phase::Waiting | Phase::Serving) {
-            return at;
-        }
-        for device in self.fencing.devices.iter().filter(|d| d.job.is_none()) {
-            at = at.min(if device.hosts.is_some() {
-                device.inspect
-            } else {
-                device.ask_at
-            });
-        }
-        for node in self.fencing.nodes.values() {
-            if let State::Due(due) = &node.state
-                && self.phase == Phase::Serving
-            {
-                at = at.min(later(due.remind_at, now));
-                if let Step::Pause(until) = due.step {
-                    at = at.min(until);
-                }
-            }
-        }
-        at
-    }
-
     pub fn fencing_counts(&self) -> (u64, u64) {
         self.fencing.counts()
     }
@@ -605,8 +579,8 @@ impl Node {
         });
     }
 
-    fn pauses_until(&self, now: Instant) -> bool {
-        matches!(&self.state, State::Due(Due { step: Step::Pause(until), .. }) if *until <= now)
+    fn has_paused(&self, clock: &Clock) -> bool {
+        matches!(&self.state, State::Due(Due { step: Step::Pause(until), .. }) if clock.has_passed(*until))
     }
 }
 

@@ -8,7 +8,7 @@
 
 use super::group::Group;
 use super::layout::{Layout, ResourceId};
-use super::manager::{Groups, later};
+use super::manager::Groups;
 use super::peer::{Claim, Peer};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::Message;
@@ -117,7 +117,7 @@ impl Groups {
             *file = PeerFile {
                 digest: digest.to_owned(),
                 lines: lines.split_ascii_whitespace().map(str::to_owned).collect(),
-                unconfirmed: Some(self.scripts.now.mono),
+                unconfirmed: Some(self.clock.now()),
                 ..PeerFile::default()
             };
         }
@@ -157,15 +157,8 @@ impl Groups {
 
     /// The peers whose confirmation we are waiting for.
     pub(super) fn unconfirmed_peers(&self) -> impl Iterator<Item = &Peer> {
-        let waits = |p: &&Peer| self.confirmed_by(p).is_some_and(|at| self.scripts.now.mono < at);
+        let waits = |p: &&Peer| self.confirmed_by(p).is_some_and(|at| !self.clock.has_passed(at));
         self.peers.values().filter(waits)
-    }
-
-    pub(super) fn files_deadline(&self) -> Instant {
-        let ends = self.peers.values().filter_map(|p| self.confirmed_by(p));
-        ends.map(|at| later(at, self.scripts.now.mono))
-            .min()
-            .unwrap_or(Instant::NEVER)
     }
 
     /// Returns what keeps these resources from being started as part of `group`.

@@ -10,6 +10,7 @@ mod stopping;
 
 use self::grant::Grant;
 use super::carrier::Carrier;
+use super::clock::Clock;
 use super::health::Trouble;
 use super::readiness::Unready;
 use super::strays::StrayCheck;
@@ -508,18 +509,9 @@ impl Group {
         self.since = now;
     }
 
-    /// When `timer` is due.
-    pub fn deadline(&self) -> Instant {
-        let offer = self.lost.filter(|_| !self.offered).unwrap_or(Instant::NEVER);
-        match &self.state {
-            State::Busy(busy) => busy.retry.min(offer),
-            State::Stopped | State::Running | State::Blocked | State::Leftover => offer,
-        }
-    }
-
     /// Retries a stop whose delay has expired.
-    pub fn timer(&mut self, scripts: &mut ScriptQueue) {
-        if self.lost.is_some_and(|until| until <= scripts.now.mono) && !self.offered {
+    pub fn timer(&mut self, scripts: &mut ScriptQueue, clock: &Clock) {
+        if !self.offered && self.lost.is_some_and(|until| clock.has_passed(until)) {
             log::error!(
                 "group {}: the kernel has dropped its addresses; another node may have it",
                 self.key()
@@ -527,7 +519,7 @@ impl Group {
             self.offered = true;
         }
         let State::Busy(busy) = &self.state else { return };
-        if busy.retry > scripts.now.mono {
+        if !clock.has_passed(busy.retry) {
             return;
         }
         if busy.step.starts() && (scripts.no_starts || self.contested) {

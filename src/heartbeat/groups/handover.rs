@@ -10,7 +10,7 @@ use super::batched_release::BatchedRelease;
 use super::by_name::{GROUPS, selects};
 use super::files::MAX_MESSAGE;
 use super::group::Group;
-use super::manager::{GroupOrder, Groups, Phase, later};
+use super::manager::{GroupOrder, Groups, Phase};
 use super::messages::TO;
 use super::peer::{ClaimState, Peer};
 use super::place;
@@ -71,15 +71,6 @@ struct Handover {
     batched_release: BatchedRelease,
 }
 
-impl Handover {
-    fn deadline(&self) -> Instant {
-        match self.step {
-            Step::Asked { again, until } => again.min(until),
-            Step::Releasing { until } | Step::Given { until } => until,
-        }
-    }
-}
-
 /// This node's planned moves. One is in progress at a time, and the others are queued.
 #[derive(Debug, Default)]
 pub(super) struct Moves {
@@ -132,18 +123,6 @@ impl Moves {
     pub fn taker_of(&self, key: &ResourceName) -> Option<&NodeName> {
         self.handover.as_ref().filter(|h| h.keys.contains(key)).map(|h| &h.to)
     }
-
-    /// When the moves next need attention.
-    pub fn deadline(&self, now: Instant) -> Instant {
-        let handover = self.handover.as_ref().map_or(Instant::NEVER, Handover::deadline);
-        let taking = self.taking.as_ref().map_or(Instant::NEVER, |t| t.deadline(now));
-        let queued = self.queue.front().map_or(Instant::NEVER, |r| r.begin_by);
-        handover
-            .min(taking)
-            .min(later(queued, now))
-            .min(later(self.failback_at, now))
-            .min(self.wanted_deadline())
-    }
 }
 
 impl Groups {
@@ -180,14 +159,14 @@ impl Groups {
             to,
             reqid,
             why: why.to_owned(),
-            begin_by: self.scripts.now.mono + CALM_WITHIN,
+            begin_by: self.clock.now() + CALM_WITHIN,
         });
     }
 
     /// Begins the next queued move, or the failback to a node that has joined.
     pub(super) fn begin_next_move(&mut self, caught_up: &dyn Fn(&NodeName) -> bool) {
         while !self.moves.is_under_way() {
-            let waits = |r: &Request| self.scripts.now.mono < r.begin_by;
+            let waits = |r: &Request| !self.clock.has_passed(r.begin_by);
             if self.moves.queue.front().is_some_and(waits) && self.hb3_is_in_flux() {
                 return;
             }
@@ -196,8 +175,9 @@ impl Groups {
             };
             self.begin(request);
         }
-        let now = self.scripts.now.mono;
-        if self.moves.is_under_way() || now < self.moves.failback_at || !self.moves.wanted.is_empty() {
+        let now = self.clock.now();
+        if self.moves.is_under_way() || !self.clock.has_passed(self.moves.failback_at) || !self.moves.wanted.is_empty()
+        {
             return;
         }
         let due = |p: &&Peer| p.failback_due && p.can_serve() && p.told && caught_up(&p.name);
@@ -288,7 +268,7 @@ impl Groups {
             format!("asking node {to} to take it: {why}"),
         );
         self.tell_phase(&reqid, "asked", "", Some(&me), Some(&to), set);
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let step = Step::Asked {
             again: now,
             until: now + ANSWER_WITHIN,
@@ -321,18 +301,18 @@ impl Groups {
     }
 
     pub(super) fn go_on_with_handover(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let Some(h) = &mut self.moves.handover else { return };
         let (to, set) = (h.to.clone(), h.set);
         match h.step {
-            Step::Asked { until, .. } if now >= until => {
+            Step::Asked { until, .. } if self.clock.has_passed(until) => {
                 log::warn!("No reply to standby request of node {to}. Standby request cancelled.");
                 self.end_handover(Err(format!(
                     "node {to} did not respond within {} s",
                     ANSWER_WITHIN.as_secs()
                 )));
             }
-            Step::Asked { again, until } if now >= again => {
+            Step::Asked { again, until } if self.clock.has_passed(again) => {
                 // A 3.0.6 node would treat a repeated request as a new one, and complain.
                 let ours = self.peers.get(&to).is_some_and(|p| !p.is_hb3());
                 h.step = Step::Asked {
@@ -343,7 +323,7 @@ impl Groups {
                 self.say_standby(set, "me", Some(&to), &keys);
             }
             Step::Asked { .. } => {}
-            Step::Releasing { until } if now >= until => {
+            Step::Releasing { until } if self.clock.has_passed(until) => {
                 self.end_handover(Err("stopping the resources took longer than an hour".to_owned()));
             }
             Step::Releasing { .. } if !h.batched_release.has_left() => {
@@ -396,7 +376,7 @@ impl Groups {
                     Some(Err(format!("node {to} did not start everything")))
                 } else if over && ours {
                     Some(Err(format!("node {to} does not have {}", names(&h.keys))))
-                } else if now >= until {
+                } else if self.clock.has_passed(until) {
                     Some(Err(format!("node {to} did not report within an hour")))
                 } else {
                     None
@@ -485,7 +465,7 @@ impl Groups {
     }
 
     fn peer_is_ready(&mut self, from: &NodeName) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let Some(h) = &mut self.moves.handover else { return };
         if h.to != *from || !matches!(h.step, Step::Asked { .. }) {
             return;

@@ -8,7 +8,7 @@
 //! call [`Peer::is_hb3`].
 
 use super::group::Group;
-use super::manager::{GroupOrder, Groups, Phase, later};
+use super::manager::{GroupOrder, Groups, Phase};
 use super::peer::{Claim, ClaimState, Hears, Peer, Speaks};
 use super::set::Set;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
@@ -179,7 +179,7 @@ impl Failback {
 impl Groups {
     /// Handles `resource`. Returns false if the message must be ignored.
     pub(super) fn hb3_tells(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) -> bool {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let info = message.get(fields::INFO);
         // A giver begins only once, so this holds even if the message is late.
         self.moves.giver_says(from, number, info == Some("standby"));
@@ -235,7 +235,7 @@ impl Groups {
     /// releasing until it sends `done` or `shutdone`, or is stable after the move has ended. During the move, it also
     /// calls itself stable if it answers one of our reports.
     fn claims_of_hb3(&mut self, from: &NodeName) {
-        let stamp = self.scripts.now.wall.0;
+        let stamp = self.clock.wall().0;
         let is_giving = self.moves.giver_at_work() == Some(from);
         let Some(peer) = self.peers.get_mut(from) else { return };
         let Some((set, given)) = peer.hb3().map(|c| (c.set, c.given)) else {
@@ -263,13 +263,13 @@ impl Groups {
     /// Asks silent 3.0.6 nodes what they hold. A node that started while isolated from us reported that before we could
     /// receive it, and repeats it only to a node that becomes stable, so we announce that we are stable.
     pub(super) fn ask_silent_hb3_nodes(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let patience = self.patience();
         let mut silent = false;
         for peer in self.peers.values_mut().filter(|p| p.alive && p.active && !p.told) {
             let since = peer.silent_since;
             let Some(hb3) = peer.hb3_mut() else { continue };
-            if now >= since.max(hb3.asked_at) + patience {
+            if self.clock.has_passed(since.max(hb3.asked_at) + patience) {
                 hb3.asked_at = now;
                 silent = true;
             }
@@ -300,13 +300,13 @@ impl Groups {
     /// Whether the peer may still start the groups that prefer it, even if it gives them up now.
     pub(super) fn hb3_is_acquiring(&self) -> bool {
         let able = self.peers.values().filter(|p| p.can_serve() && p.told);
-        let acquires = |hb3: &Hb3| self.scripts.now.mono < hb3.acquires_until;
+        let acquires = |hb3: &Hb3| !self.clock.has_passed(hb3.acquires_until);
         self.mode != AutoFailback::Legacy && able.filter_map(Peer::hb3).any(acquires)
     }
 
     /// Whether the peer has been stable for so long that it will not take an unowned group.
     pub(super) fn leaves_orphans(&self, peer: &Peer) -> bool {
-        let idle = |c: &Hb3| self.scripts.now.mono - c.calm_since >= TAKES_WITHIN;
+        let idle = |c: &Hb3| self.clock.has_passed(c.calm_since + TAKES_WITHIN);
         self.mode != AutoFailback::Legacy && peer.told && peer.stable && peer.hb3().is_some_and(idle)
     }
 
@@ -314,13 +314,13 @@ impl Groups {
     pub(super) fn let_hb3_finish(&mut self) {
         let giver = self.moves.giver_at_work().and_then(|name| self.peers.get_mut(name));
         if let Some(hb3) = giver.and_then(Peer::hb3_mut) {
-            hb3.releases_until = self.scripts.now.mono + RELEASES_WITHIN;
+            hb3.releases_until = self.clock.now() + RELEASES_WITHIN;
         }
     }
 
     pub(super) fn hb3_still_releases(&self) -> bool {
         let mut hb3_nodes = self.peers.values().filter(|p| p.can_serve()).filter_map(Peer::hb3);
-        hb3_nodes.any(|hb3| self.scripts.now.mono < hb3.releases_until)
+        hb3_nodes.any(|hb3| !self.clock.has_passed(hb3.releases_until))
     }
 
     /// We are shutting down, so the peer is about to take over everything.
@@ -338,10 +338,9 @@ impl Groups {
 
     /// If only the peer's packets were lost, it has not noticed a partition, and keeps its groups.
     pub(super) fn no_longer_wait_for_hb3_nodes(&mut self) {
-        let now = self.scripts.now.mono;
         for peer in self.peers.values_mut().filter(|p| p.stable) {
             let Some(hb3) = peer.hb3_mut() else { continue };
-            if hb3.gives_up.is_some_and(|at| now >= at) {
+            if hb3.gives_up.is_some_and(|at| self.clock.has_passed(at)) {
                 hb3.gives_up = None;
                 log::warn!(
                     "node {} kept receiving this node's heartbeats during a one-way outage, so it keeps its resources",
@@ -449,7 +448,6 @@ impl Groups {
     /// With `auto_failback on`, 3.0.6 fails back to a starting node automatically, unless that node starts during the
     /// takeover. In that case, request the groups once.
     pub(super) fn request_failback(&mut self) {
-        let now = self.scripts.now.mono;
         if self.failback.over || self.mode != AutoFailback::On {
             return;
         }
@@ -464,34 +462,14 @@ impl Groups {
                 // All groups are here, so nothing more will arrive.
                 self.failback.over = self.groups.iter().filter(mine).all(Group::is_running);
             }
-            Some((name, calm_since)) if now - calm_since >= GIVES_WITHIN && !self.moves.is_under_way() => {
+            Some((name, calm_since))
+                if self.clock.has_passed(calm_since + GIVES_WITHIN) && !self.moves.is_under_way() =>
+            {
                 log::info!("node {name} has not returned the groups that prefer this node; requesting them");
                 self.failback.over = true;
                 self.takeover_command(Set::LOCAL, None, None);
             }
             Some(_) => {}
         }
-    }
-
-    /// When the next of the timers above expires.
-    pub(super) fn hb3_nodes_deadline(&self) -> Instant {
-        let now = self.scripts.now.mono;
-        let mut at = Instant::NEVER;
-        for peer in self.peers.values() {
-            let Some(hb3) = peer.hb3() else { continue };
-            if peer.alive && peer.told {
-                at = at.min(later(hb3.calm_since + TAKES_WITHIN, now));
-                at = at.min(later(hb3.calm_since + GIVES_WITHIN, now));
-            }
-            if peer.alive && peer.active && !peer.told {
-                at = at.min(later(hb3.asked_at + self.patience(), now));
-            }
-            at = at.min(later(hb3.releases_until, now));
-            at = at.min(later(hb3.acquires_until, now));
-            if let Some(gives_up) = hb3.gives_up {
-                at = at.min(later(gives_up, now));
-            }
-        }
-        at
     }
 }

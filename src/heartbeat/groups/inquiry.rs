@@ -10,9 +10,10 @@
 //! A node whose addresses have leases answers only while its daemon heartbeats. All its groups are left to it, including
 //! those without an address.
 
+use super::clock::Clock;
 use super::group::Group;
 use super::lookout::{AddressRequest, addresses};
-use super::manager::{GroupOrder, Groups, later};
+use super::manager::{GroupOrder, Groups};
 use super::peer::Peer;
 use super::place;
 use super::task::Task;
@@ -81,10 +82,10 @@ impl Inquiries {
         }
     }
 
-    fn verdict(&mut self, now: Instant, key: &ResourceName) -> Verdict {
+    fn verdict(&mut self, clock: &Clock, key: &ResourceName) -> Verdict {
         match self.groups.get(key) {
             None => Verdict::Ask,
-            Some(State::Asked { until, .. }) if now < *until => Verdict::Wait,
+            Some(State::Asked { until, .. }) if !clock.has_passed(*until) => Verdict::Wait,
             Some(State::Asked { .. }) => {
                 log::warn!(
                     target: IN_STATE, "group {key}: the probe for its addresses did not finish within {} ms",
@@ -92,20 +93,12 @@ impl Inquiries {
                 );
                 Verdict::Take
             }
-            Some(State::Known { at, answers }) if answers.is_empty() && now - *at < FRESH => Verdict::Take,
-            Some(State::Known { at, answers }) if now - *at < self.pause() => Verdict::Answered(answers.clone()),
+            Some(State::Known { at, answers }) if answers.is_empty() && clock.now() - *at < FRESH => Verdict::Take,
+            Some(State::Known { at, answers }) if !clock.has_passed(*at + self.pause()) => {
+                Verdict::Answered(answers.clone())
+            }
             Some(State::Known { .. }) => Verdict::Ask,
         }
-    }
-
-    pub fn deadline(&self, now: Instant) -> Instant {
-        let due = self.groups.values().map(|state| match state {
-            State::Asked { until, .. } => *until,
-            State::Known { at, answers } if !answers.is_empty() => *at + self.pause(),
-            State::Known { at, .. } if !self.live.is_empty() => *at + self.pause(),
-            State::Known { .. } => Instant::NEVER,
-        });
-        due.map(|at| later(at, now)).min().unwrap_or(Instant::NEVER)
     }
 }
 
@@ -118,7 +111,6 @@ impl Groups {
 
     /// Starts the unowned group `i`, unless something prevents it.
     pub(super) fn take_orphan(&mut self, i: usize, why: &str) {
-        let now = self.scripts.now.mono;
         let key = self.groups[i].key().clone();
         if let Some(why) = self.isolation_reason() {
             self.lookout.inquiries.forget();
@@ -126,7 +118,7 @@ impl Groups {
             return;
         }
         let verdict = match self.must_ask(i) {
-            true => self.lookout.inquiries.verdict(now, &key),
+            true => self.lookout.inquiries.verdict(&self.clock, &key),
             false => Verdict::Take,
         };
         // One answer counts for all groups of a node, because many of a thousand simultaneous answers are lost.
@@ -191,7 +183,7 @@ impl Groups {
     fn add_to_question(&mut self, i: usize) {
         let addresses = self.addresses_to_ask(&self.groups[i]);
         let (group, inquiries) = (&self.groups[i], &mut self.lookout.inquiries);
-        let (number, until) = (inquiries.number + 1, self.scripts.now.mono + ANSWER_WITHIN);
+        let (number, until) = (inquiries.number + 1, self.clock.now() + ANSWER_WITHIN);
         inquiries
             .groups
             .insert(group.key().clone(), State::Asked { number, until });
@@ -216,7 +208,7 @@ impl Groups {
         if number == self.lookout.inquiries.number {
             self.hurry();
         }
-        let (at, inquiries) = (self.scripts.now.mono, &mut self.lookout.inquiries);
+        let (at, inquiries) = (self.clock.now(), &mut self.lookout.inquiries);
         let all: Map<String, Mac> = answers.into_iter().collect();
         let mut asked = Set::new();
         for group in &self.groups {
@@ -251,7 +243,7 @@ impl Groups {
             "its node is silent, but still serves its addresses; check what is blocking the heartbeats",
         );
         let inquiries = &self.lookout.inquiries;
-        let is_fresh = |at: &Instant| self.scripts.now.mono - *at < inquiries.pause();
+        let is_fresh = |at: &Instant| !self.clock.has_passed(*at + inquiries.pause());
         match inquiries.groups.get(self.groups[i].key()) {
             Some(State::Known { at, .. }) if is_fresh(at) => return,
             // The lookout process has not replied.
@@ -323,7 +315,7 @@ impl Groups {
 
     /// Logs why a group is not being taken over, at most once a minute. Returns true if it logged.
     fn not_taken(&mut self, i: usize, why: &'static str) -> bool {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let key = self.groups[i].key().clone();
         let said = &mut self.lookout.inquiries.said;
         if said.get(&key).is_some_and(|(at, w)| *w == why && now - *at < REMIND) {

@@ -80,7 +80,7 @@ impl Groups {
 
     /// A peer that could have taken over has died.
     pub(super) fn note_lost_peer(&mut self) {
-        self.isolation.release_until = self.scripts.now.mono + self.deadtime.min(SAME_EVENT);
+        self.isolation.release_until = self.clock.now() + self.deadtime.min(SAME_EVENT);
         self.isolation.listened = Duration::ZERO;
         let held = self.groups.iter().filter(|g| g.is_wanted_here());
         self.isolation.held = held.map(|g| g.key().clone()).collect();
@@ -89,7 +89,7 @@ impl Groups {
     pub(super) fn release_if_isolated(&mut self) {
         let is_alone = !self.peers.values().any(|p| p.alive);
         // With fencing, the other side resets this node before it starts anything.
-        if self.scripts.now.mono >= self.isolation.release_until
+        if self.clock.now() >= self.isolation.release_until
             || self.phase != Phase::Serving
             || !is_alone
             || self.unheard().is_some()

@@ -173,7 +173,7 @@ impl Groups {
 
     /// Handles the master's reply to a renewal.
     pub fn renewed(&mut self, now: Now, number: u64, found: Vec<(Leased, Found)>) {
-        self.scripts.now = now;
+        self.set_time(now);
         if found
             .iter()
             .any(|(address, found)| *found == Found::Gone || self.leases.found.get(address) != Some(found))
@@ -212,7 +212,7 @@ impl Groups {
     }
 
     /// The time at which the master will have been silent for half a lease.
-    fn answer_due(&self) -> Instant {
+    pub(super) fn answer_due(&self) -> Instant {
         match (self.leases.length, self.leases.unanswered.front()) {
             (Some(length), Some((_, asked))) => *asked + length.lifetime / 2,
             (Some(_) | None, _) => Instant::NEVER,
@@ -221,7 +221,7 @@ impl Groups {
 
     /// Abandons the groups if the master's reply is overdue. Call this after reading the master's messages.
     pub fn check_leases(&mut self, now: Now) {
-        self.scripts.now = now;
+        self.set_time(now);
         let Some(length) = self.leases.length.map(|l| l.lifetime) else {
             return;
         };
@@ -247,10 +247,6 @@ impl Groups {
                 group.lose(&mut self.scripts, until);
             }
         }
-    }
-
-    pub(super) fn leases_deadline(&self) -> Instant {
-        self.answer_due()
     }
 
     /// Ignores the replies to renewals from before this process stalled, because those leases have expired.

@@ -189,7 +189,7 @@ pub(super) fn addresses(group: &Group) -> impl Iterator<Item = &str> {
 impl Groups {
     /// Handles an event from the lookout process.
     pub fn sighted(&mut self, now: Now, seen: AddressEvent) {
-        self.scripts.now = now;
+        self.set_time(now);
         self.touch();
         match seen {
             AddressEvent::Began => {
@@ -291,7 +291,7 @@ impl Groups {
     /// Schedules probes for an address that was taken over although another host answered. That host may never send an
     /// announcement.
     pub(super) fn doubt(&mut self, answers: &[(String, Mac)]) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         for (address, mac) in answers {
             self.lookout
                 .claimed
@@ -303,7 +303,7 @@ impl Groups {
     }
 
     fn ask_about_doubted(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let claimed = &self.lookout.claimed;
         let is_ours = |address: &String| {
             self.groups
@@ -322,7 +322,11 @@ impl Groups {
             .cloned()
             .collect();
         self.lookout.doubted.retain(|address, _| kept.contains(address));
-        let due = self.lookout.doubted.iter_mut().filter(|(_, at)| **at <= now);
+        let due = self
+            .lookout
+            .doubted
+            .iter_mut()
+            .filter(|(_, at)| self.clock.has_passed(**at));
         let addresses: Vec<String> = due
             .map(|(address, at)| {
                 *at = now + DOUBT_EVERY;
@@ -370,7 +374,7 @@ impl Groups {
         let Some(i) = self.groups.iter().position(|g| g.addresses_set().any(|a| a == address)) else {
             return;
         };
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         // The lookout process repeats a loss when it gets a new list. After a stall, we removed the address ourselves.
         if self.lookout.lost.contains(&address) || self.waking.is_some() {
             return;
@@ -392,7 +396,7 @@ impl Groups {
     }
 
     fn set_lost_again(&mut self, address: String) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let Some(i) = self.owner_of(&address) else { return };
         let key = self.groups[i].key().to_string();
         let losses = self.lookout.losses.entry(key.clone()).or_default();
@@ -401,7 +405,7 @@ impl Groups {
             if self.other_node_for(self.groups[i].key()).is_some() {
                 self.lookout.losses.remove(&key);
                 self.hand_over_lost(i, &address);
-            } else if set_at.is_some_and(|at| now - at < AGAIN_EVERY) {
+            } else if set_at.is_some_and(|at| !self.clock.has_passed(at + AGAIN_EVERY)) {
                 self.lookout.lost.insert(address);
                 return;
             }
@@ -431,7 +435,7 @@ impl Groups {
     }
 
     fn address_claimed(&mut self, address: &str, mac: Mac, interface: &str, times: u64) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         // The lookout process may not know yet that we have handed the address over.
         let of_client = self.lookout.of_clients.iter().any(|a| a == address);
         if !of_client && !self.groups.iter().flat_map(Group::addresses_set).any(|a| a == address) {
@@ -497,24 +501,6 @@ impl Groups {
 
     pub(super) fn address_restored(&mut self) {
         self.lookout.counts.restored += 1;
-    }
-
-    pub(super) fn lookout_deadline(&self) -> Instant {
-        let waiting = |address: &String| {
-            let group = self
-                .owner_of(address)
-                .map(|i| &self.groups[i])
-                .filter(|g| g.is_idle())?;
-            let set_at = self.lookout.set_at.get(group.key().as_str())?;
-            Some(*set_at + AGAIN_EVERY)
-        };
-        let again = self.lookout.lost.iter().filter_map(waiting).min();
-        let again = again.map_or(Instant::NEVER, |at| super::manager::later(at, self.scripts.now.mono));
-        let doubted = self.lookout.doubted.values().copied().min().unwrap_or(Instant::NEVER);
-        again
-            .min(super::manager::later(doubted, self.scripts.now.mono))
-            .min(self.lookout.inquiries.deadline(self.scripts.now.mono))
-            .min(self.lookout.connections.deadline(self.scripts.now.mono))
     }
 
     pub fn lookout_counts(&self) -> impl Iterator<Item = (&'static str, u64)> {

@@ -1,6 +1,7 @@
 //! The state machine: its state, its events, and the evaluation of all groups after each event.
 
 use super::batched_release::BatchedRelease;
+use super::clock::Clock;
 use super::fencing::Fencing;
 use super::files::Files;
 use super::group::{Group, ScriptQueue};
@@ -73,6 +74,7 @@ pub(super) enum Phase {
 #[derive(Debug)]
 pub struct Groups {
     pub(super) me: NodeName,
+    pub(super) clock: Clock,
     pub(super) mode: AutoFailback,
     pub(super) has_crm: bool,
     /// All normal nodes in the order of ha.cf.
@@ -143,6 +145,7 @@ impl Groups {
     ) -> Self {
         let mut groups = Self {
             me,
+            clock: Clock::new(now),
             mode: cf.auto_failback,
             has_crm: cf.crm,
             order: cf.normal_nodes().cloned().collect(),
@@ -205,6 +208,10 @@ impl Groups {
         self.index = places.map(|(i, g)| (g.key().to_string(), i)).collect();
     }
 
+    pub(super) fn set_time(&mut self, now: Now) {
+        (self.clock, self.scripts.now) = (Clock::new(now), now);
+    }
+
     /// Records an event that may affect the placement of groups.
     pub(super) fn touch(&mut self) {
         self.pace.touch();
@@ -243,7 +250,7 @@ impl Groups {
 
     /// Handles SIGTERM by releasing everything. `GroupOrder::Stopped` follows.
     pub fn stop(&mut self, now: Now) {
-        self.scripts.now = now;
+        self.set_time(now);
         self.touch();
         match self.phase {
             Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped => return,
@@ -277,7 +284,7 @@ impl Groups {
     /// Moves every group towards its proper state. Call this after every event. `caught_up` reports whether no message
     /// from a node is known to be missing.
     pub fn settle(&mut self, now: Now, caught_up: &dyn Fn(&NodeName) -> bool) {
-        self.scripts.now = now;
+        self.set_time(now);
         while self.order_shared_scripts() {}
         let gaps = self.peers.keys().map(|name| !caught_up(name));
         if !gaps.clone().eq(self.gaps.iter().copied()) {
@@ -293,7 +300,7 @@ impl Groups {
             while self.order_shared_scripts() {
                 self.evaluate(now, caught_up);
             }
-            self.pace.end(self.next_due());
+            self.pace.end(self.clock.next_deadline());
             if !self.orders.is_empty() || !self.scripts.orders.is_empty() {
                 return self.touch();
             }
@@ -316,8 +323,9 @@ impl Groups {
     }
 
     fn evaluate(&mut self, now: Now, caught_up: &dyn Fn(&NodeName) -> bool) {
+        self.set_time(now);
         for group in &mut self.groups {
-            group.timer(&mut self.scripts);
+            group.timer(&mut self.scripts, &self.clock);
         }
         self.forget_in_time();
         self.forget_after_cut();
@@ -374,7 +382,7 @@ impl Groups {
                 if alone || (all_found && !self.has_hb3_peer()) {
                     self.phase = Phase::Stopped;
                     self.orders.push(GroupOrder::Stopped);
-                } else if now.mono >= until {
+                } else if self.clock.has_passed(until) {
                     if self.hb3_still_takes(since, until) {
                         self.phase = Phase::Leaving {
                             since,
@@ -396,69 +404,7 @@ impl Groups {
 
     /// When `Timer` is next due.
     pub fn deadline(&self) -> Instant {
-        self.pace.due().min(self.leases_deadline())
-    }
-
-    fn next_due(&self) -> Instant {
-        let mut at = match self.phase == Phase::Stopped || self.must_catch_up() {
-            true => Instant::NEVER,
-            false => self.tell_due(),
-        };
-        at = at.min(self.grants_deadline());
-        if self.phase == Phase::Waiting
-            && let Some(waking) = &self.waking
-        {
-            at = at.min(later(waking.until, self.scripts.now.mono));
-        }
-        if self.phase == Phase::Serving
-            && let Some(waking) = &self.waking
-        {
-            // Nothing else is evaluated before then.
-            at = at.min(self.readiness_deadline()).min(self.carrier_deadline());
-            let groups = self.groups.iter().map(Group::deadline).min();
-            return at.min(waking.until).min(groups.unwrap_or(Instant::NEVER));
-        }
-        for group in &self.groups {
-            at = at.min(group.deadline());
-            if group.is_stopped() {
-                at = at.min(group.forgotten_at());
-            }
-            if let Some((_, until)) = &group.moving {
-                at = at.min(*until);
-            }
-            if let Some(until) = group.asking {
-                // The wait ends without a start if another node has the group.
-                at = at.min(later(until, self.scripts.now.mono));
-            }
-            if let Some(dropped) = group.passed_on {
-                at = at.min(later(dropped + PASSED_ON, self.scripts.now.mono));
-            }
-            if let Some(failed) = group.failed_at
-                && group.failures < MAX_FAILURES
-                && group.is_stopped()
-            {
-                at = at.min(later(failed + RETRY_AFTER, self.scripts.now.mono));
-            }
-        }
-        for peer in self.peers.values().filter(|p| p.alive && !p.told) {
-            at = at.min(later(peer.silent_since + self.patience(), self.scripts.now.mono));
-            at = at.min(later(peer.silent_since + self.tells_within(), self.scripts.now.mono));
-            at = at.min(later(peer.silent_since + self.joins_within(), self.scripts.now.mono));
-        }
-        at = at.min(later(self.hold_off, self.scripts.now.mono));
-        if let Phase::Leaving { until, .. } = self.phase {
-            at = at.min(until);
-        }
-        at.min(self.moves.deadline(self.scripts.now.mono))
-            .min(later(self.last_batched_release.overdue_at(), self.scripts.now.mono))
-            .min(self.hb3_nodes_deadline())
-            .min(self.fencing_deadline())
-            .min(self.lookout_deadline())
-            .min(self.strays_deadline())
-            .min(self.readiness_deadline())
-            .min(self.carrier_deadline())
-            .min(later(self.serve_by.unwrap_or(Instant::NEVER), self.scripts.now.mono))
-            .min(self.files_deadline())
+        self.pace.due().min(self.answer_due())
     }
 
     pub fn take_orders(&mut self) -> Vec<GroupOrder> {
@@ -472,11 +418,6 @@ impl Groups {
     }
 
     pub(super) fn next_tell(&self) -> Instant {
-        self.scripts.now.mono + TELL_EVERY
+        self.clock.now() + TELL_EVERY
     }
-}
-
-/// Returns `at` if it is in the future. An expired deadline must not keep the timer spinning.
-pub(super) fn later(at: Instant, now: Instant) -> Instant {
-    if at > now { at } else { Instant::NEVER }
 }

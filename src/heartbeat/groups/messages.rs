@@ -165,7 +165,7 @@ impl Groups {
     /// Sends our claims when they have changed, and every `TELL_EVERY`.
     pub(super) fn tell_if_due(&mut self) {
         // A node that is not active yet reports only periodically, and to each peer that appears.
-        let is_early = self.phase == Phase::Waiting && self.scripts.now.mono < self.tell_due();
+        let is_early = self.phase == Phase::Waiting && !self.clock.has_passed(self.tell_due());
         if is_early || self.phase == Phase::Stopped || self.must_catch_up() {
             return;
         }
@@ -176,7 +176,7 @@ impl Groups {
             && self.told.stable == self.is_stable()
             && self.told.leased == self.leased_at()
             && self.told.files_revision == self.files.revision
-            && self.scripts.now.mono < self.tell_due()
+            && !self.clock.has_passed(self.tell_due())
             && self.told.reasons == self.reasons();
         if !(told && (self.claims().eq(self.told.claims()) || self.tell_changes())) {
             let info = match self.phase {
@@ -199,11 +199,11 @@ impl Groups {
         if let Some(peer) = self.peers.get_mut(node).filter(|p| !p.is_probed) {
             peer.is_probed = true;
             self.told.asks = true;
-            self.tell_at = self.scripts.now.mono;
+            self.tell_at = self.clock.now();
         }
     }
 
-    pub(super) fn tell_due(&self) -> Instant {
+    fn tell_due(&self) -> Instant {
         self.tell_at.min(self.told.overdue_at.unwrap_or(Instant::NEVER))
     }
 
@@ -305,7 +305,7 @@ impl Groups {
         peer.unready = unready.filter_map(|key| key.parse().ok()).collect();
         peer.take_reasons(message);
         peer.newest = number;
-        peer.said_at = self.scripts.now.mono;
+        peer.said_at = self.clock.now();
         peer.is_probed = false;
         let me = self.me.as_str();
         let names_us = |field| {
@@ -315,7 +315,7 @@ impl Groups {
         };
         peer.deaf = names_us(UNHEARD);
         if names_us(AWAITS) {
-            self.tell_at = self.scripts.now.mono;
+            self.tell_at = self.clock.now();
         }
         // Right after a partition or a stall, both nodes still report each other as silent.
         let had_time = peer.said_at - peer.silent_since >= self.deadtime / 2;
@@ -416,7 +416,7 @@ impl Groups {
         let Some(peer) = self.peers.get_mut(from) else { return };
         peer.leaving = false;
         peer.stable = false;
-        peer.hb3_starts(self.scripts.now.mono);
+        peer.hb3_starts(self.clock.now());
         peer.failback_due = self.mode == AutoFailback::On;
         for group in &mut self.groups {
             // A node that joins is a new chance for a group that no node could start.
@@ -506,7 +506,7 @@ impl Groups {
     /// Requests each of our groups, in legacy mode. The node that has a group releases it and replies.
     pub(super) fn ask_for_local_groups(&mut self) {
         let any_peer_alive = self.peers.values().any(|p| p.alive);
-        let until = self.scripts.now.mono + ASK_FOR;
+        let until = self.clock.now() + ASK_FOR;
         for group in self.groups.iter_mut().filter(|g| g.spec.node == self.me) {
             if any_peer_alive {
                 // A group that was resumed here may have been taken over meanwhile, so it is asked for as well.

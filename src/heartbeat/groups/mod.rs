@@ -13,7 +13,7 @@
 //! A 3.0.6 peer knows only the sets `local` and `foreign`, so the same decisions are expressed in heartbeat 3.0.6's
 //! messages (`starting`, `resource`, `ask_resources`, `shutdone`, `hb_takeover`, `ip-request`).
 //!
-//! * `manager`: the state machine; `pace`: when it runs; `task`: the orders that the master carries out
+//! * `manager`: the state machine; `pace`, `clock`: when it runs; `task`: the orders that the master carries out
 //! * `events`, `ended`: node events and script results; `orphans`, `conflicts`: groups with no owner or with two
 //! * `report`: external views of the groups
 //! * `messages`: sending and receiving messages; `changes`: incremental updates for many groups
@@ -43,6 +43,7 @@ pub mod by_name;
 mod cables;
 mod carrier;
 mod changes;
+mod clock;
 mod commands;
 mod conflicts;
 mod ended;

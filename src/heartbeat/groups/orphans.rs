@@ -11,7 +11,7 @@ use ha_conf::AutoFailback;
 impl Groups {
     /// Ends a released group's reservation when its taker has it or cannot take it, or on timeout.
     pub(super) fn end_moves(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         for group in &mut self.groups {
             let Some((to, until)) = &group.moving else { continue };
             let over = match self.peers.get(to) {
@@ -25,7 +25,7 @@ impl Groups {
             };
             if over {
                 group.moving = None;
-            } else if now >= *until {
+            } else if self.clock.has_passed(*until) {
                 log::warn!(
                     "group {}: node {to} did not take it within {} s",
                     group.key(),
@@ -43,7 +43,7 @@ impl Groups {
         if self.order.len() < 3 {
             return;
         }
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         for group in &mut self.groups {
             let claimed = self
                 .peers
@@ -61,7 +61,6 @@ impl Groups {
         if !self.may_start(caught_up) {
             return;
         }
-        let now = self.scripts.now.mono;
         let blocked = self.fencing_blocks();
         if blocked {
             self.lookout.inquiries.forget();
@@ -94,7 +93,8 @@ impl Groups {
                 }
                 continue;
             }
-            if blocked || now < self.hold_off || self.groups[i].asking.is_some_and(|until| now < until) {
+            let is_asking = self.groups[i].asking.is_some_and(|until| !self.clock.has_passed(until));
+            if blocked || !self.clock.has_passed(self.hold_off) || is_asking {
                 continue;
             }
             if self.groups[i].passed_on.is_some_and(|at| self.may_have_gone_on(at)) {
@@ -116,7 +116,7 @@ impl Groups {
     /// since or its message is in transit.
     fn may_have_gone_on(&self, dropped: Instant) -> bool {
         let silent = |p: &Peer| p.alive && p.active && !p.is_hb3() && p.said_at <= dropped;
-        self.scripts.now.mono < dropped + PASSED_ON || self.peers.values().any(silent)
+        !self.clock.has_passed(dropped + PASSED_ON) || self.peers.values().any(silent)
     }
 
     /// Whether all the information needed to place an unowned group is available.
@@ -132,7 +132,7 @@ impl Groups {
     /// Whether the node has reported its groups, or has had time to. Even a node that is not active yet may hold groups,
     /// because it can have inherited them.
     pub(super) fn is_known(&self, peer: &Peer) -> bool {
-        peer.told || self.scripts.now.mono - peer.silent_since >= self.tells_within()
+        peer.told || self.clock.has_passed(peer.silent_since + self.tells_within())
     }
 
     /// The time within which a node has either reported its groups or been declared dead. It may have been cut
@@ -153,10 +153,11 @@ impl Groups {
     }
 
     fn start_orphan(&mut self, i: usize) {
-        let now = self.scripts.now.mono;
         let group = &self.groups[i];
         let key = group.key();
-        let joining = |p: &Peer| p.alive && !p.active && !p.leaving && now - p.silent_since < self.joins_within();
+        let joining = |p: &Peer| {
+            p.alive && !p.active && !p.leaving && !self.clock.has_passed(p.silent_since + self.joins_within())
+        };
         // Whether the group failed there, or that node is merely not ready for it.
         let state = |n: &NodeName| match self.peers.get(n) {
             None => (group.failed_at.is_some(), group.unready.is_some()),
@@ -191,7 +192,9 @@ impl Groups {
         } else if chosen.is_none()
             && group.failures < MAX_FAILURES
             && !self.moves.is_queued(key)
-            && group.failed_at.is_some_and(|at| now - at >= RETRY_AFTER)
+            && group
+                .failed_at
+                .is_some_and(|at| self.clock.has_passed(at + RETRY_AFTER))
             && place::choose(&group.spec.node, &candidates(true, true)) == Some(&self.me)
         {
             self.take_orphan(i, "no node could start it; trying again");

@@ -2,11 +2,11 @@
 //! claim. A node that is self-fencing releases everything.
 
 use super::group::Group;
-use super::manager::{Groups, MAX_FAILURES, Phase, RETRY_AFTER, later};
+use super::manager::{Groups, MAX_FAILURES, Phase, RETRY_AFTER};
 use super::peer::Peer;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::quorum::{Holdings, Report, Standing};
-use ha_base::time::{Instant, Now};
+use ha_base::time::Now;
 
 #[derive(Debug, Default)]
 pub(super) struct QuorumState {
@@ -43,7 +43,7 @@ impl Groups {
         if standing == self.quorum.standing {
             return;
         }
-        self.scripts.now = now;
+        self.set_time(now);
         self.quorum.standing = standing;
         self.touch();
         self.hurry();
@@ -100,7 +100,7 @@ impl Groups {
             };
             if enforced.is_none_or(|s| s.grants(round, agrees)) {
                 group.grant(&mut self.scripts);
-            } else if self.scripts.now.mono >= since + self.deadtime {
+            } else if self.clock.has_passed(since + self.deadtime) {
                 // Two nodes that cannot reach each other would otherwise block each other with their claims.
                 group.release(&mut self.scripts, "the other nodes have not confirmed the claim");
             }
@@ -123,12 +123,11 @@ impl Groups {
         if self.quorum.standing.is_none() {
             return;
         }
-        let now = self.scripts.now.mono;
         let held = || self.groups.iter().filter(|g| g.claim().is_some_and(|c| c.holds()));
         let runs = held().any(Group::may_be_running);
         self.quorum.has_hung_master &= runs;
         let would_start = |g: &Group| {
-            let may_retry = |at| g.failures < MAX_FAILURES && now - at >= RETRY_AFTER;
+            let may_retry = |at| g.failures < MAX_FAILURES && self.clock.has_passed(at + RETRY_AFTER);
             !g.held_back && g.failed_at.is_none_or(may_retry)
         };
         let stuck = held()
@@ -149,11 +148,5 @@ impl Groups {
             is_unreachable: self.has_no_service_link(),
             fault: stuck.or(hung),
         });
-    }
-
-    pub(super) fn grants_deadline(&self) -> Instant {
-        let ends = self.groups.iter().filter_map(Group::awaited_grant);
-        let ends = ends.map(|(_, since)| later(since + self.deadtime, self.scripts.now.mono));
-        ends.min().unwrap_or(Instant::NEVER)
     }
 }

@@ -7,7 +7,7 @@
 //! fails back according to `auto_failback`, unless a command has moved it away.
 
 use super::group::Group;
-use super::manager::{Groups, later};
+use super::manager::Groups;
 use super::peer::Hears;
 use super::set::Set;
 use super::takeover::HEARD_WITHIN;
@@ -73,7 +73,7 @@ impl Groups {
         };
         self.set_unready(i, Cause::Check, why);
         if let Some(unready) = &mut self.groups[i].unready {
-            unready.until = self.scripts.now.mono + Duration::from_millis(message.dec(FOR).unwrap_or(0));
+            unready.until = self.clock.now() + Duration::from_millis(message.dec(FOR).unwrap_or(0));
         }
     }
 
@@ -98,7 +98,7 @@ impl Groups {
         let why = format!("not ready: {why}");
         let unready = group.unready.get_or_insert_with(|| Unready {
             causes: Map::new(),
-            since: self.scripts.now.wall,
+            since: self.clock.wall(),
             until: Instant::NEVER,
         });
         if unready.causes.insert(cause, why.clone()).as_ref() == Some(&why) {
@@ -129,16 +129,19 @@ impl Groups {
         group.wants_failback = group.spec.node == self.me && !group.sent_away && group.failed_at.is_none();
         self.note(false, Kind::Group, &key, "this node is ready for it again".to_owned());
         // Another node may be starting it at this moment, since this one was not ready.
-        self.hold_off = self.hold_off.max(self.scripts.now.mono + pause);
+        self.hold_off = self.hold_off.max(self.clock.now() + pause);
         self.ask_again(|p| !p.is_hb3());
     }
 
     /// Expires the reports that hb_monitor has not repeated in time, because it may have exited or its file may have
     /// changed. Also fails back the groups that this node has become ready for.
     pub(super) fn check_readiness(&mut self) {
-        let now = self.scripts.now.mono;
         for i in 0..self.groups.len() {
-            if self.groups[i].unready.as_ref().is_some_and(|u| u.until <= now) {
+            if self.groups[i]
+                .unready
+                .as_ref()
+                .is_some_and(|u| self.clock.has_passed(u.until))
+            {
                 self.clear_unready(i, Cause::Check, HEARD_WITHIN);
             }
         }
@@ -154,7 +157,7 @@ impl Groups {
                 && g.is_stopped()
                 && g.unserved.is_none()
                 && g.unready.is_none()
-                && now >= g.carrier.stable_from()
+                && self.clock.has_passed(g.carrier.stable_from())
         };
         let keys: Vec<ResourceName> = self
             .groups
@@ -172,7 +175,7 @@ impl Groups {
 
     /// A group that no ready node can take goes to an unready node, once the first checks have had time to run.
     pub(super) fn takes_unready(&self, group: &Group) -> bool {
-        self.scripts.now.mono >= self.unready_from(group)
+        self.clock.has_passed(self.unready_from(group))
     }
 
     fn unready_from(&self, group: &Group) -> Instant {
@@ -183,17 +186,5 @@ impl Groups {
             Some(_) if group.unready.as_ref().is_some_and(lacks_only_a_link) => self.serving_since + FIRST_CHECK,
             Some(since) => since.max(self.serving_since) + FIRST_CHECK,
         }
-    }
-
-    pub(super) fn readiness_deadline(&self) -> Instant {
-        let now = self.scripts.now.mono;
-        let over = self
-            .groups
-            .iter()
-            .filter_map(|g| g.unready.as_ref())
-            .map(|u| later(u.until, now));
-        let unserved = self.groups.iter().filter(|g| g.is_stopped());
-        let taken = unserved.map(|g| later(self.unready_from(g), now));
-        over.chain(taken).min().unwrap_or(Instant::NEVER)
     }
 }

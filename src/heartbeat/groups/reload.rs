@@ -18,7 +18,7 @@ const REMOVED: &str = "it is no longer in haresources";
 impl Groups {
     /// Applies changed configuration files. Groups whose lines are unchanged are not touched.
     pub fn reload(&mut self, now: Now, cf: &HaCf, haresources: Haresources) {
-        self.scripts.now = now;
+        self.set_time(now);
         self.touch();
         self.mode = cf.auto_failback;
         // Only the message layer removes a node.
@@ -79,7 +79,7 @@ impl Groups {
                     group.redefine(spec);
                     group
                 }
-                None => new_group(spec, self.scripts.now.mono),
+                None => new_group(spec, self.clock.now()),
             });
         }
         for mut gone in old.into_iter().filter(|g| !g.is_stopped()) {

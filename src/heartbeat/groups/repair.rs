@@ -62,7 +62,7 @@ fn rule(message: &Message) -> Repair {
 impl Groups {
     /// Handles `hb_repair` from a local client.
     pub(super) fn repair(&mut self, message: &Message) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let why = message.get(fields::INFO).unwrap_or("a check failed").to_owned();
         let Some(i) = self.group_index(message.get(GROUP)) else {
             let name = message.get(GROUP).unwrap_or("").escape_debug();
@@ -83,7 +83,7 @@ impl Groups {
             log::debug!("repair of {key}: the group is already being moved or started");
             return;
         }
-        let (wall, confirms) = (self.scripts.now.wall, message.get(CONFIRMS).is_some());
+        let (wall, confirms) = (self.clock.wall(), message.get(CONFIRMS).is_some());
         self.groups[i].set_trouble(wall, &why, confirms);
         let group = &self.groups[i];
         let lasting = |at: &Instant| now - *at < rule.within;
@@ -168,10 +168,9 @@ impl Groups {
 
     /// Clears expired failures.
     pub(super) fn forget_in_time(&mut self) {
-        let now = self.scripts.now.mono;
         for i in 0..self.groups.len() {
             let group = &mut self.groups[i];
-            if group.is_stopped() && group.forgotten_at() <= now {
+            if group.is_stopped() && self.clock.has_passed(group.forgotten_at()) {
                 let key = group.key().clone();
                 group.forget_failures();
                 log::info!("group {key}: the failure recorded on this node has expired");

@@ -16,7 +16,7 @@ pub(super) struct Notes(Vec<Transition>);
 
 impl Groups {
     pub(super) fn note(&mut self, bad: bool, kind: Kind, subject: &impl ToString, text: String) {
-        let transition = Transition::good(self.scripts.now.wall, kind, subject.to_string(), text);
+        let transition = Transition::good(self.clock.wall(), kind, subject.to_string(), text);
         let here = kind == Kind::Group && !bad;
         let runs = self
             .group_index(Some(&transition.subject))
@@ -30,7 +30,7 @@ impl Groups {
     }
 
     pub(super) fn note_owner(&mut self, key: &ResourceName, node: &NodeName) {
-        let transition = Transition::good(self.scripts.now.wall, Kind::Group, key, format!("is running on {node}"));
+        let transition = Transition::good(self.clock.wall(), Kind::Group, key, format!("is running on {node}"));
         let owner = Some(node.clone());
         self.notes.0.push(Transition { owner, ..transition });
     }
@@ -144,7 +144,7 @@ impl Groups {
 
     /// An attempt to start an unserved group does not count as serving it.
     pub(super) fn note_unserved(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let mut elsewhere = Vec::new();
         for group in &mut self.groups {
             let runs_there = |p: &Peer| {
@@ -168,7 +168,7 @@ impl Groups {
                 // A peer running this implementation has already reported it.
                 if self.peers.get(other).is_some_and(Peer::is_hb3) {
                     let text = format!("is running on {other}");
-                    let transition = Transition::good(self.scripts.now.wall, Kind::Group, group.key(), text);
+                    let transition = Transition::good(self.clock.wall(), Kind::Group, group.key(), text);
                     let owner = Some(other.clone());
                     self.notes.0.push(Transition { owner, ..transition });
                 }

@@ -6,7 +6,7 @@
 //! node cancels it.
 
 use super::group::{ADDRESS_SCRIPTS, Group};
-use super::manager::{Groups, later};
+use super::manager::Groups;
 use crate::view::Notice;
 use ha_base::ids::{JobId, ResourceName};
 use ha_base::sorted::{Map, Set};
@@ -43,17 +43,17 @@ pub(super) struct Strays {
 impl Groups {
     /// Schedules a check, because a peer has taken the group or this node has just started.
     pub(super) fn find_strays_of(&mut self, key: ResourceName) {
-        let at = self.scripts.now.mono + CHECK_AFTER;
+        let at = self.clock.now() + CHECK_AFTER;
         self.strays.due.insert(key, at);
     }
 
     pub(super) fn find_strays(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let due: Set<ResourceName> = self
             .strays
             .due
             .iter()
-            .filter(|(_, at)| **at <= now)
+            .filter(|(_, at)| self.clock.has_passed(**at))
             .map(|(key, _)| key.clone())
             .collect();
         for key in due {
@@ -128,7 +128,7 @@ impl Groups {
             group.stray_check_ended(&mut self.scripts, job);
         }
         let asked = (check.group, check.resource);
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let elsewhere = self.groups.iter().any(|g| *g.key() == asked.0 && is_elsewhere(g));
         let is_down = matches!(outcome.exit, Exit::Code(code) if says_stopped(code, &outcome.output));
         let runs = says_running(&outcome.exit, &outcome.output);
@@ -163,11 +163,6 @@ impl Groups {
                 }
             })
             .collect()
-    }
-
-    pub(super) fn strays_deadline(&self) -> Instant {
-        let due = self.strays.due.values().copied().min().unwrap_or(Instant::NEVER);
-        later(due, self.scripts.now.mono)
     }
 }
 

@@ -2,7 +2,7 @@
 //! outcome is reported to the command. Commands are served in order of arrival.
 
 use super::group::Group;
-use super::handover::{Moves, names};
+use super::handover::names;
 use super::manager::{GroupOrder, Groups};
 use super::set::Set;
 use ha_base::ids::{NodeName, ResourceName};
@@ -78,7 +78,6 @@ impl Groups {
     }
 
     pub(super) fn go_on_with_wanted(&mut self) {
-        let now = self.scripts.now.mono;
         while let Some(w) = self.moves.wanted.front() {
             let verdict = match w.step {
                 Step::Queued if self.moves.is_any() || self.hb3_is_acquiring() => return,
@@ -95,9 +94,8 @@ impl Groups {
                 }
                 continue;
             }
-            if matches!(self.moves.wanted.front(), Some(Wanted { step: Step::Asked { again }, .. }) if now >= *again)
-                && !self.moves.is_any()
-            {
+            let is_due = |w: &Wanted| matches!(w.step, Step::Asked { again } if self.clock.has_passed(again));
+            if !self.moves.is_any() && self.moves.wanted.front().is_some_and(is_due) {
                 self.ask_for_wanted();
             }
             return;
@@ -106,7 +104,7 @@ impl Groups {
 
     /// Decides now which groups are wanted. An earlier move may have changed that.
     fn begin_wanted(&mut self) -> Option<(&'static str, String)> {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let me = self.me.clone();
         let mut forgotten = false;
         if let Some(refused) = self.not_ready_for_wanted() {
@@ -149,7 +147,7 @@ impl Groups {
     }
 
     fn note_arrivals(&mut self) {
-        let begin_by = self.scripts.now.mono + BEGIN_WITHIN;
+        let begin_by = self.clock.now() + BEGIN_WITHIN;
         let (groups, index) = (&self.groups, &self.index);
         let Some(w) = self.moves.wanted.front_mut() else { return };
         let before = w.keys.len();
@@ -161,7 +159,6 @@ impl Groups {
     }
 
     fn verdict_on_wanted(&self) -> Option<(&'static str, String)> {
-        let now = self.scripts.now.mono;
         let w = self.moves.wanted.front()?;
         let group = |k: &ResourceName| self.group_index(Some(k.as_str())).map(|i| &self.groups[i]);
         let failed: Vec<&ResourceName> = w
@@ -179,14 +176,14 @@ impl Groups {
             return Some(("done", String::new()));
         }
         match w.step {
-            Step::Asked { .. } if now >= w.begin_by => Some((
+            Step::Asked { .. } if self.clock.has_passed(w.begin_by) => Some((
                 "failed",
                 format!(
                     "the current owner did not begin the move within {} s",
                     BEGIN_WITHIN.as_secs()
                 ),
             )),
-            Step::Begun { until } if now >= until => {
+            Step::Begun { until } if self.clock.has_passed(until) => {
                 Some(("failed", "starting the resources took longer than an hour".to_owned()))
             }
             Step::Queued | Step::Asked { .. } | Step::Begun { .. } => None,
@@ -195,7 +192,7 @@ impl Groups {
 
     /// Requests the groups from their owners. Unowned groups are placed by the usual rule, which all nodes share.
     fn ask_for_wanted(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let Some(w) = self.moves.wanted.front() else { return };
         let (keys, set) = (w.keys.clone(), w.set);
         let mut held = false;
@@ -246,7 +243,7 @@ impl Groups {
     /// Reports the progress of a move to the command that is waiting for it.
     pub(super) fn wanted_phase(&mut self, phase: &str, from: &NodeName) {
         let me = self.me.clone();
-        let until = self.scripts.now.mono + MOVE_WITHIN;
+        let until = self.clock.now() + MOVE_WITHIN;
         let Some(w) = self.moves.wanted.front_mut().filter(|w| w.step != Step::Queued) else {
             return;
         };
@@ -257,26 +254,11 @@ impl Groups {
 
     /// Requests the groups that are still missing after a move has finished.
     pub(super) fn wanted_move_over(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         if let Some(w) = self.moves.wanted.front_mut()
             && let Step::Begun { .. } = w.step
         {
             w.step = Step::Asked { again: now + ASK_AGAIN };
-        }
-    }
-}
-
-impl Moves {
-    pub(super) fn wanted_deadline(&self) -> Instant {
-        let Some(w) = self.wanted.front() else {
-            return Instant::NEVER;
-        };
-        match w.step {
-            // The end of the other move triggers the next evaluation.
-            Step::Asked { .. } if self.is_any() => w.begin_by,
-            Step::Asked { again } => again.min(w.begin_by),
-            Step::Begun { until } => until,
-            Step::Queued => Instant::NEVER,
         }
     }
 }

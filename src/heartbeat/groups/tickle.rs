@@ -9,7 +9,7 @@
 //! connections to the addresses of the peer's own groups are kept.
 
 use super::lookout::{AddressRequest, Ends, addresses};
-use super::manager::{GroupOrder, Groups, later};
+use super::manager::{GroupOrder, Groups};
 use super::task::Task;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
@@ -58,10 +58,6 @@ impl Connections {
             Some(at) => at + pause,
         }
     }
-
-    pub fn deadline(&self, now: Instant) -> Instant {
-        later(self.due(), now)
-    }
 }
 
 /// Formats `OURS=THEIRS` entries, separated by spaces.
@@ -106,10 +102,10 @@ impl Groups {
     }
 
     pub(super) fn tell_connections(&mut self) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let heard = self.peers.values().any(|p| p.alive && !p.is_hb3());
         let connections = &mut self.lookout.connections;
-        if now < connections.due() || !heard {
+        if !heard || !self.clock.has_passed(connections.due()) {
             return;
         }
         connections.told_at = Some(now);

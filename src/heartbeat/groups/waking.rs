@@ -39,7 +39,7 @@ impl Groups {
             asleep.as_millis()
         );
         self.stand_back(Waking {
-            until: self.scripts.now.mono + self.deadtime,
+            until: self.clock.now() + self.deadtime,
             caught_up: false,
         });
     }
@@ -71,7 +71,7 @@ impl Groups {
 
     pub(super) fn check_cable(&mut self) {
         if self.waking.as_ref().is_some_and(|w| w.until == Instant::NEVER) && !self.is_unplugged() {
-            let until = self.scripts.now.mono + self.deadtime.min(ANSWERS_WITHIN);
+            let until = self.clock.now() + self.deadtime.min(ANSWERS_WITHIN);
             self.stand_back(Waking { until, caught_up: true });
         }
     }
@@ -92,7 +92,7 @@ impl Groups {
         if silent < self.deadtime {
             return false;
         }
-        self.scripts.now = now;
+        self.set_time(now);
         self.touch();
         self.woke(silent);
         true
@@ -100,7 +100,7 @@ impl Groups {
 
     /// Asks these nodes to report their groups again, and waits until they do.
     pub(super) fn ask_again(&mut self, whom: impl Fn(&Peer) -> bool) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         for peer in self.peers.values_mut().filter(|p| p.alive && whom(p)) {
             peer.told = false;
             peer.silent_since = now;
@@ -137,7 +137,7 @@ impl Groups {
 
     /// Records that all queued messages have been read, so any further message was sent after we resumed.
     pub fn caught_up(&mut self, now: Now) {
-        self.scripts.now = now;
+        self.set_time(now);
         self.touch();
         let Some(waking) = &mut self.waking else { return };
         waking.caught_up = true;
@@ -148,7 +148,7 @@ impl Groups {
         let Some(waking) = &self.waking else { return false };
         let mut others = self.order.iter().filter(|n| **n != self.me);
         let told = others.all(|n| self.peers.get(n).is_some_and(|p| p.alive && p.told));
-        !(waking.caught_up && told) && self.scripts.now.mono < waking.until
+        !(waking.caught_up && told) && !self.clock.has_passed(waking.until)
     }
 
     /// Restores and announces the addresses of the groups that no other node claims.
@@ -169,7 +169,7 @@ impl Groups {
         if self
             .waking
             .as_ref()
-            .is_some_and(|w| alone && self.scripts.now.mono >= w.until)
+            .is_some_and(|w| alone && self.clock.has_passed(w.until))
         {
             self.serve_again();
             self.go_on_with_starts();

@@ -21,7 +21,7 @@ impl Groups {
                 ..
             }) = &mut node.state
             {
-                *until = self.scripts.now.mono;
+                *until = self.clock.now();
             }
         }
     }
@@ -43,15 +43,14 @@ impl Groups {
     }
 
     pub(super) fn ask_devices(&mut self) {
-        let now = self.scripts.now.mono;
         let mut orders = Vec::new();
         for (i, device) in self.fencing.devices.iter_mut().enumerate() {
             if device.job.is_some() {
                 continue;
             }
-            let verb = if device.hosts.is_none() && now >= device.ask_at {
+            let verb = if device.hosts.is_none() && self.clock.has_passed(device.ask_at) {
                 FenceVerb::Hosts
-            } else if device.hosts.is_some() && now >= device.inspect {
+            } else if device.hosts.is_some() && self.clock.has_passed(device.inspect) {
                 FenceVerb::Status
             } else {
                 continue;
@@ -72,13 +71,13 @@ impl Groups {
     }
 
     pub(super) fn remind(&mut self, name: &NodeName) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let people = self.fencing.asks_people(name);
         let Some(node) = self.fencing.nodes.get_mut(name) else {
             return;
         };
         let State::Due(due) = &mut node.state else { return };
-        if now < due.remind_at {
+        if !self.clock.has_passed(due.remind_at) {
             return;
         }
         due.remind_at = now + REMIND;
@@ -98,7 +97,7 @@ impl Groups {
 
     /// Requests the reset from the first capable device, starting at index `first`.
     pub(super) fn try_from(&mut self, name: &NodeName, first: usize) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let can = |d: &Device| d.spec.kind != FenceKind::Meatware && d.covers(name) == Some(true);
         let devices = &self.fencing.devices;
         let next = (first..devices.len()).find(|i| can(&devices[*i]));
@@ -131,7 +130,7 @@ impl Groups {
     }
 
     pub(super) fn device_answered(&mut self, i: usize, outcome: &Outcome) {
-        let now = self.scripts.now.mono;
+        let now = self.clock.now();
         let device = &mut self.fencing.devices[i];
         let title = device.spec.title();
         let Some((_, verb)) = device.job.take() else { return };

@@ -36,6 +36,18 @@ fn scripts() -> ScriptQueue {
     }
 }
 
+/// Advances to the group's next deadline. Returns false if it has none.
+fn wait(g: &mut Group, b: &mut ScriptQueue) -> bool {
+    let clock = Clock::new(b.now);
+    g.timer(b, &clock);
+    if clock.next_deadline() == Instant::NEVER {
+        return false;
+    }
+    b.now.mono = clock.next_deadline();
+    g.timer(b, &Clock::new(b.now));
+    true
+}
+
 /// Runs a group against mock scripts. `fails` lists each `RESOURCE VERB` that exits with status 1. Returns the calls in
 /// order.
 fn simulate(g: &mut Group, b: &mut ScriptQueue, fails: &[&str]) -> (Vec<String>, Option<Done>) {
@@ -47,11 +59,9 @@ fn simulate_alone(g: &mut Group, b: &mut ScriptQueue, fails: &[&str], alone: boo
     for _ in 0..200 {
         let orders = std::mem::take(&mut b.orders);
         if orders.is_empty() {
-            if g.deadline() == Instant::NEVER {
+            if !wait(g, b) {
                 break;
             }
-            b.now.mono = g.deadline();
-            g.timer(b);
             continue;
         }
         for (job, command) in orders {
@@ -370,9 +380,8 @@ fn answer(
     };
     b.orders.clear();
     let done = g.job_ended(b, &outcome, false, alone);
-    if b.orders.is_empty() && g.deadline() != Instant::NEVER {
-        b.now.mono = g.deadline();
-        g.timer(b);
+    if b.orders.is_empty() {
+        wait(g, b);
     }
     let next = b.orders.last();
     let next = next.map(|(_, c)| format!("{} {}", c.resource.name, c.verb.as_str()));
@@ -499,8 +508,7 @@ fn a_start_that_could_not_run_goes_to_the_other_node_or_is_tried_again() {
     g.job_ended(&mut b, &failed, false, true);
     g.go_on(&mut b);
     assert!(b.orders.is_empty() && g.hindered.is_some());
-    b.now.mono = g.deadline();
-    g.timer(&mut b);
+    assert!(wait(&mut g, &mut b));
     assert_eq!(b.orders.len(), 1);
     assert_eq!(
         answer(&mut g, &mut b, (Exit::Code(0), ""), true),

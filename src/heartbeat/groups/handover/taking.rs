@@ -1,7 +1,7 @@
 //! The taker's side of a planned move. It answers `me` with `other`, and sends `done` when everything is running.
 
 use super::{ANSWER_WITHIN, MOVE_WITHIN, Moves, Request, Step, names};
-use crate::groups::manager::{Groups, later};
+use crate::groups::manager::Groups;
 use crate::groups::peer::ClaimState;
 use crate::groups::set::Set;
 use crate::transitions::Kind;
@@ -28,15 +28,6 @@ pub(super) struct Taking {
     /// request.
     answer_by: Instant,
     until: Instant,
-}
-
-impl Taking {
-    pub fn deadline(&self, now: Instant) -> Instant {
-        match self.begun {
-            true => self.until,
-            false => self.until.min(later(self.answer_by, now)),
-        }
-    }
 }
 
 impl Moves {
@@ -89,7 +80,7 @@ impl Groups {
                 to: None,
                 reqid: h.reqid,
                 why: "hb_standby".to_owned(),
-                begin_by: self.scripts.now.mono,
+                begin_by: self.clock.now(),
             });
         }
         let mirrored = set.mirrored();
@@ -136,8 +127,8 @@ impl Groups {
             asked,
             begun: false,
             releases: false,
-            answer_by: self.scripts.now.mono + ANSWER_WITHIN + CALLS_OFF_WITHIN,
-            until: self.scripts.now.mono + MOVE_WITHIN,
+            answer_by: self.clock.now() + ANSWER_WITHIN + CALLS_OFF_WITHIN,
+            until: self.clock.now() + MOVE_WITHIN,
         });
         self.wanted_phase("releasing", from);
         self.say_standby(set, "other", Some(from), &[]);
@@ -162,9 +153,8 @@ impl Groups {
 
     pub(in crate::groups) fn go_on_with_taking(&mut self) {
         self.go_on_with_wanted();
-        let now = self.scripts.now.mono;
         let Some(t) = &self.moves.taking else { return };
-        if now >= t.until {
+        if self.clock.has_passed(t.until) {
             log::warn!(
                 "standby: node {} did not finish releasing its resources; abandoning the move",
                 t.from
@@ -174,7 +164,7 @@ impl Groups {
         }
         let peer = &self.peers[&t.from];
         if !t.begun {
-            if peer.is_hb3() && !t.releases && now >= t.answer_by {
+            if peer.is_hb3() && !t.releases && self.clock.has_passed(t.answer_by) {
                 log::info!("standby: node {} cancelled its move", t.from);
                 if t.set.foreign {
                     self.failback.was_called_off();
