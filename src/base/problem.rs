@@ -17,7 +17,7 @@
 //! | `heartbeat/groups/commands.rs`, `takeover.rs`, `handover.rs`, `heartbeat/groups/handover/taking.rs` | administrator commands; planned moves (`standby: ...`) |
 //! | `heartbeat/groups/events.rs`, `orphans.rs`, `fencing.rs`, `heartbeat/groups/fencing/devices.rs` | failover; fencing and STONITH devices |
 //! | `heartbeat/groups/inquiry.rs`, `lookout.rs`, `lease.rs`, `heartbeat/process/lease.rs`, `address/keeper/mod.rs` | address conflicts; leases |
-//! | `heartbeat/groups/messages.rs`, `hb3.rs`, `waking.rs`, `tickle.rs` | reports from peers; 3.0.6 peers; resuming from suspend; client connections |
+//! | `heartbeat/groups/messages.rs`, `hb3.rs`, `cut_off.rs`, `tickle.rs` | reports from peers; 3.0.6 peers; resuming from suspend; client connections |
 //! | `heartbeat/process/master/begin.rs`, `reload.rs`, `orders.rs` | startup; reload; `resource ADDRESS start: ...` |
 //! | `heartbeat/supervisor/mod.rs`, `clients.rs`, `heartbeat/process/master/children.rs`, `clients.rs` | shutdown; dead and hung processes; `respawn` programs |
 //! | `heartbeat/process/core.rs`, `heartbeat/process/core/ports.rs`, `heartbeat/process/lookout/mod.rs` | `core: ...`; flooded links; `lookout: ...` |

@@ -41,7 +41,7 @@ mod tests;
 
 use crate::api::order::ClientEventQueue;
 use crate::api::{Answer, Class, Clients};
-use crate::groups::isolation::Isolation;
+use crate::groups::contact::Isolation;
 use crate::groups::lease::Found;
 use crate::groups::lookout::AddressEvent;
 use crate::groups::{GroupOrder, Groups, Task};
@@ -252,8 +252,8 @@ impl Daemon {
     }
 
     /// Returns true after a stall, until this node knows what its peers hold.
-    pub fn stands_back(&self) -> bool {
-        self.groups.stands_back()
+    pub fn is_withdrawn(&self) -> bool {
+        self.groups.is_withdrawn()
     }
 
     /// Returns true after a stall, until [`Event::CaughtUp`]. The sockets must be drained first.

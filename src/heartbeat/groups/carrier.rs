@@ -70,7 +70,7 @@ impl Groups {
         let now = self.clock.now();
         let group = &self.groups[i];
         let key = group.key().clone();
-        let can_move = group.is_running() && !self.moves.takes_away(&key) && self.waking.is_none() && !self.is_alone(i);
+        let can_move = group.is_running() && !self.moves.takes_away(&key) && !self.is_withdrawn() && !self.is_alone(i);
         let at = &mut self.groups[i].carrier.hand_over_at;
         *at = at.or(Some(now + self.deadtime)).filter(|_| can_move);
         let Some(due) = at.take_if(|at| self.clock.has_passed(*at)) else {

@@ -24,7 +24,7 @@ impl Groups {
         };
         let alone = self.is_alone(i);
         let done = self.groups[i].job_ended(&mut self.scripts, outcome, patient, alone);
-        if self.waking.is_some() {
+        if self.is_withdrawn() {
             // A start that was in progress may have added an address.
             self.drop_addresses();
         }

@@ -92,7 +92,7 @@ impl Groups {
                 self.set_peers();
             }
             ClusterEvent::Woke { asleep } => {
-                self.woke(*asleep);
+                self.stalled(*asleep);
                 self.announce_all();
             }
             ClusterEvent::Message {
@@ -167,7 +167,7 @@ impl Groups {
             self.acquiring_from(node);
         }
         self.cancel_with(node, "it is dead");
-        self.let_go_if_unplugged();
+        self.withdraw_if_unplugged();
         if could_take_over {
             self.note_lost_peer();
         }

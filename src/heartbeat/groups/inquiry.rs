@@ -56,7 +56,7 @@ pub(super) struct Inquiries {
     live: Map<NodeName, u32>,
     groups: Map<ResourceName, State>,
     /// For each group, when and why it was last logged as not taken over.
-    said: Map<ResourceName, (Instant, &'static str)>,
+    said: Map<ResourceName, (Instant, String)>,
     /// The number of groups that were taken over although another host answered.
     pub taken: u64,
 }
@@ -112,9 +112,9 @@ impl Groups {
     /// Starts the unowned group `i`, unless something prevents it.
     pub(super) fn take_orphan(&mut self, i: usize, why: &str) {
         let key = self.groups[i].key().clone();
-        if let Some(why) = self.isolation_reason() {
+        if let Some(why) = self.contact.isolation() {
             self.lookout.inquiries.forget();
-            self.not_taken(i, why);
+            self.not_taken(i, &why.to_string());
             return;
         }
         let verdict = match self.must_ask(i) {
@@ -314,14 +314,14 @@ impl Groups {
     }
 
     /// Logs why a group is not being taken over, at most once a minute. Returns true if it logged.
-    fn not_taken(&mut self, i: usize, why: &'static str) -> bool {
+    fn not_taken(&mut self, i: usize, why: &str) -> bool {
         let now = self.clock.now();
         let key = self.groups[i].key().clone();
         let said = &mut self.lookout.inquiries.said;
         if said.get(&key).is_some_and(|(at, w)| *w == why && now - *at < REMIND) {
             return false;
         }
-        said.insert(key.clone(), (now, why));
+        said.insert(key.clone(), (now, why.to_owned()));
         log::error!("CRIT: group {key}: not taking over: {why}");
         self.groups[i].last = format!("not taken over: {why}");
         self.note(true, Kind::Group, &key, format!("is not taken over: {why}"));

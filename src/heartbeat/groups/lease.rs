@@ -103,7 +103,7 @@ impl Groups {
     /// `of_clients` are the addresses that were added for clients rather than groups.
     pub fn heartbeat(&mut self, now: Now, of_clients: &[IpAddr]) {
         self.watch_for_clients(of_clients);
-        if self.waking.is_some() {
+        if self.is_withdrawn() {
             return;
         }
         let pause = self.leases.length.map_or(OFF_AGAIN, |length| length.served() / 4);

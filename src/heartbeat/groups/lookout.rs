@@ -255,7 +255,7 @@ impl Groups {
     /// Whether every live peer has reported its groups, or has had time to. A group that no peer claims is then ours.
     fn is_sure(&self) -> bool {
         self.phase == Phase::Serving
-            && self.waking.is_none()
+            && !self.is_withdrawn()
             && self.peers.values().all(|p| !p.alive || self.is_known(p))
     }
 
@@ -376,7 +376,7 @@ impl Groups {
         };
         let now = self.clock.now();
         // The lookout process repeats a loss when it gets a new list. After a stall, we removed the address ourselves.
-        if self.lookout.lost.contains(&address) || self.waking.is_some() {
+        if self.lookout.lost.contains(&address) || self.is_withdrawn() {
             return;
         }
         self.lookout.counts.lost += 1;

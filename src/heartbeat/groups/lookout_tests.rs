@@ -318,7 +318,7 @@ fn an_address_that_its_owner_released_is_not_probed() {
 fn an_isolated_node_takes_over_nothing_until_it_is_reconnected() {
     for (more, waits) in [("", true), ("isolated_takeover on\n", false)] {
         let mut a = Node::with_peer_b(&format!("ping 10.0.0.9\n{more}"));
-        let cut_off = super::isolation::Isolation {
+        let cut_off = super::contact::Isolation {
             no_ping: true,
             no_carrier: false,
         };

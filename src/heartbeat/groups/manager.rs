@@ -2,13 +2,14 @@
 
 use super::batched_release::BatchedRelease;
 use super::clock::Clock;
+use super::contact::Contact;
+use super::cut_off::IsolationPolicy;
 use super::fencing::Fencing;
 use super::files::Files;
 use super::group::{Group, ScriptQueue};
 use super::handover::Moves;
 use super::hb3::Failback;
 use super::inheritance::Inheritance;
-use super::isolation::IsolationState;
 use super::lease::Leases;
 use super::lookout::Lookout;
 use super::messages::{Announced, Digests};
@@ -20,7 +21,6 @@ use super::set::Set;
 use super::shared::SharedResources;
 use super::strays::Strays;
 use super::task::Task;
-use super::waking::Waking;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
 use ha_base::sorted::{self, Map};
@@ -114,8 +114,8 @@ pub struct Groups {
     idle_errors: Option<u64>,
     pub(super) leases: Leases,
     pub(super) lookout: Lookout,
-    pub(super) isolation: IsolationState,
-    pub(super) waking: Option<Waking>,
+    pub(super) isolation: IsolationPolicy,
+    pub(super) contact: Contact,
     pub(super) strays: Strays,
     pub(super) quorum: QuorumState,
     /// When this node became active.
@@ -186,8 +186,8 @@ impl Groups {
             idle_errors: None,
             leases: Leases::default(),
             lookout: Lookout::default(),
-            isolation: IsolationState::default(),
-            waking: None,
+            isolation: IsolationPolicy::default(),
+            contact: Contact::default(),
             strays: Strays::default(),
             quorum: QuorumState::default(),
             serving_since: now.mono,
@@ -243,8 +243,7 @@ impl Groups {
     pub(super) fn set_takeovers(&mut self, cf: &HaCf) {
         self.lookout.inquiries.policy = cf.if_answered;
         self.lookout.inquiries.deadtime = cf.deadtime;
-        self.isolation.takes_over = cf.isolated_takeover;
-        self.isolation.ignores_carrier = cf.serves_without_carrier;
+        self.isolation.configure(cf);
         self.lookout.connections.on = cf.tickle;
     }
 
@@ -344,7 +343,7 @@ impl Groups {
                 self.serve_again_alone();
             }
             Phase::Stopped => {}
-            Phase::Serving if self.is_waking() => {}
+            Phase::Serving if self.must_stay_withdrawn() => {}
             Phase::Serving => {
                 self.go_on_with_fencing();
                 self.watch_claims();

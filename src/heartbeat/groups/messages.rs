@@ -5,7 +5,7 @@ use super::files::MAX_MESSAGE;
 use super::group::Group;
 use super::health::{REASONS, Reason};
 use super::manager::{GroupOrder, Groups, Phase};
-use super::peer::{Claim, ClaimState, Claims, Hears, Speaks, read_claims, write_claims};
+use super::peer::{Claim, ClaimState, Claims, Hears, Peer, Speaks, read_claims, write_claims};
 use super::set::Set;
 use crate::transitions::Kind;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
@@ -192,6 +192,17 @@ impl Groups {
     /// nodes running this implementation, that would be quadratic, and the claims carry the same information.
     fn follows_hb3(&self) -> bool {
         self.order.len() <= 2 || self.has_hb3_peer()
+    }
+
+    /// Asks these nodes to report their groups again, and waits until they do.
+    pub(super) fn ask_again(&mut self, whom: impl Fn(&Peer) -> bool) {
+        let now = self.clock.now();
+        for peer in self.peers.values_mut().filter(|p| p.alive && whom(p)) {
+            peer.told = false;
+            peer.silent_since = now;
+            self.told.asks = true;
+        }
+        self.tell_at = now;
     }
 
     /// Asks a node to repeat its claims now. Until it does, further calls send nothing.

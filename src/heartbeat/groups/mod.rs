@@ -28,13 +28,12 @@
 //! * `inquiry`: probing the addresses of an unowned group
 //! * `lookout`: reactions to lost addresses and address conflicts
 //! * `cables`: interfaces that are down or have no carrier; `carrier`: the groups on such interfaces
-//! * `isolation`: an isolated node starts nothing and releases its groups
+//! * `contact`: whether this node is cut off; `cut_off`: what it then does with its groups
 //! * `reload`: applying an edited haresources; `files`, `layout`: nodes whose files differ; `shared`: resources in
 //!   several groups
 //! * `inheritance`: what the next core or daemon learns about the groups, and how it continues
 //! * `strays`: services that are running here although another node has their group
 //! * `tickle`: sharing the connections to virtual IPs with the next owner
-//! * `waking`: resuming after a long stall
 //! * `group`: one group and its scripts, started left to right and stopped right to left
 //! * `peer`, `set`, `place`: a peer's state; heartbeat 3.0.6's sets; the two placement decisions
 
@@ -46,6 +45,8 @@ mod changes;
 mod clock;
 mod commands;
 mod conflicts;
+pub mod contact;
+mod cut_off;
 mod ended;
 mod events;
 pub mod fencing;
@@ -56,7 +57,6 @@ mod hb3;
 pub mod health;
 pub mod inheritance;
 mod inquiry;
-pub mod isolation;
 mod layout;
 pub mod lease;
 pub mod lookout;
@@ -79,7 +79,6 @@ mod strays;
 mod takeover;
 pub mod task;
 pub mod tickle;
-mod waking;
 
 #[cfg(test)]
 mod tests;

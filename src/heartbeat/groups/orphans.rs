@@ -1,5 +1,6 @@
 //! Unowned groups: which node starts them, and when it knows enough to do so.
 
+use super::contact::CutOff;
 use super::manager::{Groups, MAX_FAILURES, MOVING_FOR, PASSED_ON, RETRY_AFTER, TELL_EVERY};
 use super::peer::{ClaimState, Peer};
 use super::place;
@@ -94,7 +95,11 @@ impl Groups {
                 continue;
             }
             let is_asking = self.groups[i].asking.is_some_and(|until| !self.clock.has_passed(until));
-            if blocked || !self.clock.has_passed(self.hold_off) || is_asking {
+            if blocked
+                || !self.clock.has_passed(self.hold_off)
+                || is_asking
+                || self.contact.state(&self.clock) == Some(CutOff::Listening)
+            {
                 continue;
             }
             if self.groups[i].passed_on.is_some_and(|at| self.may_have_gone_on(at)) {

@@ -143,7 +143,7 @@ impl Groups {
             digest: checksum(held().map(Group::key)),
             round: self.scripts.round,
             is_eager: self.phase == Phase::Serving
-                && self.isolation_reason().is_none()
+                && self.contact.isolation().is_none()
                 && self.groups.iter().any(would_start),
             is_unreachable: self.has_no_service_link(),
             fault: stuck.or(hung),

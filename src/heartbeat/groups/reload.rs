@@ -101,7 +101,7 @@ impl Groups {
         self.update_layout();
         let confirmed = self.unconfirmed_peers().next().is_none();
         // A new resource may still be running on a silent node.
-        let may_add = self.may_start(caught_up) && !self.fencing_blocks() && self.isolation_reason().is_none();
+        let may_add = self.may_start(caught_up) && !self.fencing_blocks() && self.contact.isolation().is_none();
         for i in 0..self.groups.len() {
             let group = &self.groups[i];
             if group.is_leftover() && group.outgoing_resources().next().is_some() {

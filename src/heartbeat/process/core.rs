@@ -453,7 +453,7 @@ impl Driver {
         if heartbeats != self.fed {
             self.fed = heartbeats;
             // A core that replaces one that was still resuming from a stall must also wait for its peers.
-            if !daemon.stands_back()
+            if !daemon.is_withdrawn()
                 && let Err(e) = self.last_heartbeat.set()
             {
                 log::debug!("core: cannot record the time of the last heartbeat: {e}");

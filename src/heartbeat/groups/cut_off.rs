@@ -1,0 +1,233 @@
+//! What a node that is cut off ([`super::contact`]) does with the groups that it holds.
+//!
+//! After a stall, or while it is unplugged, it *withdraws*: it removes its addresses, and asks the peers for their groups
+//! again. Its claims date from the time that it resumed, so with `auto_failback off`, a peer that took over has the older
+//! claim. A daemon that replaces one that had sent no heartbeat for a deadtime counts as stalled.
+//!
+//! If it is isolated when it loses its last peer, it releases its groups, because that peer is probably taking them over.
+//! It takes back those that are free when it is in contact again.
+
+use super::contact::{CutOff, Isolation};
+use super::group::{ADDRESS_SCRIPTS, Group, NextOwner};
+use super::lease::Found;
+use super::manager::{GroupOrder, Groups, Phase};
+use super::task::Task;
+use ha_base::ids::ResourceName;
+use ha_base::time::{Duration, Instant, Now};
+use ha_conf::HaCf;
+
+/// Evidence that arrives within this time after the last peer was declared dead belongs to the same event.
+const SAME_EVENT: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct IsolationPolicy {
+    /// The evidence that counts under `isolated_takeover`.
+    counts: Isolation,
+    release_until: Instant,
+    /// The groups that this node held when it lost a peer. Those that it took from that peer are not released.
+    held: Vec<ResourceName>,
+}
+
+impl IsolationPolicy {
+    pub fn configure(&mut self, cf: &HaCf) {
+        self.counts = Isolation {
+            no_ping: !cf.isolated_takeover,
+            no_carrier: !cf.serves_without_carrier,
+        };
+    }
+}
+
+impl Groups {
+    /// Call this before [`Groups::settle`].
+    pub fn set_isolation(&mut self, now: Now, evidence: Isolation) {
+        let counted = Isolation {
+            no_ping: evidence.no_ping && self.isolation.counts.no_ping,
+            no_carrier: evidence.no_carrier && self.isolation.counts.no_carrier && self.order.len() > 1,
+        };
+        if self.contact.set_isolation(now.mono, counted) {
+            self.touch();
+        }
+    }
+
+    pub(super) fn stalled(&mut self, asleep: Duration) {
+        self.forget_renewals();
+        if self.order.len() < 2 {
+            return;
+        }
+        log::warn!(
+            "node {}: resumed after {} ms; its groups may have failed over, so waiting for the peers before serving them again",
+            self.me,
+            asleep.as_millis()
+        );
+        self.contact.stalled(self.clock.now(), self.deadtime);
+        self.withdraw();
+    }
+
+    /// Call this first in a daemon that replaces another, with the time since its predecessor's last heartbeat. Returns
+    /// true if the peers may have taken over.
+    pub fn was_silent(&mut self, now: Now, silent: Duration) -> bool {
+        if silent < self.deadtime {
+            return false;
+        }
+        self.set_time(now);
+        self.touch();
+        self.stalled(silent);
+        true
+    }
+
+    pub fn is_withdrawn(&self) -> bool {
+        self.contact.withdrawal().is_some()
+    }
+
+    pub fn must_catch_up(&self) -> bool {
+        self.contact.withdrawal() == Some(CutOff::Stalled)
+    }
+
+    /// Records that all queued messages have been read, so any further message was sent after we resumed.
+    pub fn caught_up(&mut self, now: Now) {
+        self.set_time(now);
+        self.touch();
+        if self.is_withdrawn() {
+            self.contact.caught_up();
+            self.ask_again(|_| true);
+        }
+    }
+
+    fn is_unplugged(&self) -> bool {
+        self.lookout.unplugged && !self.peers.values().any(|p| p.alive)
+    }
+
+    /// Called after a peer has died. If we are unplugged, clients cannot reach our addresses, and the peers have taken
+    /// them over unless they fence first.
+    pub(super) fn withdraw_if_unplugged(&mut self) {
+        let holds = self.groups.iter().any(|g| g.addresses_up().next().is_some());
+        if self.phase == Phase::Serving
+            && holds
+            && self.is_unplugged()
+            && self.unheard().is_none()
+            && !self.is_withdrawn()
+        {
+            log::info!(
+                "node {}: no peer is reachable, and the interfaces are down or unplugged; removing the addresses until the link returns",
+                self.me
+            );
+            self.contact.unplugged();
+            self.withdraw();
+        }
+    }
+
+    pub(super) fn check_cable(&mut self) {
+        if self.contact.withdrawal() == Some(CutOff::Unplugged) && !self.is_unplugged() {
+            self.contact.plugged_in(self.clock.now(), self.deadtime);
+            self.withdraw();
+        }
+    }
+
+    fn withdraw(&mut self) {
+        self.scripts.no_starts = true;
+        self.drop_addresses();
+        for group in &mut self.groups {
+            group.slept(&self.scripts);
+        }
+        self.ask_again(|_| true);
+    }
+
+    /// Removes our addresses, except permanent ones that something else has added.
+    pub(super) fn drop_addresses(&mut self) {
+        let ours = |a: &&str| !(self.leases.length.is_some() && self.leases.found(a) == Some(Found::Permanent));
+        let addresses: Vec<String> = self
+            .groups
+            .iter()
+            .flat_map(Group::addresses_maybe_up)
+            .filter(ours)
+            .map(str::to_owned)
+            .chain(self.leases.lent().map(|ip| ip.to_string()))
+            .collect();
+        if !addresses.is_empty() {
+            self.forget_renewals();
+            self.leases.forget_found();
+            self.orders.push(GroupOrder::Do(Task::Drop { addresses }));
+        }
+    }
+
+    pub(super) fn must_stay_withdrawn(&self) -> bool {
+        let all_reported = self.peers.values().all(|p| p.alive && p.told);
+        self.contact.must_wait(&self.clock, all_reported)
+    }
+
+    /// Restores and announces the addresses of the groups that no other node claims.
+    pub(super) fn serve_again(&mut self) {
+        if !self.contact.resume() {
+            return;
+        }
+        self.scripts.no_starts = false;
+        log::info!("node {}: resumed; serving the groups that no other node has", self.me);
+        for group in self.groups.iter_mut().filter(|g| !g.contested) {
+            group.announce(&mut self.scripts);
+        }
+    }
+
+    /// Ends the wait of a node that is not active yet and has no live peer. Its groups may keep running.
+    pub(super) fn serve_again_alone(&mut self) {
+        if self.is_withdrawn() && !self.peers.values().any(|p| p.alive) && !self.must_stay_withdrawn() {
+            self.serve_again();
+            self.go_on_with_starts();
+        }
+    }
+
+    /// Begins the starts that were postponed while this node was resuming. A group that another node also claims keeps
+    /// waiting.
+    pub(super) fn go_on_with_starts(&mut self) {
+        for group in self.groups.iter_mut().filter(|g| !g.contested) {
+            group.go_on(&mut self.scripts);
+        }
+    }
+
+    /// A peer that could have taken over has died.
+    pub(super) fn note_lost_peer(&mut self) {
+        self.contact.peer_died();
+        self.isolation.release_until = self.clock.now() + self.deadtime.min(SAME_EVENT);
+        let held = self.groups.iter().filter(|g| g.is_wanted_here());
+        self.isolation.held = held.map(|g| g.key().clone()).collect();
+    }
+
+    pub(super) fn release_if_isolated(&mut self) {
+        let Some(cause) = self.contact.isolation() else { return };
+        // With fencing, the other side resets this node before it starts anything.
+        if self.clock.has_passed(self.isolation.release_until)
+            || self.phase != Phase::Serving
+            || self.peers.values().any(|p| p.alive)
+            || self.unheard().is_some()
+        {
+            return;
+        }
+        // Withdrawn addresses are restored faster than a start would add them.
+        let has_no_addresses = self.is_withdrawn();
+        let is_running = |g: &Group| {
+            let mut scripts = g.spec.resources.iter().map(|r| r.script.as_str());
+            g.is_wanted_here()
+                && self.isolation.held.contains(g.key())
+                && !(has_no_addresses && scripts.all(|script| ADDRESS_SCRIPTS.contains(&script)))
+        };
+        for group in self.groups.iter_mut().filter(|g| is_running(g)) {
+            group.release(&mut self.scripts, &cause.to_string());
+            group.next_owner = Some(NextOwner::ThisNode);
+            group.wants_failback = group.spec.node == self.me;
+        }
+    }
+
+    /// Ends the reservation of a group that another node has claimed, or that this node cannot take back.
+    pub(super) fn end_reservations(&mut self) {
+        for group in self.groups.iter_mut().filter(|g| g.is_reserved_for(&self.me)) {
+            let cannot_start = group.unready.is_some() || group.held_back || self.phase != Phase::Serving;
+            let mut peers = self.peers.values().filter(|p| p.alive && p.told);
+            // heartbeat 3.0.6 ignores reservations.
+            if peers.any(|p| {
+                let claim = p.claims.get(group.key());
+                cannot_start || p.is_hb3() || claim.is_some_and(|c| c.holds() || c.is_moving())
+            }) {
+                group.moving = None;
+            }
+        }
+    }
+}
