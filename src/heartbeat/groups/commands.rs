@@ -1,8 +1,8 @@
 //! Local requests to the resource manager from scripts, tools and clients, and the replies.
 
 use super::by_name::MOVE;
+use super::gate::{self, Intent};
 use super::manager::{GroupOrder, Groups, Phase};
-use super::peer::{Claim, ClaimState};
 use super::set::Set;
 use super::{health, readiness, repair};
 use ha_base::ids::{NodeName, ResourceName};
@@ -90,30 +90,13 @@ impl Groups {
     }
 
     fn acquire_if_free(&mut self, i: usize, why: &str) {
-        let (group, key) = (&self.groups[i], self.groups[i].key());
-        // A group that is being handed over belongs to its taker.
-        let claims = self.peers.values().filter(|p| p.alive);
-        let owners = claims.filter_map(|p| match p.claims.get(key)? {
-            Claim {
-                state: ClaimState::Moving(to),
-                ..
-            } => Some(to),
-            claim => claim.holds().then_some(&p.name),
-        });
-        if let Some(owner) = owners
-            .chain(group.moving.iter().map(|(to, _)| to))
-            .find(|node| **node != self.me)
-        {
-            log::warn!("group {key}: {why}, but node {owner} has the group; request ignored");
-        } else if self.fencing_blocks() {
-            log::warn!(
-                "group {key}: {why}, but a node that may have the group has not been fenced yet; request ignored"
-            );
-        } else if self.groups[i].held_back {
-            log::warn!("group {key}: {why}, but the group conflicts with another node's haresources; request ignored");
-        } else if self.phase == Phase::Serving {
-            self.groups[i].forget_failures();
-            self.groups[i].acquire(&mut self.scripts, why);
+        let group = &self.groups[i];
+        match gate::permit(self, group, Intent::Manual) {
+            Ok(permit) => {
+                self.groups[i].forget_failures();
+                self.groups[i].acquire(permit, &mut self.scripts, why);
+            }
+            Err(obstacle) => log::warn!("group {}: {why}, but {obstacle}; request ignored", group.key()),
         }
     }
 
@@ -126,7 +109,7 @@ impl Groups {
             (Phase::Serving, AutoFailback::Legacy) => {
                 Some("standby needs \"auto_failback on\" or \"off\" in ha.cf (it is legacy, or not set)")
             }
-            (Phase::Serving, AutoFailback::On | AutoFailback::Off) if self.fencing_blocks() => {
+            (Phase::Serving, AutoFailback::On | AutoFailback::Off) if self.fencing_obstacle().is_some() => {
                 Some("a dead node has not been fenced yet; see cl_status status")
             }
             (Phase::Serving, AutoFailback::On | AutoFailback::Off) => None,

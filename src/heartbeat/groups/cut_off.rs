@@ -219,7 +219,7 @@ impl Groups {
     /// Ends the reservation of a group that another node has claimed, or that this node cannot take back.
     pub(super) fn end_reservations(&mut self) {
         for group in self.groups.iter_mut().filter(|g| g.is_reserved_for(&self.me)) {
-            let cannot_start = group.unready.is_some() || group.held_back || self.phase != Phase::Serving;
+            let cannot_start = group.unready.is_some() || group.held_back.is_some() || self.phase != Phase::Serving;
             let mut peers = self.peers.values().filter(|p| p.alive && p.told);
             // heartbeat 3.0.6 ignores reservations.
             if peers.any(|p| {

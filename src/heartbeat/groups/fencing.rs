@@ -19,6 +19,7 @@
 mod devices;
 
 use super::clock::Clock;
+use super::gate::Obstacle;
 use super::manager::{GroupOrder, Groups, Phase};
 use super::peer::{Claim, ClaimState};
 use crate::view::FencingView;
@@ -164,6 +165,29 @@ impl Fencing {
         self.devices.iter().any(person)
     }
 
+    /// A node that may hold groups without our knowledge, and that a device can reset.
+    fn unfenced(&self) -> Option<&NodeName> {
+        let blocks = |(name, node): &(&NodeName, &Node)| match node.state {
+            State::Due(_) => true,
+            State::Unheard | State::Doubtful | State::Idle => self.covers(name) != Some(false),
+            State::Alive | State::Free(_) => false,
+        };
+        self.nodes.iter().find(blocks).map(|(name, _)| name)
+    }
+
+    /// Whether this dead node would be fenced if one of its addresses still answered.
+    pub(super) fn would_fence(&self, name: &NodeName) -> bool {
+        let is_spared = |n: &Node| matches!(n.state, State::Free(Free::Fenced) | State::Alive | State::Doubtful);
+        self.covers(name) == Some(true) && !self.nodes.get(name).is_none_or(is_spared)
+    }
+
+    pub(super) fn fence_for_answer(&mut self, now: Instant, name: &NodeName) {
+        if let Some(node) = self.nodes.get_mut(name).filter(|n| !matches!(n.state, State::Due(_))) {
+            log::warn!("node {name} must be fenced, because one of its addresses is still answering");
+            node.due(now);
+        }
+    }
+
     /// The numbers of successes and failures.
     pub(super) fn counts(&self) -> (u64, u64) {
         (self.done, self.failed)
@@ -291,24 +315,6 @@ impl Groups {
         }
     }
 
-    /// Fences a dead node whose address still answers. Returns true if the takeover must wait for the fencing.
-    pub(super) fn fence_for_answer(&mut self, name: &NodeName) -> bool {
-        let now = self.clock.now();
-        let covered = self.fencing.covers(name) == Some(true);
-        let Some(node) = self.fencing.nodes.get_mut(name).filter(|_| covered) else {
-            return false;
-        };
-        match node.state {
-            State::Due(_) => true,
-            State::Idle | State::Unheard | State::Free(Free::Unneeded | Free::NoDevice) => {
-                log::warn!("node {name} must be fenced, because one of its addresses is still answering");
-                node.due(now);
-                true
-            }
-            State::Free(Free::Fenced) | State::Alive | State::Doubtful => false,
-        }
-    }
-
     /// The nodes that are silent here, to be reported to the peers. Empty in a cluster without fencing.
     pub(super) fn unheard(&self) -> Option<String> {
         if self.fencing.devices.is_empty() {
@@ -427,16 +433,15 @@ impl Groups {
         self.touch();
     }
 
-    /// Whether unowned groups must not be started, because a silent node may hold them.
-    pub(super) fn fencing_blocks(&self) -> bool {
-        if self.quorum_blocks() || self.peers.values().any(|p| p.alive && p.deaf) {
-            return true;
+    /// Why this node must not take any group, if a node that it cannot reach may hold it.
+    pub(super) fn fencing_obstacle(&self) -> Option<Obstacle> {
+        if self.enforced().is_some_and(|standing| !standing.is_ready()) {
+            return Some(Obstacle::NoQuorum);
         }
-        self.fencing.nodes.iter().any(|(name, node)| match node.state {
-            State::Due(_) => true,
-            State::Unheard | State::Doubtful | State::Idle => self.fencing.covers(name) != Some(false),
-            State::Alive | State::Free(_) => false,
-        })
+        match self.peers.values().find(|p| p.alive && p.deaf) {
+            Some(peer) => Some(Obstacle::NotHeardBy(peer.name.clone())),
+            None => self.fencing.unfenced().cloned().map(Obstacle::Unfenced),
+        }
     }
 
     /// Queries and checks the devices, and resets the nodes that are due.

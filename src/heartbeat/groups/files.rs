@@ -6,6 +6,7 @@
 //!
 //! A resource that one file lists in two groups is meant to run in both, and is exempt.
 
+use super::gate::Obstacle;
 use super::group::Group;
 use super::layout::{Layout, ResourceId};
 use super::manager::Groups;
@@ -48,15 +49,6 @@ pub struct PeerFile {
     rank: u64,
     /// Since when we have been waiting for the peer to confirm our file. Older releases never do.
     unconfirmed: Option<Instant>,
-}
-
-/// Why a resource must not be started yet.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Obstacle {
-    /// It ends without the administrator: a stop is in progress, or a confirmation is on its way.
-    Transient,
-    /// It lasts until the files are the same.
-    Conflict(String),
 }
 
 impl Groups {
@@ -162,7 +154,7 @@ impl Groups {
     }
 
     /// Returns what keeps these resources from being started as part of `group`.
-    pub(super) fn obstacle<'a>(
+    pub(super) fn file_obstacle<'a>(
         &self,
         group: &Group,
         resources: impl Iterator<Item = &'a ResourceSpec>,
@@ -185,7 +177,7 @@ impl Groups {
                 "node {} has a newer haresources with a different line for it",
                 peer.name
             );
-            return Some(Obstacle::Conflict(why));
+            return Some(Obstacle::FileConflict(why));
         }
         for resource in resources {
             let id = ResourceId::of(resource);
@@ -195,7 +187,7 @@ impl Groups {
                     continue;
                 };
                 if self.has_other_file(peer) {
-                    return Some(Obstacle::Conflict(format!(
+                    return Some(Obstacle::FileConflict(format!(
                         "{} is in group {other} on node {}, which has a different haresources",
                         secret::hide(resource.name.as_str()),
                         peer.name
@@ -204,7 +196,7 @@ impl Groups {
                 transient = true;
             }
         }
-        transient.then_some(Obstacle::Transient)
+        transient.then_some(Obstacle::Reloading)
     }
 
     /// Another group in which `peer` runs a resource of our group `key`, or is entitled to start it.

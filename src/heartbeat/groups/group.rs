@@ -11,6 +11,7 @@ mod stopping;
 use self::grant::Grant;
 use super::carrier::Carrier;
 use super::clock::Clock;
+use super::gate::{Obstacle, Permit};
 use super::health::Trouble;
 use super::readiness::Unready;
 use super::strays::StrayCheck;
@@ -223,8 +224,8 @@ pub struct Group {
     pub next_spec: Option<GroupSpec>,
     /// A reload has changed the line, and not all peers have confirmed that yet.
     pub edited: bool,
-    /// The group must not be started, because one of its resources may be running in another group.
-    pub held_back: bool,
+    /// Why one of the resources of this stopped group may be running in another group.
+    pub held_back: Option<Obstacle>,
     /// A resource that could not be started or stopped after a reload, and why.
     pub change_failure: Option<(ResourceSpec, String)>,
     /// The interface of one of its addresses was down, and the resources after that address have yet to be checked.
@@ -282,7 +283,7 @@ impl Group {
             asked_by: None,
             next_spec: None,
             edited: false,
-            held_back: false,
+            held_back: None,
             change_failure: None,
             link_returned: false,
             address_restored: false,
@@ -301,7 +302,12 @@ impl Group {
     }
 
     /// Starts the resources that are not running yet. Does nothing unless the group is stopped or a leftover.
-    pub fn acquire(&mut self, scripts: &mut ScriptQueue, why: &str) {
+    pub fn acquire(&mut self, _: Permit, scripts: &mut ScriptQueue, why: &str) {
+        self.adopt(scripts, why);
+    }
+
+    /// The same for a group that the other nodes already regard as ours, so that it cannot be refused.
+    pub fn adopt(&mut self, scripts: &mut ScriptQueue, why: &str) {
         match self.state {
             State::Stopped => {}
             State::Leftover => self.adopting = true,

@@ -164,7 +164,7 @@ impl Groups {
     }
 
     /// Begins the next queued move, or the failback to a node that has joined.
-    pub(super) fn begin_next_move(&mut self, caught_up: &dyn Fn(&NodeName) -> bool) {
+    pub(super) fn begin_next_move(&mut self) {
         while !self.moves.is_under_way() {
             let waits = |r: &Request| !self.clock.has_passed(r.begin_by);
             if self.moves.queue.front().is_some_and(waits) && self.hb3_is_in_flux() {
@@ -180,7 +180,7 @@ impl Groups {
         {
             return;
         }
-        let due = |p: &&Peer| p.failback_due && p.can_serve() && p.told && caught_up(&p.name);
+        let due = |p: &&Peer| p.failback_due && p.can_serve() && p.told && !p.has_gap;
         let due: Vec<NodeName> = self.peers.values().filter(due).map(|p| p.name.clone()).collect();
         for name in due {
             let peer = &self.peers[&name];

@@ -440,7 +440,7 @@ impl Groups {
         for group in &mut self.groups {
             if mirrored.holds(group.spec.node == self.me) {
                 peer.claims.remove(group.key());
-                group.acquire(&mut self.scripts, &format!("{from} handed it over"));
+                group.adopt(&mut self.scripts, &format!("{from} handed it over"));
             }
         }
     }

@@ -136,16 +136,6 @@ impl Groups {
             }
         }
     }
-
-    /// Acquires a leftover that no other node claims.
-    pub(super) fn resume_leftover(&mut self, i: usize) {
-        // heartbeat 3.0.6 ignores our claims, and may be starting the group at this moment.
-        if self.peers.values().any(|p| p.can_serve() && p.is_hb3()) {
-            self.groups[i].release(&mut self.scripts, "a previous heartbeat process left it running");
-        } else {
-            self.take_orphan(i, "a previous heartbeat process left it running");
-        }
-    }
 }
 
 fn has_taken(peer: &Peer, group: &Group) -> bool {

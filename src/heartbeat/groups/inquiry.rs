@@ -24,6 +24,7 @@ use ha_base::sorted::{Map, Set};
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
 use ha_conf::{IfAnswered, ResourceSpec};
+use std::fmt;
 use std::net::IpAddr;
 
 /// The timeout for the lookout process's reply, after which that process is considered dead.
@@ -61,11 +62,43 @@ pub(super) struct Inquiries {
     pub taken: u64,
 }
 
-enum Verdict {
+enum Verdict<'a> {
     Ask,
     Wait,
-    Take,
-    Answered(Vec<(String, Mac)>),
+    Silence,
+    TimedOut,
+    Answered(&'a [(String, Mac)]),
+}
+
+/// Why the probe keeps a group from being started. The texts list the hosts that have answered.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Probe {
+    Needed,
+    Pending,
+    OwnerServes,
+    InUse(String),
+    FenceFirst(String),
+}
+
+impl fmt::Display for Probe {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Needed | Self::Pending => "checking whether another host answers for its addresses",
+            Self::OwnerServes => {
+                "its node is silent, but still serves its addresses; check what is blocking the heartbeats"
+            }
+            Self::InUse(_) => "another host answers for its addresses (takeover_if_vip_answers off)",
+            Self::FenceFirst(_) => "another host answers for its addresses; fencing the previous owner first",
+        })
+    }
+}
+
+fn hosts(answers: &[(String, Mac)]) -> String {
+    let each: Vec<String> = answers
+        .iter()
+        .map(|(address, mac)| format!("{address} at {mac}"))
+        .collect();
+    each.join(", ")
 }
 
 impl Inquiries {
@@ -82,21 +115,13 @@ impl Inquiries {
         }
     }
 
-    fn verdict(&mut self, clock: &Clock, key: &ResourceName) -> Verdict {
+    fn verdict(&self, clock: &Clock, key: &ResourceName) -> Verdict<'_> {
         match self.groups.get(key) {
             None => Verdict::Ask,
             Some(State::Asked { until, .. }) if !clock.has_passed(*until) => Verdict::Wait,
-            Some(State::Asked { .. }) => {
-                log::warn!(
-                    target: IN_STATE, "group {key}: the probe for its addresses did not finish within {} ms",
-                    ANSWER_WITHIN.as_millis()
-                );
-                Verdict::Take
-            }
-            Some(State::Known { at, answers }) if answers.is_empty() && clock.now() - *at < FRESH => Verdict::Take,
-            Some(State::Known { at, answers }) if !clock.has_passed(*at + self.pause()) => {
-                Verdict::Answered(answers.clone())
-            }
+            Some(State::Asked { .. }) => Verdict::TimedOut,
+            Some(State::Known { at, answers }) if answers.is_empty() && clock.now() - *at < FRESH => Verdict::Silence,
+            Some(State::Known { at, answers }) if !clock.has_passed(*at + self.pause()) => Verdict::Answered(answers),
             Some(State::Known { .. }) => Verdict::Ask,
         }
     }
@@ -109,31 +134,76 @@ impl Groups {
         resources.filter_map(ResourceSpec::address).any(|address| address == ip)
     }
 
-    /// Starts the unowned group `i`, unless something prevents it.
-    pub(super) fn take_orphan(&mut self, i: usize, why: &str) {
-        let key = self.groups[i].key().clone();
-        if let Some(why) = self.contact.isolation() {
-            self.lookout.inquiries.forget();
-            self.not_taken(i, &why.to_string());
-            return;
+    /// What the probe of an unowned group's addresses has to say against starting it.
+    pub(super) fn probe_obstacle(&self, group: &Group) -> Option<Probe> {
+        if !self.must_ask(group) {
+            return None;
         }
-        let verdict = match self.must_ask(i) {
-            true => self.lookout.inquiries.verdict(&self.clock, &key),
-            false => Verdict::Take,
-        };
+        let inquiries = &self.lookout.inquiries;
+        let owner = group.had_by.as_ref();
         // One answer counts for all groups of a node, because many of a thousand simultaneous answers are lost.
-        let lives = self.must_ask(i)
-            && self.groups[i]
-                .had_by
-                .as_ref()
-                .is_some_and(|node| self.lives_by_lease(node));
-        match verdict {
-            Verdict::Wait => {}
-            Verdict::Ask => self.add_to_question(i),
-            Verdict::Take | Verdict::Answered(_) if lives => self.leave_to_owner(i),
-            Verdict::Take => self.take(i, why),
-            Verdict::Answered(answers) => self.take_although_answered(i, why, &answers),
+        let lives = owner.is_some_and(|node| self.lives_by_lease(node));
+        let is_fenceable = |node| self.peers.get(node).is_some_and(|p| !p.alive) && self.fencing.would_fence(node);
+        match (inquiries.verdict(&self.clock, group.key()), inquiries.policy) {
+            (Verdict::Ask, _) => Some(Probe::Needed),
+            (Verdict::Wait, _) => Some(Probe::Pending),
+            _ if lives => Some(Probe::OwnerServes),
+            (Verdict::Answered(answers), IfAnswered::Off) => Some(Probe::InUse(hosts(answers))),
+            (Verdict::Answered(answers), IfAnswered::Fence) if owner.is_some_and(is_fenceable) => {
+                Some(Probe::FenceFirst(hosts(answers)))
+            }
+            (Verdict::Answered(_) | Verdict::Silence | Verdict::TimedOut, _) => None,
         }
+    }
+
+    /// Takes the step that may remove this obstacle from group `i`.
+    pub(super) fn pursue_probe(&mut self, i: usize, probe: Probe) {
+        let key = self.groups[i].key().clone();
+        match &probe {
+            Probe::Needed => self.add_to_question(i),
+            Probe::Pending => {}
+            Probe::OwnerServes => self.leave_to_owner(i),
+            Probe::InUse(who) => {
+                if self.not_taken(i, &probe.to_string()) {
+                    log::error!(target: IN_STATE, "CRIT: group {key}: addresses still in use: {who}");
+                }
+            }
+            Probe::FenceFirst(who) => {
+                if let Some(owner) = &self.groups[i].had_by {
+                    self.fencing.fence_for_answer(self.clock.now(), owner);
+                }
+                log::error!(target: IN_STATE, "CRIT: group {key}: another host answers for {who}; fencing the previous owner first");
+                self.lookout.inquiries.groups.remove(&key);
+                self.go_on_with_fencing();
+            }
+        }
+    }
+
+    /// Group `i` is about to be started. Reports it if the probe has not shown that its addresses are free.
+    pub(super) fn end_probe(&mut self, i: usize) {
+        let key = self.groups[i].key().clone();
+        match self.lookout.inquiries.verdict(&self.clock, &key) {
+            _ if !self.must_ask(&self.groups[i]) => {}
+            Verdict::TimedOut => log::warn!(
+                target: IN_STATE, "group {key}: the probe for its addresses did not finish within {} ms",
+                ANSWER_WITHIN.as_millis()
+            ),
+            Verdict::Answered(answers) => {
+                let (answers, who) = (answers.to_vec(), hosts(answers));
+                log::error!(
+                    target: IN_STATE, "CRIT: group {key}: another host answers for {who}, and no node can be fenced; \
+                     taking over anyway, which causes an address conflict until that host releases it \
+                     (takeover_if_vip_answers)"
+                );
+                let text = format!("taken over although another host answers for {who}");
+                self.note(true, Kind::Group, &key, text);
+                self.lookout.inquiries.taken += 1;
+                self.doubt(&answers);
+            }
+            Verdict::Ask | Verdict::Wait | Verdict::Silence => {}
+        }
+        self.lookout.inquiries.groups.remove(&key);
+        self.lookout.inquiries.said.remove(&key);
     }
 
     /// The deadtime of `node` has almost expired. Its successor probes now, so that the result is ready in time.
@@ -238,10 +308,7 @@ impl Groups {
     }
 
     fn leave_to_owner(&mut self, i: usize) {
-        self.not_taken(
-            i,
-            "its node is silent, but still serves its addresses; check what is blocking the heartbeats",
-        );
+        self.not_taken(i, &Probe::OwnerServes.to_string());
         let inquiries = &self.lookout.inquiries;
         let is_fresh = |at: &Instant| !self.clock.has_passed(*at + inquiries.pause());
         match inquiries.groups.get(self.groups[i].key()) {
@@ -253,17 +320,8 @@ impl Groups {
         self.add_to_question(i);
     }
 
-    fn take(&mut self, i: usize, why: &str) {
-        let key = self.groups[i].key().clone();
-        self.lookout.inquiries.groups.remove(&key);
-        self.lookout.inquiries.said.remove(&key);
-        self.groups[i].failed_at = None;
-        self.groups[i].acquire(&mut self.scripts, why);
-    }
-
     /// A probe is needed unless the last owner has reported that it no longer has the group.
-    fn must_ask(&self, i: usize) -> bool {
-        let group = &self.groups[i];
+    fn must_ask(&self, group: &Group) -> bool {
         if self.lookout.inquiries.policy == IfAnswered::On || self.addresses_to_ask(group).is_empty() {
             return false;
         }
@@ -271,50 +329,8 @@ impl Groups {
         !last.is_some_and(|p| p.leaving || (p.alive && p.told))
     }
 
-    fn take_although_answered(&mut self, i: usize, why: &str, answers: &[(String, Mac)]) {
-        let who: Vec<String> = answers.iter().map(|(a, mac)| format!("{a} at {mac}")).collect();
-        let who = who.join(", ");
-        let key = self.groups[i].key().clone();
-        let had_by = self.groups[i].had_by.clone();
-        let fences = self.lookout.inquiries.policy == IfAnswered::Fence;
-        let fenced_first = fences && had_by.is_some_and(|node| self.must_fence_first(&node));
-        match self.lookout.inquiries.policy {
-            IfAnswered::Off => {
-                let news = self.not_taken(
-                    i,
-                    "another host answers for its addresses (takeover_if_vip_answers off)",
-                );
-                if news {
-                    log::error!(target: IN_STATE, "CRIT: group {key}: addresses still in use: {who}");
-                }
-            }
-            IfAnswered::Fence if fenced_first => {
-                log::error!(target: IN_STATE, "CRIT: group {key}: another host answers for {who}; fencing the previous owner first");
-                self.lookout.inquiries.groups.remove(&key);
-                // Begin immediately instead of at the next event.
-                self.go_on_with_fencing();
-            }
-            IfAnswered::Fence | IfAnswered::On => {
-                log::error!(
-                    target: IN_STATE, "CRIT: group {key}: another host answers for {who}, and no node can be fenced; \
-                     taking over anyway, which causes an address conflict until that host releases it \
-                     (takeover_if_vip_answers)"
-                );
-                self.note(
-                    true,
-                    Kind::Group,
-                    &key,
-                    format!("taken over although another host answers for {who}"),
-                );
-                self.lookout.inquiries.taken += 1;
-                self.doubt(answers);
-                self.take(i, why);
-            }
-        }
-    }
-
     /// Logs why a group is not being taken over, at most once a minute. Returns true if it logged.
-    fn not_taken(&mut self, i: usize, why: &str) -> bool {
+    pub(super) fn not_taken(&mut self, i: usize, why: &str) -> bool {
         let now = self.clock.now();
         let key = self.groups[i].key().clone();
         let said = &mut self.lookout.inquiries.said;
@@ -326,11 +342,5 @@ impl Groups {
         self.groups[i].last = format!("not taken over: {why}");
         self.note(true, Kind::Group, &key, format!("is not taken over: {why}"));
         true
-    }
-
-    /// Returns true if a dead node whose address still answers must be fenced first, or is being fenced.
-    fn must_fence_first(&mut self, name: &NodeName) -> bool {
-        let dead = self.peers.get(name).is_some_and(|p| !p.alive);
-        dead && self.fence_for_answer(name)
     }
 }

@@ -108,8 +108,6 @@ pub struct Groups {
     pub(super) counts: Counts,
     pub(super) notes: Notes,
     pace: Pace,
-    /// For each peer, whether any of its messages were missing.
-    gaps: Vec<bool>,
     /// If set, no evaluation is skipped, and those that unexpectedly find work are counted.
     idle_errors: Option<u64>,
     pub(super) leases: Leases,
@@ -182,7 +180,6 @@ impl Groups {
             counts: Counts::default(),
             notes: Notes::default(),
             pace: Pace::default(),
-            gaps: Vec::new(),
             idle_errors: None,
             leases: Leases::default(),
             lookout: Lookout::default(),
@@ -285,19 +282,18 @@ impl Groups {
     pub fn settle(&mut self, now: Now, caught_up: &dyn Fn(&NodeName) -> bool) {
         self.set_time(now);
         while self.order_shared_scripts() {}
-        let gaps = self.peers.keys().map(|name| !caught_up(name));
-        if !gaps.clone().eq(self.gaps.iter().copied()) {
-            self.gaps = gaps.collect();
-            self.touch();
+        for peer in self.peers.values_mut().filter(|p| p.has_gap == caught_up(&p.name)) {
+            peer.has_gap = !peer.has_gap;
+            self.pace.touch();
         }
         if now.mono < self.pace.due() {
-            return self.skip_evaluation(now, caught_up);
+            return self.skip_evaluation(now);
         }
         while now.mono >= self.pace.due() {
             self.pace.begin(now.mono, self.groups.len());
-            self.evaluate(now, caught_up);
+            self.evaluate(now);
             while self.order_shared_scripts() {
-                self.evaluate(now, caught_up);
+                self.evaluate(now);
             }
             self.pace.end(self.clock.next_deadline());
             if !self.orders.is_empty() || !self.scripts.orders.is_empty() {
@@ -309,19 +305,19 @@ impl Groups {
         }
     }
 
-    fn skip_evaluation(&mut self, now: Now, caught_up: &dyn Fn(&NodeName) -> bool) {
+    fn skip_evaluation(&mut self, now: Now) {
         if !self.scripts.orders.is_empty() {
             self.remember();
         }
         if let Some(errors) = self.idle_errors.filter(|_| self.pace.is_at_rest()) {
             // A lease that is due may be among them already.
             let before = (self.orders.len(), self.scripts.orders.len());
-            self.evaluate(now, caught_up);
+            self.evaluate(now);
             self.idle_errors = Some(errors + u64::from(before != (self.orders.len(), self.scripts.orders.len())));
         }
     }
 
-    fn evaluate(&mut self, now: Now, caught_up: &dyn Fn(&NodeName) -> bool) {
+    fn evaluate(&mut self, now: Now) {
         self.set_time(now);
         for group in &mut self.groups {
             group.timer(&mut self.scripts, &self.clock);
@@ -351,13 +347,13 @@ impl Groups {
                 self.resolve_conflicts();
                 self.serve_again();
                 self.go_on_with_starts();
-                self.apply_file(caught_up);
-                self.start_groups(caught_up);
+                self.apply_file();
+                self.start_groups();
                 self.go_on_with_handover();
                 self.go_on_with_taking();
                 self.request_failback();
                 self.offer_earlier_failures();
-                self.begin_next_move(caught_up);
+                self.begin_next_move();
                 self.ask_silent_hb3_nodes();
                 self.tell_connections();
                 self.find_strays();

@@ -14,6 +14,7 @@
 //! messages (`starting`, `resource`, `ask_resources`, `shutdone`, `hb_takeover`, `ip-request`).
 //!
 //! * `manager`: the state machine; `pace`, `clock`: when it runs; `task`: the orders that the master carries out
+//! * `gate`: whether a resource may be started now
 //! * `events`, `ended`: node events and script results; `orphans`, `conflicts`: groups with no owner or with two
 //! * `report`: external views of the groups
 //! * `messages`: sending and receiving messages; `changes`: incremental updates for many groups
@@ -51,6 +52,7 @@ mod ended;
 mod events;
 pub mod fencing;
 mod files;
+mod gate;
 pub mod group;
 mod handover;
 mod hb3;

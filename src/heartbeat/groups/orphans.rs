@@ -1,13 +1,16 @@
-//! Unowned groups: which node starts them, and when it knows enough to do so.
+//! Unowned groups: which node starts them. [`super::gate`] says when.
 
 use super::contact::CutOff;
-use super::manager::{Groups, MAX_FAILURES, MOVING_FOR, PASSED_ON, RETRY_AFTER, TELL_EVERY};
-use super::peer::{ClaimState, Peer};
+use super::gate::{self, Intent, Obstacle};
+use super::group::Group;
+use super::manager::{Groups, MAX_FAILURES, MOVING_FOR, RETRY_AFTER, TELL_EVERY};
+use super::peer::{Claim, ClaimState, Peer};
 use super::place;
 use crate::messaging::ASKS_FOR;
 use ha_base::ids::NodeName;
-use ha_base::time::{Duration, Instant};
-use ha_conf::AutoFailback;
+use ha_base::time::Duration;
+
+const LEFT_RUNNING: &str = "a previous heartbeat process left it running";
 
 impl Groups {
     /// Ends a released group's reservation when its taker has it or cannot take it, or on timeout.
@@ -58,80 +61,75 @@ impl Groups {
     }
 
     /// Starts the groups that were released for this node, and the unowned groups for which it is the first candidate.
-    pub(super) fn start_groups(&mut self, caught_up: &dyn Fn(&NodeName) -> bool) {
-        if !self.may_start(caught_up) {
-            return;
-        }
-        let blocked = self.fencing_blocks();
-        if blocked {
+    pub(super) fn start_groups(&mut self) {
+        if self.fencing_obstacle().is_some() || self.contact.isolation().is_some() {
             self.lookout.inquiries.forget();
         }
         for i in 0..self.groups.len() {
             let group = &self.groups[i];
-            if !(group.is_stopped() || group.is_leftover())
-                || (group.moving.is_some() && !group.is_reserved_for(&self.me))
-                || group.removed
-                || group.held_back
-            {
+            if !(group.is_stopped() || group.is_leftover()) || group.removed {
                 continue;
             }
-            let key = group.key();
-            let given = self
-                .peers
-                .values()
-                .find_map(|p| match p.claims.get(key).map(|c| &c.state) {
-                    Some(ClaimState::Moving(to)) if p.alive => Some((p.name.clone(), *to == self.me)),
-                    _ => None,
-                });
-            // A dead node keeps its claims until it is fenced.
-            if self.peers.values().any(|p| p.holds(key)) {
-                continue;
-            }
-            if let Some((from, for_me)) = given {
-                if for_me && group.failed_at.is_none() && !blocked {
-                    self.groups[i].had_by = Some(from.clone());
-                    self.groups[i].acquire(&mut self.scripts, &format!("node {from} is handing it over"));
+            match self.giver_of(group).cloned() {
+                None => self.start_orphan(i),
+                Some(giver) if group.failed_at.is_none() => {
+                    if let Ok(permit) = gate::permit(self, group, Intent::Handover) {
+                        let why = format!("node {giver} is handing it over");
+                        self.groups[i].had_by = Some(giver);
+                        self.groups[i].acquire(permit, &mut self.scripts, &why);
+                    }
                 }
-                continue;
-            }
-            let is_asking = self.groups[i].asking.is_some_and(|until| !self.clock.has_passed(until));
-            if blocked
-                || !self.clock.has_passed(self.hold_off)
-                || is_asking
-                || self.contact.state(&self.clock) == Some(CutOff::Listening)
-            {
-                continue;
-            }
-            if self.groups[i].passed_on.is_some_and(|at| self.may_have_gone_on(at)) {
-                continue;
-            }
-            self.groups[i].asking = None;
-            if self.groups[i].is_leftover() {
-                self.resume_leftover(i);
-            } else if self.groups[i].is_reserved_for(&self.me) {
-                self.take_orphan(i, "this node released it while isolated, and no other node has it");
-            } else {
-                self.start_orphan(i);
+                Some(_) => {}
             }
         }
         self.put_question();
     }
 
-    /// Whether a peer may have taken the group whose claim was dropped at that time, because the peer has been silent
-    /// since or its message is in transit.
-    fn may_have_gone_on(&self, dropped: Instant) -> bool {
-        let silent = |p: &Peer| p.alive && p.active && !p.is_hb3() && p.said_at <= dropped;
-        !self.clock.has_passed(dropped + PASSED_ON) || self.peers.values().any(silent)
+    /// The peer that has released the group for this node.
+    pub(super) fn giver_of(&self, group: &Group) -> Option<&NodeName> {
+        let is_for_me = |claim: &Claim| matches!(&claim.state, ClaimState::Moving(to) if *to == self.me);
+        let gives = |p: &&Peer| p.alive && p.claims.get(group.key()).is_some_and(is_for_me);
+        self.peers.values().find(gives).map(|p| &p.name)
     }
 
-    /// Whether all the information needed to place an unowned group is available.
-    pub(super) fn may_start(&self, caught_up: &dyn Fn(&NodeName) -> bool) -> bool {
-        let never_reports = |p: &Peer| self.mode == AutoFailback::Legacy && p.is_hb3();
-        let mut live = self
-            .peers
-            .values()
-            .filter(|p| p.alive && !self.has_self_fenced(&p.name));
-        live.all(|p| (never_reports(p) || self.is_known(p)) && caught_up(&p.name) && !p.incomplete)
+    fn start_orphan(&mut self, i: usize) {
+        let group = &self.groups[i];
+        match gate::permit(self, group, Intent::Orphan) {
+            // heartbeat 3.0.6 ignores our claims, and may be starting the group at this moment.
+            Ok(_) | Err(Obstacle::Probe(_))
+                if group.is_leftover() && self.peers.values().any(|p| p.can_serve() && p.is_hb3()) =>
+            {
+                self.groups[i].release(&mut self.scripts, LEFT_RUNNING);
+            }
+            Ok(permit) => {
+                let why = self.why_orphan(group);
+                self.end_probe(i);
+                self.groups[i].failed_at = None;
+                self.groups[i].acquire(permit, &mut self.scripts, &why);
+            }
+            Err(Obstacle::Probe(probe)) => self.pursue_probe(i, probe),
+            Err(Obstacle::CutOff(cause @ (CutOff::NoPing | CutOff::NoCarrier))) => {
+                self.not_taken(i, &cause.to_string());
+            }
+            Err(_) => {}
+        }
+    }
+
+    fn why_orphan(&self, group: &Group) -> String {
+        let failed_on = self.peers.values().find(|p| p.alive && p.failed(group.key()));
+        match (&group.had_by, failed_on) {
+            _ if group.is_leftover() => LEFT_RUNNING.to_owned(),
+            _ if group.is_reserved_for(&self.me) => {
+                "this node released it while isolated, and no other node has it".to_owned()
+            }
+            _ if group.failed_at.is_some() => "no node could start it; trying again".to_owned(),
+            (Some(node), _) if self.peers.get(node).is_some_and(|p| !p.alive) => {
+                format!("its previous owner, node {node}, is dead")
+            }
+            (_, Some(peer)) => format!("it failed on node {}", peer.name),
+            (_, None) if group.spec.node == self.me => "no node has it and this is its preferred node".to_owned(),
+            (_, None) => "no node has it".to_owned(),
+        }
     }
 
     /// Whether the node has reported its groups, or has had time to. Even a node that is not active yet may hold groups,
@@ -157,8 +155,12 @@ impl Groups {
         self.initdead.max(self.deadtime) + ASKS_FOR + self.deadtime
     }
 
-    fn start_orphan(&mut self, i: usize) {
-        let group = &self.groups[i];
+    /// The node that is to start an unowned group. A retry after failures on all nodes is known only to the node that
+    /// makes it.
+    pub(super) fn first_candidate(&self, group: &Group) -> Option<&NodeName> {
+        if group.is_leftover() || group.is_reserved_for(&self.me) {
+            return Some(&self.me);
+        }
         let key = group.key();
         let joining = |p: &Peer| {
             p.alive && !p.active && !p.leaving && !self.clock.has_passed(p.silent_since + self.joins_within())
@@ -183,26 +185,14 @@ impl Groups {
             None if self.takes_unready(group) => place::choose(&group.spec.node, &candidates(true, false)),
             chosen => chosen,
         };
-        if chosen == Some(&self.me) {
-            let failed_on = self.peers.values().find(|p| p.alive && p.failed(key));
-            let why = match (&group.had_by, failed_on) {
-                (Some(node), _) if self.peers.get(node).is_some_and(|p| !p.alive) => {
-                    format!("its previous owner, node {node}, is dead")
-                }
-                (_, Some(peer)) => format!("it failed on node {}", peer.name),
-                (_, None) if group.spec.node == self.me => "no node has it and this is its preferred node".to_owned(),
-                (_, None) => "no node has it".to_owned(),
-            };
-            self.take_orphan(i, &why);
-        } else if chosen.is_none()
-            && group.failures < MAX_FAILURES
-            && !self.moves.is_queued(key)
-            && group
-                .failed_at
-                .is_some_and(|at| self.clock.has_passed(at + RETRY_AFTER))
-            && place::choose(&group.spec.node, &candidates(true, true)) == Some(&self.me)
-        {
-            self.take_orphan(i, "no node could start it; trying again");
-        }
+        let may_retry = || {
+            group.failures < MAX_FAILURES
+                && !self.moves.is_queued(key)
+                && group
+                    .failed_at
+                    .is_some_and(|at| self.clock.has_passed(at + RETRY_AFTER))
+                && place::choose(&group.spec.node, &candidates(true, true)) == Some(&self.me)
+        };
+        chosen.or_else(|| may_retry().then_some(&self.me))
     }
 }

@@ -137,6 +137,8 @@ pub struct Peer {
     /// The MAC addresses with which it answers for virtual IPs, if it answers only while it sends heartbeats.
     pub leased_at: Vec<String>,
     pub reads_changes: bool,
+    /// One of its messages is missing, and may still be retransmitted.
+    pub has_gap: bool,
     /// An update to its claims was missed.
     pub incomplete: bool,
     /// The node is stopping, or has released everything.
@@ -177,6 +179,7 @@ impl Peer {
             hears: Hears::Us,
             leased_at: Vec::new(),
             reads_changes: false,
+            has_gap: false,
             incomplete: false,
             leaving: false,
             failback_due: false,

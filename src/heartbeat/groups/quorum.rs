@@ -65,10 +65,6 @@ impl Groups {
         self.quorum.standing.as_ref().filter(|s| s.is_enforced)
     }
 
-    pub(super) fn quorum_blocks(&self) -> bool {
-        self.enforced().is_some_and(|s| !s.is_ready())
-    }
-
     pub(super) fn has_self_fenced(&self, node: &NodeName) -> bool {
         self.enforced()
             .is_some_and(|s| s.has_lease && s.is_fenced(node.as_str()))
@@ -128,7 +124,7 @@ impl Groups {
         self.quorum.has_hung_master &= runs;
         let would_start = |g: &Group| {
             let may_retry = |at| g.failures < MAX_FAILURES && self.clock.has_passed(at + RETRY_AFTER);
-            !g.held_back && g.failed_at.is_none_or(may_retry)
+            g.held_back.is_none() && g.failed_at.is_none_or(may_retry)
         };
         let stuck = held()
             .find(|g| g.cannot_stop())

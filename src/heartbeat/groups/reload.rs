@@ -3,7 +3,7 @@
 //! A running group first stops the resources that have left it, and then starts the new ones. A resource that moves to
 //! another group is stopped with its old group and started with the new one. [`super::files`] says when that is safe.
 
-use super::files::Obstacle;
+use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
 use super::manager::{Groups, Phase};
 use super::messages::Digests;
@@ -94,27 +94,25 @@ impl Groups {
     }
 
     /// Takes the next steps of a reload, and holds back the groups that must not be started yet.
-    pub(super) fn apply_file(&mut self, caught_up: &dyn Fn(&NodeName) -> bool) {
+    pub(super) fn apply_file(&mut self) {
         if !self.files.unsettled {
             return;
         }
         self.update_layout();
         let confirmed = self.unconfirmed_peers().next().is_none();
-        // A new resource may still be running on a silent node.
-        let may_add = self.may_start(caught_up) && !self.fencing_blocks() && self.contact.isolation().is_none();
         for i in 0..self.groups.len() {
             let group = &self.groups[i];
             if group.is_leftover() && group.outgoing_resources().next().is_some() {
                 self.groups[i].release(&mut self.scripts, "its line has changed");
             } else if group.is_stopped() || group.is_leftover() {
-                let obstacle = self.obstacle(group, group.spec.resources.iter());
+                let obstacle = self.file_obstacle(group, group.spec.resources.iter());
                 self.hold_back(i, obstacle);
             } else if confirmed {
-                self.change_held_group(i, may_add);
+                self.change_held_group(i);
             }
             self.groups[i].edited &= !confirmed;
         }
-        let is_pending = |g: &Group| g.removed || g.next_spec.is_some() || g.held_back;
+        let is_pending = |g: &Group| g.removed || g.next_spec.is_some() || g.held_back.is_some();
         self.files.unsettled = !confirmed
             || self.groups.iter().any(is_pending)
             || self
@@ -124,17 +122,17 @@ impl Groups {
     }
 
     fn hold_back(&mut self, i: usize, obstacle: Option<Obstacle>) {
-        self.groups[i].held_back = obstacle.is_some();
+        self.groups[i].held_back.clone_from(&obstacle);
         match obstacle {
-            Some(Obstacle::Conflict(why)) if self.groups[i].is_leftover() => {
+            Some(Obstacle::FileConflict(why)) if self.groups[i].is_leftover() => {
                 self.groups[i].release(&mut self.scripts, &why)
             }
-            Some(Obstacle::Conflict(why)) => self.set_conflict(i, Some(why)),
-            Some(Obstacle::Transient) | None => self.set_conflict(i, None),
+            Some(Obstacle::FileConflict(why)) => self.set_conflict(i, Some(why)),
+            Some(_) | None => self.set_conflict(i, None),
         }
     }
 
-    fn change_held_group(&mut self, i: usize, may_add: bool) {
+    fn change_held_group(&mut self, i: usize) {
         let group = &self.groups[i];
         if group.removed {
             if group.is_wanted_here() {
@@ -148,15 +146,15 @@ impl Groups {
         if group.change_failure.is_some() {
             return;
         }
-        let obstacle = self.obstacle(group, group.incoming_resources());
+        let permit = gate::permit(self, group, Intent::Extend);
         if group.outgoing_resources().next().is_some() {
-            // A transient obstacle may be waiting for this very stop.
-            let can_resume = may_add && !matches!(obstacle, Some(Obstacle::Conflict(_)));
+            // The reload may be waiting for this very stop.
+            let can_resume = matches!(permit, Ok(_) | Err(Obstacle::Reloading));
             if can_resume || !group.would_interrupt() {
                 self.groups[i].stop_outgoing(&mut self.scripts);
             }
-        } else if obstacle.is_none() && may_add {
-            self.groups[i].start_incoming(&mut self.scripts);
+        } else if let Ok(permit) = permit {
+            self.groups[i].start_incoming(permit, &mut self.scripts);
         }
     }
 
@@ -166,9 +164,9 @@ impl Groups {
             let why = match (&group.change_failure, &group.next_spec) {
                 (Some((_, why)), _) => format!("{why}; fix the cause, then move the group"),
                 (None, None) => return None,
-                (None, Some(_)) => match self.obstacle(group, group.incoming_resources())? {
-                    Obstacle::Conflict(why) => format!("{why}; copy the file to all nodes and reload"),
-                    Obstacle::Transient => return None,
+                (None, Some(_)) => match self.file_obstacle(group, group.incoming_resources())? {
+                    Obstacle::FileConflict(why) => format!("{why}; copy the file to all nodes and reload"),
+                    _ => return None,
                 },
             };
             Some(Notice {

@@ -138,7 +138,7 @@ impl Groups {
         let takes = |p: &Peer| p.told && (!p.is_hb3() || self.mode != AutoFailback::Legacy);
         let able = self.other_node_for(self.groups[i].key());
         let able = able.and_then(|name| self.peers.get(&name)).is_some_and(takes);
-        (!able || self.fencing_blocks()) && !self.would_go_to_rival(i)
+        (!able || self.fencing_obstacle().is_some()) && !self.would_go_to_rival(i)
     }
 
     /// Handles `hb_clear`, sent after a manual repair. Nothing moves, but this node may take the group again.

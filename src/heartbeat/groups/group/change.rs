@@ -1,7 +1,7 @@
 //! Changing the resources of a group after a reload, while the rest of it keeps running.
 
 use super::outcome::how;
-use super::{Busy, Done, Group, ScriptQueue, State, Step};
+use super::{Busy, Done, Group, Permit, ScriptQueue, State, Step};
 use ha_base::ids::ResourceName;
 use ha_conf::{GroupSpec, ResourceSpec};
 use ha_scripts::job::{Exit, Outcome};
@@ -116,7 +116,7 @@ impl Group {
     }
 
     /// Starts the first incoming resource of an idle group that has no outgoing ones. If there is none, the change is complete.
-    pub fn start_incoming(&mut self, scripts: &mut ScriptQueue) {
+    pub fn start_incoming(&mut self, _: Permit, scripts: &mut ScriptQueue) {
         let Some(resource) = self.incoming_resources().next().cloned() else {
             if let Some(next) = self.next_spec.take() {
                 self.spec = next;

@@ -31,7 +31,7 @@ impl Group {
             Some((resource.clone(), why.clone()))
         });
         match held.goal {
-            Goal::Run => self.acquire(scripts, "it was running here before heartbeat restarted"),
+            Goal::Run => self.adopt(scripts, "it was running here before heartbeat restarted"),
             Goal::Shrink { kept } if (1..self.spec.resources.len()).contains(&kept) => {
                 self.last = "acquired: it was running here before heartbeat restarted".to_owned();
                 self.grant.confirmed = self.spec.resources.len();

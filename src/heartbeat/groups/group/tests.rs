@@ -89,7 +89,7 @@ fn simulate_alone(g: &mut Group, b: &mut ScriptQueue, fails: &[&str], alone: boo
 #[test]
 fn s2_03_resources_start_left_to_right_and_stop_right_to_left() {
     let (mut g, mut b) = (group(&["ip", "web"]), scripts());
-    g.acquire(&mut b, "test");
+    g.acquire(Permit::unchecked(), &mut b, "test");
     let (seen, done) = simulate(&mut g, &mut b, &[]);
     assert_eq!(seen, ["ip status", "ip start", "web status", "web start"]);
     assert_eq!(done, Some(Done::Acquired));
@@ -117,7 +117,7 @@ fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
         let (job, resource, group) = (JobId(99), "web".parse().unwrap(), g.key().clone());
         b.stray_check = Some(StrayCheck { job, resource, group });
         b.needs_grants = needs_grants;
-        g.acquire(&mut b, "test");
+        g.acquire(Permit::unchecked(), &mut b, "test");
         meanwhile(&mut g, &mut b);
         g.go_on(&mut b);
         assert_eq!((&b.aborts[..], &b.orders[..]), (&[job][..], &[][..]), "row {row}");
@@ -129,7 +129,7 @@ fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
 
 fn running(words: &[&str]) -> (Group, ScriptQueue) {
     let (mut g, mut b) = (group(words), scripts());
-    g.acquire(&mut b, "test");
+    g.acquire(Permit::unchecked(), &mut b, "test");
     assert_eq!(simulate(&mut g, &mut b, &[]).1, Some(Done::Acquired));
     (g, b)
 }
@@ -275,7 +275,7 @@ fn a_lost_address_that_cannot_be_set_again_keeps_the_group_away_for_a_minute() {
 #[test]
 fn what_runs_already_is_not_started_again() {
     let (mut g, mut b) = (group(&["ip", "web"]), scripts());
-    g.acquire(&mut b, "test");
+    g.acquire(Permit::unchecked(), &mut b, "test");
     let (seen, _) = simulate(&mut g, &mut b, &["ip status"]);
     assert_eq!(seen, ["ip status", "web status", "web start"]);
 }
@@ -283,7 +283,7 @@ fn what_runs_already_is_not_started_again() {
 #[test]
 fn a_failed_start_gives_the_group_back() {
     let (mut g, mut b) = (group(&["ip", "web", "mail"]), scripts());
-    g.acquire(&mut b, "test");
+    g.acquire(Permit::unchecked(), &mut b, "test");
     let (seen, done) = simulate(&mut g, &mut b, &["web start"]);
     assert_eq!(
         seen,
@@ -303,7 +303,7 @@ fn a_failed_start_gives_the_group_back() {
 #[test]
 fn a_start_that_is_no_longer_wanted_is_not_begun() {
     let (mut g, mut b) = (group(&["ip", "web"]), scripts());
-    g.acquire(&mut b, "test");
+    g.acquire(Permit::unchecked(), &mut b, "test");
     g.release(&mut b, "changed our mind");
     assert_eq!(g.claim().map(|c| c.state), Some(ClaimState::Stopping));
     let (seen, done) = simulate(&mut g, &mut b, &[]);
@@ -313,7 +313,7 @@ fn a_start_that_is_no_longer_wanted_is_not_begun() {
 
 fn adopt(group: &mut Group, scripts: &mut ScriptQueue) {
     *group = Group::leftover(group.spec.clone(), scripts.now);
-    group.acquire(scripts, "it ran before");
+    group.acquire(Permit::unchecked(), scripts, "it ran before");
 }
 
 #[test]
@@ -452,7 +452,7 @@ fn a_start_that_could_not_run_goes_to_the_other_node_or_is_tried_again() {
     let not_started = || (Exit::NotStarted("no process".into()), "");
     // With a peer, only the resources whose start was attempted are stopped.
     let (mut g, mut b) = (group(&["ip", "web"]), scripts());
-    g.acquire(&mut b, "test");
+    g.acquire(Permit::unchecked(), &mut b, "test");
     answer(&mut g, &mut b, (Exit::Code(3), ""), false);
     assert_eq!(
         answer(&mut g, &mut b, (Exit::Code(0), ""), false).0,
@@ -476,7 +476,7 @@ fn a_start_that_could_not_run_goes_to_the_other_node_or_is_tried_again() {
 
     // Without a peer, the group retries until the machine can run scripts again.
     let (mut g, mut b) = (group(&["web"]), scripts());
-    g.acquire(&mut b, "test");
+    g.acquire(Permit::unchecked(), &mut b, "test");
     for n in 0..100 {
         assert_eq!(
             answer(&mut g, &mut b, not_started(), true),

@@ -52,7 +52,7 @@ impl Groups {
         set: Set,
         is_named: &dyn Fn(&ResourceName) -> bool,
     ) {
-        if self.fencing_blocks() {
+        if self.fencing_obstacle().is_some() {
             log::warn!(
                 "node {from}: not answering its standby request, because a node that may also have the groups has not been fenced yet"
             );

@@ -1,0 +1,193 @@
+//! The gate: the one function that decides whether this node may start a resource now.
+//!
+//! [`RULES`] says which rule applies to which [`Intent`]. The first rule that finds an [`Obstacle`] refuses the start,
+//! and the status shows that obstacle. A new safety rule is a function here and a row there. Rules have no side effects.
+
+use super::contact::CutOff;
+use super::group::Group;
+use super::inquiry::Probe;
+use super::manager::{Groups, PASSED_ON, Phase};
+use super::peer::{ClaimState, Peer};
+use ha_base::ids::NodeName;
+use ha_conf::AutoFailback;
+use std::fmt;
+
+/// Why something is to be started. The order is that of the columns of [`RULES`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Intent {
+    /// No live node has the group.
+    Orphan,
+    /// A peer has released the group for this node.
+    Handover,
+    /// The administrator has run req_resource or mach_down.
+    Manual,
+    /// A reload has added a resource to a running group.
+    Extend,
+}
+
+type Rule = fn(&Groups, &Group) -> Option<Obstacle>;
+
+const X: bool = true;
+const O: bool = false;
+
+#[rustfmt::skip]
+const RULES: [(Rule, [bool; 4]); 11] = [
+    //                Orphan  Handover  Manual  Extend
+    (other_owner,     [X,     X,        X,      O]),
+    (not_serving,     [X,     X,        X,      X]),
+    (withdrawn,       [X,     X,        O,      X]),
+    (isolated,        [X,     O,        O,      X]),
+    (unreported_peer, [X,     X,        O,      X]),
+    (unfenced_peer,   [X,     X,        X,      X]),
+    (contested,       [O,     O,        O,      X]),
+    (other_files,     [X,     X,        X,      X]),
+    (in_transit,      [X,     O,        O,      O]),
+    (other_candidate, [X,     O,        O,      O]),
+    (address_probe,   [X,     O,        O,      O]),
+];
+
+/// Proof that the gate has been passed. Only [`permit`] creates one.
+#[derive(Debug)]
+pub struct Permit(());
+
+pub(super) fn permit(groups: &Groups, group: &Group, intent: Intent) -> Result<Permit, Obstacle> {
+    let mut rules = RULES.iter().filter(|(_, applies)| applies[intent as usize]);
+    rules
+        .find_map(|(rule, _)| rule(groups, group))
+        .map_or(Ok(Permit(())), Err)
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Obstacle {
+    HeldBy(NodeName),
+    ReservedFor(NodeName),
+    NotActive,
+    Stopping,
+    CutOff(CutOff),
+    Unreported(NodeName),
+    NoQuorum,
+    NotHeardBy(NodeName),
+    Unfenced(NodeName),
+    Contested,
+    /// A resource is being stopped in another group, or a peer has yet to confirm our file.
+    Reloading,
+    /// This lasts until the files are the same.
+    FileConflict(String),
+    InTransit,
+    OtherCandidate(NodeName),
+    NoCandidate,
+    Probe(Probe),
+}
+
+impl fmt::Display for Obstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::HeldBy(node) => write!(f, "node {node} has the group"),
+            Self::ReservedFor(node) => write!(f, "the group is moving to node {node}"),
+            Self::NotActive => f.write_str("this node is not active yet"),
+            Self::Stopping => f.write_str("heartbeat is stopping"),
+            Self::CutOff(cause) => cause.fmt(f),
+            Self::Unreported(node) => write!(f, "waiting for node {node} to report its groups"),
+            Self::NoQuorum => f.write_str("this node has no quorum"),
+            Self::NotHeardBy(node) => write!(
+                f,
+                "node {node} is not receiving this node's heartbeats, and may fence it"
+            ),
+            Self::Unfenced(node) => write!(f, "node {node} may have the group, and has not been fenced yet"),
+            Self::Contested => f.write_str("another node also has the group"),
+            Self::Reloading => f.write_str("a reload is in progress"),
+            Self::FileConflict(why) => f.write_str(why),
+            Self::InTransit => f.write_str("another node may be starting the group"),
+            Self::OtherCandidate(node) => write!(f, "waiting for node {node} to start the group"),
+            Self::NoCandidate => {
+                f.write_str("the group has failed on every available node, or no node is ready for it")
+            }
+            Self::Probe(probe) => probe.fmt(f),
+        }
+    }
+}
+
+/// A dead node keeps its claims until it is fenced. A group that is being handed over belongs to its taker.
+fn other_owner(groups: &Groups, group: &Group) -> Option<Obstacle> {
+    let reserved = |to: &NodeName| (*to != groups.me).then(|| Obstacle::ReservedFor(to.clone()));
+    let claimed = |peer: &Peer| match &peer.claims.get(group.key())?.state {
+        ClaimState::Failed => None,
+        ClaimState::Moving(to) => reserved(to).filter(|_| peer.alive),
+        _ if peer.alive => Some(Obstacle::HeldBy(peer.name.clone())),
+        _ => Some(Obstacle::Unfenced(peer.name.clone())),
+    };
+    (groups.peers.values().find_map(claimed)).or_else(|| reserved(&group.moving.as_ref()?.0))
+}
+
+fn not_serving(groups: &Groups, _: &Group) -> Option<Obstacle> {
+    match groups.phase {
+        Phase::Waiting => Some(Obstacle::NotActive),
+        Phase::Serving => None,
+        Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped => Some(Obstacle::Stopping),
+    }
+}
+
+fn withdrawn(groups: &Groups, _: &Group) -> Option<Obstacle> {
+    groups.contact.withdrawal().map(Obstacle::CutOff)
+}
+
+fn isolated(groups: &Groups, _: &Group) -> Option<Obstacle> {
+    groups.contact.state(&groups.clock).map(Obstacle::CutOff)
+}
+
+/// A live peer whose claims are unknown, or may be out of date, could have any group.
+fn unreported_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
+    let never_reports = |p: &Peer| groups.mode == AutoFailback::Legacy && p.is_hb3();
+    let is_current = |p: &Peer| (never_reports(p) || groups.is_known(p)) && !p.has_gap && !p.incomplete;
+    let mut peers = groups.peers.values();
+    let peer = peers.find(|p| p.alive && !is_current(p) && !groups.has_self_fenced(&p.name))?;
+    Some(Obstacle::Unreported(peer.name.clone()))
+}
+
+fn unfenced_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
+    groups.fencing_obstacle()
+}
+
+fn contested(_: &Groups, group: &Group) -> Option<Obstacle> {
+    group.contested.then_some(Obstacle::Contested)
+}
+
+/// While the files differ, a resource may be running in another group.
+fn other_files(groups: &Groups, group: &Group) -> Option<Obstacle> {
+    match group.is_stopped() || group.is_leftover() {
+        true => group.held_back.clone(),
+        false => groups.file_obstacle(group, group.incoming_resources()),
+    }
+}
+
+/// A peer may be starting the group, and its claim has not arrived yet.
+fn in_transit(groups: &Groups, group: &Group) -> Option<Obstacle> {
+    let is_pending = |until| !groups.clock.has_passed(until);
+    // A third node that has been silent since the last claim was dropped may have taken the group.
+    let may_be_taken = |dropped| {
+        let is_silent = |p: &Peer| p.alive && p.active && !p.is_hb3() && p.said_at <= dropped;
+        is_pending(dropped + PASSED_ON) || groups.peers.values().any(is_silent)
+    };
+    (is_pending(groups.hold_off) || group.asking.is_some_and(is_pending) || group.passed_on.is_some_and(may_be_taken))
+        .then_some(Obstacle::InTransit)
+}
+
+fn other_candidate(groups: &Groups, group: &Group) -> Option<Obstacle> {
+    match groups.first_candidate(group) {
+        Some(node) if *node == groups.me => None,
+        Some(node) => Some(Obstacle::OtherCandidate(node.clone())),
+        None => Some(Obstacle::NoCandidate),
+    }
+}
+
+/// This rule comes last, because a probe is sent only when it is the one obstacle.
+fn address_probe(groups: &Groups, group: &Group) -> Option<Obstacle> {
+    groups.probe_obstacle(group).map(Obstacle::Probe)
+}
+
+#[cfg(test)]
+impl Permit {
+    pub fn unchecked() -> Self {
+        Self(())
+    }
+}
