@@ -3,6 +3,7 @@
 mod carrier;
 mod edits;
 mod forgetting;
+mod gate;
 mod hb3;
 mod idle;
 mod isolation;

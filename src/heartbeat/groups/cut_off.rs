@@ -124,7 +124,6 @@ impl Groups {
     }
 
     fn withdraw(&mut self) {
-        self.scripts.no_starts = true;
         self.drop_addresses();
         for group in &mut self.groups {
             group.slept(&self.scripts);
@@ -160,7 +159,6 @@ impl Groups {
         if !self.contact.resume() {
             return;
         }
-        self.scripts.no_starts = false;
         log::info!("node {}: resumed; serving the groups that no other node has", self.me);
         for group in self.groups.iter_mut().filter(|g| !g.contested) {
             group.announce(&mut self.scripts);
@@ -171,15 +169,6 @@ impl Groups {
     pub(super) fn serve_again_alone(&mut self) {
         if self.is_withdrawn() && !self.peers.values().any(|p| p.alive) && !self.must_stay_withdrawn() {
             self.serve_again();
-            self.go_on_with_starts();
-        }
-    }
-
-    /// Begins the starts that were postponed while this node was resuming. A group that another node also claims keeps
-    /// waiting.
-    pub(super) fn go_on_with_starts(&mut self) {
-        for group in self.groups.iter_mut().filter(|g| !g.contested) {
-            group.go_on(&mut self.scripts);
         }
     }
 

@@ -1,5 +1,6 @@
 //! Script completion: the effect on the group, and the choice of its next node.
 
+use super::gate::{self, Intent};
 use super::group::{Done, Group, NextOwner};
 use super::manager::{Groups, MOVING_FOR, Phase};
 use super::place;
@@ -28,7 +29,9 @@ impl Groups {
             // A start that was in progress may have added an address.
             self.drop_addresses();
         }
-        let Some(done) = done else { return };
+        let Some(done) = done else {
+            return self.run_next_script(i);
+        };
         if !self.groups.iter().any(Group::is_busy) {
             self.hurry();
         }
@@ -56,6 +59,14 @@ impl Groups {
         }
         if self.groups[i].removed && self.groups[i].is_stopped() {
             self.forget_removed_group(i);
+        }
+    }
+
+    pub(super) fn run_next_script(&mut self, i: usize) {
+        if self.groups[i].awaits_permit()
+            && let Ok(permit) = gate::permit(self, &self.groups[i], Intent::Script)
+        {
+            self.groups[i].run_next(permit, &mut self.scripts);
         }
     }
 

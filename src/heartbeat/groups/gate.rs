@@ -23,6 +23,10 @@ pub(super) enum Intent {
     Manual,
     /// A reload has added a resource to a running group.
     Extend,
+    /// An address of a running group has disappeared, or its link has returned.
+    Restore,
+    /// The next start script of a group that this node claims. Every start script needs this, whatever its cause.
+    Script,
 }
 
 type Rule = fn(&Groups, &Group) -> Option<Obstacle>;
@@ -31,19 +35,20 @@ const X: bool = true;
 const O: bool = false;
 
 #[rustfmt::skip]
-const RULES: [(Rule, [bool; 4]); 11] = [
-    //                Orphan  Handover  Manual  Extend
-    (other_owner,     [X,     X,        X,      O]),
-    (not_serving,     [X,     X,        X,      X]),
-    (withdrawn,       [X,     X,        O,      X]),
-    (isolated,        [X,     O,        O,      X]),
-    (unreported_peer, [X,     X,        O,      X]),
-    (unfenced_peer,   [X,     X,        X,      X]),
-    (contested,       [O,     O,        O,      X]),
-    (other_files,     [X,     X,        X,      X]),
-    (in_transit,      [X,     O,        O,      O]),
-    (other_candidate, [X,     O,        O,      O]),
-    (address_probe,   [X,     O,        O,      O]),
+const RULES: [(Rule, [bool; 6]); 12] = [
+    //                Orphan  Handover  Manual  Extend  Restore  Script
+    (other_owner,     [X,     X,        X,      O,      O,       O]),
+    (not_serving,     [X,     X,        X,      X,      X,       O]),
+    (withdrawn,       [X,     X,        O,      X,      X,       X]),
+    (isolated,        [X,     O,        O,      X,      O,       O]),
+    (unreported_peer, [X,     X,        O,      X,      X,       O]),
+    (unfenced_peer,   [X,     X,        X,      X,      O,       O]),
+    (contested,       [O,     O,        O,      X,      X,       X]),
+    (no_grant,        [O,     O,        O,      O,      O,       X]),
+    (other_files,     [X,     X,        X,      X,      O,       O]),
+    (in_transit,      [X,     O,        O,      O,      O,       O]),
+    (other_candidate, [X,     O,        O,      O,      O,       O]),
+    (address_probe,   [X,     O,        O,      O,      O,       O]),
 ];
 
 /// Proof that the gate has been passed. Only [`permit`] creates one.
@@ -69,6 +74,7 @@ pub enum Obstacle {
     NotHeardBy(NodeName),
     Unfenced(NodeName),
     Contested,
+    NoGrant,
     /// A resource is being stopped in another group, or a peer has yet to confirm our file.
     Reloading,
     /// This lasts until the files are the same.
@@ -95,6 +101,7 @@ impl fmt::Display for Obstacle {
             ),
             Self::Unfenced(node) => write!(f, "node {node} may have the group, and has not been fenced yet"),
             Self::Contested => f.write_str("another node also has the group"),
+            Self::NoGrant => f.write_str("the other nodes have not confirmed the claim"),
             Self::Reloading => f.write_str("a reload is in progress"),
             Self::FileConflict(why) => f.write_str(why),
             Self::InTransit => f.write_str("another node may be starting the group"),
@@ -150,6 +157,11 @@ fn unfenced_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
 
 fn contested(_: &Groups, group: &Group) -> Option<Obstacle> {
     group.contested.then_some(Obstacle::Contested)
+}
+
+/// Under the quorum protocol, a group is claimed first, and started when the claim has been granted.
+fn no_grant(_: &Groups, group: &Group) -> Option<Obstacle> {
+    group.awaited_grant().map(|_| Obstacle::NoGrant)
 }
 
 /// While the files differ, a resource may be running in another group.

@@ -72,7 +72,7 @@ struct Busy {
     /// Index of the resource.
     at: usize,
     /// The running script: that of `step`, or a cancelled [`StrayCheck`] that precedes it. `None` while waiting for
-    /// `retry`, or until starts are permitted again.
+    /// `retry`, or for a permit.
     job: Option<JobId>,
     retry: Instant,
     tries: u32,
@@ -134,8 +134,6 @@ pub struct ScriptQueue {
     pub now: Now,
     pub limit: Duration,
     pub next_job: u64,
-    /// Starts are suspended, because this node has stalled and does not yet know what its peers hold.
-    pub no_starts: bool,
     /// The quorum protocol is enforced.
     pub needs_grants: bool,
     /// The round of the latest claim that needed a grant.
@@ -306,7 +304,8 @@ impl Group {
         self.adopt(scripts, why);
     }
 
-    /// The same for a group that the other nodes already regard as ours, so that it cannot be refused.
+    /// The same for a group that the other nodes already regard as ours, so that it cannot be refused. Its start
+    /// scripts still need permits.
     pub fn adopt(&mut self, scripts: &mut ScriptQueue, why: &str) {
         match self.state {
             State::Stopped => {}
@@ -354,7 +353,7 @@ impl Group {
                         return;
                     }
                     busy.unwanted = true;
-                    self.go_on(scripts);
+                    self.stop_if_unwanted(scripts);
                 }
             },
             State::Running | State::Blocked | State::Leftover => {
@@ -392,9 +391,7 @@ impl Group {
     }
 
     fn go(&mut self, scripts: &mut ScriptQueue, step: Step, at: usize, failure: Option<String>) {
-        // While another node also claims the group, only run checks until one of the two has released it.
-        let held = step.starts() && (scripts.no_starts || (self.adopting && self.contested));
-        let held = held || (self.grant.awaited.is_some() && step != Step::Stop);
+        let held = step.starts() || (self.grant.awaited.is_some() && step != Step::Stop);
         let check = match self.state {
             State::Stopped => scripts.cancel_stray_check(&self.spec.resources),
             State::Busy(_) | State::Running | State::Blocked | State::Leftover => None,
@@ -448,32 +445,48 @@ impl Group {
         self.go(scripts, Step::Stop, last, Some(why));
     }
 
-    /// Begins the step that was postponed while starts were suspended. A group that is no longer wanted here is
-    /// stopped.
-    pub fn go_on(&mut self, scripts: &mut ScriptQueue) {
-        let State::Busy(busy) = &self.state else { return };
-        // A start that could not run is retried by `timer`, after its delay.
-        let pauses = busy.retry != Instant::NEVER && !busy.unwanted;
-        let awaits_grant = self.grant.awaited.is_some() && !busy.unwanted;
-        if busy.job.is_some() || !(busy.step.starts() || busy.step == Step::Check) || pauses || awaits_grant {
+    /// Whether the next script waits only for a permit. Every start script does.
+    pub fn awaits_permit(&self) -> bool {
+        matches!(&self.state, State::Busy(busy) if busy.job.is_none() && busy.retry == Instant::NEVER)
+    }
+
+    /// Orders the script that has been waiting for this permit.
+    pub fn run_next(&mut self, _: Permit, scripts: &mut ScriptQueue) {
+        self.run_step(scripts);
+    }
+
+    fn run_step(&mut self, scripts: &mut ScriptQueue) {
+        let State::Busy(Busy { step, at, .. }) = self.state else {
             return;
-        }
-        let (step, at, failure, restart) = (busy.step, busy.at, busy.failure.clone(), busy.restart);
-        if busy.unwanted {
-            return self.go(scripts, Step::Stop, self.last_up(step, at), failure);
-        }
-        self.go(scripts, step, at, failure);
+        };
+        let job = self.order(scripts, step, at);
         if let State::Busy(busy) = &mut self.state {
-            busy.restart = restart;
+            busy.job = Some(job);
         }
     }
 
-    /// Begins the step that this check has delayed, if any.
+    /// Stops a group that is no longer wanted here, unless it has to wait for a running script.
+    fn stop_if_unwanted(&mut self, scripts: &mut ScriptQueue) {
+        if let State::Busy(busy) = &self.state
+            && busy.unwanted
+            && busy.job.is_none()
+            && !matches!(busy.step, Step::Stop | Step::CheckStopped)
+        {
+            self.go(
+                scripts,
+                Step::Stop,
+                self.last_up(busy.step, busy.at),
+                busy.failure.clone(),
+            );
+        }
+    }
+
+    /// Ends the wait for this check, if it has delayed a step.
     pub fn stray_check_ended(&mut self, scripts: &mut ScriptQueue, job: JobId) {
         if let State::Busy(busy) = &mut self.state
             && busy.job.take_if(|running| *running == job).is_some()
         {
-            self.go_on(scripts);
+            self.stop_if_unwanted(scripts);
         }
     }
 
@@ -515,7 +528,7 @@ impl Group {
         self.since = now;
     }
 
-    /// Retries a stop whose delay has expired.
+    /// Retries a script whose delay has expired.
     pub fn timer(&mut self, scripts: &mut ScriptQueue, clock: &Clock) {
         if !self.offered && self.lost.is_some_and(|until| clock.has_passed(until)) {
             log::error!(
@@ -524,21 +537,12 @@ impl Group {
             );
             self.offered = true;
         }
-        let State::Busy(busy) = &self.state else { return };
-        if !clock.has_passed(busy.retry) {
-            return;
-        }
-        if busy.step.starts() && (scripts.no_starts || self.contested) {
-            // `go_on` begins it.
-            if let State::Busy(busy) = &mut self.state {
-                busy.retry = Instant::NEVER;
-            }
-            return;
-        }
-        let job = self.order(scripts, busy.step, busy.at);
-        if let State::Busy(busy) = &mut self.state {
-            busy.job = Some(job);
+        let State::Busy(busy) = &mut self.state else { return };
+        if clock.has_passed(busy.retry) {
             busy.retry = Instant::NEVER;
+            if !busy.step.starts() {
+                self.run_step(scripts);
+            }
         }
     }
 

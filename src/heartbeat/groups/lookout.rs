@@ -14,6 +14,7 @@
 //! groups.
 
 use super::cables::Cables;
+use super::gate::{self, Intent};
 use super::group::{ADDRESS_SCRIPTS, Group};
 use super::inquiry::Inquiries;
 use super::manager::{GroupOrder, Groups, Phase};
@@ -259,24 +260,27 @@ impl Groups {
             && self.peers.values().all(|p| !p.alive || self.is_known(p))
     }
 
-    /// The group that has this address up, unless another node claims it too.
-    fn owner_of(&self, address: &str) -> Option<usize> {
-        let is_it = |g: &Group| !g.contested && g.addresses_set().any(|a| a == address);
-        self.groups.iter().position(is_it)
+    /// The group that has this address up.
+    fn group_with(&self, address: &str) -> Option<usize> {
+        self.groups.iter().position(|g| g.addresses_set().any(|a| a == address))
     }
 
     pub(super) fn check_addresses(&mut self) {
         self.tell_lookout();
-        if !self.is_sure() {
-            return;
-        }
         for address in std::mem::take(&mut self.lookout.lost) {
             self.set_lost_again(address);
         }
-        self.ask_about_doubted();
-        for group in self.groups.iter_mut().filter(|g| g.link_returned && !g.contested) {
-            group.check_after_link_returned(&mut self.scripts);
+        for i in 0..self.groups.len() {
+            if self.groups[i].link_returned
+                && let Ok(permit) = gate::permit(self, &self.groups[i], Intent::Restore)
+            {
+                self.groups[i].check_after_link_returned(permit, &mut self.scripts);
+            }
         }
+        if !self.is_sure() {
+            return;
+        }
+        self.ask_about_doubted();
         if std::mem::take(&mut self.lookout.announce) {
             let free = self.groups.iter().filter(|g| g.is_running() && !g.contested);
             let mut addresses: Vec<String> = free.flat_map(Group::addresses_set).map(str::to_owned).collect();
@@ -371,7 +375,7 @@ impl Groups {
     /// the first report counts.
     pub(super) fn address_lost(&mut self, address: String) {
         // An address that is being stopped is expected to disappear, and one that is being started has yet to appear.
-        let Some(i) = self.groups.iter().position(|g| g.addresses_set().any(|a| a == address)) else {
+        let Some(i) = self.group_with(&address) else {
             return;
         };
         let now = self.clock.now();
@@ -397,7 +401,11 @@ impl Groups {
 
     fn set_lost_again(&mut self, address: String) {
         let now = self.clock.now();
-        let Some(i) = self.owner_of(&address) else { return };
+        let Some(i) = self.group_with(&address) else { return };
+        let Ok(permit) = gate::permit(self, &self.groups[i], Intent::Restore) else {
+            self.lookout.lost.insert(address);
+            return;
+        };
         let key = self.groups[i].key().to_string();
         let losses = self.lookout.losses.entry(key.clone()).or_default();
         if losses.len() > MOST_LOSSES {
@@ -412,7 +420,7 @@ impl Groups {
         }
         if self.groups[i].is_idle() {
             self.lookout.set_at.insert(key, now);
-            self.groups[i].set_again(&mut self.scripts, &address);
+            self.groups[i].set_again(permit, &mut self.scripts, &address);
         } else {
             // The group's scripts are running. The address is restored afterwards.
             self.lookout.lost.insert(address);
@@ -438,7 +446,7 @@ impl Groups {
         let now = self.clock.now();
         // The lookout process may not know yet that we have handed the address over.
         let of_client = self.lookout.of_clients.iter().any(|a| a == address);
-        if !of_client && !self.groups.iter().flat_map(Group::addresses_set).any(|a| a == address) {
+        if !of_client && self.group_with(address).is_none() {
             return;
         }
         self.lookout.counts.foreign += times;
@@ -456,7 +464,7 @@ impl Groups {
             claimed.noted_at = Some(now);
         }
         let sure = self.is_sure();
-        let owner = self.owner_of(address).filter(|_| sure);
+        let owner = self.group_with(address).filter(|i| sure && !self.groups[*i].contested);
         // Only the host that had the address first answers each announcement, because clients would flap if both did.
         // The crm does not record who was first, so its addresses are defended only once a minute.
         let answers = owner.is_some() && !self.lookout.doubted.contains_key(address) || of_client && sure && note;

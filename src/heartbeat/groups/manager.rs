@@ -158,7 +158,6 @@ impl Groups {
                 now,
                 limit: cf.resource_timeout,
                 next_job: 0,
-                no_starts: false,
                 needs_grants: false,
                 round: 0,
                 stray_check: None,
@@ -346,7 +345,6 @@ impl Groups {
                 self.no_longer_wait_for_hb3_nodes();
                 self.resolve_conflicts();
                 self.serve_again();
-                self.go_on_with_starts();
                 self.apply_file();
                 self.start_groups();
                 self.go_on_with_handover();
@@ -392,6 +390,7 @@ impl Groups {
         }
         self.note_unserved();
         self.check_addresses();
+        (0..self.groups.len()).for_each(|i| self.run_next_script(i));
         self.tell_if_due();
         self.note_holdings();
         self.remember();

@@ -1,6 +1,7 @@
 //! Groups under `witness` or `quorum on`. A group is claimed first, and is started only when the quorum protocol grants the
 //! claim. A node that is self-fencing releases everything.
 
+use super::gate::Obstacle;
 use super::group::Group;
 use super::manager::{Groups, MAX_FAILURES, Phase, RETRY_AFTER};
 use super::peer::Peer;
@@ -95,10 +96,10 @@ impl Groups {
                 !report.holds || peers.iter().any(is_free)
             };
             if enforced.is_none_or(|s| s.grants(round, agrees)) {
-                group.grant(&mut self.scripts);
+                group.grant();
             } else if self.clock.has_passed(since + self.deadtime) {
                 // Two nodes that cannot reach each other would otherwise block each other with their claims.
-                group.release(&mut self.scripts, "the other nodes have not confirmed the claim");
+                group.release(&mut self.scripts, &Obstacle::NoGrant.to_string());
             }
         }
     }

@@ -1,6 +1,6 @@
 //! A group's addresses: which are up, which may be, and how a lost address is restored.
 
-use super::{ADDRESS_SCRIPTS, Group, ScriptQueue, State, Step};
+use super::{ADDRESS_SCRIPTS, Group, Permit, ScriptQueue, State, Step};
 use ha_base::time::Instant;
 use ha_conf::ResourceSpec;
 
@@ -92,7 +92,7 @@ impl Group {
     }
 
     /// Restores an address that disappeared while the group was running.
-    pub fn set_again(&mut self, scripts: &mut ScriptQueue, address: &str) {
+    pub fn set_again(&mut self, _: Permit, scripts: &mut ScriptQueue, address: &str) {
         if self.state != State::Running {
             return;
         }
@@ -122,7 +122,7 @@ impl Group {
                 // The whole group is stopped, and nothing is started after that.
                 busy.restart = None;
                 busy.failure.get_or_insert(why);
-                self.go_on(scripts);
+                self.stop_if_unwanted(scripts);
             }
             State::Running | State::Blocked | State::Leftover => {
                 self.go(scripts, Step::Stop, self.spec.resources.len() - 1, Some(why))

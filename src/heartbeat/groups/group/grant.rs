@@ -28,9 +28,8 @@ impl Group {
         self.grant.awaited.filter(|_| self.is_wanted_here())
     }
 
-    pub fn grant(&mut self, scripts: &mut ScriptQueue) {
+    pub fn grant(&mut self) {
         self.grant.awaited = None;
-        self.go_on(scripts);
     }
 
     /// False for a claim that was never granted.

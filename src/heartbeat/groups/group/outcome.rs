@@ -1,6 +1,6 @@
 //! A group's next step after one of its scripts has finished.
 
-use super::{ADDRESS_SCRIPTS, Busy, Done, Group, ScriptQueue, State, Step};
+use super::{ADDRESS_SCRIPTS, Busy, Done, Group, Permit, ScriptQueue, State, Step};
 use ha_base::problem::IN_STATE;
 use ha_base::time::{Duration, Instant};
 use ha_base::{secret, text};
@@ -157,7 +157,7 @@ impl Group {
 
     /// The kernel removes the routes of an interface that goes down, even if its addresses stay. Starts again what
     /// follows the first address and reports that it has stopped.
-    pub fn check_after_link_returned(&mut self, scripts: &mut ScriptQueue) {
+    pub fn check_after_link_returned(&mut self, _: Permit, scripts: &mut ScriptQueue) {
         if self.is_busy() {
             return;
         }

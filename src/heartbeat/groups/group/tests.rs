@@ -31,8 +31,14 @@ fn scripts() -> ScriptQueue {
         now: Now::default(),
         limit: Duration::from_secs(300),
         next_job: 0,
-        no_starts: false,
         orders: Vec::new(),
+    }
+}
+
+/// Stands in for a gate whose only rule is the grant.
+fn permit(g: &mut Group, b: &mut ScriptQueue) {
+    if g.awaits_permit() && g.awaited_grant().is_none() {
+        g.run_next(Permit::unchecked(), b);
     }
 }
 
@@ -45,6 +51,7 @@ fn wait(g: &mut Group, b: &mut ScriptQueue) -> bool {
     }
     b.now.mono = clock.next_deadline();
     g.timer(b, &Clock::new(b.now));
+    permit(g, b);
     true
 }
 
@@ -57,6 +64,7 @@ fn simulate(g: &mut Group, b: &mut ScriptQueue, fails: &[&str]) -> (Vec<String>,
 fn simulate_alone(g: &mut Group, b: &mut ScriptQueue, fails: &[&str], alone: bool) -> (Vec<String>, Option<Done>) {
     let (mut seen, mut done) = (Vec::new(), None);
     for _ in 0..200 {
+        permit(g, b);
         let orders = std::mem::take(&mut b.orders);
         if orders.is_empty() {
             if !wait(g, b) {
@@ -104,13 +112,12 @@ fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
     type Meanwhile = fn(&mut Group, &mut ScriptQueue);
     const STARTS: [&str; 4] = ["ip status", "ip start", "web status", "web start"];
     #[rustfmt::skip]
-    let table: [(bool, Meanwhile, &[&str]); 5] = [
+    let table: [(bool, Meanwhile, &[&str]); 4] = [
         // needs a grant, meanwhile             seen afterwards
         (false, |_, _| {},                      &STARTS),
         (false, |g, b| g.release(b, "test"),    &["ip stop"]),
-        (false, |_, b| b.no_starts = true,      &["ip status"]),
         (true,  |_, _| {},                      &[]),
-        (true,  |g, b| g.grant(b),              &STARTS),
+        (true,  |g, _| g.grant(),               &STARTS),
     ];
     for (row, (needs_grants, meanwhile, want)) in table.into_iter().enumerate() {
         let (mut g, mut b) = (group(&["ip", "web"]), scripts());
@@ -119,7 +126,7 @@ fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
         b.needs_grants = needs_grants;
         g.acquire(Permit::unchecked(), &mut b, "test");
         meanwhile(&mut g, &mut b);
-        g.go_on(&mut b);
+        permit(&mut g, &mut b);
         assert_eq!((&b.aborts[..], &b.orders[..]), (&[job][..], &[][..]), "row {row}");
         b.stray_check = None;
         g.stray_check_ended(&mut b, job);
@@ -222,6 +229,7 @@ fn a_release_in_the_middle_of_a_restart_stops_everything() {
             };
             assert!(g.waits_for(job));
             assert_eq!(g.job_ended(&mut b, &outcome, false, false), None);
+            permit(&mut g, &mut b);
         }
         g.release(&mut b, "test");
         assert_eq!(state(&g), Some(ClaimState::Stopping));
@@ -265,7 +273,7 @@ fn an_abandoned_group_is_stopped_and_marked_failed_here() {
 fn a_lost_address_that_cannot_be_set_again_keeps_the_group_away_for_a_minute() {
     let (mut g, mut b) = running(&["IPaddr", "web"]);
     g.spec.resources[0].args.push("10.0.0.9".to_owned());
-    g.set_again(&mut b, "10.0.0.9");
+    g.set_again(Permit::unchecked(), &mut b, "10.0.0.9");
     let (seen, done) = simulate(&mut g, &mut b, &["IPaddr start"]);
     assert_eq!(seen, ["IPaddr start", "web stop", "IPaddr stop"]);
     assert!(matches!(done, Some(Done::Failed { .. })));
@@ -378,8 +386,10 @@ fn answer(
         output: output.into(),
         took: Duration::ZERO,
     };
+    permit(g, b);
     b.orders.clear();
     let done = g.job_ended(b, &outcome, false, alone);
+    permit(g, b);
     if b.orders.is_empty() {
         wait(g, b);
     }
@@ -492,12 +502,6 @@ fn a_start_that_could_not_run_goes_to_the_other_node_or_is_tried_again() {
         answer(&mut g, &mut b, not_started(), true),
         (Some("web start".into()), None)
     );
-    // Nothing is started until this node knows what its peers hold.
-    b.no_starts = true;
-    assert_eq!(answer(&mut g, &mut b, not_started(), true), (None, None));
-    b.no_starts = false;
-    g.go_on(&mut b);
-    assert_eq!(b.orders.len(), 1);
     // Each pass over the groups resumes postponed work, but does not cut a retry delay short.
     let failed = Outcome {
         exit: Exit::NotStarted("no process".into()),
@@ -506,9 +510,13 @@ fn a_start_that_could_not_run_goes_to_the_other_node_or_is_tried_again() {
     };
     b.orders.clear();
     g.job_ended(&mut b, &failed, false, true);
-    g.go_on(&mut b);
+    permit(&mut g, &mut b);
     assert!(b.orders.is_empty() && g.hindered.is_some());
-    assert!(wait(&mut g, &mut b));
+    b.now.mono += Duration::from_secs(1);
+    let clock = Clock::new(b.now);
+    g.timer(&mut b, &clock);
+    assert!(b.orders.is_empty(), "a repeated start needs another permit");
+    permit(&mut g, &mut b);
     assert_eq!(b.orders.len(), 1);
     assert_eq!(
         answer(&mut g, &mut b, (Exit::Code(0), ""), true),
