@@ -50,3 +50,26 @@ fn the_keeper_of_a_contested_group_starts_nothing_until_the_other_node_has_stopp
     assert_eq!((starts.len(), stops.len()), (6, 3), "{}", sim.report(""));
     assert!(starts[4] >= stops[2] + SECOND * 2, "{}", sim.report("db ran twice"));
 }
+
+/// A node that has shut down still reports the group as reserved for its successor, until it is declared dead.
+#[test]
+fn a_reservation_is_void_once_its_taker_has_passed_the_group_on() {
+    let config = Config {
+        nodes: 3,
+        resource_timeout: SECOND,
+        ..pair()
+    };
+    let mut sim = settled(1, config);
+    let scripts = |start_fails| Fault::Scripts {
+        start_fails,
+        stop_fails: 0,
+    };
+    sim.fault(scripts(1000));
+    sim.fault(Fault::Stop(0));
+    while times(&sim, 1, Verb::Start).is_empty() {
+        run(&mut sim, 10);
+    }
+    sim.fault(scripts(0));
+    run(&mut sim, 3_000);
+    assert_eq!(sim.running_on("web"), [2], "{}", sim.report(""));
+}

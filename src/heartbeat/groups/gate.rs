@@ -119,6 +119,8 @@ fn other_owner(groups: &Groups, group: &Group) -> Option<Obstacle> {
     let reserved = |to: &NodeName| (*to != groups.me).then(|| Obstacle::ReservedFor(to.clone()));
     let claimed = |peer: &Peer| match &peer.claims.get(group.key())?.state {
         ClaimState::Failed => None,
+        // Its taker has since passed the group on to this node.
+        ClaimState::Moving(to) if groups.giver_of(group) == Some(to) => None,
         ClaimState::Moving(to) => reserved(to).filter(|_| peer.alive),
         _ if peer.alive => Some(Obstacle::HeldBy(peer.name.clone())),
         _ => Some(Obstacle::Unfenced(peer.name.clone())),
