@@ -39,9 +39,9 @@ const RULES: [(Rule, [bool; 6]); 12] = [
     //                Orphan  Handover  Manual  Extend  Restore  Script
     (other_owner,     [X,     X,        X,      O,      O,       O]),
     (not_serving,     [X,     X,        X,      X,      X,       O]),
-    (withdrawn,       [X,     X,        O,      X,      X,       X]),
+    (withdrawn,       [X,     X,        X,      X,      X,       X]),
     (isolated,        [X,     O,        O,      X,      O,       O]),
-    (unreported_peer, [X,     X,        O,      X,      X,       O]),
+    (unreported_peer, [X,     X,        X,      X,      X,       O]),
     (unfenced_peer,   [X,     X,        X,      X,      O,       O]),
     (contested,       [O,     O,        O,      X,      X,       X]),
     (no_grant,        [O,     O,        O,      O,      O,       X]),

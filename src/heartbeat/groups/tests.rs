@@ -432,3 +432,13 @@ fn an_expired_reservation_does_not_shorten_another_wait() {
     bed.wait(Duration::from_millis(200));
     assert_eq!(bed.here(), ["web"]);
 }
+
+#[test]
+fn req_resource_is_refused_until_the_peer_has_reported_its_groups() {
+    let mut bed = Bed::new("off");
+    let request = Message::new("ip-request-resp")
+        .with(fields::DEST, "a")
+        .with(fields::IPADDR, "mail");
+    assert!(bed.groups.local(bed.now, request).is_none());
+    assert_eq!(bed.step(), NOTHING);
+}
