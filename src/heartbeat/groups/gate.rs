@@ -182,7 +182,7 @@ fn in_transit(groups: &Groups, group: &Group) -> Option<Obstacle> {
         let is_silent = |p: &Peer| p.alive && p.active && !p.is_hb3() && p.said_at <= dropped;
         is_pending(dropped + PASSED_ON) || groups.peers.values().any(is_silent)
     };
-    (is_pending(groups.hold_off) || group.asking.is_some_and(is_pending) || group.passed_on.is_some_and(may_be_taken))
+    (is_pending(group.not_before) || group.asking.is_some_and(is_pending) || group.passed_on.is_some_and(may_be_taken))
         .then_some(Obstacle::InTransit)
 }
 

@@ -214,6 +214,8 @@ pub struct Group {
     pub claimed: bool,
     /// When the last such claim was dropped. A third node may have taken the group since.
     pub passed_on: Option<Instant>,
+    /// Until this time, another node may still assume that the group is for it to start.
+    pub not_before: Instant,
     /// Legacy mode: the deadline for the reply from the node that has the group.
     pub asking: Option<Instant>,
     /// Legacy mode: the node to notify when the group has been released.
@@ -277,6 +279,7 @@ impl Group {
             contested: false,
             claimed: false,
             passed_on: None,
+            not_before: now,
             asking: None,
             asked_by: None,
             next_spec: None,

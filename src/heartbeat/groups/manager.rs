@@ -100,8 +100,6 @@ pub struct Groups {
     pub(super) told: Announced,
     pub(super) tell_at: Instant,
     pub(super) failback: Failback,
-    /// No unowned group is started before this time, because a handover was cancelled and its taker may not know yet.
-    pub(super) hold_off: Instant,
     /// What the master process has last been asked to save.
     pub(super) remembered: Inheritance,
     pub(super) orders: Vec<GroupOrder>,
@@ -173,7 +171,6 @@ impl Groups {
             told: Announced::default(),
             tell_at: now.mono + TELL_EVERY,
             failback: Failback::new(is_replacement),
-            hold_off: now.mono,
             remembered: Inheritance::default(),
             orders: Vec::new(),
             counts: Counts::default(),

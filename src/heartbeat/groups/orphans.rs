@@ -36,7 +36,7 @@ impl Groups {
                     MOVING_FOR.as_secs()
                 );
                 // The taker may still be about to start the group, and must learn of this before any other node does.
-                self.hold_off = self.hold_off.max(now + self.deadtime);
+                group.not_before = group.not_before.max(now + self.deadtime);
                 group.moving = None;
             }
         }

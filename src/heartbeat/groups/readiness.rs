@@ -113,7 +113,7 @@ impl Groups {
         self.note(true, Kind::Group, &key, format!("this node is {why}"));
     }
 
-    /// If this was the last cause, no group without an owner is started during `pause`.
+    /// If this was the last cause, the group is not taken over during `pause`.
     pub(super) fn clear_unready(&mut self, i: usize, cause: Cause, pause: Duration) {
         let group = &mut self.groups[i];
         let Some(unready) = &mut group.unready else { return };
@@ -127,9 +127,9 @@ impl Groups {
         let key = group.key().clone();
         log::info!("group {key}: this node is ready for it again");
         group.wants_failback = group.spec.node == self.me && !group.sent_away && group.failed_at.is_none();
-        self.note(false, Kind::Group, &key, "this node is ready for it again".to_owned());
         // Another node may be starting it at this moment, since this one was not ready.
-        self.hold_off = self.hold_off.max(self.clock.now() + pause);
+        group.not_before = group.not_before.max(self.clock.now() + pause);
+        self.note(false, Kind::Group, &key, "this node is ready for it again".to_owned());
         self.ask_again(|p| !p.is_hb3());
     }
 

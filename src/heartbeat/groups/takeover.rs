@@ -117,7 +117,10 @@ impl Groups {
                 None => w.set.holds(group.spec.node == me),
             };
             if meant && !group.is_wanted_here() {
-                forgotten |= group.failed_at.is_some();
+                if group.failed_at.is_some() {
+                    forgotten = true;
+                    group.not_before = group.not_before.max(now + HEARD_WITHIN);
+                }
                 group.forget_failures();
                 w.keys.push(group.key().clone());
             }
@@ -129,7 +132,6 @@ impl Groups {
         w.begin_by = now + BEGIN_WITHIN;
         let (id, set) = (w.id.clone(), w.set);
         if forgotten {
-            self.hold_off = self.hold_off.max(now + HEARD_WITHIN);
             self.ask_whether_forgotten();
         }
         self.tell_phase(&id, "asked", "", None, Some(&me), set);

@@ -424,7 +424,7 @@ fn an_hb3_node_that_got_no_answer_to_its_standby_is_not_waited_for() {
 fn an_expired_reservation_does_not_shorten_another_wait() {
     let mut bed = Bed::new("off");
     let now = bed.now.mono;
-    bed.groups.hold_off = now + Duration::from_secs(30);
+    bed.groups.groups[0].not_before = now + Duration::from_secs(30);
     bed.groups.groups[0].moving = Some((name("b"), now + Duration::from_secs(1)));
     bed.holds("local", true, "");
     bed.wait(Duration::from_millis(29_900));
@@ -441,4 +441,17 @@ fn req_resource_is_refused_until_the_peer_has_reported_its_groups() {
         .with(fields::IPADDR, "mail");
     assert!(bed.groups.local(bed.now, request).is_none());
     assert_eq!(bed.step(), NOTHING);
+}
+
+#[test]
+fn the_wait_for_one_group_does_not_delay_the_failover_of_another() {
+    let mut bed = Bed::new("off");
+    let now = bed.now.mono;
+    bed.groups.groups[0].moving = Some((name("b"), now + Duration::from_secs(1)));
+    bed.holds("local", true, "");
+    bed.wait(Duration::from_millis(1100));
+    bed.dies();
+    assert_eq!(bed.here(), ["mail"]);
+    bed.wait(Duration::from_secs(2));
+    assert_eq!(bed.here(), ["web", "mail"]);
 }
