@@ -275,3 +275,29 @@ fn a_removed_resource_that_cannot_be_stopped_leaves_the_rest_running() {
         assert_on(&sim, resource, &[0]);
     }
 }
+
+/// Both nodes have the resource in a group of their own, and become active at about the same time.
+#[test]
+fn a_starting_node_with_the_newer_file_is_left_to_start_its_resources() {
+    for seed in 0..20 {
+        let config = Config {
+            groups: Vec::new(),
+            files: vec!["n1 web db\n".to_owned(), "n2 mail db\n".to_owned()],
+            ..Config::slow(2)
+        };
+        let mut sim = Sim::new(seed, crate::model::Plan::new(config, Vec::new()));
+        let delay = Duration::from_millis(200);
+        sim.fault(Fault::Weather {
+            loss: 0,
+            repeats: 0,
+            delay,
+            jitter: Duration::ZERO,
+        });
+        sim.fault(Fault::Start(0));
+        run(&mut sim, 1000 + seed * 100);
+        sim.fault(Fault::ReloadOne(1, 1));
+        sim.fault(Fault::Start(1));
+        run(&mut sim, 30_000);
+        assert_eq!(sim.running_on("db").len(), 1);
+    }
+}

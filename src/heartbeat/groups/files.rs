@@ -140,10 +140,7 @@ impl Groups {
 
     /// When the wait for a peer's confirmation ends.
     fn confirmed_by(&self, peer: &Peer) -> Option<Instant> {
-        let since = peer
-            .file
-            .unconfirmed
-            .filter(|_| peer.alive && peer.active && !peer.is_hb3())?;
+        let since = peer.file.unconfirmed.filter(|_| peer.alive && !peer.is_hb3())?;
         Some(since.max(self.serving_since) + self.patience())
     }
 
@@ -214,7 +211,7 @@ impl Groups {
     /// True if no node holds the group `key`, and it is for `peer` to start it, because its file is newer than ours.
     fn leaves_start_to(&self, peer: &Peer, key: &ResourceName) -> bool {
         let is_newer = (peer.file.rank, &peer.file.digest) > (self.files.rank, &self.digests.file);
-        self.has_other_file(peer) && is_newer && peer.can_serve() && !peer.failed(key) && !self.is_held(key)
+        self.has_other_file(peer) && is_newer && self.will_serve(peer) && !peer.failed(key) && !self.is_held(key)
     }
 
     fn is_held(&self, key: &ResourceName) -> bool {

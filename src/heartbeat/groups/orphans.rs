@@ -149,10 +149,11 @@ impl Groups {
         self.deadtime.max(TELL_EVERY * 2)
     }
 
-    /// How long to wait for a starting node. By then, it has either become active or been declared dead. A node that is
-    /// skipped earlier may be starting the same groups on the other side of a partition.
-    pub(super) fn joins_within(&self) -> Duration {
-        self.initdead.max(self.deadtime) + ASKS_FOR + self.deadtime
+    /// Whether the node is a candidate for unowned groups. A starting node is waited for until it has either become
+    /// active or been declared dead. If it were skipped earlier, it might start the same groups.
+    pub(super) fn will_serve(&self, peer: &Peer) -> bool {
+        let joins_by = peer.silent_since + self.initdead.max(self.deadtime) + ASKS_FOR + self.deadtime;
+        peer.can_serve() || (peer.alive && !peer.active && !peer.leaving && !self.clock.has_passed(joins_by))
     }
 
     /// The node that is to start an unowned group. A retry after failures on all nodes is known only to the node that
@@ -162,9 +163,6 @@ impl Groups {
             return Some(&self.me);
         }
         let key = group.key();
-        let joining = |p: &Peer| {
-            p.alive && !p.active && !p.leaving && !self.clock.has_passed(p.silent_since + self.joins_within())
-        };
         // Whether the group failed there, or that node is merely not ready for it.
         let state = |n: &NodeName| match self.peers.get(n) {
             None => (group.failed_at.is_some(), group.unready.is_some()),
@@ -173,7 +171,7 @@ impl Groups {
         let candidates = |with_unready: bool, with_failed: bool| -> Vec<&NodeName> {
             let able = |n: &NodeName| match self.peers.get(n) {
                 None => true,
-                Some(p) => (p.can_serve() || joining(p)) && !self.leaves_orphans(p) && !self.has_regrouped(p, group),
+                Some(p) => self.will_serve(p) && !self.leaves_orphans(p) && !self.has_regrouped(p, group),
             };
             let fits = |n: &NodeName| {
                 let (failed, unready) = state(n);
