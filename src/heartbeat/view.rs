@@ -96,6 +96,8 @@ pub struct GroupView {
     pub owner_state: Option<GroupState>,
     /// Why it does not work on its owner.
     pub trouble: Option<FailedView>,
+    /// Why this node is not starting it, unless another node has it.
+    pub obstacle: Option<String>,
     /// How long its addresses remain without a renewal. Zero means permanently, and `None` that it has no address here.
     pub lease: Option<Duration>,
     /// For a short lease, the time after which nf_tables blocks the addresses.

@@ -1,8 +1,8 @@
-//! The gate of the group manager: what each rule keeps from starting.
+//! The gate of the group manager: what each rule keeps from starting, and the reason that the status shows.
 
 use crate::model::trace::Line;
 use crate::model::{Config, Fault, Sim};
-use crate::unheard::{run, settled};
+use crate::unheard::{loss, run, settled};
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat::groups::Set;
 use ha_scripts::job::Verb;
@@ -72,4 +72,51 @@ fn a_reservation_is_void_once_its_taker_has_passed_the_group_on() {
     sim.fault(scripts(0));
     run(&mut sim, 3_000);
     assert_eq!(sim.running_on("web"), [2], "{}", sim.report(""));
+}
+
+/// The owner is the first node, and the second one starts nothing.
+#[test]
+fn the_status_names_the_obstacle() {
+    let off = || Fault::PowerOff(0);
+    let broken = || Fault::MediumBreaks { net: 0, node: 1 };
+    let start_fails = Fault::Scripts {
+        start_fails: 1000,
+        stop_fails: 0,
+    };
+    let with_witness = Config {
+        quorum: true,
+        deadtime: SECOND * 2,
+        keepalive: SECOND / 5,
+        ..pair()
+    };
+    let with_address = Config {
+        groups: vec![(0, &["10.0.0.1", "db"])],
+        ..pair()
+    };
+    #[rustfmt::skip]
+    let table = [
+        // configuration                                 faults                                      after ms  obstacle
+        (pair(),                                         vec![],                                     1_000,    None),
+        (Config { fencing: "external/sim", ..pair() },   vec![Fault::Device { fails: 1000 }, off()], 20_000,   Some("node n1 may have the group, and has not been fenced")),
+        (Config { ping: true, ..pair() },                vec![broken()],                             20_000,   Some("this node is isolated")),
+        (with_witness,                                   vec![Fault::WitnessOff, off(), Fault::PowerOff(1), Fault::Start(1)],
+                                                                                                     90_000,   Some("this node has no quorum")),
+        (pair(),                                         vec![off(), Fault::PowerOff(1), Fault::Start(1)],
+                                                                                                     5_000,    Some("this node is not active yet")),
+        (Config { resource_timeout: SECOND, ..pair() },  vec![start_fails, off()],                   20_000,   Some("the group has failed on every available node")),
+        (with_address.clone(),                           vec![loss(100)],                            20_000,   Some("its node is silent, but still serves")),
+        (with_address,                                   vec![Fault::Unplug(1)],                     20_000,   Some("interfaces of this node are down")),
+    ];
+    for (row, (config, faults, millis, want)) in table.into_iter().enumerate() {
+        let mut sim = Sim::started(1, config);
+        run(&mut sim, 90_000);
+        faults.into_iter().for_each(|fault| sim.fault(fault));
+        run(&mut sim, millis);
+        let obstacle = sim.view(1).groups.remove(0).obstacle;
+        let is_right = want.map_or(obstacle.is_none(), |want| {
+            obstacle.as_ref().is_some_and(|o| o.contains(want))
+        });
+        assert!(is_right, "row {row}: {obstacle:?}{}", sim.state());
+        assert_eq!(sim.acquisitions(1), 0, "row {row}");
+    }
 }

@@ -202,6 +202,8 @@ json_structs! {
         pub owner_state: Option<GroupState>,
         /// Present while the group has an owner but is failing its checks or cannot be stopped.
         pub trouble: Option<Failure>,
+        /// Why this node is not starting the group, unless another node has it.
+        pub obstacle: Option<String>,
     }
 
     pub struct Failure {

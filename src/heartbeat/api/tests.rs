@@ -136,6 +136,7 @@ pub(crate) fn with_view(test: impl FnOnce(&View<'_>)) {
             trouble: None,
             since: Duration::from_secs(2 * 3600 + 4 * 60),
             unserved: None,
+            obstacle: None,
             last: "started".to_owned(),
         }],
         file_faults: &[],

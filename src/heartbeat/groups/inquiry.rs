@@ -11,6 +11,7 @@
 //! those without an address.
 
 use super::clock::Clock;
+use super::gate::Obstacle;
 use super::group::Group;
 use super::lookout::{AddressRequest, addresses};
 use super::manager::{GroupOrder, Groups};
@@ -57,7 +58,7 @@ pub(super) struct Inquiries {
     live: Map<NodeName, u32>,
     groups: Map<ResourceName, State>,
     /// For each group, when and why it was last logged as not taken over.
-    said: Map<ResourceName, (Instant, String)>,
+    said: Map<ResourceName, (Instant, Obstacle)>,
     /// The number of groups that were taken over although another host answered.
     pub taken: u64,
 }
@@ -105,6 +106,14 @@ impl Inquiries {
     /// Discards the results, which are invalid after fencing or after this node has been isolated.
     pub fn forget(&mut self) {
         self.groups.clear();
+    }
+
+    /// The obstacle to show. While a probe is repeated, that is its previous result.
+    pub fn shown(&self, key: &ResourceName, obstacle: Obstacle) -> Obstacle {
+        match (&obstacle, self.said.get(key)) {
+            (Obstacle::Probe(Probe::Needed | Probe::Pending), Some((_, last @ Obstacle::Probe(_)))) => last.clone(),
+            _ => obstacle,
+        }
     }
 
     /// A node with leases may answer once more when its last heartbeats were lost, so it is asked again soon.
@@ -164,7 +173,7 @@ impl Groups {
             Probe::Pending => {}
             Probe::OwnerServes => self.leave_to_owner(i),
             Probe::InUse(who) => {
-                if self.not_taken(i, &probe.to_string()) {
+                if self.not_taken(i, Obstacle::Probe(probe.clone())) {
                     log::error!(target: IN_STATE, "CRIT: group {key}: addresses still in use: {who}");
                 }
             }
@@ -308,7 +317,7 @@ impl Groups {
     }
 
     fn leave_to_owner(&mut self, i: usize) {
-        self.not_taken(i, &Probe::OwnerServes.to_string());
+        self.not_taken(i, Obstacle::Probe(Probe::OwnerServes));
         let inquiries = &self.lookout.inquiries;
         let is_fresh = |at: &Instant| !self.clock.has_passed(*at + inquiries.pause());
         match inquiries.groups.get(self.groups[i].key()) {
@@ -330,14 +339,14 @@ impl Groups {
     }
 
     /// Logs why a group is not being taken over, at most once a minute. Returns true if it logged.
-    pub(super) fn not_taken(&mut self, i: usize, why: &str) -> bool {
+    pub(super) fn not_taken(&mut self, i: usize, why: Obstacle) -> bool {
         let now = self.clock.now();
         let key = self.groups[i].key().clone();
         let said = &mut self.lookout.inquiries.said;
         if said.get(&key).is_some_and(|(at, w)| *w == why && now - *at < REMIND) {
             return false;
         }
-        said.insert(key.clone(), (now, why.to_owned()));
+        said.insert(key.clone(), (now, why.clone()));
         log::error!("CRIT: group {key}: not taking over: {why}");
         self.groups[i].last = format!("not taken over: {why}");
         self.note(true, Kind::Group, &key, format!("is not taken over: {why}"));

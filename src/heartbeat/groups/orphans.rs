@@ -108,8 +108,8 @@ impl Groups {
                 self.groups[i].acquire(permit, &mut self.scripts, &why);
             }
             Err(Obstacle::Probe(probe)) => self.pursue_probe(i, probe),
-            Err(Obstacle::CutOff(cause @ (CutOff::NoPing | CutOff::NoCarrier))) => {
-                self.not_taken(i, &cause.to_string());
+            Err(cause @ Obstacle::CutOff(CutOff::NoPing | CutOff::NoCarrier)) => {
+                self.not_taken(i, cause);
             }
             Err(_) => {}
         }

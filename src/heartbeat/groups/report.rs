@@ -1,5 +1,6 @@
 //! External views of the groups: in heartbeat 3.0.6's terms, and for `cl_status`.
 
+use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
 use super::manager::{Groups, Phase};
 use super::peer::{Claim, ClaimState, Peer};
@@ -133,6 +134,7 @@ impl Groups {
                         .lease_of(g)
                         .filter(|l| !l.is_zero())
                         .and_then(|_| self.leases.length?.lease_filter),
+                    obstacle: self.obstacle(g).map(|obstacle| obstacle.to_string()),
                     owners,
                     since: now.mono - g.since,
                     unserved: g.unserved.map(|since| now.mono - since),
@@ -140,6 +142,19 @@ impl Groups {
                 }
             })
             .collect()
+    }
+
+    /// Why this node is not starting a group that no live node runs, or is not continuing to start its own.
+    fn obstacle(&self, group: &Group) -> Option<Obstacle> {
+        let intent = match group.is_stopped() || group.is_leftover() {
+            true if self.peers.values().any(|p| p.alive && p.holds(group.key())) => return None,
+            true if self.giver_of(group).is_some() => Intent::Handover,
+            true => Intent::Orphan,
+            false if group.awaits_permit() => Intent::Script,
+            false => return None,
+        };
+        let obstacle = gate::permit(self, group, intent).err()?;
+        Some(self.lookout.inquiries.shown(group.key(), obstacle))
     }
 
     /// An attempt to start an unserved group does not count as serving it.

@@ -1,6 +1,7 @@
 //! Reactions to status changes: recording the start and end of problems in the journal, and searching for dead nodes.
 
 use crate::groups::lookout::AddressRequest;
+use crate::report::problems::problems;
 use crate::view::{NodeView, View};
 use ha_base::problem::are_alike;
 use ha_base::status::{ProblemKind, Status};
@@ -19,7 +20,11 @@ const MOST_NOTED: usize = 32;
 pub struct Noted(Vec<String>);
 
 impl Noted {
-    pub fn follow(&mut self, status: &Status) {
+    pub fn follow(&mut self, mut status: Status) {
+        // An outage is not resolved when its obstacle changes.
+        if status.groups.iter_mut().filter_map(|g| g.obstacle.take()).count() > 0 {
+            status.problems = problems(&status);
+        }
         let unlogged = status.problems.iter().filter(|p| p.kind != ProblemKind::Logged);
         let texts: Vec<&str> = unlogged.map(|p| p.text.as_str()).collect();
         for over in self

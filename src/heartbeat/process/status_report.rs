@@ -58,9 +58,9 @@ impl StatusReport {
         self.news = daemon.news();
         let view = daemon.view(ha_sys::clock());
         let status = status::of(&view, VERSION);
-        self.noted.follow(&status);
         self.has_problems = !status.problems.is_empty();
         let json = to_json(&status);
+        self.noted.follow(status);
         let state = lasting(&json);
         if self.told.as_ref() == Some(&state) && now < self.again {
             return;

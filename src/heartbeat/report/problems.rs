@@ -90,7 +90,10 @@ fn group(status: &Status, group: &Group, found: &mut Found) {
         [] if !status.active => {}
         [] => found.bad(
             Kind::ServiceDown,
-            format!("resource {key} is NOT RUNNING on any node"),
+            format!(
+                "resource {key} is NOT RUNNING on any node{}",
+                because(group.obstacle.as_deref())
+            ),
             since,
         ),
         [owner] => owned(status, group, owner, found),
@@ -109,6 +112,10 @@ fn group(status: &Status, group: &Group, found: &mut Found) {
     }
 }
 
+fn because(why: Option<&str>) -> String {
+    why.map_or(String::new(), |why| format!(": {why}"))
+}
+
 fn state_on(owner: &str, status: &Status, group: &Group) -> GroupState {
     match owner == status.node {
         true => group.here,
@@ -119,8 +126,8 @@ fn state_on(owner: &str, status: &Status, group: &Group) -> GroupState {
 fn owned(status: &Status, group: &Group, owner: &str, found: &mut Found) {
     let (key, is_here) = (&group.key, owner == status.node);
     let state = state_on(owner, status, group);
-    let why = group.trouble.as_ref().and_then(|t| t.why.as_deref());
-    let why = why.map_or(String::new(), |why| format!(": {why}"));
+    let why = because(group.trouble.as_ref().and_then(|t| t.why.as_deref()));
+    let waits = because(group.obstacle.as_deref());
     let since = group.trouble.as_ref().map(|t| status.ago(t.time)).or(group.unserved_ms);
     match state {
         GroupState::Blocked => found.bad(
@@ -138,11 +145,11 @@ fn owned(status: &Status, group: &Group, owner: &str, found: &mut Found) {
         GroupState::Running => {}
         // Clients cannot tell a slow start or stop from an outage.
         _ if since.is_some_and(|ms| ms >= status.deadtime_ms) && status.active => {
-            let text = format!("resource {key} is NOT AVAILABLE: it is still {state} on {owner}");
+            let text = format!("resource {key} is NOT AVAILABLE: it is still {state} on {owner}{waits}");
             found.bad(Kind::ServiceInTransition, text, since);
         }
         _ if is_here => {
-            let text = format!("resource {key} is {state} on {owner}");
+            let text = format!("resource {key} is {state} on {owner}{waits}");
             found.warning(Kind::ServiceInTransition, text, Some(group.since_ms));
         }
         _ => {}
@@ -346,6 +353,8 @@ mod tests {
             (|v| v.nodes[1].links[0].loss.missed = 5,
                 &["warning: link eth0 from node n2 is losing packets: 5 of the last 100"]),
             (|v| v.groups[0].owners.clear(), &["bad: resource IPaddr::10.0.0.1 is NOT RUNNING on any node"]),
+            (|v| { v.groups[0].owners.clear(); v.groups[0].obstacle = Some("this node has no quorum".into()); },
+             &["bad: resource IPaddr::10.0.0.1 is NOT RUNNING on any node: this node has no quorum"]),
             (|v| { v.groups[0].owners.clear(); v.active = false; }, &[]),
             (|v| v.groups[0].owners.push("n2".parse().unwrap()),
                 &["bad: resource IPaddr::10.0.0.1 is running on SEVERAL nodes: n1, n2"]),

@@ -92,7 +92,7 @@ pub fn to_json(status: &Status) -> Json {
 }
 
 /// The members that may quote a script.
-const PROSE: [&str; 4] = ["text", "why", "reason", "last"];
+const PROSE: [&str; 5] = ["text", "why", "reason", "last", "obstacle"];
 
 /// Parameters in haresources and on `respawn` lines may be passwords, and any local user may ask for the status.
 fn without_secrets(json: Json, name: &str) -> Json {
@@ -197,6 +197,7 @@ fn group(group: &GroupView) -> status::Group {
         failed: group.failed.iter().map(failure).collect(),
         owner_state: group.owner_state,
         trouble: group.trouble.as_ref().map(failure),
+        obstacle: group.obstacle.clone(),
     }
 }
 
