@@ -1,8 +1,8 @@
 //! Monotonic and wall clock types, and the duration syntax of ha.cf.
 //!
 //! This module is pure. `Instant` counts milliseconds on a clock that keeps running during suspend. Only `sys::now()`
-//! reads the real clock; tests and the simulator construct their own values. The wall clock is used for display and for
-//! the `ts` field.
+//! reads the real clock; tests and the simulator construct their own values. Timers never use the wall clock, but it
+//! dates claims and haresources files, which the nodes compare.
 
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
@@ -52,7 +52,7 @@ impl Sub for Instant {
     }
 }
 
-/// Seconds since 1970. Used for display and for the `ts` field; timers use `Instant`.
+/// Seconds since 1970.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Wall(pub u64);
 

@@ -205,3 +205,17 @@ impl Permit {
         Self(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::RULES;
+
+    #[test]
+    fn the_source_overview_shows_the_same_table() {
+        let section = include_str!("../../README.md").split("## The gate").nth(1).unwrap();
+        let rows = section.lines().take_while(|line| !line.starts_with("## "));
+        let marks = |row: &str| row.split('|').skip(3).take(6).map(|cell| cell.trim() == "x").collect();
+        let shown: Vec<Vec<bool>> = rows.filter(|row| row.starts_with("| `")).map(marks).collect();
+        assert_eq!(shown, RULES.map(|(_, applies)| applies.to_vec()));
+    }
+}

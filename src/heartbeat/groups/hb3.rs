@@ -4,8 +4,8 @@
 //! It does so when its work *begins*, except as the taker of a move, when it reports only after its last script. It
 //! takes only whole sets, and silently ignores requests while it is not stable.
 //!
-//! A node is assumed to run 3.0.6 until it sends claims. All code specific to 3.0.6 is in this file. The other files
-//! call [`Peer::is_hb3`].
+//! A node is assumed to run 3.0.6 until it sends claims. Other files also make exceptions for it, where they call
+//! [`Peer::is_hb3`].
 
 use super::group::Group;
 use super::manager::{GroupOrder, Groups, Phase};
