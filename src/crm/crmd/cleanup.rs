@@ -1,7 +1,8 @@
 //! Status changes requested by tools: resource `cleanup` and `refresh`, manually injected failures, and node removal.
 
 use super::Crmd;
-use super::messages::{PeerOrder, Reply};
+use super::cleanup_report::CleanupReport;
+use super::messages::Reply;
 use super::perform::Submitter;
 use super::tool_server::{PendingRequest, refused};
 use ha_base::ids::ClientId;
@@ -14,7 +15,7 @@ use ha_crm_model::policy::unpack;
 use ha_crm_model::protocol::{Answer, code};
 use ha_crm_model::transition::history as status;
 use ha_ipc::client::ClientError;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The agent exit status for a failed resource.
 const GENERIC: i32 = 1;
@@ -61,7 +62,7 @@ impl Crmd {
             return Ok(());
         }
         let members = self.membership.members();
-        let (mut orders, mut edits, mut text) = (Vec::new(), Vec::new(), String::new());
+        let (mut parts, mut edits) = (Vec::new(), Vec::new());
         // The changes that the nodes will make when they receive the request.
         let mut theirs = Vec::new();
         for (n, on) in input.nodes.indexed() {
@@ -73,15 +74,15 @@ impl Crmd {
                 if !self.has_history(&on.id, plain) && !failed() || only_failed && !failed() {
                     continue;
                 }
-                text += &format!("Cleaned up {plain} on {}\n", on.uname);
                 let of = status::Node {
                     id: &on.id,
                     uname: &on.uname,
                 };
                 let mut forgotten = status::forgotten(of, plain);
                 forgotten.extend(status::clear_counts(&on.id, &on.transient, plain));
-                if members.iter().any(|m| m.as_str().eq_ignore_ascii_case(&on.uname)) {
-                    orders.push((on.uname.clone(), plain.clone()));
+                let is_member = members.iter().any(|m| m.as_str().eq_ignore_ascii_case(&on.uname));
+                parts.push((plain, &on.uname, is_member));
+                if is_member {
                     theirs.extend(forgotten);
                 } else {
                     edits.extend(forgotten);
@@ -92,33 +93,24 @@ impl Crmd {
             self.tools.answer(client, word, &answer);
             return Ok(());
         }
-        if orders.is_empty() && edits.is_empty() {
-            self.tools.answer(client, word, &Answer::Done(text));
+        let (written, mut report) = (self.number(), CleanupReport::default());
+        for (rsc, node, is_member) in parts {
+            let id = if is_member { self.number() } else { written };
+            report.add(id, rsc, node, is_member);
+        }
+        if let Some(answer) = report.answer() {
+            self.tools.answer(client, word, &answer);
             return Ok(());
         }
-        let mut waits = BTreeMap::new();
-        for (node, rsc) in orders {
-            let order = PeerOrder::Forget { rsc, failures: true };
-            waits.insert(self.number(), Some((node, order)));
-        }
-        let written = (!edits.is_empty()).then(|| self.number());
-        waits.extend(written.map(|id| (id, None)));
-        let asked = PendingRequest::Several {
-            client,
-            word,
-            orders: waits.clone(),
-            text,
-        };
+        let orders: Vec<_> = report.open_orders().collect();
         let id = self.number();
-        self.asked.insert(id, asked);
-        if let Some(id) = written {
-            let (to, reply) = (self.me.clone(), Reply::to_tool(id));
+        self.asked.insert(id, PendingRequest::Cleanup { client, word, report });
+        if !edits.is_empty() {
+            let (to, reply) = (self.me.clone(), Reply::to_tool(written));
             self.submit(edits, Submitter::Order { to, reply })?;
         }
-        for (id, order) in waits {
-            if let Some((node, order)) = order {
-                self.send_order(&node, &order, &Reply::to_tool(id))?;
-            }
+        for (id, node, order) in orders {
+            self.send_order(&node, &order, &Reply::to_tool(id))?;
         }
         Ok(())
     }

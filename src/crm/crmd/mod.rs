@@ -3,7 +3,8 @@
 //! * `dc`: the DC's plans and transitions; `watch`: status changes; `fence`: node fencing
 //! * `quorum`: grants and self-fencing under `witness` or `quorum on`
 //! * `local_executor`: the agents of this node, run by lrmd for the DC
-//! * `tool_server`: tool requests; `cleanup`: those that change the status; `attributes`: attribute dampening
+//! * `tool_server`: tool requests; `cleanup`, `cleanup_report`: those that change the status
+//! * `attributes`: attribute dampening
 //! * `private`: attributes that are not in the CIB
 //! * `leases`: the leases of this node's addresses; `links`: whether their interfaces work
 //! * `acl`: what a user may read and change in the CIB
@@ -18,6 +19,7 @@
 
 mod attributes;
 mod cleanup;
+mod cleanup_report;
 mod dc;
 mod disk;
 mod fence;

@@ -3,8 +3,9 @@
 mod reading;
 
 use super::Crmd;
+use super::cleanup_report::CleanupReport;
 use super::dc::Dc;
-use super::messages::{self, PeerOrder};
+use super::messages;
 use super::perform::{Done, Submitter};
 use ha_base::ids::{ClientId, NodeName};
 use ha_base::msg::Message;
@@ -470,41 +471,37 @@ impl Crmd {
             };
             return self.tools.answer(client, word, &answer);
         }
-        let done = self.asked.iter_mut().find_map(|(id, asked)| match asked {
-            PendingRequest::Several { orders, .. } => {
-                orders.remove(&order)?;
-                orders.is_empty().then_some(*id)
-            }
-            PendingRequest::Idle { .. } | PendingRequest::Meta { .. } | PendingRequest::Fence { .. } => None,
+        let refusal = "the change to the CIB was refused; see the log, and try again";
+        self.cleaned(order, if good { Ok(()) } else { Err(refusal) });
+    }
+
+    fn cleaned(&mut self, order: u64, result: Result<(), &'static str>) {
+        self.asked.retain(|_, asked| {
+            let PendingRequest::Cleanup { client, word, report } = asked else {
+                return true;
+            };
+            report.record(order, result);
+            let Some(answer) = report.answer() else { return true };
+            self.tools.answer(*client, word, &answer);
+            false
         });
-        if let Some(PendingRequest::Several { client, word, text, .. }) = done.and_then(|id| self.asked.remove(&id)) {
-            self.tools.answer(client, word, &Answer::Done(text));
-        }
     }
 
     /// Repeats the orders that tools wait for. Nodes that have left the partition answer no more: the tool is told so.
     pub(super) fn repeat_requests(&mut self) -> Done {
         let members = self.membership.members();
-        let (mut again, mut gone) = (Vec::new(), Vec::new());
-        for asked in self.asked.values_mut() {
-            let PendingRequest::Several { orders, text, .. } = asked else {
-                continue;
-            };
-            for (id, order) in orders {
-                let Some((node, order)) = order else { continue };
-                if members.iter().any(|m| m.as_str().eq_ignore_ascii_case(node)) {
-                    again.push((*id, node.clone(), order.clone()));
-                } else {
-                    *text += &format!("{node} has left the partition and was not cleaned up\n");
-                    gone.push(*id);
-                }
+        let mut open = Vec::new();
+        for asked in self.asked.values() {
+            if let PendingRequest::Cleanup { report, .. } = asked {
+                open.extend(report.open_orders());
             }
         }
-        for (id, node, order) in again {
-            self.send_order(&node, &order, &messages::Reply::to_tool(id))?;
-        }
-        for id in gone {
-            self.request_done(id, true);
+        for (id, node, order) in open {
+            if members.iter().any(|m| m.as_str().eq_ignore_ascii_case(&node)) {
+                self.send_order(&node, &order, &messages::Reply::to_tool(id))?;
+            } else {
+                self.cleaned(id, Err("the node has left the partition"));
+            }
         }
         Ok(())
     }
@@ -531,12 +528,10 @@ impl Crmd {
 /// A request of a tool that waits for other crmds or for lrmd.
 #[derive(Debug)]
 pub(super) enum PendingRequest {
-    /// Waits until all these orders are done; `text` is then the answer. An order without a node is a change of the CIB.
-    Several {
+    Cleanup {
         client: ClientId,
         word: &'static str,
-        orders: BTreeMap<u64, Option<(String, PeerOrder)>>,
-        text: String,
+        report: CleanupReport,
     },
     Idle {
         client: ClientId,
@@ -558,7 +553,7 @@ pub(super) enum PendingRequest {
 impl PendingRequest {
     fn client(&self) -> ClientId {
         match self {
-            Self::Several { client, .. } | Self::Idle { client, .. } => *client,
+            Self::Cleanup { client, .. } | Self::Idle { client, .. } => *client,
             Self::Meta { client, .. } | Self::Fence { client, .. } => *client,
         }
     }
