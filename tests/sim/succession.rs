@@ -313,3 +313,23 @@ fn a_starting_peer_waits_for_the_claims_of_a_new_core() {
         assert_eq!(sim.acquisitions(0), 0, "{gap}");
     }
 }
+
+/// The third node is off, so the new core is not active until initdead has expired.
+#[test]
+fn a_core_that_is_not_active_yet_takes_part_in_a_conflict() {
+    for (auto_failback, keeper) in [("on", 0), ("off", 1)] {
+        let mut sim = settled(&Config {
+            nodes: 3,
+            auto_failback,
+            initdead: Duration::from_secs(120),
+            ..pair(&["n1 10.0.0.1\n"])
+        });
+        sim.fault(Fault::PowerOff(2));
+        let back_after = Duration::from_secs(25);
+        sim.fault(Fault::DaemonDies { node: 0, back_after });
+        run(&mut sim, 45_000);
+        assert!(!sim.view(0).active && sim.acquisitions(1) == 1, "{}", sim.state());
+        assert_eq!(sim.running_on("10.0.0.1"), [keeper], "{}", sim.state());
+        assert_eq!(sim.view(1).groups[0].owners.len(), 1, "{}", sim.state());
+    }
+}

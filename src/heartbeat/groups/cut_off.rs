@@ -165,13 +165,6 @@ impl Groups {
         }
     }
 
-    /// Ends the wait of a node that is not active yet and has no live peer. Its groups may keep running.
-    pub(super) fn serve_again_alone(&mut self) {
-        if self.is_withdrawn() && !self.peers.values().any(|p| p.alive) && !self.must_stay_withdrawn() {
-            self.serve_again();
-        }
-    }
-
     /// A peer that could have taken over has died.
     pub(super) fn note_lost_peer(&mut self) {
         self.contact.peer_died();

@@ -332,7 +332,11 @@ impl Groups {
         match self.phase {
             Phase::Waiting => {
                 self.go_on_with_fencing();
-                self.serve_again_alone();
+                // An inherited group is claimed before this node is active.
+                if !self.must_stay_withdrawn() {
+                    self.resolve_conflicts();
+                    self.serve_again();
+                }
             }
             Phase::Stopped => {}
             Phase::Serving if self.must_stay_withdrawn() => {}

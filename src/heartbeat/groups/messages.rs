@@ -164,8 +164,8 @@ impl Groups {
 
     /// Sends our claims when they have changed, and every `TELL_EVERY`.
     pub(super) fn tell_if_due(&mut self) {
-        // A node that is not active yet reports only periodically, and to each peer that appears.
-        let is_early = self.phase == Phase::Waiting && !self.clock.has_passed(self.tell_due());
+        // The first report waits until a peer appears, or until it is due.
+        let is_early = self.told.set.is_none() && !self.clock.has_passed(self.tell_due());
         if is_early || self.phase == Phase::Stopped || self.must_catch_up() {
             return;
         }
