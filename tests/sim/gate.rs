@@ -100,7 +100,7 @@ fn the_status_names_the_obstacle() {
         (Config { fencing: "external/sim", ..pair() },   vec![Fault::Device { fails: 1000 }, off()], 20_000,   Some("node n1 may have the group, and has not been fenced")),
         (Config { ping: true, ..pair() },                vec![broken()],                             20_000,   Some("this node is isolated")),
         (with_witness,                                   vec![Fault::WitnessOff, off(), Fault::PowerOff(1), Fault::Start(1)],
-                                                                                                     90_000,   Some("this node has no quorum")),
+                                                                                                     90_000,   Some("the quorum protocol does not allow")),
         (pair(),                                         vec![off(), Fault::PowerOff(1), Fault::Start(1)],
                                                                                                      5_000,    Some("this node is not active yet")),
         (Config { resource_timeout: SECOND, ..pair() },  vec![start_fails, off()],                   20_000,   Some("the group has failed on every available node")),

@@ -113,7 +113,7 @@ impl Groups {
         }
     }
 
-    /// The first message tells the peers which groups this node is ready for, so it waits for the state of the interfaces.
+    /// `starting` tells the peers which groups this node is ready for, so it waits for the state of the interfaces.
     pub(super) fn serve_when_ready(&mut self) {
         let Some(by) = self.serve_by else { return };
         let is_known = self.lookout.cables.are_known || self.groups.iter().flat_map(addresses).next().is_none();

@@ -436,7 +436,7 @@ impl Groups {
     /// Why this node must not take any group, if a node that it cannot reach may hold it.
     pub(super) fn fencing_obstacle(&self) -> Option<Obstacle> {
         if self.enforced().is_some_and(|standing| !standing.is_ready()) {
-            return Some(Obstacle::NoQuorum);
+            return Some(Obstacle::Quorum);
         }
         match self.peers.values().find(|p| p.alive && p.deaf) {
             Some(peer) => Some(Obstacle::NotHeardBy(peer.name.clone())),

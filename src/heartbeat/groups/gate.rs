@@ -1,7 +1,8 @@
 //! The gate: the one function that decides whether this node may start a resource now.
 //!
-//! [`RULES`] says which rule applies to which [`Intent`]. The first rule that finds an [`Obstacle`] refuses the start,
-//! and the status shows that obstacle. A new safety rule is a function here and a row there. Rules have no side effects.
+//! [`RULES`] says which rule applies to which [`Intent`]. The first rule that finds an [`Obstacle`] refuses the start.
+//! The status shows that obstacle for a group that is down. A new safety rule is a function here and a row there. Rules
+//! have no side effects, and read only what events have recorded in [`Groups`].
 
 use super::contact::CutOff;
 use super::group::Group;
@@ -35,17 +36,19 @@ const X: bool = true;
 const O: bool = false;
 
 #[rustfmt::skip]
-const RULES: [(Rule, [bool; 6]); 12] = [
+const RULES: [(Rule, [bool; 6]); 14] = [
     //                Orphan  Handover  Manual  Extend  Restore  Script
     (other_owner,     [X,     X,        X,      O,      O,       O]),
     (not_serving,     [X,     X,        X,      X,      X,       O]),
     (withdrawn,       [X,     X,        X,      X,      X,       X]),
     (isolated,        [X,     O,        O,      X,      O,       O]),
     (unreported_peer, [X,     X,        X,      X,      X,       O]),
+    (missed_message,  [X,     X,        X,      X,      O,       O]),
     (unfenced_peer,   [X,     X,        X,      X,      O,       O]),
     (contested,       [O,     O,        O,      X,      X,       X]),
     (no_grant,        [O,     O,        O,      O,      O,       X]),
     (other_files,     [X,     X,        X,      X,      O,       O]),
+    (failed_here,     [O,     X,        O,      O,      O,       O]),
     (in_transit,      [X,     O,        O,      O,      O,       O]),
     (other_candidate, [X,     O,        O,      O,      O,       O]),
     (address_probe,   [X,     O,        O,      O,      O,       O]),
@@ -70,7 +73,8 @@ pub enum Obstacle {
     Stopping,
     CutOff(CutOff),
     Unreported(NodeName),
-    NoQuorum,
+    /// The status of the quorum protocol has the cause.
+    Quorum,
     NotHeardBy(NodeName),
     Unfenced(NodeName),
     Contested,
@@ -79,6 +83,7 @@ pub enum Obstacle {
     Reloading,
     /// This lasts until the files are the same.
     FileConflict(String),
+    FailedHere,
     InTransit,
     OtherCandidate(NodeName),
     NoCandidate,
@@ -94,7 +99,7 @@ impl fmt::Display for Obstacle {
             Self::Stopping => f.write_str("heartbeat is stopping"),
             Self::CutOff(cause) => cause.fmt(f),
             Self::Unreported(node) => write!(f, "waiting for node {node} to report its groups"),
-            Self::NoQuorum => f.write_str("this node has no quorum"),
+            Self::Quorum => f.write_str("the quorum protocol does not allow this node to start anything"),
             Self::NotHeardBy(node) => write!(
                 f,
                 "node {node} is not receiving this node's heartbeats, and may fence it"
@@ -104,7 +109,8 @@ impl fmt::Display for Obstacle {
             Self::NoGrant => f.write_str("the other nodes have not confirmed the claim"),
             Self::Reloading => f.write_str("a reload is in progress"),
             Self::FileConflict(why) => f.write_str(why),
-            Self::InTransit => f.write_str("another node may be starting the group"),
+            Self::FailedHere => f.write_str("the group has failed on this node"),
+            Self::InTransit => f.write_str("waiting in case another node is starting the group"),
             Self::OtherCandidate(node) => write!(f, "waiting for node {node} to start the group"),
             Self::NoCandidate => {
                 f.write_str("the group has failed on every available node, or no node is ready for it")
@@ -144,12 +150,19 @@ fn isolated(groups: &Groups, _: &Group) -> Option<Obstacle> {
     groups.contact.state(&groups.clock).map(Obstacle::CutOff)
 }
 
-/// A live peer whose claims are unknown, or may be out of date, could have any group.
+/// A live peer that has not reported could have any group.
 fn unreported_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
     let never_reports = |p: &Peer| groups.mode == AutoFailback::Legacy && p.is_hb3();
-    let is_current = |p: &Peer| (never_reports(p) || groups.is_known(p)) && !p.has_gap && !p.incomplete;
+    await_report(groups, |p| !never_reports(p) && !groups.is_known(p))
+}
+
+fn missed_message(groups: &Groups, _: &Group) -> Option<Obstacle> {
+    await_report(groups, |p| p.has_gap || p.incomplete)
+}
+
+fn await_report(groups: &Groups, is_awaited: impl Fn(&Peer) -> bool) -> Option<Obstacle> {
     let mut peers = groups.peers.values();
-    let peer = peers.find(|p| p.alive && !is_current(p) && !groups.has_self_fenced(&p.name))?;
+    let peer = peers.find(|p| p.alive && is_awaited(p) && !groups.has_self_fenced(&p.name))?;
     Some(Obstacle::Unreported(peer.name.clone()))
 }
 
@@ -172,6 +185,11 @@ fn other_files(groups: &Groups, group: &Group) -> Option<Obstacle> {
         true => group.held_back.clone(),
         false => groups.file_obstacle(group, group.incoming_resources()),
     }
+}
+
+/// The giver ends its reservation when it learns of the failure.
+fn failed_here(_: &Groups, group: &Group) -> Option<Obstacle> {
+    group.failed_at.map(|_| Obstacle::FailedHere)
 }
 
 /// A peer may be starting the group, and its claim has not arrived yet.
@@ -208,14 +226,37 @@ impl Permit {
 
 #[cfg(test)]
 mod tests {
-    use super::RULES;
+    /// The name and the marks of each row of a table.
+    fn rows(text: &str, prefix: &str, separator: char) -> Vec<(String, Vec<bool>)> {
+        let row = |line: &str| {
+            let cells: Vec<&str> = line
+                .split(separator)
+                .map(|cell| cell.trim_matches([' ', '`', '[', ']', ')']))
+                .collect();
+            let marks = cells[cells.len() - 7..][..6].iter();
+            (
+                cells[0].to_owned(),
+                marks.map(|cell| cell.eq_ignore_ascii_case("x")).collect(),
+            )
+        };
+        text.lines()
+            .filter_map(|line| line.strip_prefix(prefix))
+            .map(row)
+            .collect()
+    }
+
+    fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+        text.split(start)
+            .nth(1)
+            .and_then(|rest| rest.split(end).next())
+            .unwrap()
+    }
 
     #[test]
     fn the_source_overview_shows_the_same_table() {
-        let section = include_str!("../../README.md").split("## The gate").nth(1).unwrap();
-        let rows = section.lines().take_while(|line| !line.starts_with("## "));
-        let marks = |row: &str| row.split('|').skip(3).take(6).map(|cell| cell.trim() == "x").collect();
-        let shown: Vec<Vec<bool>> = rows.filter(|row| row.starts_with("| `")).map(marks).collect();
-        assert_eq!(shown, RULES.map(|(_, applies)| applies.to_vec()));
+        let code = rows(between(include_str!("gate.rs"), "const RULES", "\n];"), "    (", ',');
+        let overview = between(include_str!("../../README.md"), "## The gate", "\n## ");
+        assert_eq!(code.len(), super::RULES.len());
+        assert_eq!(rows(overview, "| `", '|'), code);
     }
 }

@@ -71,14 +71,14 @@ enum Verdict<'a> {
     Answered(&'a [(String, Mac)]),
 }
 
-/// Why the probe keeps a group from being started. The texts list the hosts that have answered.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// Why the probe keeps a group from being started.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Probe {
     Needed,
     Pending,
     OwnerServes,
-    InUse(String),
-    FenceFirst(String),
+    InUse,
+    FenceFirst,
 }
 
 impl fmt::Display for Probe {
@@ -88,8 +88,8 @@ impl fmt::Display for Probe {
             Self::OwnerServes => {
                 "its node is silent, but still serves its addresses; check what is blocking the heartbeats"
             }
-            Self::InUse(_) => "another host answers for its addresses (takeover_if_vip_answers off)",
-            Self::FenceFirst(_) => "another host answers for its addresses; fencing the previous owner first",
+            Self::InUse => "another host answers for its addresses (takeover_if_vip_answers off)",
+            Self::FenceFirst => "another host answers for its addresses; fencing the previous owner first",
         })
     }
 }
@@ -143,7 +143,7 @@ impl Groups {
         resources.filter_map(ResourceSpec::address).any(|address| address == ip)
     }
 
-    /// What the probe of an unowned group's addresses has to say against starting it.
+    /// Why the probe of an unowned group's addresses prevents its start, if it does.
     pub(super) fn probe_obstacle(&self, group: &Group) -> Option<Probe> {
         if !self.must_ask(group) {
             return None;
@@ -157,10 +157,8 @@ impl Groups {
             (Verdict::Ask, _) => Some(Probe::Needed),
             (Verdict::Wait, _) => Some(Probe::Pending),
             _ if lives => Some(Probe::OwnerServes),
-            (Verdict::Answered(answers), IfAnswered::Off) => Some(Probe::InUse(hosts(answers))),
-            (Verdict::Answered(answers), IfAnswered::Fence) if owner.is_some_and(is_fenceable) => {
-                Some(Probe::FenceFirst(hosts(answers)))
-            }
+            (Verdict::Answered(_), IfAnswered::Off) => Some(Probe::InUse),
+            (Verdict::Answered(_), IfAnswered::Fence) if owner.is_some_and(is_fenceable) => Some(Probe::FenceFirst),
             (Verdict::Answered(_) | Verdict::Silence | Verdict::TimedOut, _) => None,
         }
     }
@@ -168,16 +166,20 @@ impl Groups {
     /// Takes the step that may remove this obstacle from group `i`.
     pub(super) fn pursue_probe(&mut self, i: usize, probe: Probe) {
         let key = self.groups[i].key().clone();
-        match &probe {
+        let who = match self.lookout.inquiries.verdict(&self.clock, &key) {
+            Verdict::Answered(answers) => hosts(answers),
+            _ => String::new(),
+        };
+        match probe {
             Probe::Needed => self.add_to_question(i),
             Probe::Pending => {}
             Probe::OwnerServes => self.leave_to_owner(i),
-            Probe::InUse(who) => {
-                if self.not_taken(i, Obstacle::Probe(probe.clone())) {
+            Probe::InUse => {
+                if self.not_taken(i, Obstacle::Probe(probe)) {
                     log::error!(target: IN_STATE, "CRIT: group {key}: addresses still in use: {who}");
                 }
             }
-            Probe::FenceFirst(who) => {
+            Probe::FenceFirst => {
                 if let Some(owner) = &self.groups[i].had_by {
                     self.fencing.fence_for_answer(self.clock.now(), owner);
                 }
@@ -188,7 +190,7 @@ impl Groups {
         }
     }
 
-    /// Group `i` is about to be started. Reports it if the probe has not shown that its addresses are free.
+    /// Group `i` is about to be started. Logs a warning unless the probe has shown that its addresses are free.
     pub(super) fn end_probe(&mut self, i: usize) {
         let key = self.groups[i].key().clone();
         match self.lookout.inquiries.verdict(&self.clock, &key) {

@@ -401,6 +401,16 @@ fn without_a_peer_an_address_conflict_is_answered_once_a_second() {
 }
 
 #[test]
+fn a_lost_address_is_restored_although_a_message_of_the_peer_is_missing() {
+    let mut a = Node::with_peer_b("");
+    let address = "10.0.0.2".to_owned();
+    a.groups.sighted(a.now, AddressEvent::Lost { address });
+    a.groups.settle(a.now, &|_| false);
+    let is_script = |order: &GroupOrder| matches!(order, GroupOrder::Do(Task::Run { .. }));
+    assert!(a.groups.take_orders().iter().any(is_script));
+}
+
+#[test]
 fn a_false_claim_is_answered_only_by_a_node_that_is_sure() {
     let mut a = Node::with_peer_b("");
     assert_eq!(a.foreign(), ["announce 10.0.0.2"]);

@@ -72,14 +72,13 @@ impl Groups {
             }
             match self.giver_of(group).cloned() {
                 None => self.start_orphan(i),
-                Some(giver) if group.failed_at.is_none() => {
+                Some(giver) => {
                     if let Ok(permit) = gate::permit(self, group, Intent::Handover) {
                         let why = format!("node {giver} is handing it over");
                         self.groups[i].had_by = Some(giver);
                         self.groups[i].acquire(permit, &mut self.scripts, &why);
                     }
                 }
-                Some(_) => {}
             }
         }
         self.put_question();
@@ -144,7 +143,7 @@ impl Groups {
         self.patience().max(TELL_EVERY + self.deadtime)
     }
 
-    /// How long an active node is given to report its groups.
+    /// How long a node is given to report its groups.
     pub(super) fn patience(&self) -> Duration {
         self.deadtime.max(TELL_EVERY * 2)
     }

@@ -126,7 +126,7 @@ pub struct Peer {
     pub active: bool,
     /// The node has reported its groups since it started or returned.
     pub told: bool,
-    /// Since when the node has had its status without reporting its groups.
+    /// When the wait for its report began.
     pub silent_since: Instant,
     pub speaks: Speaks,
     /// The node uses fencing, and is not receiving our heartbeats.
