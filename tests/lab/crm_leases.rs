@@ -221,7 +221,9 @@ fn a_blocked_address_stays_blocked_when_crmd_restarts() {
     set_monitor(&crm, "on-fail='block'");
     crm.c.shell(holder, "ip address del 10.77.0.100/24 dev eth0").good("ip");
     crm.c.wait_log(holder, "vip monitor (2000 ms): failed");
-    crm.c.shell(holder, "kill -9 $(pgrep -x crmd)").good("kill");
+    // The new crmd could join before lrmd has told it about the failure.
+    let kill = "lrmd=$(pgrep -x lrmd); kill -STOP $lrmd; kill -9 $(pgrep -x crmd); sleep 1.5; kill -CONT $lrmd";
+    crm.c.shell(holder, kill).good("kill");
     crm.c.wait_log(holder, "connected to lrmd (1 resource registered)");
     crm.wait_partition(&TWO, true);
     crm.wait_idle("node1");

@@ -384,9 +384,15 @@ impl LocalExecutor {
         for event in self.lrm.turn(now) {
             match event {
                 Event::Connected { known } => {
-                    out.extend(self.connected(cib, known));
+                    let news = self.connected(cib, known);
+                    // The DC planned the held operations without this history, so it must plan again.
+                    let is_outdated = !news.is_empty();
+                    out.extend(news);
                     for operation in std::mem::take(&mut self.held) {
-                        out.extend(self.run(wall, cib, operation));
+                        match is_outdated {
+                            true => out.push(Out::Reply(Reply::to_key(&operation.key, false))),
+                            false => out.extend(self.run(wall, cib, operation)),
+                        }
                     }
                 }
                 Event::Gone => out.extend(self.gone()),
