@@ -51,6 +51,27 @@ fn the_keeper_of_a_contested_group_starts_nothing_until_the_other_node_has_stopp
     assert!(starts[4] >= stops[2] + SECOND * 2, "{}", sim.report("db ran twice"));
 }
 
+#[test]
+fn a_start_that_a_stall_has_interrupted_waits_for_the_silent_peer() {
+    let config = Config {
+        script: (SECOND, SECOND),
+        ..pair()
+    };
+    let deadtime = config.deadtime;
+    let mut sim = settled(1, config);
+    sim.fault(Fault::PowerOff(0));
+    run(&mut sim, 11_500);
+    assert_eq!(times(&sim, 1, Verb::Start).len(), 1, "{}", sim.report(""));
+    sim.fault(Fault::Freeze(1));
+    run(&mut sim, 15_000);
+    sim.fault(Fault::Thaw(1));
+    let resumed = sim.now();
+    run(&mut sim, 20_000);
+    let starts = times(&sim, 1, Verb::Start);
+    assert!(starts[1] >= resumed + deadtime, "{}", sim.report("it did not wait"));
+    assert_eq!(sim.running_on("web"), [1]);
+}
+
 /// A node that has shut down still reports the group as reserved for its successor, until it is declared dead.
 #[test]
 fn a_reservation_is_void_once_its_taker_has_passed_the_group_on() {
