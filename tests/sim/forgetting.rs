@@ -39,9 +39,11 @@ fn a_takeover_that_failed_after_a_true_death_is_remembered() {
     starts_fail(&mut sim, true);
     sim.fault(Fault::PowerOff(0));
     // A failing start may hang until its timeout.
-    while sim.view(1).groups[0].here != "failed" {
+    let has_failed = (0..60).any(|_| {
         run(&mut sim, 1_000);
-    }
+        sim.view(1).groups[0].here == "failed"
+    });
+    assert!(has_failed, "{}", sim.state());
     starts_fail(&mut sim, false);
     sim.fault(Fault::Start(0));
     run(&mut sim, 60_000);
