@@ -51,7 +51,7 @@ impl Groups {
     /// Releases the groups that need not wait. A 3.0.6 peer starts only after all groups have been released.
     pub(super) fn line_up(&mut self, keys: Vec<ResourceName>, why: String) -> BatchedRelease {
         let in_turns = keys.len() > ABREAST && !self.has_hb3_peer() && self.peers.values().any(Peer::can_serve);
-        let is_addresses = |g: &Group| g.spec.resources.iter().all(|r| r.address().is_some());
+        let is_addresses = |g: &Group| g.resources().all(|r| r.address().is_some());
         let (waiting, immediate): (Vec<_>, Vec<_>) = keys
             .into_iter()
             .partition(|key| in_turns && self.group(key).is_some_and(is_addresses));

@@ -60,7 +60,7 @@ impl Groups {
         let mut keys = Vec::new();
         for word in words.split_ascii_whitespace() {
             let by_key = self.groups.iter().filter(|g| g.key().as_str() == word);
-            let has = |g: &&super::group::Group| g.spec.resources.iter().any(|r| r.is_called(word));
+            let has = |g: &&super::group::Group| g.resources().any(|r| r.is_called(word));
             let mut found: Vec<&ResourceName> = by_key.map(|g| g.key()).collect();
             if found.is_empty() {
                 found = self.groups.iter().filter(has).map(|g| g.key()).collect();

@@ -4,7 +4,6 @@
 //! deadtime and still responds. After the link has returned, the automatic failback waits longer with each flap.
 
 use super::group::{Group, NextOwner};
-use super::lookout::addresses;
 use super::manager::Groups;
 use super::peer::Peer;
 use super::readiness::Cause;
@@ -41,7 +40,7 @@ impl Groups {
         let now = self.clock.now();
         for i in 0..self.groups.len() {
             let group = &mut self.groups[i];
-            let fault = self.lookout.cables.fault(addresses(group));
+            let fault = self.lookout.cables.fault(group.addresses());
             group.carrier.has_run |= !group.is_stopped();
             let Some(fault) = fault else {
                 group.carrier.works_alone |= self.lookout.cables.are_known && !group.carrier.has_run;

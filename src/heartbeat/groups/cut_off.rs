@@ -126,7 +126,7 @@ impl Groups {
     fn withdraw(&mut self) {
         self.drop_addresses();
         for group in &mut self.groups {
-            group.slept(&self.scripts);
+            group.renew_claim(self.clock.wall());
         }
         self.ask_again(|_| true);
     }
@@ -186,7 +186,7 @@ impl Groups {
         // Withdrawn addresses are restored faster than a start would add them.
         let has_no_addresses = self.is_withdrawn();
         let is_running = |g: &Group| {
-            let mut scripts = g.spec.resources.iter().map(|r| r.script.as_str());
+            let mut scripts = g.resources().map(|r| r.script.as_str());
             g.is_wanted_here()
                 && self.isolation.held.contains(g.key())
                 && !(has_no_addresses && scripts.all(|script| ADDRESS_SCRIPTS.contains(&script)))

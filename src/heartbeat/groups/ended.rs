@@ -52,11 +52,6 @@ impl Groups {
             Done::Changed => self.files.unsettled = true,
             Done::Restarted | Done::Limping { .. } | Done::Blocked { .. } => {}
         }
-        if self.groups[i].is_stopped()
-            && let Some(spec) = self.groups[i].next_spec.take()
-        {
-            self.groups[i].spec = spec;
-        }
         if self.groups[i].removed && self.groups[i].is_stopped() {
             self.forget_removed_group(i);
         }

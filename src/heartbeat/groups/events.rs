@@ -1,6 +1,6 @@
 //! Handles message layer events: nodes joining, leaving, returning and sending messages.
 
-use super::lookout::addresses;
+use super::group::Group;
 use super::manager::{GroupOrder, Groups, Phase};
 use super::messages::is_ours;
 use super::tickle;
@@ -116,7 +116,7 @@ impl Groups {
     /// `starting` tells the peers which groups this node is ready for, so it waits for the state of the interfaces.
     pub(super) fn serve_when_ready(&mut self) {
         let Some(by) = self.serve_by else { return };
-        let is_known = self.lookout.cables.are_known || self.groups.iter().flat_map(addresses).next().is_none();
+        let is_known = self.lookout.cables.are_known || self.groups.iter().flat_map(Group::addresses).next().is_none();
         if is_known || self.clock.has_passed(by) {
             self.serve_by = None;
             if self.phase == Phase::Waiting {

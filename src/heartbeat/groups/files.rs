@@ -228,7 +228,7 @@ impl Groups {
             return false;
         }
         let listed = &peer.file.layout.listed;
-        let mut ids = group.spec.resources.iter().map(ResourceId::of);
+        let mut ids = group.resources().map(ResourceId::of);
         let has_group = listed.contains(ResourceId::of(&group.spec.resources[0]), group.key());
         !has_group && ids.any(|id| listed.groups_of(id).next().is_some())
     }

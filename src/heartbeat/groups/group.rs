@@ -1,97 +1,86 @@
-//! One group and its scripts. Resources are started left to right and stopped right to left, one script at a time.
+//! One group on this node: a list of resources, and a goal for them.
+//!
+//! * `members`: the state of each resource, and the order of the scripts
+//! * `starting`, `stopping`: what the result of a script means; `job`: the attempts for one resource
+//! * `progress`: running the scripts until the goal is reached
+//! * `change`: the goals of a reload
+//! * `claim`, `inheritance`: the group as the other nodes and the next process see it
 
-mod addresses;
 mod change;
 mod claim;
-mod grant;
 mod inheritance;
-mod outcome;
+mod job;
+mod members;
+mod progress;
+mod starting;
 mod stopping;
 
-use self::grant::Grant;
+use self::job::Job;
+use self::members::Members;
 use super::carrier::Carrier;
-use super::clock::Clock;
 use super::gate::{Obstacle, Permit};
 use super::health::Trouble;
 use super::readiness::Unready;
-use super::strays::StrayCheck;
-use ha_base::ids::{JobId, NodeName, ResourceName};
+use super::scripts::ScriptQueue;
+use ha_base::ids::{NodeName, ResourceName};
 use ha_base::problem::IN_STATE;
-use ha_base::time::{Duration, Instant, Now, Wall};
+use ha_base::time::{Duration, Instant, Wall};
 use ha_conf::{GroupSpec, ResourceSpec};
-use ha_scripts::job::{Command, Verb};
 
-/// The timeout for `status`.
-const STATUS_LIMIT: Duration = Duration::from_secs(20);
 /// Scripts that manage an address. Running `start` on an existing address announces it again.
 pub const ADDRESS_SCRIPTS: [&str; 3] = ["IPaddr", "IPaddr2", "IPv6addr"];
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Step {
-    /// `status` before `start`, so that a running resource is not started again.
-    Check,
-    Start,
-    Stop,
-    /// `status` after a failed `stop`, to see whether the resource is really still running.
-    CheckStopped,
-    /// `start` on an existing address, to announce it to the neighbours again.
+pub fn is_address_script(resource: &ResourceSpec) -> bool {
+    ADDRESS_SCRIPTS.contains(&resource.script.as_str())
+}
+
+/// The address that such a script manages, as written in haresources.
+fn leased_address(resource: &ResourceSpec) -> Option<&str> {
+    let address = resource.args.first().filter(|_| is_address_script(resource));
+    address.map(String::as_str)
+}
+
+/// What the group's scripts are running for. It decides what a failure means, and what the group claims meanwhile.
+#[derive(Clone, PartialEq, Eq, Debug)]
+enum Goal {
+    Acquire,
+    /// With a reason, the group counts as failed on this node afterwards.
+    Release(Option<String>),
+    /// Stop some resources and start them again.
+    Restart,
+    /// Stop the resources that a reload has removed, and the services that follow them.
+    Shrink,
+    /// Start a resource that a reload has added.
+    Extend,
+    /// The same, while services that [`Goal::Shrink`] has interrupted are waiting for it.
+    Resume,
+    /// Add an address that has disappeared, and then do the same as [`Goal::Recheck`].
+    Restore,
+    /// Start the services that were lost with an address or a link, such as routes and tunnels.
+    Recheck,
+    /// Announce the addresses to the neighbours again.
     Announce,
-    /// `start` on an address that has disappeared.
-    SetAgain,
-    /// `status` of the resources after such an address, because routes, rules or tunnels may have been lost with it.
-    CheckRest,
-    /// `start` of a resource that was lost with the address.
-    StartAgain,
-    /// `status` of a resource that a reload has added to the running group.
-    CheckNew,
-    /// `start` of such a resource.
-    StartNew,
 }
 
-impl Step {
-    fn verb(self) -> Verb {
-        match self {
-            Self::Check | Self::CheckStopped | Self::CheckRest | Self::CheckNew => Verb::Status,
-            Self::Start | Self::Announce | Self::SetAgain | Self::StartAgain | Self::StartNew => Verb::Start,
-            Self::Stop => Verb::Stop,
-        }
-    }
-
-    /// Whether this step's script may start something that was down.
-    fn starts(self) -> bool {
-        match self {
-            Self::Start | Self::Announce | Self::SetAgain | Self::StartAgain | Self::StartNew => true,
-            Self::Check | Self::Stop | Self::CheckStopped | Self::CheckRest | Self::CheckNew => false,
-        }
-    }
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct Busy {
-    step: Step,
-    /// Index of the resource.
-    at: usize,
-    /// The running script: that of `step`, or a cancelled [`StrayCheck`] that precedes it. `None` while waiting for
-    /// `retry`, or for a permit.
-    job: Option<JobId>,
-    retry: Instant,
-    tries: u32,
-    /// The group is released as soon as the running script has finished.
-    unwanted: bool,
-    /// The reason, if the group is being released because it does not work here.
-    failure: Option<String>,
-    /// The first resource of a restart in place. The resources before it keep running.
-    restart: Option<usize>,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Debug)]
 enum State {
     Stopped,
-    Busy(Busy),
+    Busy(Goal, Job),
     Running,
+    /// A resource cannot be stopped.
     Blocked,
     /// A daemon that was killed held the group, so any of its resources may still be running.
     Leftover,
+}
+
+/// The leases of the group's addresses.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Leases {
+    Renewed,
+    /// The kernel removes the addresses by this time.
+    Expiring(Instant),
+    /// Other nodes may take the group.
+    Expired,
 }
 
 /// The result of a group's scripts.
@@ -128,42 +117,11 @@ pub enum NextOwner {
     ThisNode,
 }
 
-/// The scripts that groups have requested, with the current time and the timeout.
-#[derive(Debug)]
-pub struct ScriptQueue {
-    pub now: Now,
-    pub limit: Duration,
-    pub next_job: u64,
-    /// The quorum protocol is enforced.
-    pub needs_grants: bool,
-    /// The round of the latest claim that needed a grant.
-    pub round: u64,
-    /// The running `status` of a service whose group is on another node.
-    pub stray_check: Option<StrayCheck>,
-    pub aborts: Vec<JobId>,
-    pub orders: Vec<(JobId, Command)>,
-}
-
-impl ScriptQueue {
-    pub(super) fn order(&mut self, command: Command) -> JobId {
-        self.next_job += 1;
-        let job = JobId(self.next_job);
-        self.orders.push((job, command));
-        job
-    }
-
-    /// Aborts the check for a stray copy of any of these resources, and returns its job.
-    fn cancel_stray_check(&mut self, resources: &[ResourceSpec]) -> Option<JobId> {
-        let check = self.stray_check.as_ref();
-        let job = check.filter(|c| resources.iter().any(|r| r.name == c.resource))?.job;
-        self.aborts.push(job);
-        Some(job)
-    }
-}
-
 #[derive(Debug)]
 pub struct Group {
+    /// The group's line in haresources. After a reload, the members may differ from it for a while.
     pub spec: GroupSpec,
+    members: Members,
     state: State,
     /// When `state` last changed.
     pub since: Instant,
@@ -204,8 +162,6 @@ pub struct Group {
     pub failure: Option<(Wall, String)>,
     /// The last event for the group on this node, and its reason.
     pub last: String,
-    /// Why the current script could not be run. It will be retried.
-    pub hindered: Option<String>,
     /// The peer that last had the group, or `None` while this node has it.
     pub had_by: Option<NodeName>,
     /// Another node also claims the group.
@@ -220,8 +176,6 @@ pub struct Group {
     pub asking: Option<Instant>,
     /// Legacy mode: the node to notify when the group has been released.
     pub asked_by: Option<NodeName>,
-    /// The group's line after a reload, until `spec` has been changed to match it.
-    pub next_spec: Option<GroupSpec>,
     /// A reload has changed the line, and not all peers have confirmed that yet.
     pub edited: bool,
     /// Why one of the resources of this stopped group may be running in another group.
@@ -230,27 +184,17 @@ pub struct Group {
     pub change_failure: Option<(ResourceSpec, String)>,
     /// The interface of one of its addresses was down, and the resources after that address have yet to be checked.
     pub link_returned: bool,
-    /// The current check of those resources follows the loss of the address itself.
-    address_restored: bool,
-    /// Resources that were stopped only because an outgoing one precedes them, and have not been started again.
-    interrupted: Vec<ResourceSpec>,
-    /// The current restart in place only stops resources.
-    shrinking: bool,
     /// The group is no longer in haresources, and is discarded once it has stopped.
     pub removed: bool,
-    /// The group was running here before heartbeat restarted. Any of its resources may be up until it is acquired or
-    /// stopped.
-    adopting: bool,
-    /// When the group's unrenewed leases expire in the kernel. Other nodes may take the group from then on.
-    lost: Option<Instant>,
-    /// The time in `lost` has passed.
-    offered: bool,
-    grant: Grant,
+    leases: Leases,
+    /// The round and the time of a claim that the quorum protocol has not granted yet.
+    awaited_grant: Option<(u64, Instant)>,
 }
 
 impl Group {
     pub fn new(spec: GroupSpec, now: Instant) -> Self {
         Self {
+            members: Members::down(&spec.resources),
             spec,
             state: State::Stopped,
             since: now,
@@ -274,7 +218,6 @@ impl Group {
             trouble: None,
             failure: None,
             last: String::new(),
-            hindered: None,
             had_by: None,
             contested: false,
             claimed: false,
@@ -282,24 +225,23 @@ impl Group {
             not_before: now,
             asking: None,
             asked_by: None,
-            next_spec: None,
             edited: false,
             held_back: None,
             change_failure: None,
             link_returned: false,
-            address_restored: false,
-            interrupted: Vec::new(),
-            shrinking: false,
             removed: false,
-            adopting: false,
-            lost: None,
-            offered: false,
-            grant: Grant::default(),
+            leases: Leases::Renewed,
+            awaited_grant: None,
         }
     }
 
     pub fn key(&self) -> &ResourceName {
         self.spec.key()
+    }
+
+    /// The resources that start and stop with the group, in order.
+    pub fn resources(&self) -> impl Iterator<Item = &ResourceSpec> + Clone {
+        self.members.resources()
     }
 
     /// Starts the resources that are not running yet. Does nothing unless the group is stopped or a leftover.
@@ -310,10 +252,8 @@ impl Group {
     /// The same for a group that the other nodes already regard as ours, so that it cannot be refused. Its start
     /// scripts still need permits.
     pub fn adopt(&mut self, scripts: &mut ScriptQueue, why: &str) {
-        match self.state {
-            State::Stopped => {}
-            State::Leftover => self.adopting = true,
-            State::Busy(_) | State::Running | State::Blocked => return,
+        if !self.is_stopped() && !self.is_leftover() {
+            return;
         }
         log::info!("group {}: acquiring it ({why})", self.key());
         self.last = format!("acquired: {why}");
@@ -323,248 +263,143 @@ impl Group {
         self.sent_away = false;
         self.wants_failback = false;
         self.stamp = scripts.now.wall.0;
-        self.request_grant(scripts);
-        self.begin(scripts, 0);
-    }
-
-    /// The last resource that may be up if the scripts got as far as `at`.
-    fn last_begun(&self, at: usize) -> usize {
-        if self.adopting {
-            self.spec.resources.len() - 1
-        } else {
-            at
-        }
+        scripts.round += u64::from(scripts.needs_grants);
+        self.awaited_grant = scripts.needs_grants.then_some((scripts.round, scripts.now.mono));
+        // What a reload could not start is not tried again, because a second failure would stop the group.
+        let failed = self.change_failure.as_ref().map(|(resource, _)| resource);
+        self.members.start_all(failed);
+        self.pursue(scripts, Goal::Acquire);
     }
 
     /// Stops all resources, after the current script has finished.
     pub fn release(&mut self, scripts: &mut ScriptQueue, why: &str) {
-        match &mut self.state {
-            State::Stopped => return,
-            State::Busy(busy) => match busy.step {
-                // A restart in place becomes a stop of the whole group.
-                Step::Stop | Step::CheckStopped if busy.restart.is_some() => busy.restart = None,
-                Step::Stop | Step::CheckStopped => return,
-                Step::Check
-                | Step::Start
-                | Step::Announce
-                | Step::SetAgain
-                | Step::CheckRest
-                | Step::StartAgain
-                | Step::CheckNew
-                | Step::StartNew => {
-                    if busy.unwanted {
-                        return;
-                    }
-                    busy.unwanted = true;
-                    self.stop_if_unwanted(scripts);
-                }
-            },
-            State::Running | State::Blocked | State::Leftover => {
-                let last = self.spec.resources.len() - 1;
-                self.go(scripts, Step::Stop, last, None);
-            }
-        }
-        log::info!("group {}: releasing it ({why})", self.key());
-        self.last = format!("released: {why}");
-    }
-
-    /// Announces the addresses of a running group again.
-    pub fn announce(&mut self, scripts: &mut ScriptQueue) {
-        if self.state == State::Running
-            && let Some(at) = self.address_after(0)
-        {
-            self.go(scripts, Step::Announce, at, None);
+        if !matches!(self.state, State::Stopped | State::Busy(Goal::Release(_), _)) {
+            log::info!("group {}: releasing it ({why})", self.key());
+            self.last = format!("released: {why}");
+            self.stop_all(scripts, None);
         }
     }
 
-    /// Starts a resource that is not running yet. An address is started without a status check, because `start` is
-    /// harmless on an existing address and every extra script adds downtime.
-    fn begin(&mut self, scripts: &mut ScriptQueue, at: usize) {
-        let is_address = ADDRESS_SCRIPTS.contains(&self.spec.resources[at].script.as_str());
-        let step = if is_address && !self.adopting {
-            Step::Start
-        } else {
-            Step::Check
-        };
-        self.go(scripts, step, at, None);
-    }
-
-    fn address_after(&self, from: usize) -> Option<usize> {
-        (from..self.spec.resources.len()).find(|i| ADDRESS_SCRIPTS.contains(&self.spec.resources[*i].script.as_str()))
-    }
-
-    fn go(&mut self, scripts: &mut ScriptQueue, step: Step, at: usize, failure: Option<String>) {
-        let held = step.starts() || (self.grant.awaited.is_some() && step != Step::Stop);
-        let check = match self.state {
-            State::Stopped => scripts.cancel_stray_check(&self.spec.resources),
-            State::Busy(_) | State::Running | State::Blocked | State::Leftover => None,
-        };
-        let job = check.or_else(|| (!held).then(|| self.order(scripts, step, at)));
-        self.state = State::Busy(Busy {
-            step,
-            at,
-            job,
-            retry: Instant::NEVER,
-            tries: 0,
-            unwanted: false,
-            failure,
-            restart: None,
-        });
-        self.hindered = None;
-        self.since = scripts.now.mono;
-    }
-
-    /// Restarts the resources of a running group, beginning at `from`. The resources before it keep running.
-    pub fn restart(&mut self, scripts: &mut ScriptQueue, from: usize, why: &str) {
-        if self.state != State::Running {
-            return;
-        }
-        log::warn!(
-            "group {}: restarting {} in place ({why})",
-            self.key(),
-            self.spec.resources[from].name
-        );
-        self.last = format!("restarted in place: {why}");
-        self.shrinking = false;
-        let last = self.spec.resources.len() - 1;
-        self.go_restarting(scripts, Step::Stop, last, Some(from));
-    }
-
-    fn go_restarting(&mut self, scripts: &mut ScriptQueue, step: Step, at: usize, from: Option<usize>) {
-        self.go(scripts, step, at, None);
-        if let State::Busy(busy) = &mut self.state {
-            busy.restart = from;
-        }
-    }
-
-    /// Stops a running group that does not work here, so that another node can take it.
-    pub fn give_up(&mut self, scripts: &mut ScriptQueue, why: String) {
-        if self.state != State::Running {
-            return;
-        }
+    /// Stops a group that does not work here, so that another node can take it.
+    pub fn give_up(&mut self, scripts: &mut ScriptQueue, why: String) -> Option<Done> {
         log::error!(target: IN_STATE, "CRIT: group {}: Giving up resources due to failure: {why}", self.key());
         self.last = format!("giving up: {why}");
-        let last = self.spec.resources.len() - 1;
-        self.go(scripts, Step::Stop, last, Some(why));
+        self.stop_all(scripts, Some(why))
     }
 
-    /// Whether the next script waits only for a permit. Every start script does.
-    pub fn awaits_permit(&self) -> bool {
-        matches!(&self.state, State::Busy(busy) if busy.job.is_none() && busy.retry == Instant::NEVER)
+    /// Abandons the group because the master process, which renews its addresses and runs its scripts, is not
+    /// responding. The leases expire at `until`. The resources are stopped once the master responds again.
+    pub fn lose(&mut self, scripts: &mut ScriptQueue, until: Instant) {
+        let why = "its addresses were not renewed".to_owned();
+        self.last = format!("giving up: {why}");
+        self.leases = Leases::Expiring(until);
+        if !matches!(self.state, State::Busy(Goal::Release(Some(_)), _)) {
+            self.stop_all(scripts, Some(why));
+        }
     }
 
-    /// Orders the script that has been waiting for this permit.
-    pub fn run_next(&mut self, _: Permit, scripts: &mut ScriptQueue) {
-        self.run_step(scripts);
+    fn stop_all(&mut self, scripts: &mut ScriptQueue, failure: Option<String>) -> Option<Done> {
+        self.members.stop(|_, _| true);
+        if let State::Busy(goal, job) = &mut self.state
+            && (self.members.is_stopping() || job.supersede())
+        {
+            *goal = Goal::Release(failure);
+            return None;
+        }
+        self.pursue(scripts, Goal::Release(failure))
     }
 
-    fn run_step(&mut self, scripts: &mut ScriptQueue) {
-        let State::Busy(Busy { step, at, .. }) = self.state else {
+    /// Restarts the resources of an idle group, beginning at position `from`. The resources before it keep running.
+    pub fn restart(&mut self, scripts: &mut ScriptQueue, from: usize, why: &str) {
+        let Some(first) = self.resources().nth(from).filter(|_| self.is_idle()) else {
             return;
         };
-        let job = self.order(scripts, step, at);
-        if let State::Busy(busy) = &mut self.state {
-            busy.job = Some(job);
-        }
+        log::warn!("group {}: restarting {} in place ({why})", self.key(), first.name);
+        self.last = format!("restarted in place: {why}");
+        self.members.stop(|at, _| at >= from);
+        self.pursue(scripts, Goal::Restart);
     }
 
-    /// Stops a group that is no longer wanted here, unless it has to wait for a running script.
-    fn stop_if_unwanted(&mut self, scripts: &mut ScriptQueue) {
-        if let State::Busy(busy) = &self.state
-            && busy.unwanted
-            && busy.job.is_none()
-            && !matches!(busy.step, Step::Stop | Step::CheckStopped)
-        {
-            self.go(
-                scripts,
-                Step::Stop,
-                self.last_up(busy.step, busy.at),
-                busy.failure.clone(),
-            );
-        }
+    /// Announces the addresses of an idle group again.
+    pub fn announce(&mut self, scripts: &mut ScriptQueue) {
+        self.maintain(scripts, Goal::Announce, Members::announce);
     }
 
-    /// Ends the wait for this check, if it has delayed a step.
-    pub fn stray_check_ended(&mut self, scripts: &mut ScriptQueue, job: JobId) {
-        if let State::Busy(busy) = &mut self.state
-            && busy.job.take_if(|running| *running == job).is_some()
-        {
-            self.stop_if_unwanted(scripts);
-        }
+    /// Restores an address that has disappeared from an idle group.
+    pub fn restore(&mut self, _: Permit, scripts: &mut ScriptQueue, address: &str) {
+        log::error!(
+            "group {}: address {address} has disappeared from this node; restoring it",
+            self.key()
+        );
+        self.maintain(scripts, Goal::Restore, |members| members.restore(address));
     }
 
-    /// The resource at which a stop would begin if it replaced this step.
-    fn last_up(&self, step: Step, at: usize) -> usize {
-        match step {
-            Step::Announce | Step::SetAgain | Step::CheckRest | Step::StartAgain | Step::CheckNew | Step::StartNew => {
-                self.spec.resources.len() - 1
-            }
-            Step::Check | Step::Start | Step::Stop | Step::CheckStopped => self.last_begun(at),
-        }
+    /// The kernel removes the routes of an interface that goes down, even if its addresses stay.
+    pub fn check_after_link_returned(&mut self, _: Permit, scripts: &mut ScriptQueue) {
+        self.link_returned &= self.is_busy();
+        self.maintain(scripts, Goal::Recheck, Members::recheck);
     }
 
-    fn order(&self, scripts: &mut ScriptQueue, step: Step, at: usize) -> JobId {
-        let verb = step.verb();
-        scripts.order(Command {
-            resource: self.spec.resources[at].clone(),
-            verb,
-            limit: match verb {
-                Verb::Status => STATUS_LIMIT.min(scripts.limit),
-                Verb::Start | Verb::Stop => scripts.limit,
-            },
-        })
-    }
-
-    fn settle(&mut self, now: Instant, state: State) {
-        if state == State::Stopped {
-            self.grant = Grant::default();
-        }
-        if matches!(state, State::Stopped | State::Blocked) {
-            self.lost = None;
-            self.offered = false;
-            self.change_failure = None;
-            self.interrupted.clear();
-            self.trouble = None;
-        }
-        self.hindered = None;
-        self.state = state;
-        self.since = now;
-    }
-
-    /// Retries a script whose delay has expired.
-    pub fn timer(&mut self, scripts: &mut ScriptQueue, clock: &Clock) {
-        if !self.offered && self.lost.is_some_and(|until| clock.has_passed(until)) {
-            log::error!(
-                "group {}: the kernel has dropped its addresses; another node may have it",
-                self.key()
-            );
-            self.offered = true;
-        }
-        let State::Busy(busy) = &mut self.state else { return };
-        if clock.has_passed(busy.retry) {
-            busy.retry = Instant::NEVER;
-            if !busy.step.starts() {
-                self.run_step(scripts);
+    /// Pursues a goal if the group is idle, and `mark` finds something to do.
+    fn maintain(&mut self, scripts: &mut ScriptQueue, goal: Goal, mark: impl FnOnce(&mut Members)) {
+        if self.is_idle() {
+            mark(&mut self.members);
+            if self.members.next_job().is_some() {
+                self.pursue(scripts, goal);
             }
         }
-    }
-
-    pub fn waits_for(&self, job: JobId) -> bool {
-        matches!(&self.state, State::Busy(busy) if busy.job == Some(job))
     }
 
     pub fn is_stopped(&self) -> bool {
-        self.state == State::Stopped
+        matches!(self.state, State::Stopped)
+    }
+
+    pub fn is_leftover(&self) -> bool {
+        matches!(self.state, State::Leftover)
     }
 
     /// Whether the group is running and none of its scripts is in progress.
     pub fn is_idle(&self) -> bool {
-        self.state == State::Running
+        matches!(self.state, State::Running)
     }
 
     /// Whether any of the group's scripts is in progress or pending.
     pub fn is_busy(&self) -> bool {
-        matches!(self.state, State::Busy(_))
+        matches!(self.state, State::Busy(..))
+    }
+
+    pub fn is_restarting(&self) -> bool {
+        matches!(self.state, State::Busy(Goal::Restart, _))
+    }
+
+    /// True if the group has started this resource, and has not begun to stop it.
+    pub fn uses(&self, name: &ResourceName) -> bool {
+        self.members.in_use().any(|r| r.name == *name)
+    }
+
+    /// The group's addresses, as written in haresources.
+    pub fn addresses(&self) -> impl Iterator<Item = &str> {
+        self.resources().filter_map(leased_address)
+    }
+
+    /// The addresses that may be on this machine.
+    pub fn addresses_maybe_up(&self) -> impl Iterator<Item = &str> {
+        self.members.maybe_up().filter_map(leased_address)
+    }
+
+    /// The addresses whose leases are to be renewed.
+    pub fn addresses_up(&self) -> impl Iterator<Item = &str> {
+        self.if_served(self.members.kept())
+    }
+
+    /// The addresses that are present according to their scripts.
+    pub fn addresses_set(&self) -> impl Iterator<Item = &str> {
+        self.if_served(self.members.in_use())
+    }
+
+    fn if_served<'a>(&self, resources: impl Iterator<Item = &'a ResourceSpec>) -> impl Iterator<Item = &'a str> {
+        let is_served = (self.is_idle() || self.is_busy()) && self.leases == Leases::Renewed;
+        resources.take_while(move |_| is_served).filter_map(leased_address)
     }
 
     pub fn forget_failures(&mut self) {

@@ -13,7 +13,7 @@
 use super::clock::Clock;
 use super::gate::Obstacle;
 use super::group::Group;
-use super::lookout::{AddressRequest, addresses};
+use super::lookout::AddressRequest;
 use super::manager::{GroupOrder, Groups};
 use super::peer::Peer;
 use super::place;
@@ -139,7 +139,7 @@ impl Inquiries {
 impl Groups {
     /// Whether this is an address from haresources, which may be on any node.
     pub fn serves(&self, ip: IpAddr) -> bool {
-        let resources = self.groups.iter().flat_map(|g| &g.spec.resources);
+        let resources = self.groups.iter().flat_map(Group::resources);
         resources.filter_map(ResourceSpec::address).any(|address| address == ip)
     }
 
@@ -246,7 +246,7 @@ impl Groups {
     /// The addresses whose answer shows that a group is still running. For a group without any, that is a leased address
     /// of another group of the same node.
     fn addresses_to_ask(&self, group: &Group) -> Vec<String> {
-        let own: Vec<String> = addresses(group).map(str::to_owned).collect();
+        let own: Vec<String> = group.addresses().map(str::to_owned).collect();
         let has_leases = |node| self.peers.get(node).is_some_and(|p| !p.leased_at.is_empty());
         if !own.is_empty()
             || self.lookout.inquiries.policy != IfAnswered::Fence
@@ -258,7 +258,7 @@ impl Groups {
             .groups
             .iter()
             .filter(|g| g.had_by == group.had_by && g.is_stopped());
-        others.flat_map(addresses).take(1).map(str::to_owned).collect()
+        others.flat_map(Group::addresses).take(1).map(str::to_owned).collect()
     }
 
     fn add_to_question(&mut self, i: usize) {
@@ -295,7 +295,8 @@ impl Groups {
         for group in &self.groups {
             let is_asked = |state: &&mut State| matches!(state, State::Asked { number: n, .. } if *n == number);
             if let Some(state) = inquiries.groups.get_mut(group.key()).filter(is_asked) {
-                let answers = addresses(group)
+                let answers = group
+                    .addresses()
                     .filter_map(|a| Some((a.to_owned(), *all.get(a)?)))
                     .collect();
                 *state = State::Known { at, answers };

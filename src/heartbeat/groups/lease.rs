@@ -7,7 +7,7 @@
 //! A master that does not reply for half a lease can neither renew nor stop anything. This node then withdraws its
 //! claims, and the peers may take the groups as soon as the leases must have expired.
 
-use super::group::Group;
+use super::group::{ADDRESS_SCRIPTS, Group};
 use super::manager::{GroupOrder, Groups};
 use super::task::Task;
 use ha_base::ids::ResourceName;
@@ -96,6 +96,13 @@ impl Leases {
     pub fn forget_found(&mut self) {
         self.found.clear();
     }
+}
+
+/// Whether the group has an OCF agent that manages an address. Such agents do not support leases.
+fn has_other_address(group: &Group) -> bool {
+    // `OCF::AGENT`, `OCF::PROVIDER:AGENT`
+    let is_for_address = |agent: &String| agent.rsplit(':').next().is_some_and(|a| ADDRESS_SCRIPTS.contains(&a));
+    (group.resources()).any(|r| r.script == "OCF" && r.args.first().is_some_and(is_for_address))
 }
 
 impl Groups {
@@ -266,7 +273,7 @@ impl Groups {
 
     /// Logs, once per group, that its agent adds a permanent address.
     fn say_without(&mut self) {
-        for group in self.groups.iter().filter(|g| g.is_running() && g.has_other_address()) {
+        for group in self.groups.iter().filter(|g| g.is_running() && has_other_address(g)) {
             if !self.leases.without.contains(group.key()) {
                 log::warn!(
                     "group {}: its OCF agent adds the address without a lease, so it will remain if heartbeat is \
@@ -283,11 +290,11 @@ impl Groups {
     /// The lease of a locally running group's addresses, or zero if any of them has none.
     pub(super) fn lease_of(&self, group: &Group) -> Option<Duration> {
         let permanent = |a: &str| self.leases.found(a) == Some(Found::Permanent);
-        let has_address = group.has_other_address() || group.addresses_up().next().is_some();
+        let has_address = has_other_address(group) || group.addresses_up().next().is_some();
         if !has_address || !group.is_running() {
             return None;
         }
-        let lost = group.has_other_address() || group.addresses_up().any(permanent);
+        let lost = has_other_address(group) || group.addresses_up().any(permanent);
         Some(
             self.leases
                 .length

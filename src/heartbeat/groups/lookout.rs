@@ -15,7 +15,7 @@
 
 use super::cables::Cables;
 use super::gate::{self, Intent};
-use super::group::{ADDRESS_SCRIPTS, Group};
+use super::group::Group;
 use super::inquiry::Inquiries;
 use super::manager::{GroupOrder, Groups, Phase};
 use super::task::Task;
@@ -180,13 +180,6 @@ struct Counts {
     foreign: u64,
 }
 
-/// A group's addresses, as written in haresources.
-pub(super) fn addresses(group: &Group) -> impl Iterator<Item = &str> {
-    let resources = group.spec.resources.iter();
-    let ours = resources.filter(|r| ADDRESS_SCRIPTS.contains(&r.script.as_str()));
-    ours.filter_map(|r| r.args.first()).map(String::as_str)
-}
-
 impl Groups {
     /// Handles an event from the lookout process.
     pub fn sighted(&mut self, now: Now, seen: AddressEvent) {
@@ -312,7 +305,7 @@ impl Groups {
         let is_ours = |address: &String| {
             self.groups
                 .iter()
-                .any(|g| g.is_wanted_here() && addresses(g).any(|a| a == address))
+                .any(|g| g.is_wanted_here() && g.addresses().any(|a| a == address))
         };
         let lasts = |address: &String| {
             let seen = claimed.get(address).and_then(|c| c.seen.as_ref());
@@ -349,7 +342,7 @@ impl Groups {
     fn tell_lookout(&mut self) {
         let of_clients = || self.lookout.of_clients.iter().map(String::as_str);
         let held = || self.groups.iter().flat_map(Group::addresses_set).chain(of_clients());
-        let all = || self.groups.iter().flat_map(addresses);
+        let all = || self.groups.iter().flat_map(Group::addresses);
         let connections = self.lookout.connections.wanted();
         if self
             .lookout
@@ -420,7 +413,7 @@ impl Groups {
         }
         if self.groups[i].is_idle() {
             self.lookout.set_at.insert(key, now);
-            self.groups[i].set_again(permit, &mut self.scripts, &address);
+            self.groups[i].restore(permit, &mut self.scripts, &address);
         } else {
             // The group's scripts are running. The address is restored afterwards.
             self.lookout.lost.insert(address);

@@ -6,7 +6,7 @@ use super::contact::Contact;
 use super::cut_off::IsolationPolicy;
 use super::fencing::Fencing;
 use super::files::Files;
-use super::group::{Group, ScriptQueue};
+use super::group::Group;
 use super::handover::Moves;
 use super::hb3::Failback;
 use super::inheritance::Inheritance;
@@ -17,6 +17,7 @@ use super::pace::Pace;
 use super::peer::Peer;
 use super::quorum::QuorumState;
 use super::report::Notes;
+use super::scripts::ScriptQueue;
 use super::set::Set;
 use super::shared::SharedResources;
 use super::strays::Strays;
@@ -155,12 +156,7 @@ impl Groups {
             scripts: ScriptQueue {
                 now,
                 limit: cf.resource_timeout,
-                next_job: 0,
-                needs_grants: false,
-                round: 0,
-                stray_check: None,
-                aborts: Vec::new(),
-                orders: Vec::new(),
+                ..ScriptQueue::default()
             },
             moves: Moves::default(),
             last_batched_release: BatchedRelease::default(),

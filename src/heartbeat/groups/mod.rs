@@ -75,6 +75,7 @@ pub mod readiness;
 mod reload;
 pub mod repair;
 mod report;
+mod scripts;
 pub mod set;
 mod shared;
 mod strays;

@@ -105,14 +105,14 @@ impl Groups {
             if group.is_leftover() && group.outgoing_resources().next().is_some() {
                 self.groups[i].release(&mut self.scripts, "its line has changed");
             } else if group.is_stopped() || group.is_leftover() {
-                let obstacle = self.file_obstacle(group, group.spec.resources.iter());
+                let obstacle = self.file_obstacle(group, group.resources());
                 self.hold_back(i, obstacle);
             } else if confirmed {
                 self.change_held_group(i);
             }
             self.groups[i].edited &= !confirmed;
         }
-        let is_pending = |g: &Group| g.removed || g.next_spec.is_some() || g.held_back.is_some();
+        let is_pending = |g: &Group| g.is_changing() || g.held_back.is_some();
         self.files.unsettled = !confirmed
             || self.groups.iter().any(is_pending)
             || self
@@ -140,7 +140,7 @@ impl Groups {
             }
             return;
         }
-        if group.next_spec.is_none() || !group.is_idle() || group.contested || self.moves.takes_away(group.key()) {
+        if !group.is_changing() || !group.is_idle() || group.contested || self.moves.takes_away(group.key()) {
             return;
         }
         if group.change_failure.is_some() {
@@ -161,10 +161,10 @@ impl Groups {
     /// The running groups whose new lines cannot be applied.
     pub fn unapplied_lines(&self) -> Vec<Notice> {
         let notice = |group: &Group| {
-            let why = match (&group.change_failure, &group.next_spec) {
+            let why = match (&group.change_failure, group.is_changing() && !group.removed) {
                 (Some((_, why)), _) => format!("{why}; fix the cause, then move the group"),
-                (None, None) => return None,
-                (None, Some(_)) => match self.file_obstacle(group, group.incoming_resources())? {
+                (None, false) => return None,
+                (None, true) => match self.file_obstacle(group, group.incoming_resources())? {
                     Obstacle::FileConflict(why) => format!("{why}; copy the file to all nodes and reload"),
                     _ => return None,
                 },

@@ -71,10 +71,10 @@ impl Groups {
         };
         let (group, rule) = (&self.groups[i], rule(message));
         let key = group.key();
-        let last = group.spec.resources.len() - 1;
+        let last = group.resources().count() - 1;
         let named = message
             .get(FROM)
-            .map(|from| group.spec.resources.iter().position(|r| r.name == *from));
+            .map(|from| group.resources().position(|r| r.name == *from));
         let Some(from) = named.unwrap_or(Some(last)) else {
             log::warn!("repair of {key}: the group was not started with that resource; request ignored");
             return;
@@ -128,7 +128,7 @@ impl Groups {
         group.forget_after = rule.forget;
         match hb3 {
             Some(to) => self.give_to_hb3(i, to, format!("{why}{tried}")),
-            None => group.give_up(&mut self.scripts, format!("{why}{tried}")),
+            None => drop(group.give_up(&mut self.scripts, format!("{why}{tried}"))),
         }
     }
 

@@ -122,7 +122,7 @@ impl Groups {
                 }
                 GroupView {
                     key: g.key().clone(),
-                    resources: g.spec.resources.iter().map(|r| r.name.clone()).collect(),
+                    resources: g.resources().map(|r| r.name.clone()).collect(),
                     preferred: g.spec.node.clone(),
                     here: g.word(),
                     owned_since: self.owned_since(g, owners.first(), now),
@@ -138,7 +138,7 @@ impl Groups {
                     owners,
                     since: now.mono - g.since,
                     unserved: g.unserved.map(|since| now.mono - since),
-                    last: g.hindered.clone().unwrap_or_else(|| g.last.clone()),
+                    last: g.last_event().clone(),
                 }
             })
             .collect()

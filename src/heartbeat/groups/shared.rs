@@ -32,7 +32,7 @@ impl Groups {
         let mut seen = Set::new();
         self.shared.names.clear();
         for group in &self.groups {
-            let resources = group.spec.resources.iter().chain(group.listed_resources());
+            let resources = group.resources().chain(group.listed_resources());
             for name in resources.map(|r| &r.name).collect::<Set<_>>() {
                 if !seen.insert(name) {
                     self.shared.names.insert(name.clone());

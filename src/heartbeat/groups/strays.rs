@@ -12,7 +12,7 @@ use ha_base::ids::{JobId, ResourceName};
 use ha_base::sorted::{Map, Set};
 use ha_base::time::{Duration, Instant};
 use ha_conf::ResourceSpec;
-use ha_scripts::job::{Command, Exit, Outcome, Verb};
+use ha_scripts::job::{Exit, Outcome, Verb};
 use ha_scripts::status::{says_running, says_stopped};
 use std::collections::VecDeque;
 
@@ -20,7 +20,6 @@ use std::collections::VecDeque;
 const CHECK_AFTER: Duration = Duration::from_secs(3);
 /// The interval at which a stray service is checked again, until it has stopped.
 const CHECK_AGAIN: Duration = Duration::from_secs(10);
-const STATUS_LIMIT: Duration = Duration::from_secs(20);
 
 #[derive(Debug)]
 pub struct StrayCheck {
@@ -67,13 +66,7 @@ impl Groups {
                 self.strays.found.retain(|(of, _), _| *of != key);
                 continue;
             };
-            let services: Vec<_> = group
-                .spec
-                .resources
-                .iter()
-                .filter(|r| self.is_lone(r))
-                .cloned()
-                .collect();
+            let services: Vec<_> = group.resources().filter(|r| self.is_lone(r)).cloned().collect();
             let known = |name: &ResourceName| services.iter().any(|r| r.name == *name);
             self.strays.found.retain(|(of, name), _| *of != key || known(name));
             let services = services.into_iter().map(|r| (key.clone(), r));
@@ -90,15 +83,10 @@ impl Groups {
             if !self.groups.iter().any(|g| *g.key() == key && is_elsewhere(g)) {
                 continue;
             }
-            let name = resource.name.clone();
-            let job = self.scripts.order(Command {
-                resource,
-                verb: Verb::Status,
-                limit: STATUS_LIMIT.min(self.scripts.limit),
-            });
+            let job = self.scripts.order(&resource, Verb::Status);
             self.scripts.stray_check = Some(StrayCheck {
                 job,
-                resource: name,
+                resource: resource.name,
                 group: key,
             });
         }
@@ -110,9 +98,7 @@ impl Groups {
         let script = resource.script.as_str();
         let is_shared = |g: &Group| {
             !g.is_stopped()
-                && g.spec
-                    .resources
-                    .iter()
+                && g.resources()
                     .chain(g.listed_resources())
                     .any(|r| r.name == resource.name)
         };
@@ -124,8 +110,8 @@ impl Groups {
         let Some(check) = self.scripts.stray_check.take_if(|check| check.job == job) else {
             return false;
         };
-        for group in &mut self.groups {
-            group.stray_check_ended(&mut self.scripts, job);
+        for group in self.groups.iter_mut().filter(|g| g.waits_for(job)) {
+            group.job_ended(&mut self.scripts, outcome, false, false);
         }
         let asked = (check.group, check.resource);
         let now = self.clock.now();

@@ -8,7 +8,8 @@
 //! periodically, so a lost message does no harm. Because peers are not trusted, the list is bounded, and only
 //! connections to the addresses of the peer's own groups are kept.
 
-use super::lookout::{AddressRequest, Ends, addresses};
+use super::group::Group;
+use super::lookout::{AddressRequest, Ends};
 use super::manager::{GroupOrder, Groups};
 use super::task::Task;
 use ha_base::ids::NodeName;
@@ -140,7 +141,7 @@ impl Groups {
         }
         // Only connections to groups that the node has are kept.
         let groups = self.groups.iter().filter(|g| peer.holds(g.key()));
-        let known: Vec<IpAddr> = groups.flat_map(addresses).filter_map(ip_of).collect();
+        let known: Vec<IpAddr> = groups.flat_map(Group::addresses).filter_map(ip_of).collect();
         let mut list = read(list);
         list.retain(|(ours, theirs)| known.contains(&ours.ip()) && !known.contains(&theirs.ip()));
         log::debug!(
@@ -157,7 +158,7 @@ impl Groups {
         if !self.lookout.connections.on {
             return;
         }
-        let known: Vec<IpAddr> = addresses(&self.groups[i]).filter_map(ip_of).collect();
+        let known: Vec<IpAddr> = self.groups[i].addresses().filter_map(ip_of).collect();
         let Some(theirs) = last.and_then(|node| self.lookout.connections.theirs.get_mut(node)) else {
             return;
         };

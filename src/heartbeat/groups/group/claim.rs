@@ -1,29 +1,21 @@
 //! The state of a group as the other nodes and the status tools see it.
 
-use super::{Group, State, Step};
+use super::job::Job;
+use super::{Goal, Group, Leases, State};
 use crate::groups::peer::{Claim, ClaimState};
 use ha_base::ids::NodeName;
+use ha_base::time::{Instant, Wall};
 
 impl Group {
     /// The claim that we send to the peers.
     pub fn claim(&self) -> Option<Claim> {
         let state = match &self.state {
-            State::Busy(_) if self.offered => ClaimState::Failed,
-            State::Busy(busy) => match busy.step {
-                Step::Check | Step::Start if busy.unwanted => ClaimState::Stopping,
-                Step::Check | Step::Start => ClaimState::Starting,
-                Step::Announce
-                | Step::SetAgain
-                | Step::CheckRest
-                | Step::StartAgain
-                | Step::CheckNew
-                | Step::StartNew => match busy.unwanted {
-                    true => ClaimState::Stopping,
-                    false => ClaimState::Running,
-                },
-                // During a restart in place, the group must not move to another node.
-                Step::Stop | Step::CheckStopped if busy.restart.is_some() => ClaimState::Starting,
-                Step::Stop | Step::CheckStopped => ClaimState::Stopping,
+            State::Busy(..) if self.leases == Leases::Expired => ClaimState::Failed,
+            State::Busy(goal, _) => match goal {
+                // While a part of the group is down, it must not move to another node.
+                Goal::Acquire | Goal::Restart | Goal::Shrink => ClaimState::Starting,
+                Goal::Extend | Goal::Resume | Goal::Restore | Goal::Recheck | Goal::Announce => ClaimState::Running,
+                Goal::Release(_) => ClaimState::Stopping,
             },
             State::Running => ClaimState::Running,
             State::Blocked => ClaimState::Blocked,
@@ -64,6 +56,34 @@ impl Group {
     pub fn wanted_claim(&self) -> Option<Claim> {
         self.claim()
             .filter(|c| matches!(c.state, ClaimState::Starting | ClaimState::Running))
+    }
+
+    /// Dates the claim from now, because another node may have held the group while this node was stalled.
+    pub fn renew_claim(&mut self, now: Wall) {
+        self.stamp = now.0;
+    }
+
+    /// The round and the time of a claim that the quorum protocol has yet to grant.
+    pub fn awaited_grant(&self) -> Option<(u64, Instant)> {
+        self.awaited_grant.filter(|_| self.is_wanted_here())
+    }
+
+    pub fn grant(&mut self) {
+        self.awaited_grant = None;
+    }
+
+    /// False for a claim that was never granted.
+    pub fn may_be_running(&self) -> bool {
+        !self.is_stopped() && (self.awaited_grant.is_none() || self.members.any_has_run() || self.cannot_stop())
+    }
+
+    pub fn cannot_stop(&self) -> bool {
+        matches!(self.state, State::Blocked) || self.job().is_some_and(|job| job.stopping.is_failing())
+    }
+
+    /// Why the current script is being retried, or else the last event for the group on this node.
+    pub fn last_event(&self) -> &String {
+        self.job().and_then(Job::hindrance).unwrap_or(&self.last)
     }
 
     /// The state name for `cl_status`.

@@ -1,7 +1,9 @@
 //! A group as the next core or daemon inherits it. See [`crate::groups::inheritance`].
 
-use super::{Group, ScriptQueue, State};
-use crate::groups::inheritance::{FailedGroup, Goal, HeldGroup};
+use super::members::Members;
+use super::{Goal, Group, ScriptQueue, State};
+use crate::groups::inheritance::{self, FailedGroup, HeldGroup};
+use ha_base::ids::ResourceName;
 use ha_base::time::{Now, Wall};
 use ha_conf::GroupSpec;
 
@@ -9,15 +11,12 @@ impl Group {
     /// A group that an earlier process held. It stays claimed until it is acquired or released.
     pub fn leftover(spec: GroupSpec, now: Now) -> Self {
         Self {
+            members: Members::inherited(&spec.resources),
             state: State::Leftover,
             stamp: now.wall.0,
             last: "a previous heartbeat process did not stop it".to_owned(),
             ..Self::new(spec, now.mono)
         }
-    }
-
-    pub fn is_leftover(&self) -> bool {
-        self.state == State::Leftover
     }
 
     /// Continues what the previous core was doing with this leftover. A stop is never turned into a start, because
@@ -26,21 +25,21 @@ impl Group {
         if !self.is_leftover() {
             return;
         }
+        let resources: Vec<_> = self.resources().cloned().collect();
         self.change_failure = held.change_failure.as_ref().and_then(|(name, why)| {
-            let resource = self.spec.resources.iter().find(|r| r.name == *name)?;
+            let resource = resources.iter().find(|r| r.name == *name)?;
             Some((resource.clone(), why.clone()))
         });
         match held.goal {
-            Goal::Run => self.adopt(scripts, "it was running here before heartbeat restarted"),
-            Goal::Shrink { kept } if (1..self.spec.resources.len()).contains(&kept) => {
+            inheritance::Goal::Run => self.adopt(scripts, "it was running here before heartbeat restarted"),
+            inheritance::Goal::Shrink { kept } if (1..resources.len()).contains(&kept) => {
                 self.last = "acquired: it was running here before heartbeat restarted".to_owned();
-                self.grant.confirmed = self.spec.resources.len();
-                self.shrink(scripts, kept);
+                self.shrink(scripts, &resources[kept..]);
             }
-            Goal::Shrink { .. } | Goal::Stop => {
+            inheritance::Goal::Shrink { .. } | inheritance::Goal::Stop => {
                 self.release(scripts, "it was being released before heartbeat restarted")
             }
-            Goal::Undecided => {}
+            inheritance::Goal::Undecided => {}
         }
     }
 
@@ -48,14 +47,21 @@ impl Group {
         if !self.may_be_running() {
             return None;
         }
+        let mut resources: Vec<_> = self.resources().map(|r| r.name.clone()).collect();
         let goal = match &self.state {
-            State::Leftover => Goal::Undecided,
-            _ if !self.is_wanted_here() => Goal::Stop,
-            State::Busy(busy) if self.shrinking => busy.restart.map_or(Goal::Run, |kept| Goal::Shrink { kept }),
-            State::Busy(_) | State::Running | State::Stopped | State::Blocked => Goal::Run,
+            State::Leftover => inheritance::Goal::Undecided,
+            _ if !self.is_wanted_here() => inheritance::Goal::Stop,
+            State::Busy(Goal::Shrink, _) => {
+                let stays = |name: &ResourceName| self.members.staying().any(|r| r.name == *name);
+                let stopped: Vec<_> = resources.extract_if(.., |name| !stays(name)).collect();
+                let kept = resources.len();
+                resources.extend(stopped);
+                inheritance::Goal::Shrink { kept }
+            }
+            State::Busy(..) | State::Running | State::Stopped | State::Blocked => inheritance::Goal::Run,
         };
         Some(HeldGroup {
-            resources: self.spec.resources.iter().map(|r| r.name.clone()).collect(),
+            resources,
             goal,
             change_failure: (self.change_failure.as_ref()).map(|(resource, why)| (resource.name.clone(), why.clone())),
         })

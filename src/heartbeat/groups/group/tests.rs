@@ -1,7 +1,9 @@
 use super::*;
+use crate::groups::clock::Clock;
 use crate::groups::peer::ClaimState;
-use ha_conf::ResourceSpec;
-use ha_scripts::job::{Exit, Outcome};
+use crate::groups::strays::StrayCheck;
+use ha_base::ids::JobId;
+use ha_scripts::job::{Exit, Outcome, Verb};
 
 fn group(words: &[&str]) -> Group {
     let resources = words
@@ -9,7 +11,7 @@ fn group(words: &[&str]) -> Group {
         .map(|w| ResourceSpec {
             name: w.parse().unwrap(),
             script: (*w).to_owned(),
-            args: Vec::new(),
+            args: (*w == "IPaddr").then(|| "10.0.0.9".to_owned()).into_iter().collect(),
         })
         .collect();
     Group::new(
@@ -24,14 +26,8 @@ fn group(words: &[&str]) -> Group {
 
 fn scripts() -> ScriptQueue {
     ScriptQueue {
-        stray_check: None,
-        aborts: Vec::new(),
-        needs_grants: false,
-        round: 0,
-        now: Now::default(),
         limit: Duration::from_secs(300),
-        next_job: 0,
-        orders: Vec::new(),
+        ..ScriptQueue::default()
     }
 }
 
@@ -129,7 +125,13 @@ fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
         permit(&mut g, &mut b);
         assert_eq!((&b.aborts[..], &b.orders[..]), (&[job][..], &[][..]), "row {row}");
         b.stray_check = None;
-        g.stray_check_ended(&mut b, job);
+        assert!(g.waits_for(job));
+        let killed = Outcome {
+            exit: Exit::Signal(15),
+            output: "running".into(),
+            took: Duration::ZERO,
+        };
+        g.job_ended(&mut b, &killed, false, false);
         assert_eq!(simulate(&mut g, &mut b, &[]).0, want, "row {row}");
     }
 }
@@ -272,8 +274,7 @@ fn an_abandoned_group_is_stopped_and_marked_failed_here() {
 #[test]
 fn a_lost_address_that_cannot_be_set_again_keeps_the_group_away_for_a_minute() {
     let (mut g, mut b) = running(&["IPaddr", "web"]);
-    g.spec.resources[0].args.push("10.0.0.9".to_owned());
-    g.set_again(Permit::unchecked(), &mut b, "10.0.0.9");
+    g.restore(Permit::unchecked(), &mut b, "10.0.0.9");
     let (seen, done) = simulate(&mut g, &mut b, &["IPaddr start"]);
     assert_eq!(seen, ["IPaddr start", "web stop", "IPaddr stop"]);
     assert!(matches!(done, Some(Done::Failed { .. })));
@@ -412,19 +413,14 @@ fn a_stop_that_could_not_run_releases_nothing_however_long_that_lasts() {
                 "{n}"
             );
             assert_eq!(state(&g), Some(ClaimState::Stopping));
-            assert!(
-                g.hindered
-                    .as_ref()
-                    .is_some_and(|why| why.starts_with("stop of web could not")),
-                "{:?}",
-                g.hindered
-            );
+            let why = g.last_event();
+            assert!(why.starts_with("stop of web could not"), "{why}");
         }
         assert_eq!(
             answer(&mut g, &mut b, (Exit::Code(0), ""), false),
             (Some("ip stop".into()), None)
         );
-        assert_eq!(g.hindered, None);
+        assert_eq!(g.last_event(), "released: test");
         assert_eq!(
             answer(&mut g, &mut b, (Exit::Code(0), ""), false),
             (None, Some(Done::Released))
@@ -511,7 +507,7 @@ fn a_start_that_could_not_run_goes_to_the_other_node_or_is_tried_again() {
     b.orders.clear();
     g.job_ended(&mut b, &failed, false, true);
     permit(&mut g, &mut b);
-    assert!(b.orders.is_empty() && g.hindered.is_some());
+    assert!(b.orders.is_empty() && g.last_event().starts_with("start of web could not"));
     b.now.mono += Duration::from_secs(1);
     let clock = Clock::new(b.now);
     g.timer(&mut b, &clock);

@@ -1,0 +1,275 @@
+//! Runs a group's scripts, one at a time, until its goal is reached or has failed.
+
+use super::job::Job;
+use super::members::{Finding, Members};
+use super::stopping::Stop;
+use super::{Done, Goal, Group, Leases, Permit, ScriptQueue, State, starting, stopping};
+use crate::groups::clock::Clock;
+use crate::groups::scripts::was_kept_from_running;
+use ha_base::ids::JobId;
+use ha_base::problem::IN_STATE;
+use ha_base::time::{Duration, Instant, Now};
+use ha_conf::ResourceSpec;
+use ha_scripts::job::{Outcome, Verb};
+
+/// A recreated interface is briefly absent, so the node may take the group again after this time.
+const WITHOUT_INTERFACE: Duration = Duration::from_secs(60);
+
+impl Group {
+    /// Begins the next job. Returns the result of the goal if there is none.
+    pub(super) fn pursue(&mut self, scripts: &mut ScriptQueue, goal: Goal) -> Option<Done> {
+        let Some(verb) = self.members.begin_job() else {
+            return self.reached(scripts.now, goal);
+        };
+        let stray_check = (self.is_stopped()).then(|| scripts.cancel_stray_check(&self.spec.resources));
+        let job = stray_check.flatten().map_or_else(Job::default, Job::after);
+        self.enter(scripts.now.mono, State::Busy(goal, job));
+        if verb == Verb::Stop || (verb == Verb::Status && self.awaited_grant.is_none()) {
+            self.order_script(scripts);
+        }
+        None
+    }
+
+    fn order_script(&mut self, scripts: &mut ScriptQueue) {
+        if let (State::Busy(_, job), Some((resource, verb))) = (&mut self.state, self.members.next_job())
+            && job.is_due()
+        {
+            let verb = if verb == Verb::Stop { job.stopping.verb() } else { verb };
+            job.ordered(scripts.order(resource, verb));
+        }
+    }
+
+    pub(super) fn job(&self) -> Option<&Job> {
+        match &self.state {
+            State::Busy(_, job) => Some(job),
+            State::Stopped | State::Running | State::Blocked | State::Leftover => None,
+        }
+    }
+
+    /// Whether the next script waits only for a permit. Every start script does.
+    pub fn awaits_permit(&self) -> bool {
+        self.job().is_some_and(Job::is_due)
+    }
+
+    /// Orders the script that has been waiting for this permit.
+    pub fn run_next(&mut self, _: Permit, scripts: &mut ScriptQueue) {
+        self.order_script(scripts);
+    }
+
+    pub fn waits_for(&self, script: JobId) -> bool {
+        self.job().and_then(Job::script) == Some(script)
+    }
+
+    /// Terminates a running start or status script, because the stop cannot begin before it has ended.
+    pub fn abort_start(&mut self, scripts: &mut ScriptQueue) {
+        if let State::Busy(_, job) = &mut self.state
+            && !self.members.is_stopping()
+        {
+            scripts.aborts.extend(job.abort());
+        }
+    }
+
+    pub fn timer(&mut self, scripts: &mut ScriptQueue, clock: &Clock) {
+        if matches!(self.leases, Leases::Expiring(until) if clock.has_passed(until)) {
+            log::error!(
+                "group {}: the kernel has dropped its addresses; another node may have it",
+                self.key()
+            );
+            self.leases = Leases::Expired;
+        }
+        if let State::Busy(_, job) = &mut self.state
+            && job.wake(clock)
+            && !matches!(self.members.next_job(), Some((_, Verb::Start)))
+        {
+            self.order_script(scripts);
+        }
+    }
+
+    /// Takes the next step after one of this group's scripts has finished. With `is_patient`, a failing stop is retried
+    /// indefinitely. `alone` means that there is no failover target.
+    pub fn job_ended(
+        &mut self,
+        scripts: &mut ScriptQueue,
+        outcome: &Outcome,
+        is_patient: bool,
+        alone: bool,
+    ) -> Option<Done> {
+        let State::Busy(goal, job) = &mut self.state else {
+            return None;
+        };
+        let goal = goal.clone();
+        if !job.ended() {
+            return self.pursue(scripts, goal);
+        }
+        let (resource, verb) = self.members.next_job()?;
+        let resource = resource.clone();
+        if verb != Verb::Stop {
+            let verdict = starting::verdict(&goal, &resource, verb, outcome, alone);
+            if goal == Goal::Restore
+                && matches!(verdict, starting::Verdict::GiveUp(..))
+                && !was_kept_from_running(outcome)
+            {
+                self.forget_after = Some(WITHOUT_INTERFACE);
+            }
+            return self.start_ended(scripts, goal, resource, verdict);
+        }
+        let stop = Stop {
+            group: self.spec.key(),
+            resource: &resource.name,
+            // Under the quorum protocol, only a confirmed stop of a running resource ends the claim.
+            must_confirm: scripts.needs_grants && self.members.has_run(&resource.name),
+            is_patient,
+        };
+        let verdict = job.stopping.script_ended(&stop, outcome);
+        self.stop_ended(scripts, goal, resource, verdict)
+    }
+
+    fn start_ended(
+        &mut self,
+        scripts: &mut ScriptQueue,
+        goal: Goal,
+        resource: ResourceSpec,
+        verdict: starting::Verdict,
+    ) -> Option<Done> {
+        let (key, now) = (self.spec.key(), scripts.now.mono);
+        match verdict {
+            starting::Verdict::Continue(finding) => {
+                if finding == Finding::NeedsStart && matches!(goal, Goal::Restore | Goal::Recheck) {
+                    log::warn!(
+                        "group {key}: {} was lost with the address; restarting it",
+                        resource.name
+                    );
+                }
+                self.members.end_job(finding);
+            }
+            starting::Verdict::Ignore(why) => {
+                log::error!("group {key}: {why}; continuing");
+                self.members.end_job(Finding::Nothing);
+            }
+            starting::Verdict::NotAdded(why) => {
+                log::error!("group {key}: cannot add a resource: {why}");
+                self.members.end_job(Finding::Nothing);
+                // A service may have started in part, and is stopped with the group. A missing address would fail the group.
+                if resource.address().is_some() {
+                    self.members.remove(&resource);
+                }
+                self.change_failure = Some((resource, why));
+            }
+            starting::Verdict::Retry(why) => {
+                log::error!("group {key}: {why}; no failover target, so retrying on this node");
+                self.pause(now, why);
+                return None;
+            }
+            starting::Verdict::GiveUp(finding, why) => {
+                self.members.end_job(finding);
+                return self.give_up(scripts, why);
+            }
+            starting::Verdict::Limp(why) => {
+                log::error!(target: IN_STATE, "CRIT: group {key}: {why}; no failover target, so its running resources stay up");
+                self.last = format!("restart in place failed: {why}");
+                self.members.abandon();
+                self.enter(now, State::Running);
+                return Some(Done::Limping { why });
+            }
+        }
+        self.pursue(scripts, goal)
+    }
+
+    fn stop_ended(
+        &mut self,
+        scripts: &mut ScriptQueue,
+        goal: Goal,
+        resource: ResourceSpec,
+        verdict: stopping::Verdict,
+    ) -> Option<Done> {
+        match verdict {
+            stopping::Verdict::Stopped => {
+                self.members.end_job(match goal {
+                    Goal::Restart => Finding::StoppedForRestart,
+                    _ => Finding::Stopped,
+                });
+                return self.pursue(scripts, goal);
+            }
+            stopping::Verdict::Verify => self.order_script(scripts),
+            stopping::Verdict::Retry(why) => self.pause(scripts.now.mono, why),
+            // The rest of the group keeps its addresses.
+            stopping::Verdict::Stuck(why) if goal == Goal::Shrink && !self.stops_listed_services() => {
+                log::error!("group {}: cannot remove a resource: {why}", self.key());
+                self.change_failure = Some((resource, why));
+                return self.reached(scripts.now, goal);
+            }
+            stopping::Verdict::Stuck(why) => {
+                log::error!(
+                    target: IN_STATE, "CRIT: group {}: {why}; this node keeps the group so that no other node starts it. \
+                     Stop the resource manually, then run hb_standby",
+                    self.key()
+                );
+                self.last = format!("blocked: {why}");
+                self.members.abandon();
+                self.enter(scripts.now.mono, State::Blocked);
+                return Some(Done::Blocked { why });
+            }
+        }
+        None
+    }
+
+    fn pause(&mut self, now: Instant, why: String) {
+        if let State::Busy(_, job) = &mut self.state {
+            job.pause(now, why);
+        }
+    }
+
+    fn reached(&mut self, now: Now, goal: Goal) -> Option<Done> {
+        let is_released = matches!(goal, Goal::Release(_));
+        self.enter(now.mono, if is_released { State::Stopped } else { State::Running });
+        Some(match goal {
+            Goal::Acquire => {
+                log::info!("group {}: acquired", self.key());
+                self.failures = 0;
+                Done::Acquired
+            }
+            Goal::Release(failure) => {
+                log::info!("group {}: released", self.key());
+                self.members = Members::down(&self.spec.resources);
+                self.awaited_grant = None;
+                self.released(now, failure)
+            }
+            Goal::Restart => {
+                log::info!("group {}: restarted in place", self.key());
+                self.change_failure = None;
+                Done::Restarted
+            }
+            Goal::Shrink => {
+                self.members.shrink(&self.spec.resources);
+                Done::Changed
+            }
+            Goal::Extend | Goal::Resume | Goal::Recheck => Done::Changed,
+            Goal::Restore => Done::Restored,
+            Goal::Announce => return None,
+        })
+    }
+
+    fn released(&mut self, now: Now, failure: Option<String>) -> Done {
+        let Some(why) = failure else {
+            if let Some(why) = self.condemned.take() {
+                self.failed_at = Some(now.mono);
+                self.failure = Some((now.wall, why));
+            }
+            return Done::Released;
+        };
+        self.failures += 1;
+        self.failed_at = Some(now.mono);
+        // The stamp tells the other nodes when it failed.
+        self.stamp = now.wall.0;
+        self.failure = Some((now.wall, why.clone()));
+        self.last = format!("failed: {why}");
+        Done::Failed { why }
+    }
+
+    fn enter(&mut self, now: Instant, state: State) {
+        if matches!(state, State::Stopped | State::Blocked) {
+            (self.leases, self.change_failure, self.trouble) = (Leases::Renewed, None, None);
+        }
+        (self.state, self.since) = (state, now);
+    }
+}

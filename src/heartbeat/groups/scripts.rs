@@ -1,0 +1,78 @@
+//! The scripts that the groups have ordered, and the description of their results.
+
+use super::strays::StrayCheck;
+use ha_base::ids::JobId;
+use ha_base::time::{Duration, Now};
+use ha_base::{secret, text};
+use ha_conf::ResourceSpec;
+use ha_scripts::job::{Command, Exit, Outcome, Verb};
+use ha_scripts::status::is_starved;
+
+/// The timeout for `status`.
+const STATUS_LIMIT: Duration = Duration::from_secs(20);
+/// The maximum number of characters of a script's last output line that are quoted in messages.
+const LONGEST_LINE: usize = 200;
+
+/// The scripts that groups have requested, with the current time and the timeout.
+#[derive(Debug, Default)]
+pub struct ScriptQueue {
+    pub now: Now,
+    pub limit: Duration,
+    pub next_job: u64,
+    /// The quorum protocol is enforced.
+    pub needs_grants: bool,
+    /// The round of the latest claim that needed a grant.
+    pub round: u64,
+    /// The running `status` of a service whose group is on another node.
+    pub stray_check: Option<StrayCheck>,
+    pub aborts: Vec<JobId>,
+    pub orders: Vec<(JobId, Command)>,
+}
+
+impl ScriptQueue {
+    pub fn order(&mut self, resource: &ResourceSpec, verb: Verb) -> JobId {
+        let limit = match verb {
+            Verb::Status => STATUS_LIMIT.min(self.limit),
+            Verb::Start | Verb::Stop => self.limit,
+        };
+        self.next_job += 1;
+        let (job, resource) = (JobId(self.next_job), resource.clone());
+        self.orders.push((job, Command { resource, verb, limit }));
+        job
+    }
+
+    /// Aborts the check for a stray copy of any of these resources, and returns its job.
+    pub fn cancel_stray_check(&mut self, resources: &[ResourceSpec]) -> Option<JobId> {
+        let check = self.stray_check.as_ref();
+        let job = check.filter(|c| resources.iter().any(|r| r.name == c.resource))?.job;
+        self.aborts.push(job);
+        Some(job)
+    }
+}
+
+/// Neither the exit status nor the output of such a script says anything about the service.
+pub fn was_kept_from_running(outcome: &Outcome) -> bool {
+    matches!(outcome.exit, Exit::NotStarted(_)) || is_starved(&outcome.output)
+}
+
+pub fn how(outcome: &Outcome) -> String {
+    if was_kept_from_running(outcome) && !matches!(outcome.exit, Exit::NotStarted(_)) {
+        return "could not run its commands: out of processes, memory or file descriptors".to_owned();
+    }
+    match &outcome.exit {
+        Exit::Code(code) => {
+            let last = outcome.output.lines().map(str::trim).rfind(|line| !line.is_empty());
+            let said = last.map_or(String::new(), |line| {
+                let line = secret::scrub(&text::line(line));
+                format!(": {}", line.chars().take(LONGEST_LINE).collect::<String>())
+            });
+            format!(
+                "failed with exit code {code} after {} ms{said}",
+                outcome.took.as_millis()
+            )
+        }
+        Exit::Signal(signal) => format!("was killed by signal {signal}"),
+        Exit::TimedOut => format!("timed out after {} s and was killed", outcome.took.as_secs()),
+        Exit::CannotRun(why) | Exit::NotStarted(why) => format!("could not be run: {why}"),
+    }
+}
