@@ -73,7 +73,7 @@ impl Groups {
                 .values()
                 .filter(|p| p.alive)
                 .filter_map(|p| p.claims.get(key));
-            self.group(key).is_some_and(|g| g.is_busy() || g.moving.is_some())
+            self.group(key).is_some_and(|g| g.is_busy() || g.place.moving.is_some())
                 || theirs.any(|c| c.state == ClaimState::Starting)
         };
         if batched_release.on_the_way.iter().any(is_on_the_way) {

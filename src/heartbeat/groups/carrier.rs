@@ -3,9 +3,10 @@
 //! The node is not ready for such a group. If it holds the group, it hands it over once another node has been ready for
 //! deadtime and still responds. After the link has returned, the automatic failback waits longer with each flap.
 
-use super::group::{Group, NextOwner};
+use super::group::Group;
 use super::manager::Groups;
 use super::peer::Peer;
+use super::place::NextOwner;
 use super::readiness::Cause;
 use super::takeover::HEARD_WITHIN;
 use ha_base::flaps::Flaps;
@@ -88,7 +89,7 @@ impl Groups {
             self.request(set, keys, Some(to), None, why);
         } else {
             self.groups[i].release(&mut self.scripts, why);
-            self.groups[i].next_owner = Some(NextOwner::Successor);
+            self.groups[i].place.next_owner = Some(NextOwner::Successor);
         }
     }
 }

@@ -93,7 +93,7 @@ impl Groups {
         let group = &self.groups[i];
         match gate::permit(self, group, Intent::Manual) {
             Ok(permit) => {
-                self.groups[i].forget_failures();
+                self.groups[i].failures.forget();
                 self.groups[i].acquire(permit, &mut self.scripts, why);
             }
             Err(obstacle) => log::warn!("group {}: {why}, but {obstacle}; request ignored", group.key()),
@@ -131,7 +131,7 @@ impl Groups {
             .map(|g| g.key().clone())
             .collect();
         for group in self.groups.iter_mut().filter(|g| keys.contains(g.key())) {
-            group.sent_away = true;
+            group.place.sent_away = true;
         }
         log::info!("{me} wants to go standby [{}]", set.as_str());
         self.request(set, keys, None, id, by);

@@ -16,7 +16,7 @@ impl Groups {
         let heard_by_no_peer = self.peers.values().all(|p| !p.alive || p.hears != Hears::Us);
         for i in 0..self.groups.len() {
             let Some(mine) = self.groups[i].wanted_claim() else {
-                self.groups[i].contested &= !self.groups[i].is_stopped();
+                self.groups[i].place.contested &= !self.groups[i].is_stopped();
                 continue;
             };
             let (key, preferred) = (self.groups[i].key(), &self.groups[i].spec.node);
@@ -60,7 +60,7 @@ impl Groups {
                 }
             }
             let group = &mut self.groups[i];
-            if contested && !group.contested {
+            if contested && !group.place.contested {
                 let key = group.key();
                 log::error!(target: IN_STATE, "CRIT: group {key}: Both machines own our resources! (this node and another one)");
             }
@@ -71,19 +71,19 @@ impl Groups {
                     "is keeping it"
                 };
                 group.release(&mut self.scripts, &format!("node {other} also has it and {why}"));
-                group.wants_failback = unheard && group.spec.node == self.me;
+                group.place.wants_failback = unheard && group.spec.node == self.me;
                 if group.spec.node == self.me && self.peers[&other].is_hb3() {
                     // 3.0.6 attempts a failback only once, and may even claim a group that it has already returned.
                     self.failback = Failback::new(false);
                 }
-            } else if group.contested && !contested {
+            } else if group.place.contested && !contested {
                 log::info!(
                     "group {}: this node is the only owner again; announcing its addresses",
                     group.key()
                 );
                 group.announce(&mut self.scripts);
             }
-            self.groups[i].contested = contested;
+            self.groups[i].place.contested = contested;
         }
         if with_ours {
             // The peer may have missed our last message.

@@ -8,9 +8,10 @@
 //! It takes back those that are free when it is in contact again.
 
 use super::contact::{CutOff, Isolation};
-use super::group::{ADDRESS_SCRIPTS, Group, NextOwner};
+use super::group::{ADDRESS_SCRIPTS, Group};
 use super::lease::Found;
 use super::manager::{GroupOrder, Groups, Phase};
+use super::place::NextOwner;
 use super::task::Task;
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant, Now};
@@ -160,7 +161,7 @@ impl Groups {
             return;
         }
         log::info!("node {}: resumed; serving the groups that no other node has", self.me);
-        for group in self.groups.iter_mut().filter(|g| !g.contested) {
+        for group in self.groups.iter_mut().filter(|g| !g.place.contested) {
             group.announce(&mut self.scripts);
         }
     }
@@ -193,14 +194,14 @@ impl Groups {
         };
         for group in self.groups.iter_mut().filter(|g| is_running(g)) {
             group.release(&mut self.scripts, &cause.to_string());
-            group.next_owner = Some(NextOwner::ThisNode);
-            group.wants_failback = group.spec.node == self.me;
+            group.place.next_owner = Some(NextOwner::ThisNode);
+            group.place.wants_failback = group.spec.node == self.me;
         }
     }
 
     /// Ends the reservation of a group that another node has claimed, or that this node cannot take back.
     pub(super) fn end_reservations(&mut self) {
-        for group in self.groups.iter_mut().filter(|g| g.is_reserved_for(&self.me)) {
+        for group in self.groups.iter_mut().filter(|g| g.place.is_reserved_for(&self.me)) {
             let cannot_start = group.unready.is_some() || group.held_back.is_some() || self.phase != Phase::Serving;
             let mut peers = self.peers.values().filter(|p| p.alive && p.told);
             // heartbeat 3.0.6 ignores reservations.
@@ -208,7 +209,7 @@ impl Groups {
                 let claim = p.claims.get(group.key());
                 cannot_start || p.is_hb3() || claim.is_some_and(|c| c.holds() || c.is_moving())
             }) {
-                group.moving = None;
+                group.place.moving = None;
             }
         }
     }

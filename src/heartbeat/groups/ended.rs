@@ -1,9 +1,9 @@
 //! Script completion: the effect on the group, and the choice of its next node.
 
 use super::gate::{self, Intent};
-use super::group::{Done, Group, NextOwner};
+use super::group::{Done, Group};
 use super::manager::{Groups, MOVING_FOR, Phase};
-use super::place;
+use super::place::{self, NextOwner};
 use crate::transitions::Kind;
 use ha_base::ids::{JobId, NodeName};
 use ha_base::time::{Instant, Now};
@@ -35,13 +35,10 @@ impl Groups {
         if !self.groups.iter().any(Group::is_busy) {
             self.hurry();
         }
-        let last = self.groups[i].had_by.clone();
+        let last = self.groups[i].place.had_by.clone();
         self.note_done(i, &done);
         match done {
-            Done::Acquired => {
-                self.groups[i].failed_without = None;
-                self.tickle(i, last.as_ref());
-            }
+            Done::Acquired => self.tickle(i, last.as_ref()),
             Done::Restored => self.address_restored(),
             Done::Released => self.released(i),
             Done::Failed { .. } => {
@@ -86,7 +83,7 @@ impl Groups {
         let (bad, text) = match done {
             Done::Acquired => {
                 self.counts.acquisitions += 1;
-                self.counts.takeovers += u64::from(group.had_by.take().is_some());
+                self.counts.takeovers += u64::from(group.place.had_by.take().is_some());
                 (false, format!("is running here, {}", group.last))
             }
             Done::Released => {
@@ -113,26 +110,26 @@ impl Groups {
     /// Records which node a group was released for.
     fn released(&mut self, i: usize) {
         let until = self.clock.now() + MOVING_FOR;
-        let to = match (self.phase, self.groups[i].next_owner.take()) {
+        let to = match (self.phase, self.groups[i].place.next_owner.take()) {
             (Phase::Stopping, _) | (_, Some(NextOwner::Successor)) => self.successor(i),
             (_, Some(NextOwner::ThisNode)) => Some(self.me.clone()),
             (_, None) => self.moves.taker_of(self.groups[i].key()).cloned(),
         };
         let until_taken = |to: &NodeName| if *to == self.me { Instant::NEVER } else { until };
-        self.groups[i].moving = to.map(|to| (to.clone(), until_taken(&to)));
-        if let Some(asker) = self.groups[i].asked_by.take() {
-            self.groups[i].moving = Some((asker.clone(), until));
+        self.groups[i].place.moving = to.map(|to| (to.clone(), until_taken(&to)));
+        if let Some(asker) = self.groups[i].place.asked_by.take() {
+            self.groups[i].place.moving = Some((asker.clone(), until));
             self.answer_ip_request(&asker, i, true);
         }
     }
 
-    /// Names the successor of a group that has failed here. Otherwise the other nodes would wait for [`super::manager::PASSED_ON`].
+    /// Names the successor of a group that has failed here. Otherwise the other nodes would wait in case a third node has it.
     fn pass_on_failed(&mut self, i: usize) {
         let key = self.groups[i].key();
         let is_free = !self.peers.values().any(|p| p.holds(key));
         if self.order.len() > 2 && is_free && !self.has_hb3_peer() && !self.is_alone(i) {
             let until = self.clock.now() + MOVING_FOR;
-            self.groups[i].moving = self.successor(i).map(|to| (to, until));
+            self.groups[i].place.moving = self.successor(i).map(|to| (to, until));
         }
     }
 

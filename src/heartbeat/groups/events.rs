@@ -63,9 +63,8 @@ impl Groups {
                     peer.leaving = false;
                     peer.silent_since = now.mono;
                 }
-                // The node really was dead, not merely unreachable.
                 for group in &mut self.groups {
-                    group.failed_without.take_if(|lost| lost == node);
+                    group.failures.peer_restarted(node);
                 }
                 self.fencing_heard(node, true);
                 self.cancel_with(node, "it has restarted");
@@ -150,7 +149,7 @@ impl Groups {
         let leaving = peer.leaving;
         for group in &mut self.groups {
             if !leaving && peer.holds(group.key()) {
-                group.had_by = Some(node.clone());
+                group.place.had_by = Some(node.clone());
             }
         }
         if !due {
@@ -160,8 +159,7 @@ impl Groups {
         peer.failback_due = false;
         peer.hb3_died();
         for group in &mut self.groups {
-            // A dead node has not handed over any group.
-            group.claimed = false;
+            group.place.transit.peer_died();
         }
         if !due {
             self.acquiring_from(node);

@@ -7,7 +7,7 @@
 use super::contact::CutOff;
 use super::group::Group;
 use super::inquiry::Probe;
-use super::manager::{Groups, PASSED_ON, Phase};
+use super::manager::{Groups, Phase};
 use super::peer::{ClaimState, Peer};
 use ha_base::ids::NodeName;
 use ha_conf::AutoFailback;
@@ -131,7 +131,7 @@ fn other_owner(groups: &Groups, group: &Group) -> Option<Obstacle> {
         _ if peer.alive => Some(Obstacle::HeldBy(peer.name.clone())),
         _ => Some(Obstacle::Unfenced(peer.name.clone())),
     };
-    (groups.peers.values().find_map(claimed)).or_else(|| reserved(&group.moving.as_ref()?.0))
+    (groups.peers.values().find_map(claimed)).or_else(|| reserved(&group.place.moving.as_ref()?.0))
 }
 
 fn not_serving(groups: &Groups, _: &Group) -> Option<Obstacle> {
@@ -171,7 +171,7 @@ fn unfenced_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
 }
 
 fn contested(_: &Groups, group: &Group) -> Option<Obstacle> {
-    group.contested.then_some(Obstacle::Contested)
+    group.place.contested.then_some(Obstacle::Contested)
 }
 
 /// Under the quorum protocol, a group is claimed first, and started when the claim has been granted.
@@ -189,19 +189,13 @@ fn other_files(groups: &Groups, group: &Group) -> Option<Obstacle> {
 
 /// The giver ends its reservation when it learns of the failure.
 fn failed_here(_: &Groups, group: &Group) -> Option<Obstacle> {
-    group.failed_at.map(|_| Obstacle::FailedHere)
+    group.has_failed().then_some(Obstacle::FailedHere)
 }
 
 /// A peer may be starting the group, and its claim has not arrived yet.
 fn in_transit(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    let is_pending = |until| !groups.clock.has_passed(until);
-    // A third node that has been silent since the last claim was dropped may have taken the group.
-    let may_be_taken = |dropped| {
-        let is_silent = |p: &Peer| p.alive && p.active && !p.is_hb3() && p.said_at <= dropped;
-        is_pending(dropped + PASSED_ON) || groups.peers.values().any(is_silent)
-    };
-    (is_pending(group.not_before) || group.asking.is_some_and(is_pending) || group.passed_on.is_some_and(may_be_taken))
-        .then_some(Obstacle::InTransit)
+    let is_silent_since = |at| (groups.peers.values()).any(|p| p.alive && p.active && !p.is_hb3() && p.said_at <= at);
+    (group.place.transit.is_pending(&groups.clock, is_silent_since)).then_some(Obstacle::InTransit)
 }
 
 fn other_candidate(groups: &Groups, group: &Group) -> Option<Obstacle> {

@@ -18,13 +18,15 @@ mod stopping;
 use self::job::Job;
 use self::members::Members;
 use super::carrier::Carrier;
+use super::failures::Failures;
 use super::gate::{Obstacle, Permit};
 use super::health::Trouble;
+use super::place::Placement;
 use super::readiness::Unready;
 use super::scripts::ScriptQueue;
-use ha_base::ids::{NodeName, ResourceName};
+use ha_base::ids::ResourceName;
 use ha_base::problem::IN_STATE;
-use ha_base::time::{Duration, Instant, Wall};
+use ha_base::time::Instant;
 use ha_conf::{GroupSpec, ResourceSpec};
 
 /// Scripts that manage an address. Running `start` on an existing address announces it again.
@@ -108,15 +110,6 @@ pub enum Done {
     },
 }
 
-/// The node for which a group is reserved once it has been released.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum NextOwner {
-    /// The best other node that is ready.
-    Successor,
-    /// This node, unless another one has taken the group over.
-    ThisNode,
-}
-
 #[derive(Debug)]
 pub struct Group {
     /// The group's line in haresources. After a reload, the members may differ from it for a while.
@@ -127,55 +120,13 @@ pub struct Group {
     pub since: Instant,
     pub unready: Option<Unready>,
     pub carrier: Carrier,
-    pub next_owner: Option<NextOwner>,
-    /// The group prefers this node, which has just become ready for it.
-    pub wants_failback: bool,
-    /// A command has moved the group away from this node.
-    pub sent_away: bool,
-    /// The node that was last seen serving the group.
-    pub server: Option<NodeName>,
-    /// When the last node stopped serving the group, or `None` while a node is running it.
-    pub unserved: Option<Instant>,
+    pub place: Placement,
+    pub failures: Failures,
     /// When the current claim was made. `place::keeper` compares it.
     stamp: u64,
-    /// The node that the group was released for, and the deadline for that node to claim it.
-    pub moving: Option<(NodeName, Instant)>,
-    pub failures: u32,
-    /// When the group failed here.
-    pub failed_at: Option<Instant>,
-    /// The group failed here, and has not been offered to a 3.0.6 peer yet.
-    pub is_unoffered: bool,
-    /// The group failed here during a takeover from this node. If that node was merely unreachable, the partition may
-    /// have been the cause.
-    pub failed_without: Option<NodeName>,
-    /// How long until `failed_at` expires.
-    pub forget_after: Option<Duration>,
-    /// The times of restarts in place, oldest first.
-    pub repairs: Vec<Instant>,
-    /// Why the group does not work here, while it is being handed over to a 3.0.6 node. After the move, it is recorded
-    /// as failed here.
-    pub condemned: Option<String>,
-    /// The reason for the last repair request that was not carried out.
-    pub unrepaired: Option<String>,
     pub trouble: Option<Trouble>,
-    /// When and why the group last failed here.
-    pub failure: Option<(Wall, String)>,
     /// The last event for the group on this node, and its reason.
     pub last: String,
-    /// The peer that last had the group, or `None` while this node has it.
-    pub had_by: Option<NodeName>,
-    /// Another node also claims the group.
-    pub contested: bool,
-    /// A live peer claimed the group at the last evaluation.
-    pub claimed: bool,
-    /// When the last such claim was dropped. A third node may have taken the group since.
-    pub passed_on: Option<Instant>,
-    /// Until this time, another node may still assume that the group is for it to start.
-    pub not_before: Instant,
-    /// Legacy mode: the deadline for the reply from the node that has the group.
-    pub asking: Option<Instant>,
-    /// Legacy mode: the node to notify when the group has been released.
-    pub asked_by: Option<NodeName>,
     /// A reload has changed the line, and not all peers have confirmed that yet.
     pub edited: bool,
     /// Why one of the resources of this stopped group may be running in another group.
@@ -198,33 +149,16 @@ impl Group {
             spec,
             state: State::Stopped,
             since: now,
-            unserved: Some(now),
-            server: None,
             unready: None,
             carrier: Carrier::default(),
-            next_owner: None,
-            sent_away: false,
-            wants_failback: false,
+            place: Placement {
+                unserved: Some(now),
+                ..Placement::default()
+            },
+            failures: Failures::default(),
             stamp: 0,
-            moving: None,
-            failures: 0,
-            failed_at: None,
-            is_unoffered: false,
-            failed_without: None,
-            forget_after: None,
-            repairs: Vec::new(),
-            condemned: None,
-            unrepaired: None,
             trouble: None,
-            failure: None,
             last: String::new(),
-            had_by: None,
-            contested: false,
-            claimed: false,
-            passed_on: None,
-            not_before: now,
-            asking: None,
-            asked_by: None,
             edited: false,
             held_back: None,
             change_failure: None,
@@ -257,11 +191,8 @@ impl Group {
         }
         log::info!("group {}: acquiring it ({why})", self.key());
         self.last = format!("acquired: {why}");
-        self.moving = None;
-        self.next_owner = None;
+        self.place.claimed();
         self.unready = None;
-        self.sent_away = false;
-        self.wants_failback = false;
         self.stamp = scripts.now.wall.0;
         scripts.round += u64::from(scripts.needs_grants);
         self.awaited_grant = scripts.needs_grants.then_some((scripts.round, scripts.now.mono));
@@ -402,22 +333,8 @@ impl Group {
         resources.take_while(move |_| is_served).filter_map(leased_address)
     }
 
-    pub fn forget_failures(&mut self) {
-        self.failures = 0;
-        self.failed_at = None;
-        self.failed_without = None;
-        self.forget_after = None;
-        self.repairs.clear();
-        self.condemned = None;
-        self.unrepaired = None;
-    }
-
-    /// When the failure on this node expires.
-    pub fn forgotten_at(&self) -> Instant {
-        match (self.failed_at, self.forget_after) {
-            (Some(at), Some(after)) => at + after,
-            (None, _) | (_, None) => Instant::NEVER,
-        }
+    pub fn has_failed(&self) -> bool {
+        self.failures.current().is_some()
     }
 }
 

@@ -218,7 +218,7 @@ impl Groups {
             .is_some_and(Peer::is_hb3);
         request.keys.retain(|k| {
             // A group that failed here is given to a 3.0.6 node only nominally.
-            let given = |g: &Group| !g.is_stopped() || (to_hb3 && g.failed_at.is_some());
+            let given = |g: &Group| !g.is_stopped() || (to_hb3 && g.has_failed());
             self.group_index(Some(k.as_str()))
                 .is_some_and(|i| given(&self.groups[i]))
         });
@@ -365,7 +365,7 @@ impl Groups {
                 let over = h.keys.iter().all(|k| {
                     let moving = self
                         .group_index(Some(k.as_str()))
-                        .is_some_and(|i| self.groups[i].moving.is_some());
+                        .is_some_and(|i| self.groups[i].place.moving.is_some());
                     !moving && !matches!(state(k), Some(ClaimState::Starting | ClaimState::Stopping))
                 });
                 let verdict = if all_run || (h.taker_done && !ours) {
@@ -409,7 +409,7 @@ impl Groups {
             Err(why) => {
                 // hb_monitor repeats its request if the group still does not work.
                 for group in self.groups.iter_mut().filter(|g| h.keys.contains(g.key())) {
-                    group.condemned = None;
+                    group.failures.set_pending(None);
                 }
                 log::warn!("standby [{}] to node {} not completed: {why}", h.set.as_str(), h.to);
                 self.note(true, Kind::Move, &names(&h.keys), format!("not completed: {why}"));

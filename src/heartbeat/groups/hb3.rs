@@ -384,7 +384,7 @@ impl Groups {
     pub(super) fn failed_with_hb3_peer(&mut self, i: usize) {
         let able = |p: &&Peer| p.can_serve() && p.is_hb3() && p.told;
         let to = self.peers.values().find(able).map(|p| p.name.clone());
-        self.groups[i].is_unoffered = to.is_none();
+        self.groups[i].place.is_unoffered = to.is_none();
         let Some(to) = to else { return };
         if self.phase != Phase::Serving || self.mode == AutoFailback::Legacy {
             return;
@@ -403,8 +403,8 @@ impl Groups {
     pub(super) fn offer_earlier_failures(&mut self) {
         for i in 0..self.groups.len() {
             let group = &mut self.groups[i];
-            if std::mem::take(&mut group.is_unoffered)
-                && group.failed_at.is_some()
+            if std::mem::take(&mut group.place.is_unoffered)
+                && group.has_failed()
                 && group.is_stopped()
                 && !self.peers.values().any(|p| p.holds(group.key()))
             {
@@ -418,7 +418,7 @@ impl Groups {
     pub(super) fn give_to_hb3(&mut self, i: usize, to: NodeName, why: String) {
         let group = &mut self.groups[i];
         log::error!(target: IN_STATE, "CRIT: group {}: Giving up resources due to failure: {why}", group.key());
-        group.condemned = Some(why);
+        group.failures.set_pending(Some(why));
         let (set, keys) = self.whole_set(i);
         self.request(set, keys, Some(to), None, "it has failed on this node");
     }

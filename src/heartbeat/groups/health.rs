@@ -49,9 +49,9 @@ impl Group {
     }
 
     fn reason(&self) -> Option<Reason> {
-        let (why, failing) = match (&self.trouble, &self.failure, &self.unready) {
+        let (why, failing) = match (&self.trouble, self.failures.current(), &self.unready) {
             (Some(trouble), ..) => (trouble.why.as_str(), Some(trouble.since.0)),
-            (None, Some((_, why)), _) if self.failed_at.is_some() => (why.as_str(), None),
+            (None, Some(failure), _) => (failure.why.as_str(), None),
             (None, _, Some(unready)) if self.is_stopped() => (unready.why(), None),
             _ => return None,
         };

@@ -149,7 +149,7 @@ impl Groups {
             return None;
         }
         let inquiries = &self.lookout.inquiries;
-        let owner = group.had_by.as_ref();
+        let owner = group.place.had_by.as_ref();
         // One answer counts for all groups of a node, because many of a thousand simultaneous answers are lost.
         let lives = owner.is_some_and(|node| self.lives_by_lease(node));
         let is_fenceable = |node| self.peers.get(node).is_some_and(|p| !p.alive) && self.fencing.would_fence(node);
@@ -180,7 +180,7 @@ impl Groups {
                 }
             }
             Probe::FenceFirst => {
-                if let Some(owner) = &self.groups[i].had_by {
+                if let Some(owner) = &self.groups[i].place.had_by {
                     self.fencing.fence_for_answer(self.clock.now(), owner);
                 }
                 log::error!(target: IN_STATE, "CRIT: group {key}: another host answers for {who}; fencing the previous owner first");
@@ -250,14 +250,14 @@ impl Groups {
         let has_leases = |node| self.peers.get(node).is_some_and(|p| !p.leased_at.is_empty());
         if !own.is_empty()
             || self.lookout.inquiries.policy != IfAnswered::Fence
-            || !group.had_by.as_ref().is_some_and(has_leases)
+            || !group.place.had_by.as_ref().is_some_and(has_leases)
         {
             return own;
         }
         let others = self
             .groups
             .iter()
-            .filter(|g| g.had_by == group.had_by && g.is_stopped());
+            .filter(|g| g.place.had_by == group.place.had_by && g.is_stopped());
         others.flat_map(Group::addresses).take(1).map(str::to_owned).collect()
     }
 
@@ -300,7 +300,7 @@ impl Groups {
                     .filter_map(|a| Some((a.to_owned(), *all.get(a)?)))
                     .collect();
                 *state = State::Known { at, answers };
-                asked.extend(&group.had_by);
+                asked.extend(&group.place.had_by);
             }
         }
         for peer in self.peers.values() {
@@ -337,7 +337,7 @@ impl Groups {
         if self.lookout.inquiries.policy == IfAnswered::On || self.addresses_to_ask(group).is_empty() {
             return false;
         }
-        let last = group.had_by.as_ref().and_then(|node| self.peers.get(node));
+        let last = group.place.had_by.as_ref().and_then(|node| self.peers.get(node));
         !last.is_some_and(|p| p.leaving || (p.alive && p.told))
     }
 

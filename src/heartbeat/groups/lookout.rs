@@ -275,7 +275,7 @@ impl Groups {
         }
         self.ask_about_doubted();
         if std::mem::take(&mut self.lookout.announce) {
-            let free = self.groups.iter().filter(|g| g.is_running() && !g.contested);
+            let free = self.groups.iter().filter(|g| g.is_running() && !g.place.contested);
             let mut addresses: Vec<String> = free.flat_map(Group::addresses_set).map(str::to_owned).collect();
             addresses.extend_from_slice(&self.lookout.of_clients);
             if !addresses.is_empty() {
@@ -457,7 +457,9 @@ impl Groups {
             claimed.noted_at = Some(now);
         }
         let sure = self.is_sure();
-        let owner = self.group_with(address).filter(|i| sure && !self.groups[*i].contested);
+        let owner = self
+            .group_with(address)
+            .filter(|i| sure && !self.groups[*i].place.contested);
         // Only the host that had the address first answers each announcement, because clients would flap if both did.
         // The crm does not record who was first, so its addresses are defended only once a minute.
         let answers = owner.is_some() && !self.lookout.doubted.contains_key(address) || of_client && sure && note;

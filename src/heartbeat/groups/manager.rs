@@ -30,15 +30,8 @@ use ha_conf::{AutoFailback, HaCf, Haresources};
 
 /// The interval at which we repeat our claims, for peers that missed a message.
 pub(super) const TELL_EVERY: Duration = Duration::from_secs(2);
-/// The delay before retrying a group that no node could start, as in heartbeat 3.0.6.
-pub(super) const RETRY_AFTER: Duration = Duration::from_secs(30);
-/// The maximum number of attempts for such a group. After that, it waits for a command, a reload or a joining node.
-pub(super) const MAX_FAILURES: u32 = 3;
 /// How long a released group is reserved for its target node.
 pub(super) const MOVING_FOR: Duration = Duration::from_secs(10);
-/// How long a third node's claim may be in transit after a live node has dropped its own. After this time, the third
-/// node has sent another message, or a gap in its sequence numbers has been detected.
-pub(super) const PASSED_ON: Duration = Duration::from_millis(2500);
 /// How long we keep running after `shutdone` for peers that need a retransmission, as in heartbeat 3.0.6.
 const LINGER: Duration = Duration::from_secs(1);
 
@@ -367,7 +360,7 @@ impl Groups {
                 }
             }
             Phase::Leaving { since, until } => {
-                let all_found = self.groups.iter().all(|g| g.moving.is_none());
+                let all_found = self.groups.iter().all(|g| g.place.moving.is_none());
                 let alone = !self.peers.values().any(|p| p.alive);
                 if alone || (all_found && !self.has_hb3_peer()) {
                     self.phase = Phase::Stopped;

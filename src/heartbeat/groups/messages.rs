@@ -130,7 +130,7 @@ impl Groups {
         if self.groups.len() > changes::FEW {
             message.set(changes::READS, "1");
         }
-        let unready = |g: &&Group| g.is_stopped() && g.failed_at.is_none() && g.unready.is_some();
+        let unready = |g: &&Group| g.is_stopped() && !g.has_failed() && g.unready.is_some();
         let unready: Vec<&str> = self.groups.iter().filter(unready).map(|g| g.key().as_str()).collect();
         let (unready, size) = (
             unready.join(" "),
@@ -361,7 +361,7 @@ impl Groups {
             if claim.state == ClaimState::Running
                 && let Some(i) = self.group_index(Some(key.as_str()))
             {
-                self.groups[i].had_by = Some(from.clone());
+                self.groups[i].place.had_by = Some(from.clone());
             }
             let (bad, text) = match claim.state {
                 ClaimState::Running => {
@@ -430,10 +430,7 @@ impl Groups {
         peer.hb3_starts(self.clock.now());
         peer.failback_due = self.mode == AutoFailback::On;
         for group in &mut self.groups {
-            // A node that joins is a new chance for a group that no node could start.
-            if group.failures >= 3 {
-                group.failures = 0;
-            }
+            group.failures.peer_started();
         }
         if self.phase == Phase::Serving {
             self.tell(None);
@@ -502,7 +499,7 @@ impl Groups {
             return;
         }
         for group in self.groups.iter_mut().filter(|g| keys.contains(g.key())) {
-            group.sent_away = true;
+            group.place.sent_away = true;
         }
         let mirrored = set.mirrored();
         self.request(
@@ -521,7 +518,8 @@ impl Groups {
         for group in self.groups.iter_mut().filter(|g| g.spec.node == self.me) {
             if any_peer_alive {
                 // A group that was resumed here may have been taken over meanwhile, so it is asked for as well.
-                group.asking = (group.is_stopped() || group.is_leftover()).then_some(until);
+                let until = (group.is_stopped() || group.is_leftover()).then_some(until);
+                group.place.transit.await_reply(until);
                 let ask = Message::new("ip-request").with(fields::IPADDR, group.key().as_str());
                 self.orders.push(GroupOrder::Send(ask));
             }
@@ -540,7 +538,7 @@ impl Groups {
         if self.groups[i].is_stopped() {
             self.answer_ip_request(from, i, own);
         } else {
-            self.groups[i].asked_by = Some(from.clone());
+            self.groups[i].place.asked_by = Some(from.clone());
         }
     }
 
@@ -562,7 +560,7 @@ impl Groups {
             return;
         }
         if let Some(i) = self.group_index(message.get(fields::IPADDR)) {
-            self.groups[i].asking = None;
+            self.groups[i].place.transit.await_reply(None);
         }
     }
 

@@ -50,6 +50,7 @@ pub mod contact;
 mod cut_off;
 mod ended;
 mod events;
+mod failures;
 pub mod fencing;
 mod files;
 mod gate;

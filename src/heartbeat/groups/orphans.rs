@@ -3,7 +3,7 @@
 use super::contact::CutOff;
 use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
-use super::manager::{Groups, MAX_FAILURES, MOVING_FOR, RETRY_AFTER, TELL_EVERY};
+use super::manager::{Groups, MOVING_FOR, TELL_EVERY};
 use super::peer::{Claim, ClaimState, Peer};
 use super::place;
 use crate::messaging::ASKS_FOR;
@@ -17,7 +17,9 @@ impl Groups {
     pub(super) fn end_moves(&mut self) {
         let now = self.clock.now();
         for group in &mut self.groups {
-            let Some((to, until)) = &group.moving else { continue };
+            let Some((to, until)) = &group.place.moving else {
+                continue;
+            };
             let over = match self.peers.get(to) {
                 Some(peer) => {
                     // A node that is only unready also claims `failed`, but it accepts a group that is released for it.
@@ -28,7 +30,7 @@ impl Groups {
                 None => *to != self.me,
             };
             if over {
-                group.moving = None;
+                group.place.moving = None;
             } else if self.clock.has_passed(*until) {
                 log::warn!(
                     "group {}: node {to} did not take it within {} s",
@@ -36,8 +38,8 @@ impl Groups {
                     MOVING_FOR.as_secs()
                 );
                 // The taker may still be about to start the group, and must learn of this before any other node does.
-                group.not_before = group.not_before.max(now + self.deadtime);
-                group.moving = None;
+                group.place.transit.postpone(now + self.deadtime);
+                group.place.moving = None;
             }
         }
     }
@@ -53,10 +55,7 @@ impl Groups {
                 .peers
                 .values()
                 .any(|p| p.alive && (p.holds(group.key()) || p.claims.get(group.key()).is_some_and(|c| c.is_moving())));
-            if group.claimed && !claimed {
-                group.passed_on = Some(now);
-            }
-            group.claimed = claimed;
+            group.place.transit.watch(now, claimed);
         }
     }
 
@@ -75,7 +74,7 @@ impl Groups {
                 Some(giver) => {
                     if let Ok(permit) = gate::permit(self, group, Intent::Handover) {
                         let why = format!("node {giver} is handing it over");
-                        self.groups[i].had_by = Some(giver);
+                        self.groups[i].place.had_by = Some(giver);
                         self.groups[i].acquire(permit, &mut self.scripts, &why);
                     }
                 }
@@ -103,7 +102,7 @@ impl Groups {
             Ok(permit) => {
                 let why = self.why_orphan(group);
                 self.end_probe(i);
-                self.groups[i].failed_at = None;
+                self.groups[i].failures.retry();
                 self.groups[i].acquire(permit, &mut self.scripts, &why);
             }
             Err(Obstacle::Probe(probe)) => self.pursue_probe(i, probe),
@@ -116,12 +115,12 @@ impl Groups {
 
     fn why_orphan(&self, group: &Group) -> String {
         let failed_on = self.peers.values().find(|p| p.alive && p.failed(group.key()));
-        match (&group.had_by, failed_on) {
+        match (&group.place.had_by, failed_on) {
             _ if group.is_leftover() => LEFT_RUNNING.to_owned(),
-            _ if group.is_reserved_for(&self.me) => {
+            _ if group.place.is_reserved_for(&self.me) => {
                 "this node released it while isolated, and no other node has it".to_owned()
             }
-            _ if group.failed_at.is_some() => "no node could start it; trying again".to_owned(),
+            _ if group.has_failed() => "no node could start it; trying again".to_owned(),
             (Some(node), _) if self.peers.get(node).is_some_and(|p| !p.alive) => {
                 format!("its previous owner, node {node}, is dead")
             }
@@ -158,13 +157,13 @@ impl Groups {
     /// The node that is to start an unowned group. A retry after failures on all nodes is known only to the node that
     /// makes it.
     pub(super) fn first_candidate(&self, group: &Group) -> Option<&NodeName> {
-        if group.is_leftover() || group.is_reserved_for(&self.me) {
+        if group.is_leftover() || group.place.is_reserved_for(&self.me) {
             return Some(&self.me);
         }
         let key = group.key();
         // Whether the group failed there, or that node is merely not ready for it.
         let state = |n: &NodeName| match self.peers.get(n) {
-            None => (group.failed_at.is_some(), group.unready.is_some()),
+            None => (group.has_failed(), group.unready.is_some()),
             Some(p) => (p.failed(key) && !p.unready.contains(key), p.unready.contains(key)),
         };
         let candidates = |with_unready: bool, with_failed: bool| -> Vec<&NodeName> {
@@ -183,11 +182,8 @@ impl Groups {
             chosen => chosen,
         };
         let may_retry = || {
-            group.failures < MAX_FAILURES
-                && !self.moves.is_queued(key)
-                && group
-                    .failed_at
-                    .is_some_and(|at| self.clock.has_passed(at + RETRY_AFTER))
+            !self.moves.is_queued(key)
+                && group.failures.may_retry(&self.clock)
                 && place::choose(&group.spec.node, &candidates(true, true)) == Some(&self.me)
         };
         chosen.or_else(|| may_retry().then_some(&self.me))

@@ -1,7 +1,102 @@
-//! The two decisions about a group: which node starts it when none has it, and which node keeps it when two have it.
+//! Where a group is and where it is going, and the two decisions about it: which node starts it when none has it, and
+//! which node keeps it when two have it.
 
+use super::clock::Clock;
 use super::peer::{Claim, ClaimState};
 use ha_base::ids::NodeName;
+use ha_base::time::{Duration, Instant};
+
+/// How long a third node's claim may be in transit after a live node has dropped its own. After this time, the third
+/// node has sent another message, or a gap in its sequence numbers has been detected.
+const PASSED_ON: Duration = Duration::from_millis(2500);
+
+/// The node for which a group is reserved once it has been released.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NextOwner {
+    /// The best other node that is ready.
+    Successor,
+    /// This node, unless another one has taken the group over.
+    ThisNode,
+}
+
+/// What this node knows about the location of a group. The group's scripts do not depend on it.
+#[derive(Debug, Default)]
+pub struct Placement {
+    /// The peer that last had the group, or `None` while this node has it.
+    pub had_by: Option<NodeName>,
+    /// The node that was last seen serving the group.
+    pub server: Option<NodeName>,
+    /// When the last node stopped serving the group, or `None` while a node is running it.
+    pub unserved: Option<Instant>,
+    /// Another node also claims the group.
+    pub contested: bool,
+    pub next_owner: Option<NextOwner>,
+    /// The node that the group was released for, and the deadline for that node to claim it.
+    pub moving: Option<(NodeName, Instant)>,
+    /// Legacy mode: the node to notify when the group has been released.
+    pub asked_by: Option<NodeName>,
+    /// The group prefers this node, which has just become ready for it.
+    pub wants_failback: bool,
+    /// A command has moved the group away from this node.
+    pub sent_away: bool,
+    /// The group failed here, and has not been offered to a 3.0.6 peer yet.
+    pub is_unoffered: bool,
+    pub transit: Transit,
+}
+
+impl Placement {
+    /// This node has claimed the group.
+    pub fn claimed(&mut self) {
+        (self.moving, self.next_owner) = (None, None);
+        (self.sent_away, self.wants_failback) = (false, false);
+    }
+
+    pub fn is_reserved_for(&self, node: &NodeName) -> bool {
+        self.moving.as_ref().is_some_and(|(to, _)| to == node)
+    }
+}
+
+/// The reasons to believe that a peer is starting an unowned group, although its claim has not arrived.
+#[derive(Debug, Default)]
+pub struct Transit {
+    /// Until this time, another node may still assume that the group is for it to start.
+    not_before: Instant,
+    /// Legacy mode: the deadline for the reply from the node that has the group.
+    reply_by: Option<Instant>,
+    /// A live peer claimed the group at the last evaluation.
+    is_claimed: bool,
+    /// When the last such claim was dropped. A third node may have taken the group since.
+    dropped_at: Option<Instant>,
+}
+
+impl Transit {
+    pub fn postpone(&mut self, until: Instant) {
+        self.not_before = self.not_before.max(until);
+    }
+
+    pub fn await_reply(&mut self, until: Option<Instant>) {
+        self.reply_by = until;
+    }
+
+    pub fn watch(&mut self, now: Instant, is_claimed: bool) {
+        if std::mem::replace(&mut self.is_claimed, is_claimed) && !is_claimed {
+            self.dropped_at = Some(now);
+        }
+    }
+
+    /// A dead node has not handed over any group.
+    pub fn peer_died(&mut self) {
+        self.is_claimed = false;
+    }
+
+    /// `is_silent_since` says whether a peer that could have taken the group has sent no claims after a given time.
+    pub fn is_pending(&self, clock: &Clock, is_silent_since: impl Fn(Instant) -> bool) -> bool {
+        let is_ahead = |until| !clock.has_passed(until);
+        is_ahead(self.not_before)
+            || self.reply_by.is_some_and(is_ahead)
+            || (self.dropped_at).is_some_and(|at| is_ahead(at + PASSED_ON) || is_silent_since(at))
+    }
+}
 
 /// Chooses the node that starts an unowned group: the preferred node if it is able to, or else the first able node.
 /// `able` is in ha.cf order.

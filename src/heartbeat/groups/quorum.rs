@@ -3,7 +3,7 @@
 
 use super::gate::Obstacle;
 use super::group::Group;
-use super::manager::{Groups, MAX_FAILURES, Phase, RETRY_AFTER};
+use super::manager::{Groups, Phase};
 use super::peer::Peer;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::quorum::{Holdings, Report, Standing};
@@ -112,7 +112,7 @@ impl Groups {
         for group in self.groups.iter_mut().filter(|g| !g.is_stopped()) {
             group.abort_start(&mut self.scripts);
             group.release(&mut self.scripts, WHY);
-            group.wants_failback = group.spec.node == self.me;
+            group.place.wants_failback = group.spec.node == self.me;
         }
     }
 
@@ -123,10 +123,7 @@ impl Groups {
         let held = || self.groups.iter().filter(|g| g.claim().is_some_and(|c| c.holds()));
         let runs = held().any(Group::may_be_running);
         self.quorum.has_hung_master &= runs;
-        let would_start = |g: &Group| {
-            let may_retry = |at| g.failures < MAX_FAILURES && self.clock.has_passed(at + RETRY_AFTER);
-            g.held_back.is_none() && g.failed_at.is_none_or(may_retry)
-        };
+        let would_start = |g: &Group| g.held_back.is_none() && (!g.has_failed() || g.failures.may_retry(&self.clock));
         let stuck = held()
             .find(|g| g.cannot_stop())
             .map(|g| format!("group {} cannot be stopped", g.key()));

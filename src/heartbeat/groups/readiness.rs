@@ -126,9 +126,9 @@ impl Groups {
         }
         let key = group.key().clone();
         log::info!("group {key}: this node is ready for it again");
-        group.wants_failback = group.spec.node == self.me && !group.sent_away && group.failed_at.is_none();
+        group.place.wants_failback = group.spec.node == self.me && !group.place.sent_away && !group.has_failed();
         // Another node may be starting it at this moment, since this one was not ready.
-        group.not_before = group.not_before.max(self.clock.now() + pause);
+        group.place.transit.postpone(self.clock.now() + pause);
         self.note(false, Kind::Group, &key, "this node is ready for it again".to_owned());
         self.ask_again(|p| !p.is_hb3());
     }
@@ -153,9 +153,9 @@ impl Groups {
             return;
         }
         let elsewhere = |g: &&mut Group| {
-            g.wants_failback
+            g.place.wants_failback
                 && g.is_stopped()
-                && g.unserved.is_none()
+                && g.place.unserved.is_none()
                 && g.unready.is_none()
                 && self.clock.has_passed(g.carrier.stable_from())
         };
@@ -164,7 +164,7 @@ impl Groups {
             .iter_mut()
             .filter(elsewhere)
             .map(|group| {
-                group.wants_failback = false;
+                group.place.wants_failback = false;
                 group.key().clone()
             })
             .collect();
@@ -181,7 +181,7 @@ impl Groups {
     fn unready_from(&self, group: &Group) -> Instant {
         // A peer's death can cause the loss of carrier on a direct cable, and that must not delay the failover.
         let lacks_only_a_link = |u: &Unready| u.causes.keys().eq([&Cause::Link]);
-        match group.unserved {
+        match group.place.unserved {
             None => Instant::NEVER,
             Some(_) if group.unready.as_ref().is_some_and(lacks_only_a_link) => self.serving_since + FIRST_CHECK,
             Some(since) => since.max(self.serving_since) + FIRST_CHECK,

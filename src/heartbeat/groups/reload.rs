@@ -37,7 +37,7 @@ impl Groups {
             let mut group = Group::new(spec, now);
             group.edited = true;
             // A node with the same file may have started it in place of this one.
-            group.wants_failback = group.spec.node == me;
+            group.place.wants_failback = group.spec.node == me;
             group
         });
         if old.file != self.digests.file {
@@ -47,8 +47,7 @@ impl Groups {
         self.files.unsettled = true;
         let mut forgotten = false;
         for group in &mut self.groups {
-            forgotten |= group.failed_at.is_some();
-            group.forget_failures();
+            forgotten |= group.failures.forget();
         }
         if forgotten {
             self.ask_whether_forgotten();
@@ -140,7 +139,7 @@ impl Groups {
             }
             return;
         }
-        if !group.is_changing() || !group.is_idle() || group.contested || self.moves.takes_away(group.key()) {
+        if !group.is_changing() || !group.is_idle() || group.place.contested || self.moves.takes_away(group.key()) {
             return;
         }
         if group.change_failure.is_some() {

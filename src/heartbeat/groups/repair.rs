@@ -1,10 +1,9 @@
 //! Repair of a group that hb_monitor reports as failing. Part of the group is restarted in place, as often as its rule
 //! allows. After that, the group is released, and another node takes it as after a failed start.
 //!
-//! To prevent flapping, all nodes remember where a group has failed. The record is cleared by `hb_takeover`,
-//! `hb_monitor --clear`, a reload, the rule's expiry time, or the end of the partition that caused the failure. A group
-//! is released only if there is a node where it has not failed. Otherwise it stays, and is restarted indefinitely at
-//! the rate that the rule allows.
+//! To prevent flapping, all nodes remember where a group has failed ([`super::failures`]). A group is released only if
+//! there is a node where it has not failed. Otherwise it stays, and is restarted indefinitely at the rate that the rule
+//! allows.
 
 use super::health::CONFIRMS;
 use super::manager::{Groups, Phase};
@@ -13,7 +12,7 @@ use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::problem::IN_STATE;
-use ha_base::time::{Duration, Instant};
+use ha_base::time::Duration;
 use ha_conf::{AutoFailback, Repair};
 
 /// A message from hb_monitor or `hb_msg`: `group` does not work, for the reason in `info`.
@@ -85,19 +84,9 @@ impl Groups {
         }
         let (wall, confirms) = (self.clock.wall(), message.get(CONFIRMS).is_some());
         self.groups[i].set_trouble(wall, &why, confirms);
-        let group = &self.groups[i];
-        let lasting = |at: &Instant| now - *at < rule.within;
-        let restarted = group.repairs.iter().filter(|at| lasting(at)).count();
-        if restarted < rule.restarts as usize {
-            let group = &mut self.groups[i];
-            group.repairs.retain(lasting);
-            group.repairs.push(now);
-            group.unrepaired = None;
-            group.forget_after = rule.forget;
-            group.condemned = None;
-            group.restart(&mut self.scripts, from, &why);
-            return;
-        }
+        let Err(restarted) = self.groups[i].failures.restart(now, &rule) else {
+            return self.groups[i].restart(&mut self.scripts, from, &why);
+        };
         let tried = match restarted {
             0 => String::new(),
             1 => format!("; restarted in place once within {} s", rule.within.as_secs()),
@@ -105,13 +94,12 @@ impl Groups {
         };
         if self.is_alone(i) {
             let group = &mut self.groups[i];
-            if group.unrepaired.as_ref() != Some(&why) {
+            if group.failures.set_unrepaired(Some(&why)) {
                 let key = group.key().clone();
                 log::error!(
                     target: IN_STATE, "CRIT: group {key}: {why}{tried}; no failover target, so restarting it locally \
                      as often as its repair rule allows"
                 );
-                group.unrepaired = Some(why.clone());
                 self.note(
                     true,
                     Kind::Group,
@@ -124,8 +112,8 @@ impl Groups {
         let to = self.other_node_for(self.groups[i].key());
         let hb3 = to.filter(|name| self.peers.get(name).is_some_and(Peer::is_hb3));
         let group = &mut self.groups[i];
-        group.unrepaired = None;
-        group.forget_after = rule.forget;
+        group.failures.set_unrepaired(None);
+        group.failures.expire_after(rule.forget);
         match hb3 {
             Some(to) => self.give_to_hb3(i, to, format!("{why}{tried}")),
             None => drop(group.give_up(&mut self.scripts, format!("{why}{tried}"))),
@@ -147,10 +135,9 @@ impl Groups {
         let mut cleared = Vec::new();
         for group in &mut self.groups {
             if only.is_none_or(|key| *group.key() == *key) {
-                if group.failed_at.is_some() {
+                if group.failures.forget() {
                     cleared.push(group.key().clone());
                 }
-                group.forget_failures();
                 // If it is still failing, hb_monitor reports that with its next check.
                 if group.is_running() {
                     group.trouble = None;
@@ -170,9 +157,9 @@ impl Groups {
     pub(super) fn forget_in_time(&mut self) {
         for i in 0..self.groups.len() {
             let group = &mut self.groups[i];
-            if group.is_stopped() && self.clock.has_passed(group.forgotten_at()) {
+            if group.is_stopped() && group.failures.has_expired(&self.clock) {
                 let key = group.key().clone();
-                group.forget_failures();
+                group.failures.forget();
                 log::info!("group {key}: the failure recorded on this node has expired");
                 self.note(false, Kind::Group, &key, "its failures here have expired".to_owned());
                 self.ask_whether_forgotten();
@@ -184,8 +171,9 @@ impl Groups {
     pub(super) fn note_whether_cut_off(&mut self, i: usize) {
         let group = &mut self.groups[i];
         let is_lost = |name: &NodeName| self.peers.get(name).is_some_and(|p| !p.alive && !p.leaving);
-        let nothing_else = group.failures == 1 || group.failed_without.is_some();
-        group.failed_without = group.had_by.clone().filter(|name| nothing_else && is_lost(name));
+        group
+            .failures
+            .set_unreachable_owner(group.place.had_by.clone().filter(is_lost));
     }
 
     /// Clears failures that occurred here during a partition, once it has ended and another node has the group.
@@ -193,11 +181,13 @@ impl Groups {
     pub(super) fn forget_after_cut(&mut self) {
         for i in 0..self.groups.len() {
             let group = &mut self.groups[i];
-            let Some(lost) = &group.failed_without else { continue };
+            let Some(lost) = group.failures.unreachable_owner() else {
+                continue;
+            };
             let heard = || self.peers.values().filter(|p| p.alive && p.told);
             if group.is_stopped() && heard().any(|p| p.name == *lost) && heard().any(|p| p.holds(group.key())) {
                 let key = group.key().clone();
-                group.forget_failures();
+                group.failures.forget();
                 log::info!(
                     "group {key}: clearing its failure on this node, which occurred while its owner was only unreachable"
                 );

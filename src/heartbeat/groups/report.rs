@@ -48,7 +48,7 @@ impl Groups {
     /// The set that we announce. It includes a failed group until its move begins, because 3.0.6 logs an error if both
     /// nodes are stable and a set has no owner.
     pub(super) fn announced_set(&self) -> Set {
-        self.set_of(|g| g.is_wanted_here() || (g.failed_at.is_some() && self.moves.is_queued(g.key())))
+        self.set_of(|g| g.is_wanted_here() || (g.has_failed() && self.moves.is_queued(g.key())))
     }
 
     fn set_of(&self, is_held: impl Fn(&Group) -> bool) -> Set {
@@ -137,7 +137,7 @@ impl Groups {
                     obstacle: self.obstacle(g).map(|obstacle| obstacle.to_string()),
                     owners,
                     since: now.mono - g.since,
-                    unserved: g.unserved.map(|since| now.mono - since),
+                    unserved: g.place.unserved.map(|since| now.mono - since),
                     last: g.last_event().clone(),
                 }
             })
@@ -174,11 +174,11 @@ impl Groups {
                 false => self.peers.values().find(|p| runs_there(p)).map(|p| p.name.clone()),
             };
             let is_served = group.is_running() || self.peers.values().any(|p| p.runs(group));
-            group.unserved = group.unserved.or(Some(now)).filter(|_| !is_served);
+            group.place.unserved = group.place.unserved.or(Some(now)).filter(|_| !is_served);
             // Local events are recorded separately.
             if let Some(other) = server
                 .as_ref()
-                .filter(|s| **s != self.me && group.server.as_ref() != Some(s))
+                .filter(|s| **s != self.me && group.place.server.as_ref() != Some(s))
             {
                 // A peer running this implementation has already reported it.
                 if self.peers.get(other).is_some_and(Peer::is_hb3) {
@@ -190,7 +190,7 @@ impl Groups {
                 elsewhere.push(group.key().clone());
             }
             if server.is_some() {
-                group.server = server;
+                group.place.server = server;
             }
         }
         elsewhere.into_iter().for_each(|key| self.find_strays_of(key));
@@ -240,11 +240,10 @@ impl Groups {
 
     /// The nodes that could not start the group, this node first.
     fn failed(&self, group: &Group) -> Vec<FailedView> {
-        let here = group.failure.clone().filter(|_| group.failed_at.is_some());
-        let here = here.map(|(at, why)| FailedView {
+        let here = group.failures.current().map(|failure| FailedView {
             node: self.me.clone(),
-            at,
-            why: Some(why),
+            at: failure.at.wall,
+            why: Some(failure.why.clone()),
             unready: false,
         });
         let unready = group.unready.as_ref().filter(|_| here.is_none() && group.is_stopped());

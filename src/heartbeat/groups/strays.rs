@@ -138,7 +138,7 @@ impl Groups {
             .map(|((key, resource), since)| {
                 let group = self.groups.iter().find(|g| g.key() == key);
                 let server = group
-                    .and_then(|g| g.server.as_ref())
+                    .and_then(|g| g.place.server.as_ref())
                     .map_or("another node", |n| n.as_str());
                 Notice {
                     bad: true,
@@ -156,5 +156,5 @@ const REMEDY: &str = "stop it here, and disable it at boot (systemctl disable, u
 
 /// Whether the group is stopped here and served by another node.
 fn is_elsewhere(group: &Group) -> bool {
-    group.is_stopped() && group.unserved.is_none()
+    group.is_stopped() && group.place.unserved.is_none()
 }

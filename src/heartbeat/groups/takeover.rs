@@ -117,11 +117,10 @@ impl Groups {
                 None => w.set.holds(group.spec.node == me),
             };
             if meant && !group.is_wanted_here() {
-                if group.failed_at.is_some() {
+                if group.failures.forget() {
                     forgotten = true;
-                    group.not_before = group.not_before.max(now + HEARD_WITHIN);
+                    group.place.transit.postpone(now + HEARD_WITHIN);
                 }
-                group.forget_failures();
                 w.keys.push(group.key().clone());
             }
         }
@@ -142,7 +141,7 @@ impl Groups {
     fn not_ready_for_wanted(&self) -> Option<String> {
         let w = self.moves.wanted.front()?;
         let meant = |g: &&Group| self.is_meant(w.set, w.named.as_deref(), g.key(), &g.spec.node);
-        let unready = |g: &&Group| g.unready.is_some() && g.unserved.is_none();
+        let unready = |g: &&Group| g.unready.is_some() && g.place.unserved.is_none();
         let group = self.groups.iter().filter(meant).find(unready)?;
         let why = group.unready.as_ref().map_or("", |u| u.why());
         Some(format!("{}: {why}", group.key()))
@@ -166,7 +165,7 @@ impl Groups {
         let failed: Vec<&ResourceName> = w
             .keys
             .iter()
-            .filter(|k| group(k).is_some_and(|g| g.failed_at.is_some()))
+            .filter(|k| group(k).is_some_and(|g| g.has_failed()))
             .collect();
         if !failed.is_empty() {
             return Some((
@@ -208,7 +207,7 @@ impl Groups {
                 .any(|c| c.holds() || c.is_moving());
             let moving = self
                 .group_index(Some(key.as_str()))
-                .is_some_and(|i| self.groups[i].moving.is_some());
+                .is_some_and(|i| self.groups[i].place.moving.is_some());
             held |= theirs || moving;
         }
         // The request is repeated when a starting 3.0.6 node is ready for it.

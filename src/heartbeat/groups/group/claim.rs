@@ -3,7 +3,6 @@
 use super::job::Job;
 use super::{Goal, Group, Leases, State};
 use crate::groups::peer::{Claim, ClaimState};
-use ha_base::ids::NodeName;
 use ha_base::time::{Instant, Wall};
 
 impl Group {
@@ -21,7 +20,7 @@ impl Group {
             State::Blocked => ClaimState::Blocked,
             // This claim keeps other nodes from starting the group, and never displaces an owner.
             State::Leftover => ClaimState::Stopping,
-            State::Stopped => match (&self.moving, self.failed_at, &self.unready) {
+            State::Stopped => match (&self.place.moving, self.failures.current(), &self.unready) {
                 (Some((to, _)), ..) => ClaimState::Moving(to.clone()),
                 (None, Some(_), _) => ClaimState::Failed,
                 (None, None, Some(unready)) => {
@@ -37,10 +36,6 @@ impl Group {
             state,
             stamp: self.stamp,
         })
-    }
-
-    pub fn is_reserved_for(&self, node: &NodeName) -> bool {
-        self.moving.as_ref().is_some_and(|(to, _)| to == node)
     }
 
     pub fn is_running(&self) -> bool {

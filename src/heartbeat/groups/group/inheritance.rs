@@ -2,9 +2,10 @@
 
 use super::members::Members;
 use super::{Goal, Group, ScriptQueue, State};
+use crate::groups::failures::Failures;
 use crate::groups::inheritance::{self, FailedGroup, HeldGroup};
 use ha_base::ids::ResourceName;
-use ha_base::time::{Now, Wall};
+use ha_base::time::Now;
 use ha_conf::GroupSpec;
 
 impl Group {
@@ -67,23 +68,14 @@ impl Group {
         })
     }
 
-    /// A failure that may have been caused by a partition, or that a 3.0.6 peer has yet to learn of, is not inherited.
+    /// A failure that a 3.0.6 peer has yet to learn of is not inherited.
     pub fn as_failed(&self) -> Option<FailedGroup> {
-        let is_final = self.is_stopped() && self.failed_without.is_none() && !self.is_unoffered;
-        let (at, (wall, why)) = self.failed_at.filter(|_| is_final).zip(self.failure.as_ref())?;
-        Some(FailedGroup {
-            key: self.key().clone(),
-            at,
-            wall: wall.0,
-            why: why.clone(),
-            count: self.failures,
-            forget_after: self.forget_after,
-        })
+        let is_final = self.is_stopped() && !self.place.is_unoffered;
+        self.failures.bequeath(self.key()).filter(|_| is_final)
     }
 
     pub fn inherit_failure(&mut self, failed: &FailedGroup) {
-        (self.failed_at, self.failures, self.forget_after) = (Some(failed.at), failed.count, failed.forget_after);
-        (self.stamp, self.failure) = (failed.wall, Some((Wall(failed.wall), failed.why.clone())));
-        self.last = format!("failed: {}", failed.why);
+        self.failures = Failures::inherited(failed);
+        (self.stamp, self.last) = (failed.wall, format!("failed: {}", failed.why));
     }
 }

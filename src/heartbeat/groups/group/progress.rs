@@ -109,7 +109,7 @@ impl Group {
                 && matches!(verdict, starting::Verdict::GiveUp(..))
                 && !was_kept_from_running(outcome)
             {
-                self.forget_after = Some(WITHOUT_INTERFACE);
+                self.failures.expire_after(Some(WITHOUT_INTERFACE));
             }
             return self.start_ended(scripts, goal, resource, verdict);
         }
@@ -225,14 +225,21 @@ impl Group {
         Some(match goal {
             Goal::Acquire => {
                 log::info!("group {}: acquired", self.key());
-                self.failures = 0;
+                self.failures.started();
                 Done::Acquired
             }
             Goal::Release(failure) => {
                 log::info!("group {}: released", self.key());
                 self.members = Members::down(&self.spec.resources);
                 self.awaited_grant = None;
-                self.released(now, failure)
+                let Some(why) = failure else {
+                    self.failures.released(now);
+                    return Some(Done::Released);
+                };
+                self.failures.record(now, why.clone());
+                // The stamp tells the other nodes when it failed.
+                (self.stamp, self.last) = (now.wall.0, format!("failed: {why}"));
+                Done::Failed { why }
             }
             Goal::Restart => {
                 log::info!("group {}: restarted in place", self.key());
@@ -247,23 +254,6 @@ impl Group {
             Goal::Restore => Done::Restored,
             Goal::Announce => return None,
         })
-    }
-
-    fn released(&mut self, now: Now, failure: Option<String>) -> Done {
-        let Some(why) = failure else {
-            if let Some(why) = self.condemned.take() {
-                self.failed_at = Some(now.mono);
-                self.failure = Some((now.wall, why));
-            }
-            return Done::Released;
-        };
-        self.failures += 1;
-        self.failed_at = Some(now.mono);
-        // The stamp tells the other nodes when it failed.
-        self.stamp = now.wall.0;
-        self.failure = Some((now.wall, why.clone()));
-        self.last = format!("failed: {why}");
-        Done::Failed { why }
     }
 
     fn enter(&mut self, now: Instant, state: State) {

@@ -3,6 +3,7 @@ use crate::groups::clock::Clock;
 use crate::groups::peer::ClaimState;
 use crate::groups::strays::StrayCheck;
 use ha_base::ids::JobId;
+use ha_base::time::{Duration, Now};
 use ha_scripts::job::{Exit, Outcome, Verb};
 
 fn group(words: &[&str]) -> Group {
@@ -143,6 +144,13 @@ fn running(words: &[&str]) -> (Group, ScriptQueue) {
     (g, b)
 }
 
+/// When the group's failure expires.
+fn expiry(g: &Group) -> Instant {
+    let clock = Clock::new(Now::default());
+    assert!(!g.failures.has_expired(&clock));
+    clock.next_deadline()
+}
+
 fn state(g: &Group) -> Option<ClaimState> {
     g.claim().map(|c| c.state)
 }
@@ -259,13 +267,10 @@ fn an_abandoned_group_is_stopped_and_marked_failed_here() {
             why: "no answer".to_owned()
         })
     );
-    assert_eq!(
-        (state(&g), g.forgotten_at()),
-        (Some(ClaimState::Failed), Instant::NEVER)
-    );
-    g.forget_after = Some(Duration::from_secs(60));
-    assert_eq!(g.forgotten_at(), g.since + Duration::from_secs(60));
-    g.forget_failures();
+    assert_eq!((state(&g), expiry(&g)), (Some(ClaimState::Failed), Instant::NEVER));
+    g.failures.expire_after(Some(Duration::from_secs(60)));
+    assert_eq!(expiry(&g), g.since + Duration::from_secs(60));
+    g.failures.forget();
     assert_eq!(state(&g), None);
 }
 
@@ -278,7 +283,7 @@ fn a_lost_address_that_cannot_be_set_again_keeps_the_group_away_for_a_minute() {
     let (seen, done) = simulate(&mut g, &mut b, &["IPaddr start"]);
     assert_eq!(seen, ["IPaddr start", "web stop", "IPaddr stop"]);
     assert!(matches!(done, Some(Done::Failed { .. })));
-    assert_eq!(g.forgotten_at(), g.since + Duration::from_secs(60));
+    assert_eq!(expiry(&g), g.since + Duration::from_secs(60));
 }
 
 #[test]

@@ -111,7 +111,7 @@ impl Groups {
         );
         for key in &keys {
             if let Some(i) = self.group_index(Some(key.as_str())) {
-                self.groups[i].forget_failures();
+                self.groups[i].failures.forget();
             }
         }
         self.note(
@@ -180,7 +180,7 @@ impl Groups {
                 None => true,
                 Some(i) => {
                     let group = &self.groups[i];
-                    let to_come = still_coming && group.is_stopped() && group.failed_at.is_none();
+                    let to_come = still_coming && group.is_stopped() && !group.has_failed();
                     !group.is_busy() && !to_come
                 }
             }
