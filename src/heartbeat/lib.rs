@@ -291,8 +291,8 @@ impl Daemon {
             let messaging = &self.messaging;
             let isolation = Isolation {
                 no_ping: messaging.is_isolated(now.mono, |ip| self.groups.serves(ip)),
-                no_carrier: self.groups.has_no_service_link()
-                    && messaging.has_no_working_link(|name| self.groups.is_dead_interface(name)),
+                no_carrier: self.groups.cables().are_unplugged()
+                    && messaging.has_no_working_link(|name| self.groups.cables().is_faulty(name)),
             };
             self.groups.set_isolation(now, isolation);
             let with_gaps: Vec<&NodeName> = messaging.with_gaps().collect();

@@ -44,7 +44,7 @@ impl Messaging {
                 weight: n.weight,
                 site: n.site.clone(),
                 haresources_differ: groups.peer_differs(&n.name),
-                fencing: groups.fencing_view(&n.name),
+                fencing: groups.fencing().view(&n.name),
             })
             .collect();
         let media = self
@@ -55,14 +55,9 @@ impl Messaging {
                 broken: broken.map(str::to_owned),
             })
             .collect();
-        let (fencings_ok, fencings_failed) = groups.fencing_counts();
+        let (fencings_ok, fencings_failed) = groups.fencing().counts();
         let fencings = [("fencings_ok", fencings_ok), ("fencings_failed", fencings_failed)];
-        let counters = self
-            .counters()
-            .list()
-            .chain(groups.counts())
-            .chain(groups.lookout_counts())
-            .chain(fencings);
+        let counters = self.counters().list().chain(groups.counts()).chain(fencings);
         let counters = counted::all(counters.map(|(name, n)| (name.to_owned(), n)));
         View {
             me: self.me(),
@@ -83,10 +78,7 @@ impl Messaging {
             noticed: [
                 self.dark_media(groups, now),
                 self.evidence(now),
-                groups.stranded(now),
-                groups.claimed_elsewhere(now),
-                groups.strays(now),
-                groups.unapplied_lines(),
+                groups.notices(now),
                 self.retiring().map(retiring).collect(),
             ]
             .concat(),
@@ -107,7 +99,7 @@ impl Messaging {
         let mut links: Vec<&LinkName> = self.media().map(|(_, link, _)| link).collect();
         sorted::sort(&mut links);
         links.dedup();
-        let dark = |link: &LinkName| Some((link.clone(), groups.dark_for(link.as_str(), now)?));
+        let dark = |link: &LinkName| Some((link.clone(), groups.cables().dark_for(link.as_str(), now)?));
         let dark = links.into_iter().filter_map(dark);
         dark.map(|(link, since)| Notice {
             bad: true,

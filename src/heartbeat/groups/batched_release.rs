@@ -1,8 +1,8 @@
 //! Hands over large numbers of addresses in batches. If all were released together, each address would be down until
 //! all earlier ones had been added on the peer.
 
+use super::cluster::Cluster;
 use super::group::Group;
-use super::manager::Groups;
 use super::peer::{ClaimState, Peer};
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
@@ -28,17 +28,10 @@ pub(super) struct BatchedRelease {
     why: String,
 }
 
-impl BatchedRelease {
-    pub fn has_left(&self) -> bool {
-        self.waiting.is_empty()
-    }
-
-    /// When a shutdown stops waiting for the current batch.
-    fn overdue_at(&self) -> Instant {
-        if self.has_left() {
-            Instant::NEVER
-        } else {
-            self.since + ROW_WITHIN
+fn release_all(cluster: &mut Cluster, keys: &[ResourceName], why: &str) {
+    for key in keys {
+        if let Some(i) = cluster.group_index(Some(key.as_str())) {
+            cluster.groups[i].release(&mut cluster.scripts, why);
         }
     }
 }
@@ -47,67 +40,58 @@ fn abreast(all: usize) -> usize {
     all.div_ceil(MOST_ROWS).max(ABREAST)
 }
 
-impl Groups {
+impl BatchedRelease {
+    pub fn has_left(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
     /// Releases the groups that need not wait. A 3.0.6 peer starts only after all groups have been released.
-    pub(super) fn line_up(&mut self, keys: Vec<ResourceName>, why: String) -> BatchedRelease {
-        let in_turns = keys.len() > ABREAST && !self.has_hb3_peer() && self.peers.values().any(Peer::can_serve);
+    pub fn begin(cluster: &mut Cluster, keys: Vec<ResourceName>, why: String) -> Self {
+        let in_turns = keys.len() > ABREAST && !cluster.has_hb3_peer() && cluster.peers.values().any(Peer::can_serve);
         let is_addresses = |g: &Group| g.resources().all(|r| r.address().is_some());
         let (waiting, immediate): (Vec<_>, Vec<_>) = keys
             .into_iter()
-            .partition(|key| in_turns && self.group(key).is_some_and(is_addresses));
-        self.release_all(&immediate, &why);
-        BatchedRelease {
+            .partition(|key| in_turns && cluster.group(key).is_some_and(is_addresses));
+        release_all(cluster, &immediate, &why);
+        Self {
             abreast: abreast(waiting.len()),
             waiting,
             on_the_way: Vec::new(),
-            since: self.clock.now(),
+            since: cluster.clock.now(),
             why,
         }
     }
 
     /// Releases the next batch once the previous one has been taken over, or no longer can be.
-    pub(super) fn proceed(&mut self, batched_release: &mut BatchedRelease) {
+    pub fn proceed(&mut self, cluster: &mut Cluster) {
         let is_on_the_way = |key: &ResourceName| {
-            let mut theirs = self
+            let mut theirs = cluster
                 .peers
                 .values()
                 .filter(|p| p.alive)
                 .filter_map(|p| p.claims.get(key));
-            self.group(key).is_some_and(|g| g.is_busy() || g.place.moving.is_some())
+            cluster
+                .group(key)
+                .is_some_and(|g| g.is_busy() || g.place.moving.is_some())
                 || theirs.any(|c| c.state == ClaimState::Starting)
         };
-        if batched_release.on_the_way.iter().any(is_on_the_way) {
+        if self.on_the_way.iter().any(is_on_the_way) {
             return;
         }
         // Go backwards, because removing the first address of a subnet makes the kernel rebuild the routes of all the
         // others.
-        batched_release.on_the_way = batched_release
-            .waiting
-            .split_off(batched_release.waiting.len().saturating_sub(batched_release.abreast));
-        batched_release.since = self.clock.now();
-        self.release_all(&batched_release.on_the_way, &batched_release.why);
+        self.on_the_way = self.waiting.split_off(self.waiting.len().saturating_sub(self.abreast));
+        self.since = cluster.clock.now();
+        release_all(cluster, &self.on_the_way, &self.why);
     }
 
-    pub(super) fn go_on_with_stop(&mut self) {
-        let mut last = std::mem::take(&mut self.last_batched_release);
-        if self.clock.has_passed(last.overdue_at()) {
-            self.release_all(&last.waiting, &last.why);
+    /// The same for a shutdown, which does not wait for a peer that is slow to take a batch.
+    pub fn proceed_or_finish(&mut self, cluster: &mut Cluster) {
+        if !self.has_left() && cluster.clock.has_passed(self.since + ROW_WITHIN) {
+            release_all(cluster, &std::mem::take(&mut self.waiting), &self.why);
         } else {
-            self.proceed(&mut last);
-            self.last_batched_release = last;
+            self.proceed(cluster);
         }
-    }
-
-    fn release_all(&mut self, keys: &[ResourceName], why: &str) {
-        for key in keys {
-            if let Some(i) = self.group_index(Some(key.as_str())) {
-                self.groups[i].release(&mut self.scripts, why);
-            }
-        }
-    }
-
-    fn group(&self, key: &ResourceName) -> Option<&Group> {
-        self.groups.get(self.group_index(Some(key.as_str()))?)
     }
 }
 

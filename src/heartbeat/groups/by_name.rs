@@ -2,7 +2,9 @@
 //!
 //! These use a separate message type, so that an older daemon cannot misread them as a request to move everything.
 
-use super::manager::{GroupOrder, Groups};
+use super::candidates;
+use super::cluster::GroupOrder;
+use super::manager::Groups;
 use super::set::Set;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::json::{Json, list, object};
@@ -41,7 +43,7 @@ impl Groups {
             Ok(named) => named,
             Err(why) => return self.tell_phase(&id, "refused", &why, None, None, set),
         };
-        let whole_sets = self.peers.values().any(|p| p.can_serve() && p.is_hb3());
+        let whole_sets = self.cluster.peers.values().any(|p| p.can_serve() && p.is_hb3());
         if named.is_some() && whole_sets {
             let why = "a heartbeat 3.0.6 node can take only whole sets; specify all, local or foreign";
             return self.tell_phase(&id, "refused", why, None, None, set);
@@ -59,17 +61,17 @@ impl Groups {
     fn named(&self, words: &str) -> Result<Vec<ResourceName>, String> {
         let mut keys = Vec::new();
         for word in words.split_ascii_whitespace() {
-            let by_key = self.groups.iter().filter(|g| g.key().as_str() == word);
+            let by_key = self.cluster.groups.iter().filter(|g| g.key().as_str() == word);
             let has = |g: &&super::group::Group| g.resources().any(|r| r.is_called(word));
             let mut found: Vec<&ResourceName> = by_key.map(|g| g.key()).collect();
             if found.is_empty() {
-                found = self.groups.iter().filter(has).map(|g| g.key()).collect();
+                found = self.cluster.groups.iter().filter(has).map(|g| g.key()).collect();
             }
             match found[..] {
                 [one] if keys.contains(one) => {}
                 [one] => keys.push(one.clone()),
                 [] => {
-                    let all = super::handover::names(self.groups.iter().map(|g| g.key()));
+                    let all = super::handover::names(self.cluster.groups.iter().map(|g| g.key()));
                     return Err(format!(
                         "wrong resources({word}): no such group (configured groups: {all})"
                     ));
@@ -95,7 +97,7 @@ impl Groups {
     ) -> bool {
         match named {
             Some(keys) => keys.contains(key),
-            None => set.holds(*preferred_node == self.me),
+            None => set.holds(*preferred_node == self.cluster.me),
         }
     }
 
@@ -105,24 +107,25 @@ impl Groups {
         }
         let meant =
             |key: &ResourceName, preferred_node: &NodeName| self.is_meant(set, named.as_deref(), key, preferred_node);
-        let groups = self.groups.iter().filter(|g| meant(g.key(), &g.spec.node));
+        let groups = self.cluster.groups.iter().filter(|g| meant(g.key(), &g.spec.node));
         let plan: Vec<Planned> = groups
             .filter_map(|g| {
                 let key = g.key().clone();
                 let here = g.is_wanted_here();
                 let holder = self
+                    .cluster
                     .peers
                     .values()
                     .find(|p| p.alive && p.holds(&key))
                     .map(|p| p.name.clone());
-                let from = if here { Some(self.me.clone()) } else { holder };
+                let from = if here { Some(self.cluster.me.clone()) } else { holder };
                 let unready = g.unready.as_ref().filter(|_| from.is_some()).map(|u| u.why());
                 let (to, why) = match (takes, here) {
                     (true, true) => (None, "this node already has it"),
                     (true, false) if unready.is_some() => (None, unready.unwrap_or_default()),
-                    (true, false) => (Some(self.me.clone()), ""),
-                    (false, true) => match self.other_node_for(&key) {
-                        Some(to) => (Some(to), ""),
+                    (true, false) => (Some(self.cluster.me.clone()), ""),
+                    (false, true) => match candidates::successor(self, g) {
+                        Some(to) => (Some(to.name.clone()), ""),
                         None => (None, "no other node is active and able to take it"),
                     },
                     (false, false) => (None, "this node does not have it"),
@@ -150,6 +153,6 @@ impl Groups {
             .with(field::REQID, id.as_str())
             .with(field::PHASE, PLANNED)
             .with(field::JSON, json.to_string());
-        self.orders.push(GroupOrder::Tell(answer));
+        self.cluster.orders.push(GroupOrder::Tell(answer));
     }
 }

@@ -1,14 +1,13 @@
 //! Interfaces that are down or have no carrier, as reported by the lookout process.
 
-use super::group::Group;
-use super::manager::Groups;
 use crate::view::Notice;
 use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
+use ha_base::wire::Mac;
 use std::fmt;
 
 #[derive(Debug, Default)]
-pub(super) struct Cables {
+pub struct Cables {
     /// Interfaces that are up but have no carrier, and since when.
     dark: Map<String, Instant>,
     /// For each virtual IP whose interface is down or has no carrier: the interface, and since when.
@@ -16,11 +15,16 @@ pub(super) struct Cables {
     /// Those of their interfaces that are administratively down.
     down: Vec<String>,
     /// The lookout process has reported the state of the interfaces.
-    pub are_known: bool,
+    are_known: bool,
+    /// The MAC addresses of the interfaces with virtual IPs, separated by spaces.
+    macs: String,
+    /// None of those interfaces works.
+    are_unplugged: bool,
 }
 
 /// An interface that cannot serve an address.
-pub(super) struct LinkFault {
+#[derive(Debug)]
+pub struct LinkFault {
     interface: String,
     /// It is administratively down or does not exist. Otherwise it has no carrier.
     pub is_down: bool,
@@ -51,6 +55,33 @@ impl Cables {
         }
     }
 
+    pub fn set_cards(&mut self, macs: &[Mac], are_unplugged: bool) {
+        self.macs = macs.iter().map(Mac::to_string).collect::<Vec<_>>().join(" ");
+        self.are_unplugged = are_unplugged;
+    }
+
+    pub fn are_known(&self) -> bool {
+        self.are_known
+    }
+
+    pub fn macs(&self) -> &str {
+        &self.macs
+    }
+
+    /// Whether all interfaces with virtual IPs are faulty.
+    pub fn are_unplugged(&self) -> bool {
+        self.are_unplugged
+    }
+
+    /// How long this interface has had no carrier.
+    pub fn dark_for(&self, interface: &str, now: Instant) -> Option<Duration> {
+        self.dark.get(interface).map(|since| now - *since)
+    }
+
+    pub fn is_faulty(&self, name: &str) -> bool {
+        self.dark.contains_key(name) || self.stranded.values().any(|(interface, _)| interface == name)
+    }
+
     /// The first faulty interface of these addresses.
     pub fn fault<'a>(&self, mut addresses: impl Iterator<Item = &'a str>) -> Option<LinkFault> {
         if self.stranded.is_empty() {
@@ -67,7 +98,7 @@ impl Cables {
     }
 
     /// Returns one notice for each faulty interface that these addresses use.
-    fn notices<'a>(&self, now: Instant, addresses: impl Iterator<Item = &'a str>) -> Vec<Notice> {
+    pub fn notices<'a>(&self, now: Instant, addresses: impl Iterator<Item = &'a str>) -> Vec<Notice> {
         let mut found: Map<&String, (&str, Instant, usize)> = Map::new();
         for address in addresses {
             if let Some((interface, since)) = self.stranded.get(address) {
@@ -90,29 +121,5 @@ impl Cables {
             }
         };
         found.into_iter().map(notice).collect()
-    }
-}
-
-impl Groups {
-    /// How long this interface has had no carrier.
-    pub fn dark_for(&self, interface: &str, now: Instant) -> Option<Duration> {
-        self.lookout.cables.dark.get(interface).map(|since| now - *since)
-    }
-
-    /// Whether all interfaces with virtual IPs are faulty.
-    pub fn has_no_service_link(&self) -> bool {
-        self.lookout.unplugged
-    }
-
-    pub fn is_dead_interface(&self, name: &str) -> bool {
-        let cables = &self.lookout.cables;
-        cables.dark.contains_key(name) || cables.stranded.values().any(|(interface, _)| interface == name)
-    }
-
-    /// The addresses that clients cannot reach on this node. For a stopped group, the readiness reason reports this
-    /// instead.
-    pub fn stranded(&self, now: Instant) -> Vec<Notice> {
-        let held = self.groups.iter().flat_map(Group::addresses_set);
-        self.lookout.cables.notices(now, held)
     }
 }

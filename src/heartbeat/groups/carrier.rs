@@ -3,11 +3,12 @@
 //! The node is not ready for such a group. If it holds the group, it hands it over once another node has been ready for
 //! deadtime and still responds. After the link has returned, the automatic failback waits longer with each flap.
 
+use super::candidates;
 use super::group::Group;
 use super::manager::Groups;
 use super::peer::Peer;
 use super::place::NextOwner;
-use super::readiness::Cause;
+use super::readiness::{self, Cause};
 use super::takeover::HEARD_WITHIN;
 use ha_base::flaps::Flaps;
 use ha_base::time::{Duration, Instant};
@@ -38,18 +39,18 @@ impl Carrier {
 
 impl Groups {
     pub(super) fn check_carriers(&mut self) {
-        let now = self.clock.now();
-        for i in 0..self.groups.len() {
-            let group = &mut self.groups[i];
-            let fault = self.lookout.cables.fault(group.addresses());
+        let now = self.cluster.clock.now();
+        for i in 0..self.cluster.groups.len() {
+            let group = &mut self.cluster.groups[i];
+            let fault = self.cables.fault(group.addresses());
             group.carrier.has_run |= !group.is_stopped();
             let Some(fault) = fault else {
-                group.carrier.works_alone |= self.lookout.cables.are_known && !group.carrier.has_run;
+                group.carrier.works_alone |= self.cables.are_known() && !group.carrier.has_run;
                 if std::mem::take(&mut group.carrier.is_lost) {
                     group.carrier.is_proven = false;
                     group.carrier.hand_over_at = None;
-                    group.carrier.flaps.link_returned(now, self.deadtime);
-                    self.clear_unready(i, Cause::Link, HEARD_WITHIN);
+                    group.carrier.flaps.link_returned(now, self.cluster.deadtime);
+                    readiness::clear(&mut self.cluster, i, Cause::Link, HEARD_WITHIN);
                 }
                 continue;
             };
@@ -60,36 +61,46 @@ impl Groups {
             let is_independent = group.carrier.is_proven || group.carrier.works_alone || needs_it_up;
             let script_may_set_it_up = fault.is_down && !is_independent;
             if group.is_stopped() && !script_may_set_it_up {
-                self.set_unready(i, Cause::Link, &fault.to_string());
+                readiness::set(&mut self.cluster, i, Cause::Link, &fault.to_string());
             }
             self.hand_over_without_carrier(i, &fault.to_string());
         }
     }
 
     fn hand_over_without_carrier(&mut self, i: usize, why: &str) {
-        let now = self.clock.now();
-        let group = &self.groups[i];
+        let now = self.cluster.clock.now();
+        let group = &self.cluster.groups[i];
         let key = group.key().clone();
-        let can_move = group.is_running() && !self.moves.takes_away(&key) && !self.is_withdrawn() && !self.is_alone(i);
-        let at = &mut self.groups[i].carrier.hand_over_at;
-        *at = at.or(Some(now + self.deadtime)).filter(|_| can_move);
-        let Some(due) = at.take_if(|at| self.clock.has_passed(*at)) else {
+        let can_move = group.is_running()
+            && !self.moves.takes_away(&key)
+            && !self.is_withdrawn()
+            && !candidates::is_alone(self, &self.cluster.groups[i]);
+        let at = &mut self.cluster.groups[i].carrier.hand_over_at;
+        *at = at.or(Some(now + self.cluster.deadtime)).filter(|_| can_move);
+        let Some(due) = at.take_if(|at| self.cluster.clock.has_passed(*at)) else {
             return;
         };
-        let Some(to) = self.other_node_for(&key) else { return };
+        let Some(to) = candidates::successor(self, &self.cluster.groups[i]).map(|p| p.name.clone()) else {
+            return;
+        };
         // The fault that took our link may have taken that node too, and it is not declared dead before deadtime.
-        if self.peers.get(&to).is_some_and(|p| !p.is_hb3() && p.said_at < due) {
-            self.groups[i].carrier.hand_over_at = Some(due);
-            self.probe(&to);
+        if self
+            .cluster
+            .peers
+            .get(&to)
+            .is_some_and(|p| !p.is_hb3() && p.said_at < due)
+        {
+            self.cluster.groups[i].carrier.hand_over_at = Some(due);
+            self.cluster.probe(&to);
             return;
         }
         log::warn!("group {key}: {why}; moving the group to node {to}");
-        if self.peers.get(&to).is_some_and(Peer::is_hb3) {
+        if self.cluster.peers.get(&to).is_some_and(Peer::is_hb3) {
             let (set, keys) = self.whole_set(i);
             self.request(set, keys, Some(to), None, why);
         } else {
-            self.groups[i].release(&mut self.scripts, why);
-            self.groups[i].place.next_owner = Some(NextOwner::Successor);
+            self.cluster.groups[i].release(&mut self.cluster.scripts, why);
+            self.cluster.groups[i].place.next_owner = Some(NextOwner::Successor);
         }
     }
 }

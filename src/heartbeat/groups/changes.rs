@@ -4,7 +4,8 @@
 //! An update carries a checksum of all claims. A node that computes a different checksum has missed an update, and
 //! starts nothing until it receives the full list, which every node repeats periodically.
 
-use super::manager::{GroupOrder, Groups, Phase};
+use super::cluster::Phase;
+use super::manager::Groups;
 use super::peer::{Claim, ClaimState, Claims, read_claims, write_claims};
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::msg::{Message, Value};
@@ -42,10 +43,11 @@ impl Groups {
     /// Sends the changes since the last claims message. Returns false if the full list must be sent.
     pub(super) fn tell_changes(&mut self) -> bool {
         let all_read = self
+            .cluster
             .peers
             .values()
             .all(|p| !p.alive || (p.told && !p.is_hb3() && p.reads_changes));
-        if self.groups.len() <= FEW || !all_read || matches!(self.phase, Phase::Leaving { .. }) {
+        if self.cluster.groups.len() <= FEW || !all_read || matches!(self.cluster.phase, Phase::Leaving { .. }) {
             return false;
         }
         let claims: Vec<_> = self
@@ -71,15 +73,20 @@ impl Groups {
             .with(CHANGED, write_claims(changed.into_iter()))
             .with(DROPPED, dropped.join(" "))
             .with(SUM, Value::hex(sum(claims.iter().map(|(key, claim)| (key, claim)))));
-        self.orders.push(GroupOrder::Send(message));
+        self.cluster.send(message);
         let waits = claims.iter().any(|(_, claim)| claim.is_moving());
-        self.told.overdue_at = waits.then(|| self.clock.now() + CLAIMED_WITHIN);
+        self.told.overdue_at = waits.then(|| self.cluster.clock.now() + CLAIMED_WITHIN);
         self.told.claims = claims;
         true
     }
 
     pub(super) fn take_changes(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
-        let Some(peer) = self.peers.get_mut(from).filter(|p| number > p.newest && !p.is_hb3()) else {
+        let Some(peer) = self
+            .cluster
+            .peers
+            .get_mut(from)
+            .filter(|p| number > p.newest && !p.is_hb3())
+        else {
             return;
         };
         peer.newest = number;
@@ -95,13 +102,13 @@ impl Groups {
         }
         peer.incomplete = message.hex(SUM) != Some(sum(peer.claims.iter()));
         self.note_claims(from, &before, &changed);
-        let gives = self.moves.is_releasing() || self.phase == Phase::Stopping;
+        let gives = self.moves.is_releasing() || self.cluster.phase == Phase::Stopping;
         let is_awaited = |claim: &Claim| match &claim.state {
-            ClaimState::Moving(to) => *to == self.me,
+            ClaimState::Moving(to) => *to == self.cluster.me,
             state => gives && *state == ClaimState::Running,
         };
         if changed.values().any(is_awaited) {
-            self.hurry();
+            self.cluster.hurry();
         }
     }
 }

@@ -1,8 +1,9 @@
 //! Local requests to the resource manager from scripts, tools and clients, and the replies.
 
 use super::by_name::MOVE;
+use super::cluster::{GroupOrder, Phase};
 use super::gate::{self, Intent};
-use super::manager::{GroupOrder, Groups, Phase};
+use super::manager::Groups;
 use super::set::Set;
 use super::{health, readiness, repair};
 use ha_base::ids::{NodeName, ResourceName};
@@ -16,8 +17,8 @@ const REQUEST: &str = "reqid";
 impl Groups {
     /// Handles a message from a local script or command. Returns `Some` if the message should be sent on unchanged.
     pub fn local(&mut self, now: Now, message: Message) -> Option<Message> {
-        self.set_time(now);
-        self.touch();
+        self.cluster.set_time(now);
+        self.cluster.touch();
         let id = message.get(REQUEST).map(str::to_owned);
         let set = message.get(fields::RSC_HOLD).map_or(Some(Set::ALL), Set::parse);
         match (message.kind(), message.get(fields::INFO), set) {
@@ -36,16 +37,16 @@ impl Groups {
                 None
             }
             // req_resource: acquire one group, if no node has it.
-            ("ip-request-resp", _, _) if message.get(fields::DEST) == Some(self.me.as_str()) => {
-                if let Some(i) = self.group_index(message.get(fields::IPADDR)) {
+            ("ip-request-resp", _, _) if message.get(fields::DEST) == Some(self.cluster.me.as_str()) => {
+                if let Some(i) = self.cluster.group_index(message.get(fields::IPADDR)) {
                     self.acquire_if_free(i, "requested by req_resource");
                 }
                 None
             }
             // A manual mach_down has started these groups. This node now owns them, unless another node has them.
             ("resource", Some("mach_down"), _) => {
-                for i in 0..self.groups.len() {
-                    if self.groups[i].spec.node != self.me {
+                for i in 0..self.cluster.groups.len() {
+                    if self.cluster.groups[i].spec.node != self.cluster.me {
                         self.acquire_if_free(i, "mach_down was run manually");
                     }
                 }
@@ -54,7 +55,7 @@ impl Groups {
             // meatclient: an operator has powered off a node.
             ("meatware", _, _) => {
                 let name = message.get(fields::NODE).unwrap_or("");
-                match self.confirmed(name) {
+                match self.fencing.confirmed(&mut self.cluster, name) {
                     Ok(()) => {}
                     Err(why) => log::warn!("meatclient: {why}; request ignored"),
                 }
@@ -65,15 +66,19 @@ impl Groups {
                 None
             }
             (readiness::READY, _, _) => {
-                self.readiness(&message);
+                readiness::reported(&mut self.cluster, &message);
                 None
             }
             (health::HEALTHY, _, _) => {
-                self.healthy(&message);
+                health::healthy(&mut self.cluster, &message);
                 None
             }
-            (repair::CLEAR, _, _) if message.get(fields::DEST).is_none_or(|to| to == self.me.as_str()) => {
-                self.clear(&message);
+            (repair::CLEAR, _, _)
+                if message
+                    .get(fields::DEST)
+                    .is_none_or(|to| to == self.cluster.me.as_str()) =>
+            {
+                repair::clear(&mut self.cluster, &message);
                 None
             }
             ("hb_takeover", _, Some(set)) => {
@@ -90,11 +95,11 @@ impl Groups {
     }
 
     fn acquire_if_free(&mut self, i: usize, why: &str) {
-        let group = &self.groups[i];
+        let group = &self.cluster.groups[i];
         match gate::permit(self, group, Intent::Manual) {
             Ok(permit) => {
-                self.groups[i].failures.forget();
-                self.groups[i].acquire(permit, &mut self.scripts, why);
+                self.cluster.groups[i].failures.forget();
+                self.cluster.groups[i].acquire(permit, &mut self.cluster.scripts, why);
             }
             Err(obstacle) => log::warn!("group {}: {why}, but {obstacle}; request ignored", group.key()),
         }
@@ -102,14 +107,16 @@ impl Groups {
 
     /// Returns the reason why a move cannot begin now, if any.
     pub(super) fn refusal(&self) -> Option<&'static str> {
-        match (self.phase, self.mode) {
+        match (self.cluster.phase, self.cluster.mode) {
             _ if self.has_crm => Some("the crm manages the resources; use crm node standby, or crm resource move"),
             (Phase::Waiting, _) => Some("this node is not active yet"),
             (Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped, _) => Some("heartbeat is stopping"),
             (Phase::Serving, AutoFailback::Legacy) => {
                 Some("standby needs \"auto_failback on\" or \"off\" in ha.cf (it is legacy, or not set)")
             }
-            (Phase::Serving, AutoFailback::On | AutoFailback::Off) if self.fencing_obstacle().is_some() => {
+            (Phase::Serving, AutoFailback::On | AutoFailback::Off)
+                if self.fencing.obstacle(&self.cluster).is_some() =>
+            {
                 Some("a dead node has not been fenced yet; see cl_status status")
             }
             (Phase::Serving, AutoFailback::On | AutoFailback::Off) => None,
@@ -123,14 +130,15 @@ impl Groups {
             self.tell_phase(&id, "refused", why, None, None, set);
             return;
         }
-        let me = self.me.clone();
+        let me = self.cluster.me.clone();
         let keys: Vec<ResourceName> = self
+            .cluster
             .groups
             .iter()
             .filter(|g| !g.is_stopped() && self.is_meant(set, named.as_deref(), g.key(), &g.spec.node))
             .map(|g| g.key().clone())
             .collect();
-        for group in self.groups.iter_mut().filter(|g| keys.contains(g.key())) {
+        for group in self.cluster.groups.iter_mut().filter(|g| keys.contains(g.key())) {
             group.place.sent_away = true;
         }
         log::info!("{me} wants to go standby [{}]", set.as_str());
@@ -156,6 +164,6 @@ impl Groups {
             .with("giver", name(giver))
             .with("taker", name(taker))
             .with(fields::RSC_HOLD, set.as_str());
-        self.orders.push(GroupOrder::Tell(message));
+        self.cluster.orders.push(GroupOrder::Tell(message));
     }
 }

@@ -1,93 +1,91 @@
 //! Groups that two nodes claim: one node keeps such a group, the other stops it.
 
+use super::cluster::Cluster;
 use super::hb3::Failback;
-use super::manager::Groups;
 use super::peer::{ClaimState, Hears};
 use super::place;
 use ha_base::problem::IN_STATE;
 use ha_conf::AutoFailback;
 
-impl Groups {
-    /// Stops each group that another node also claims and is entitled to keep.
-    pub(super) fn resolve_conflicts(&mut self) {
-        let fails_back = self.mode != AutoFailback::Off;
-        let mut with_ours = false;
-        let is_enforced = self.enforced().is_some();
-        let heard_by_no_peer = self.peers.values().all(|p| !p.alive || p.hears != Hears::Us);
-        for i in 0..self.groups.len() {
-            let Some(mine) = self.groups[i].wanted_claim() else {
-                self.groups[i].place.contested &= !self.groups[i].is_stopped();
+/// Stops each group that another node also claims and is entitled to keep.
+pub(super) fn resolve(cluster: &mut Cluster, failback: &mut Failback) {
+    let fails_back = cluster.mode != AutoFailback::Off;
+    let mut with_ours = false;
+    let is_enforced = cluster.enforced().is_some();
+    let heard_by_no_peer = cluster.peers.values().all(|p| !p.alive || p.hears != Hears::Us);
+    for i in 0..cluster.groups.len() {
+        let Some(mine) = cluster.groups[i].claim().filter(|_| cluster.groups[i].is_wanted_here()) else {
+            cluster.groups[i].place.contested &= !cluster.groups[i].is_stopped();
+            continue;
+        };
+        let (key, preferred) = (cluster.groups[i].key(), &cluster.groups[i].spec.node);
+        let mut contested = false;
+        let mut lost_to = None;
+        let mut unheard = false;
+        for peer in cluster.peers.values().filter(|p| p.alive && p.told) {
+            let Some(theirs) = peer.claims.get(key).filter(|c| c.holds()) else {
                 continue;
             };
-            let (key, preferred) = (self.groups[i].key(), &self.groups[i].spec.node);
-            let mut contested = false;
-            let mut lost_to = None;
-            let mut unheard = false;
-            for peer in self.peers.values().filter(|p| p.alive && p.told) {
-                let Some(theirs) = peer.claims.get(key).filter(|c| c.holds()) else {
-                    continue;
-                };
-                // A claim that still awaits its grant runs nothing, and yields to a running group.
-                let awaits_grant = self.groups[i].awaited_grant().is_some();
-                if is_enforced && !awaits_grant && theirs.state == ClaimState::Starting {
-                    continue;
-                }
-                if awaits_grant && theirs.state == ClaimState::Running {
-                    lost_to = Some(peer.name.clone());
-                    continue;
-                }
-                contested |= !awaits_grant;
-                with_ours |= !peer.is_hb3();
-                // A 3.0.6 node either never releases a group, or releases everything and announces that.
-                let it_decides = peer.is_hb3() && self.mode != AutoFailback::Legacy;
-                // A node that is not receiving our heartbeats cannot yield. If it receives from no node while others
-                // receive from us, it is the faulty one.
-                let cannot_know = match peer.hears {
-                    Hears::Us => false,
-                    Hears::OthersOnly => true,
-                    Hears::NoNode => heard_by_no_peer,
-                };
-                if cannot_know && theirs.state != ClaimState::Stopping {
-                    (lost_to, unheard) = (Some(peer.name.clone()), true);
-                } else if it_decides {
-                    if theirs.state != ClaimState::Stopping && !peer.gives_up() {
-                        lost_to = Some(peer.name.clone());
-                    }
-                } else if theirs.state != ClaimState::Stopping
-                    && *place::keeper(preferred, fails_back, (&self.me, &mine), (&peer.name, theirs)) != self.me
-                {
+            // A claim that still awaits its grant runs nothing, and yields to a running group.
+            let awaits_grant = cluster.groups[i].awaited_grant().is_some();
+            if is_enforced && !awaits_grant && theirs.state == ClaimState::Starting {
+                continue;
+            }
+            if awaits_grant && theirs.state == ClaimState::Running {
+                lost_to = Some(peer.name.clone());
+                continue;
+            }
+            contested |= !awaits_grant;
+            with_ours |= !peer.is_hb3();
+            // A 3.0.6 node either never releases a group, or releases everything and announces that.
+            let it_decides = peer.is_hb3() && cluster.mode != AutoFailback::Legacy;
+            // A node that is not receiving our heartbeats cannot yield. If it receives from no node while others
+            // receive from us, it is the faulty one.
+            let cannot_know = match peer.hears {
+                Hears::Us => false,
+                Hears::OthersOnly => true,
+                Hears::NoNode => heard_by_no_peer,
+            };
+            if cannot_know && theirs.state != ClaimState::Stopping {
+                (lost_to, unheard) = (Some(peer.name.clone()), true);
+            } else if it_decides {
+                if theirs.state != ClaimState::Stopping && !peer.gives_up() {
                     lost_to = Some(peer.name.clone());
                 }
+            } else if theirs.state != ClaimState::Stopping
+                && *place::keeper(preferred, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
+            {
+                lost_to = Some(peer.name.clone());
             }
-            let group = &mut self.groups[i];
-            if contested && !group.place.contested {
-                let key = group.key();
-                log::error!(target: IN_STATE, "CRIT: group {key}: Both machines own our resources! (this node and another one)");
-            }
-            if let Some(other) = lost_to {
-                let why = if unheard {
-                    "is not receiving this node's heartbeats"
-                } else {
-                    "is keeping it"
-                };
-                group.release(&mut self.scripts, &format!("node {other} also has it and {why}"));
-                group.place.wants_failback = unheard && group.spec.node == self.me;
-                if group.spec.node == self.me && self.peers[&other].is_hb3() {
-                    // 3.0.6 attempts a failback only once, and may even claim a group that it has already returned.
-                    self.failback = Failback::new(false);
-                }
-            } else if group.place.contested && !contested {
-                log::info!(
-                    "group {}: this node is the only owner again; announcing its addresses",
-                    group.key()
-                );
-                group.announce(&mut self.scripts);
-            }
-            self.groups[i].place.contested = contested;
         }
-        if with_ours {
-            // The peer may have missed our last message.
-            self.tell_at = self.tell_at.min(self.clock.now() + self.deadtime / 4);
+        let group = &mut cluster.groups[i];
+        if contested && !group.place.contested {
+            let key = group.key();
+            log::error!(target: IN_STATE, "CRIT: group {key}: Both machines own our resources! (this node and another one)");
         }
+        if let Some(other) = lost_to {
+            let why = if unheard {
+                "is not receiving this node's heartbeats"
+            } else {
+                "is keeping it"
+            };
+            group.release(&mut cluster.scripts, &format!("node {other} also has it and {why}"));
+            group.place.wants_failback = unheard && group.spec.node == cluster.me;
+            if group.spec.node == cluster.me && cluster.peers[&other].is_hb3() {
+                // 3.0.6 attempts a failback only once, and may even claim a group that it has already returned.
+                *failback = Failback::new(false);
+            }
+        } else if group.place.contested && !contested {
+            log::info!(
+                "group {}: this node is the only owner again; announcing its addresses",
+                group.key()
+            );
+            group.announce(&mut cluster.scripts);
+        }
+        cluster.groups[i].place.contested = contested;
+    }
+    if with_ours {
+        // The peer may have missed our last message.
+        cluster.tell_at = cluster.tell_at.min(cluster.clock.now() + cluster.deadtime / 4);
     }
 }

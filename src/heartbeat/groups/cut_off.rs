@@ -7,12 +7,11 @@
 //! If it is isolated when it loses its last peer, it releases its groups, because that peer is probably taking them over.
 //! It takes back those that are free when it is in contact again.
 
+use super::cluster::Phase;
 use super::contact::{CutOff, Isolation};
 use super::group::{ADDRESS_SCRIPTS, Group};
-use super::lease::Found;
-use super::manager::{GroupOrder, Groups, Phase};
+use super::manager::Groups;
 use super::place::NextOwner;
-use super::task::Task;
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant, Now};
 use ha_conf::HaCf;
@@ -43,35 +42,35 @@ impl Groups {
     pub fn set_isolation(&mut self, now: Now, evidence: Isolation) {
         let counted = Isolation {
             no_ping: evidence.no_ping && self.isolation.counts.no_ping,
-            no_carrier: evidence.no_carrier && self.isolation.counts.no_carrier && self.order.len() > 1,
+            no_carrier: evidence.no_carrier && self.isolation.counts.no_carrier && self.cluster.order.len() > 1,
         };
         if self.contact.set_isolation(now.mono, counted) {
-            self.touch();
+            self.cluster.touch();
         }
     }
 
     pub(super) fn stalled(&mut self, asleep: Duration) {
-        self.forget_renewals();
-        if self.order.len() < 2 {
+        self.leases.forget_renewals();
+        if self.cluster.order.len() < 2 {
             return;
         }
         log::warn!(
             "node {}: resumed after {} ms; its groups may have failed over, so waiting for the peers before serving them again",
-            self.me,
+            self.cluster.me,
             asleep.as_millis()
         );
-        self.contact.stalled(self.clock.now(), self.deadtime);
+        self.contact.stalled(self.cluster.clock.now(), self.cluster.deadtime);
         self.withdraw();
     }
 
     /// Call this first in a daemon that replaces another, with the time since its predecessor's last heartbeat. Returns
     /// true if the peers may have taken over.
     pub fn was_silent(&mut self, now: Now, silent: Duration) -> bool {
-        if silent < self.deadtime {
+        if silent < self.cluster.deadtime {
             return false;
         }
-        self.set_time(now);
-        self.touch();
+        self.cluster.set_time(now);
+        self.cluster.touch();
         self.stalled(silent);
         true
     }
@@ -86,31 +85,31 @@ impl Groups {
 
     /// Records that all queued messages have been read, so any further message was sent after we resumed.
     pub fn caught_up(&mut self, now: Now) {
-        self.set_time(now);
-        self.touch();
+        self.cluster.set_time(now);
+        self.cluster.touch();
         if self.is_withdrawn() {
             self.contact.caught_up();
-            self.ask_again(|_| true);
+            self.cluster.ask_again(|_| true);
         }
     }
 
     fn is_unplugged(&self) -> bool {
-        self.lookout.unplugged && !self.peers.values().any(|p| p.alive)
+        self.cables.are_unplugged() && !self.cluster.has_live_peer()
     }
 
     /// Called after a peer has died. If we are unplugged, clients cannot reach our addresses, and the peers have taken
     /// them over unless they fence first.
     pub(super) fn withdraw_if_unplugged(&mut self) {
-        let holds = self.groups.iter().any(|g| g.addresses_up().next().is_some());
-        if self.phase == Phase::Serving
+        let holds = self.cluster.groups.iter().any(|g| g.addresses_up().next().is_some());
+        if self.cluster.phase == Phase::Serving
             && holds
             && self.is_unplugged()
-            && self.unheard().is_none()
+            && self.fencing.unheard(&self.cluster).is_none()
             && !self.is_withdrawn()
         {
             log::info!(
                 "node {}: no peer is reachable, and the interfaces are down or unplugged; removing the addresses until the link returns",
-                self.me
+                self.cluster.me
             );
             self.contact.unplugged();
             self.withdraw();
@@ -119,40 +118,22 @@ impl Groups {
 
     pub(super) fn check_cable(&mut self) {
         if self.contact.withdrawal() == Some(CutOff::Unplugged) && !self.is_unplugged() {
-            self.contact.plugged_in(self.clock.now(), self.deadtime);
+            self.contact.plugged_in(self.cluster.clock.now(), self.cluster.deadtime);
             self.withdraw();
         }
     }
 
     fn withdraw(&mut self) {
-        self.drop_addresses();
-        for group in &mut self.groups {
-            group.renew_claim(self.clock.wall());
+        self.leases.drop_addresses(&mut self.cluster);
+        for group in &mut self.cluster.groups {
+            group.renew_claim(self.cluster.clock.wall());
         }
-        self.ask_again(|_| true);
-    }
-
-    /// Removes our addresses, except permanent ones that something else has added.
-    pub(super) fn drop_addresses(&mut self) {
-        let ours = |a: &&str| !(self.leases.length.is_some() && self.leases.found(a) == Some(Found::Permanent));
-        let addresses: Vec<String> = self
-            .groups
-            .iter()
-            .flat_map(Group::addresses_maybe_up)
-            .filter(ours)
-            .map(str::to_owned)
-            .chain(self.leases.lent().map(|ip| ip.to_string()))
-            .collect();
-        if !addresses.is_empty() {
-            self.forget_renewals();
-            self.leases.forget_found();
-            self.orders.push(GroupOrder::Do(Task::Drop { addresses }));
-        }
+        self.cluster.ask_again(|_| true);
     }
 
     pub(super) fn must_stay_withdrawn(&self) -> bool {
-        let all_reported = self.peers.values().all(|p| p.alive && p.told);
-        self.contact.must_wait(&self.clock, all_reported)
+        let all_reported = self.cluster.peers.values().all(|p| p.alive && p.told);
+        self.contact.must_wait(&self.cluster.clock, all_reported)
     }
 
     /// Restores and announces the addresses of the groups that no other node claims.
@@ -160,27 +141,30 @@ impl Groups {
         if !self.contact.resume() {
             return;
         }
-        log::info!("node {}: resumed; serving the groups that no other node has", self.me);
-        for group in self.groups.iter_mut().filter(|g| !g.place.contested) {
-            group.announce(&mut self.scripts);
+        log::info!(
+            "node {}: resumed; serving the groups that no other node has",
+            self.cluster.me
+        );
+        for group in self.cluster.groups.iter_mut().filter(|g| !g.place.contested) {
+            group.announce(&mut self.cluster.scripts);
         }
     }
 
     /// A peer that could have taken over has died.
     pub(super) fn note_lost_peer(&mut self) {
         self.contact.peer_died();
-        self.isolation.release_until = self.clock.now() + self.deadtime.min(SAME_EVENT);
-        let held = self.groups.iter().filter(|g| g.is_wanted_here());
+        self.isolation.release_until = self.cluster.clock.now() + self.cluster.deadtime.min(SAME_EVENT);
+        let held = self.cluster.groups.iter().filter(|g| g.is_wanted_here());
         self.isolation.held = held.map(|g| g.key().clone()).collect();
     }
 
     pub(super) fn release_if_isolated(&mut self) {
         let Some(cause) = self.contact.isolation() else { return };
         // With fencing, the other side resets this node before it starts anything.
-        if self.clock.has_passed(self.isolation.release_until)
-            || self.phase != Phase::Serving
-            || self.peers.values().any(|p| p.alive)
-            || self.unheard().is_some()
+        if self.cluster.clock.has_passed(self.isolation.release_until)
+            || self.cluster.phase != Phase::Serving
+            || self.cluster.has_live_peer()
+            || self.fencing.unheard(&self.cluster).is_some()
         {
             return;
         }
@@ -192,25 +176,10 @@ impl Groups {
                 && self.isolation.held.contains(g.key())
                 && !(has_no_addresses && scripts.all(|script| ADDRESS_SCRIPTS.contains(&script)))
         };
-        for group in self.groups.iter_mut().filter(|g| is_running(g)) {
-            group.release(&mut self.scripts, &cause.to_string());
+        for group in self.cluster.groups.iter_mut().filter(|g| is_running(g)) {
+            group.release(&mut self.cluster.scripts, &cause.to_string());
             group.place.next_owner = Some(NextOwner::ThisNode);
-            group.place.wants_failback = group.spec.node == self.me;
-        }
-    }
-
-    /// Ends the reservation of a group that another node has claimed, or that this node cannot take back.
-    pub(super) fn end_reservations(&mut self) {
-        for group in self.groups.iter_mut().filter(|g| g.place.is_reserved_for(&self.me)) {
-            let cannot_start = group.unready.is_some() || group.held_back.is_some() || self.phase != Phase::Serving;
-            let mut peers = self.peers.values().filter(|p| p.alive && p.told);
-            // heartbeat 3.0.6 ignores reservations.
-            if peers.any(|p| {
-                let claim = p.claims.get(group.key());
-                cannot_start || p.is_hb3() || claim.is_some_and(|c| c.holds() || c.is_moving())
-            }) {
-                group.place.moving = None;
-            }
+            group.place.wants_failback = group.spec.node == self.cluster.me;
         }
     }
 }

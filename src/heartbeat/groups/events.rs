@@ -1,14 +1,18 @@
 //! Handles message layer events: nodes joining, leaving, returning and sending messages.
 
+use super::cluster::Phase;
 use super::group::Group;
-use super::manager::{GroupOrder, Groups, Phase};
+use super::lease::{Found, Leased};
+use super::manager::Groups;
 use super::messages::is_ours;
 use super::tickle;
 use crate::messaging::{ClusterEvent, NodeStatus};
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
+use ha_base::quorum::Standing;
 use ha_base::time::{Duration, Now};
 use ha_conf::AutoFailback;
+use std::net::IpAddr;
 
 /// A lookout process that has not reported after this time is not waited for.
 const LOOKOUT_WITHIN: Duration = Duration::from_secs(2);
@@ -16,13 +20,14 @@ const LOOKOUT_WITHIN: Duration = Duration::from_secs(2);
 impl Groups {
     /// Handles a message layer event.
     pub fn up(&mut self, now: Now, up: &ClusterEvent) {
-        self.set_time(now);
-        if !matches!(up, ClusterEvent::Message { from, message, .. } if *from == self.me || !is_ours(message.kind())) {
-            self.touch();
+        self.cluster.set_time(now);
+        if !matches!(up, ClusterEvent::Message { from, message, .. } if *from == self.cluster.me || !is_ours(message.kind()))
+        {
+            self.cluster.touch();
         }
         match up {
-            ClusterEvent::Status { node, status } if *node == self.me => {
-                if *status == NodeStatus::Active && self.phase == Phase::Waiting {
+            ClusterEvent::Status { node, status } if *node == self.cluster.me => {
+                if *status == NodeStatus::Active && self.cluster.phase == Phase::Waiting {
                     self.serve_by = Some(now.mono + LOOKOUT_WITHIN);
                     self.check_carriers();
                     self.serve_when_ready();
@@ -32,11 +37,13 @@ impl Groups {
                 node,
                 status: NodeStatus::Dead,
             } => {
-                self.hurry();
+                self.cluster.hurry();
                 self.peer_died(node);
             }
             ClusterEvent::Status { node, status } => {
-                let Some(peer) = self.peers.get_mut(node) else { return };
+                let Some(peer) = self.cluster.peers.get_mut(node) else {
+                    return;
+                };
                 let active = *status == NodeStatus::Active;
                 let fresh = !peer.alive;
                 if !peer.alive || peer.active != active {
@@ -45,16 +52,16 @@ impl Groups {
                 let joins = active && !peer.active && peer.is_hb3();
                 peer.alive = true;
                 peer.active = active;
-                if joins && self.mode == AutoFailback::Legacy && self.phase == Phase::Serving {
+                if joins && self.cluster.mode == AutoFailback::Legacy && self.cluster.phase == Phase::Serving {
                     self.let_legacy_have_its_own(node);
                 }
-                if fresh && self.phase == Phase::Waiting {
-                    self.tell_at = now.mono;
+                if fresh && self.cluster.phase == Phase::Waiting {
+                    self.cluster.tell_at = now.mono;
                 }
-                self.fencing_heard(node, fresh);
+                self.fencing.heard(&self.cluster, node, fresh);
             }
             ClusterEvent::Restarted { node } => {
-                if let Some(peer) = self.peers.get_mut(node) {
+                if let Some(peer) = self.cluster.peers.get_mut(node) {
                     // Its claims remain valid until it sends new ones, because it may have restarted with its groups
                     // still running.
                     peer.told = false;
@@ -63,36 +70,36 @@ impl Groups {
                     peer.leaving = false;
                     peer.silent_since = now.mono;
                 }
-                for group in &mut self.groups {
+                for group in &mut self.cluster.groups {
                     group.failures.peer_restarted(node);
                 }
-                self.fencing_heard(node, true);
+                self.fencing.heard(&self.cluster, node, true);
                 self.cancel_with(node, "it has restarted");
             }
             ClusterEvent::Returned { node } => {
-                if let Some(peer) = self.peers.get_mut(node) {
+                if let Some(peer) = self.cluster.peers.get_mut(node) {
                     peer.told = false;
                     peer.silent_since = now.mono;
                     peer.hb3_returned(now.mono);
                 }
-                self.tell_at = now.mono;
-                self.announce_all();
+                self.cluster.tell_at = now.mono;
+                self.lookout.announce_all();
             }
             ClusterEvent::Joined { node } => {
-                if !self.order.contains(node) {
-                    self.order.push(node.clone());
-                    self.set_peers();
+                if !self.cluster.order.contains(node) {
+                    self.cluster.order.push(node.clone());
+                    self.cluster.set_peers();
                 }
             }
             ClusterEvent::Left { node } => {
                 self.cancel_with(node, "it was deleted");
                 self.fencing.forget(node);
-                self.order.retain(|n| n != node);
-                self.set_peers();
+                self.cluster.order.retain(|n| n != node);
+                self.cluster.set_peers();
             }
             ClusterEvent::Woke { asleep } => {
                 self.stalled(*asleep);
-                self.announce_all();
+                self.lookout.announce_all();
             }
             ClusterEvent::Message {
                 from,
@@ -100,39 +107,87 @@ impl Groups {
                 seq,
                 message,
             } => {
-                self.fencing_heard(from, false);
+                self.fencing.heard(&self.cluster, from, false);
                 self.message(from, (*generation, *seq), message);
             }
             ClusterEvent::Aside { from, message } if message.kind() == tickle::KIND => {
-                self.connections_told(from, message)
+                self.connections.received(&self.cluster, from, message)
             }
             ClusterEvent::Aside { .. } => {}
-            ClusterEvent::Overdue { node } => self.ask_ahead(node),
+            ClusterEvent::Overdue { node } => self.inquiries.ask_ahead(&mut self.cluster, node),
             ClusterEvent::Link { .. } => {}
+        }
+    }
+
+    /// Called when a heartbeat is sent. `of_clients` are the addresses that were added for clients rather than groups.
+    pub fn heartbeat(&mut self, now: Now, of_clients: &[IpAddr]) {
+        self.lookout.set_client_addresses(&mut self.cluster, of_clients);
+        if !self.is_withdrawn() {
+            self.leases.renew(&mut self.cluster, now, of_clients);
+        }
+    }
+
+    /// Handles the master's reply to a renewal.
+    pub fn renewed(&mut self, now: Now, number: u64, found: Vec<(Leased, Found)>) {
+        self.cluster.set_time(now);
+        for address in self.leases.answered(&mut self.cluster, number, found) {
+            self.address_lost(address);
+        }
+    }
+
+    /// Abandons the groups if the master's reply is overdue. Call this after reading the master's messages.
+    pub fn check_leases(&mut self, now: Now) {
+        self.cluster.set_time(now);
+        let Some(until) = self.leases.give_up_if_overdue(now) else {
+            return;
+        };
+        self.cluster.touch();
+        if self.cluster.enforced().is_some() {
+            return self.quorum.master_hangs();
+        }
+        for group in self
+            .cluster
+            .groups
+            .iter_mut()
+            .filter(|g| g.addresses_up().next().is_some())
+        {
+            group.lose(&mut self.cluster.scripts, until);
+        }
+    }
+
+    /// Call this before [`Groups::settle`].
+    pub fn set_standing(&mut self, now: Now, standing: Option<Standing>) {
+        if standing != self.cluster.standing {
+            self.cluster.set_time(now);
+            self.cluster.touch();
+            self.cluster.hurry();
+            self.cluster.set_standing(standing);
+            self.fencing.follow_quorum(&self.cluster);
         }
     }
 
     /// `starting` tells the peers which groups this node is ready for, so it waits for the state of the interfaces.
     pub(super) fn serve_when_ready(&mut self) {
         let Some(by) = self.serve_by else { return };
-        let is_known = self.lookout.cables.are_known || self.groups.iter().flat_map(Group::addresses).next().is_none();
-        if is_known || self.clock.has_passed(by) {
+        let is_known =
+            self.cables.are_known() || self.cluster.groups.iter().flat_map(Group::addresses).next().is_none();
+        if is_known || self.cluster.clock.has_passed(by) {
             self.serve_by = None;
-            if self.phase == Phase::Waiting {
+            if self.cluster.phase == Phase::Waiting {
                 self.serve();
             }
         }
     }
 
     fn serve(&mut self) {
-        self.phase = Phase::Serving;
-        self.serving_since = self.clock.now();
-        self.tell_at = self.clock.now();
+        self.cluster.phase = Phase::Serving;
+        self.cluster.serving_since = self.cluster.clock.now();
+        self.cluster.tell_at = self.cluster.clock.now();
         // A set without any group is "held" by the node that it is local to, as in heartbeat 3.0.6.
-        self.empty.local = true;
-        if self.mode != AutoFailback::Legacy {
+        self.cluster.empty.local = true;
+        if self.cluster.mode != AutoFailback::Legacy {
             let starting = self.with_claims(Message::new("starting"));
-            self.orders.push(GroupOrder::Send(starting));
+            self.cluster.send(starting);
         } else {
             self.ask_for_local_groups();
         }
@@ -140,14 +195,16 @@ impl Groups {
 
     fn peer_died(&mut self, node: &NodeName) {
         // Do this first, because the node's claims decide whether it must be fenced.
-        let due = self.fencing_died(node);
-        let Some(peer) = self.peers.get_mut(node) else { return };
+        let due = self.fencing.died(&mut self.cluster, node);
+        let Some(peer) = self.cluster.peers.get_mut(node) else {
+            return;
+        };
         let could_take_over = peer.can_serve();
         peer.alive = false;
         peer.active = false;
         peer.told = false;
         let leaving = peer.leaving;
-        for group in &mut self.groups {
+        for group in &mut self.cluster.groups {
             if !leaving && peer.holds(group.key()) {
                 group.place.had_by = Some(node.clone());
             }
@@ -158,25 +215,16 @@ impl Groups {
         }
         peer.failback_due = false;
         peer.hb3_died();
-        for group in &mut self.groups {
+        for group in &mut self.cluster.groups {
             group.place.transit.peer_died();
         }
         if !due {
-            self.acquiring_from(node);
+            self.cluster.acquiring_from(node);
         }
         self.cancel_with(node, "it is dead");
         self.withdraw_if_unplugged();
         if could_take_over {
             self.note_lost_peer();
-        }
-    }
-
-    pub(super) fn acquiring_from(&mut self, node: &NodeName) {
-        if self.peers.get(node).is_some_and(|p| p.leaving) {
-            log::info!("Dead node {node} gave up resources.");
-        } else if self.phase == Phase::Serving {
-            log::info!("Resources being acquired from {node}.");
-            self.empty.foreign = true;
         }
     }
 }

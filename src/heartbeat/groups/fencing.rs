@@ -19,8 +19,8 @@
 mod devices;
 
 use super::clock::Clock;
+use super::cluster::{Cluster, Phase};
 use super::gate::Obstacle;
-use super::manager::{GroupOrder, Groups, Phase};
 use super::peer::{Claim, ClaimState};
 use crate::view::FencingView;
 use ha_base::ids::{JobId, NodeName};
@@ -135,7 +135,7 @@ impl Node {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Fencing {
+pub struct Fencing {
     devices: Vec<Device>,
     nodes: Map<NodeName, Node>,
     /// A delay decides which node survives a partition. It has an effect only if the owner fences an idle peer too.
@@ -189,26 +189,24 @@ impl Fencing {
     }
 
     /// The numbers of successes and failures.
-    pub(super) fn counts(&self) -> (u64, u64) {
+    pub fn counts(&self) -> (u64, u64) {
         (self.done, self.failed)
     }
-}
 
-impl Groups {
     /// Applies the devices from ha.cf, preserving the state of the nodes.
-    pub(super) fn set_fencing(&mut self, cf: &HaCf) {
-        let (now, specs) = (self.clock.now(), &cf.fencing);
-        self.fencing.fences_idle = cf.fencing_has_delay;
-        for name in cf.normal_nodes().filter(|name| **name != self.me) {
-            self.fencing.nodes.entry(name.clone()).or_insert_with(Node::new);
+    pub(super) fn configure(&mut self, cluster: &Cluster, cf: &HaCf) {
+        let (now, specs) = (cluster.clock.now(), &cf.fencing);
+        self.fences_idle = cf.fencing_has_delay;
+        for name in cf.normal_nodes().filter(|name| **name != cluster.me) {
+            self.nodes.entry(name.clone()).or_insert_with(Node::new);
         }
-        let same = self.fencing.devices.iter().map(|d| &d.spec).eq(specs);
+        let same = self.devices.iter().map(|d| &d.spec).eq(specs);
         // Query a device that has a parameter file again, because the file may have changed.
         if same && specs.iter().all(|d| d.hosts().is_some()) {
             return;
         }
-        self.fencing.devices = specs.iter().map(|d| Device::new(d, now)).collect();
-        for node in self.fencing.nodes.values_mut() {
+        self.devices = specs.iter().map(|d| Device::new(d, now)).collect();
+        for node in self.nodes.values_mut() {
             if let State::Due(due) = &mut node.state {
                 due.step = Step::Pause(now);
             }
@@ -216,12 +214,12 @@ impl Groups {
     }
 
     /// Records that a node has responded. `fresh` means that it was previously dead or unknown.
-    pub(super) fn fencing_heard(&mut self, name: &NodeName, fresh: bool) {
+    pub(super) fn heard(&mut self, cluster: &Cluster, name: &NodeName, fresh: bool) {
         // A node that was added at run time can be fenced once it has been seen.
-        if fresh && self.peers.contains_key(name) {
-            self.fencing.nodes.entry(name.clone()).or_insert_with(Node::new);
+        if fresh && cluster.peers.contains_key(name) {
+            self.nodes.entry(name.clone()).or_insert_with(Node::new);
         }
-        let Some(node) = self.fencing.nodes.get_mut(name) else {
+        let Some(node) = self.nodes.get_mut(name) else {
             return;
         };
         node.reset_by_other = false;
@@ -236,20 +234,20 @@ impl Groups {
     }
 
     /// Records that a node has died. Returns true if it must be fenced before its groups are taken over.
-    pub(super) fn fencing_died(&mut self, name: &NodeName) -> bool {
-        let now = self.clock.now();
-        let nothing = self.holds_nothing(name);
-        let left = nothing && self.peers.get(name).is_none_or(|p| p.leaving);
-        let idle = nothing && self.all_are_held(name) && !self.fencing.fences_idle;
-        let covered = self.fencing.covers(name);
-        let configured = !self.fencing.devices.is_empty();
-        let Some(node) = self.fencing.nodes.get_mut(name) else {
+    pub(super) fn died(&mut self, cluster: &mut Cluster, name: &NodeName) -> bool {
+        let now = cluster.clock.now();
+        let nothing = self.holds_nothing(cluster, name);
+        let left = nothing && cluster.peers.get(name).is_none_or(|p| p.leaving);
+        let idle = nothing && all_are_held(cluster, name) && !self.fences_idle;
+        let covered = self.covers(name);
+        let configured = !self.devices.is_empty();
+        let Some(node) = self.nodes.get_mut(name) else {
             return false;
         };
         if let State::Due(_) = node.state {
             return true;
         }
-        let stopping = !matches!(self.phase, Phase::Waiting | Phase::Serving);
+        let stopping = !matches!(cluster.phase, Phase::Waiting | Phase::Serving);
         if left || idle || stopping {
             node.state = if left || stopping {
                 State::Free(Free::Unneeded)
@@ -257,18 +255,18 @@ impl Groups {
                 State::Idle
             };
             if !stopping {
-                self.say_unfenced(name, "unneeded");
+                say_unfenced(cluster, name, "unneeded");
             }
             return false;
         }
         if std::mem::take(&mut node.reset_by_other) {
             log::info!("node {name}: fenced by another node");
             node.state = State::Free(Free::Fenced);
-            self.ask_what_was_passed_on();
+            ask_what_was_passed_on(cluster);
             return false;
         }
         if covered == Some(false) {
-            self.cannot_be_fenced(name, configured);
+            self.cannot_be_fenced(cluster, name, configured);
             return false;
         }
         node.due(now);
@@ -277,37 +275,25 @@ impl Groups {
     }
 
     /// Whether the node has reported that it holds nothing.
-    fn holds_nothing(&self, name: &NodeName) -> bool {
-        let Some(peer) = self.peers.get(name) else { return true };
-        let node = self.fencing.nodes.get(name);
+    fn holds_nothing(&self, cluster: &Cluster, name: &NodeName) -> bool {
+        let Some(peer) = cluster.peers.get(name) else {
+            return true;
+        };
+        let node = self.nodes.get(name);
         let heard = node.is_some_and(|n| !matches!(n.state, State::Unheard));
         let told = heard && peer.told && !peer.may_hold_a_set();
         told && !peer.claims.values().any(Claim::holds)
     }
 
-    /// Whether every group is on another live node, or is moving between two such nodes.
-    fn all_are_held(&self, but: &NodeName) -> bool {
-        self.groups.iter().all(|g| {
-            let ours = g.claim();
-            let theirs = self.peers.values().filter(|p| p.alive && p.name != *but);
-            let mut claims = theirs.filter_map(|p| p.claims.get(g.key())).chain(ours.as_ref());
-            claims.any(|c| match &c.state {
-                ClaimState::Moving(to) => to != but,
-                ClaimState::Starting | ClaimState::Running | ClaimState::Stopping | ClaimState::Blocked => true,
-                ClaimState::Failed => false,
-            })
-        })
-    }
-
     /// Schedules the fencing of idle nodes when a group loses its owner, because one of them may have started it.
-    fn wake_idle(&mut self) {
-        let now = self.clock.now();
+    fn wake_idle(&mut self, cluster: &Cluster) {
+        let now = cluster.clock.now();
         let idle = |n: &Node| matches!(n.state, State::Idle);
-        let names = self.fencing.nodes.iter().filter(|(_, n)| idle(n));
+        let names = self.nodes.iter().filter(|(_, n)| idle(n));
         let names: Vec<NodeName> = names.map(|(name, _)| name.clone()).collect();
         for name in names {
-            if !self.all_are_held(&name)
-                && let Some(node) = self.fencing.nodes.get_mut(&name)
+            if !all_are_held(cluster, &name)
+                && let Some(node) = self.nodes.get_mut(&name)
             {
                 log::warn!("node {name} must be fenced before a group without an owner is started");
                 node.due(now);
@@ -316,11 +302,11 @@ impl Groups {
     }
 
     /// The nodes that are silent here, to be reported to the peers. Empty in a cluster without fencing.
-    pub(super) fn unheard(&self) -> Option<String> {
-        if self.fencing.devices.is_empty() {
+    pub(super) fn unheard(&self, cluster: &Cluster) -> Option<String> {
+        if self.devices.is_empty() {
             return None;
         }
-        let names: Vec<&str> = self
+        let names: Vec<&str> = cluster
             .peers
             .values()
             .filter(|p| !p.alive)
@@ -329,37 +315,22 @@ impl Groups {
         (!names.is_empty()).then(|| names.join(" "))
     }
 
-    fn cannot_be_fenced(&mut self, name: &NodeName, configured: bool) {
-        if let Some(node) = self.fencing.nodes.get_mut(name) {
+    fn cannot_be_fenced(&mut self, cluster: &mut Cluster, name: &NodeName, configured: bool) {
+        if let Some(node) = self.nodes.get_mut(name) {
             node.state = State::Free(Free::NoDevice);
         }
         if configured {
             log::error!("CRIT: node {name}: no STONITH device on this node can reset it.");
-            self.say_stonith(name, "badhost");
+            say_stonith(cluster, name, "badhost");
         } else {
             log::warn!("No STONITH device configured.");
-            self.say_unfenced(name, "n_stnth");
+            say_unfenced(cluster, name, "n_stnth");
         }
         log::warn!("Shared disks are not protected.");
     }
 
-    /// Only the first node logs a warning that would be identical on all nodes.
-    fn say_unfenced(&mut self, name: &NodeName, result: &str) {
-        let speaks = |n: &&NodeName| *n != name && self.peers.get(*n).is_none_or(|p| p.can_serve() && !p.is_hb3());
-        if self.order.iter().find(speaks) == Some(&self.me) {
-            self.say_stonith(name, result);
-        }
-    }
-
-    fn say_stonith(&mut self, name: &NodeName, result: &str) {
-        let message = Message::new("stonith")
-            .with(fields::NODE, name.as_str())
-            .with(fields::RESULT, result);
-        self.orders.push(GroupOrder::Send(message));
-    }
-
     /// Handles a peer's report that it has fenced a third node.
-    pub(super) fn stonith_message(&mut self, from: &NodeName, message: &Message) {
+    pub(super) fn stonith_message(&mut self, cluster: &mut Cluster, from: &NodeName, message: &Message) {
         let (Some(name), Some(result)) = (message.get(fields::NODE), message.get(fields::RESULT)) else {
             return;
         };
@@ -367,26 +338,26 @@ impl Groups {
         if result != "OK" {
             return;
         }
-        if name == self.me.as_str() {
+        if name == cluster.me.as_str() {
             log::error!("CRIT: node {from} wrongly reports that it has reset this node; check its STONITH device");
             return;
         }
-        let Some(name) = self.peers.keys().find(|n| n.as_str() == name).cloned() else {
+        let Some(name) = cluster.peers.keys().find(|n| n.as_str() == name).cloned() else {
             return;
         };
-        let Some(node) = self.fencing.nodes.get_mut(&name) else {
+        let Some(node) = self.nodes.get_mut(&name) else {
             return;
         };
         match node.state {
-            State::Due(_) | State::Unheard | State::Idle => self.fenced(&name, &format!("node {from}"), false),
+            State::Due(_) | State::Unheard | State::Idle => self.fenced(cluster, &name, &format!("node {from}"), false),
             State::Alive | State::Doubtful => node.reset_by_other = true,
             State::Free(_) => {}
         }
     }
 
     /// Handles an operator's confirmation that a node is off. The error explains why it was rejected.
-    pub(crate) fn confirmed(&mut self, name: &str) -> Result<(), String> {
-        let Some(name) = self
+    pub(super) fn confirmed(&mut self, cluster: &mut Cluster, name: &str) -> Result<(), String> {
+        let Some(name) = cluster
             .peers
             .keys()
             .find(|n| n.as_str().eq_ignore_ascii_case(name))
@@ -394,106 +365,84 @@ impl Groups {
         else {
             return Err(format!("node {name} is not in ha.cf, or is the local node"));
         };
-        if !matches!(self.fencing.nodes.get(&name).map(|n| &n.state), Some(State::Due(_))) {
+        if !matches!(self.nodes.get(&name).map(|n| &n.state), Some(State::Due(_))) {
             return Err(format!("node {name} is not waiting to be fenced"));
         }
-        self.fenced(&name, "an operator (meatclient)", true);
+        self.fenced(cluster, &name, "an operator (meatclient)", true);
         Ok(())
     }
 
-    fn fenced(&mut self, name: &NodeName, by: &str, tell: bool) {
-        if let Some(node) = self.fencing.nodes.get_mut(name) {
+    fn fenced(&mut self, cluster: &mut Cluster, name: &NodeName, by: &str, tell: bool) {
+        if let Some(node) = self.nodes.get_mut(name) {
             node.state = State::Free(Free::Fenced);
             node.last = format!("done by {by}");
         }
         log::info!("node {name}: fenced by {by}");
         if tell {
-            self.fencing.done += 1;
-            self.say_stonith(name, "OK");
+            self.done += 1;
+            say_stonith(cluster, name, "OK");
         }
-        self.ask_what_was_passed_on();
-        self.free(name);
-    }
-
-    /// Waits until the peers have reported their groups again. The fenced node may have handed groups to one of them
-    /// while both were unreachable from here.
-    fn ask_what_was_passed_on(&mut self) {
-        if self.order.len() > 2 {
-            self.ask_again(|p| p.active && !p.is_hb3());
-        }
-    }
-
-    /// Discards a dead node's claims, so that its groups are taken over.
-    fn free(&mut self, name: &NodeName) {
-        if let Some(peer) = self.peers.get_mut(name) {
-            peer.forget_claims();
-            peer.hb3_has_nothing();
-        }
-        self.acquiring_from(name);
-        self.touch();
+        ask_what_was_passed_on(cluster);
+        free(cluster, name);
     }
 
     /// Why this node must not take any group, if a node that it cannot reach may hold it.
-    pub(super) fn fencing_obstacle(&self) -> Option<Obstacle> {
-        if self.enforced().is_some_and(|standing| !standing.is_ready()) {
+    pub(super) fn obstacle(&self, cluster: &Cluster) -> Option<Obstacle> {
+        if cluster.enforced().is_some_and(|standing| !standing.is_ready()) {
             return Some(Obstacle::Quorum);
         }
-        match self.peers.values().find(|p| p.alive && p.deaf) {
+        match cluster.peers.values().find(|p| p.alive && p.deaf) {
             Some(peer) => Some(Obstacle::NotHeardBy(peer.name.clone())),
-            None => self.fencing.unfenced().cloned().map(Obstacle::Unfenced),
+            None => self.unfenced().cloned().map(Obstacle::Unfenced),
         }
     }
 
     /// Queries and checks the devices, and resets the nodes that are due.
-    pub(super) fn go_on_with_fencing(&mut self) {
-        self.ask_devices();
-        let patience = self.deadtime.max(Duration::from_secs(4));
-        for (name, node) in &mut self.fencing.nodes {
-            let Some(peer) = self.peers.get(name) else { continue };
+    pub(super) fn proceed(&mut self, cluster: &mut Cluster) {
+        self.ask_devices(cluster);
+        let patience = cluster.deadtime.max(Duration::from_secs(4));
+        for (name, node) in &mut self.nodes {
+            let Some(peer) = cluster.peers.get(name) else {
+                continue;
+            };
             // A 3.0.6 node in legacy mode never reports its groups.
-            let is_silent = || peer.active && self.clock.has_passed(peer.silent_since + patience);
+            let is_silent = || peer.active && cluster.clock.has_passed(peer.silent_since + patience);
             if matches!(node.state, State::Doubtful) && peer.alive && (peer.told || is_silent()) {
                 node.state = State::Alive;
             }
         }
-        if self.phase != Phase::Serving {
+        if cluster.phase != Phase::Serving {
             return;
         }
-        self.wake_idle();
+        self.wake_idle(cluster);
         let due: Vec<NodeName> = self
-            .fencing
             .nodes
             .iter()
             .filter(|(_, n)| matches!(&n.state, State::Due(_)))
             .map(|(name, _)| name.clone())
             .collect();
         for name in due {
-            if self.fencing.covers(&name) == Some(false) {
-                let configured = !self.fencing.devices.is_empty();
-                self.cannot_be_fenced(&name, configured);
-                self.free(&name);
+            if self.covers(&name) == Some(false) {
+                let configured = !self.devices.is_empty();
+                self.cannot_be_fenced(cluster, &name, configured);
+                free(cluster, &name);
                 continue;
             }
-            if self.fencing.is_self_fencing {
-                self.await_self_fencing(&name);
+            if self.is_self_fencing {
+                self.await_self_fencing(cluster, &name);
                 continue;
             }
-            self.remind(&name);
-            if self.fencing.nodes.get(&name).is_some_and(|n| n.has_paused(&self.clock)) {
-                self.try_from(&name, 0);
+            self.remind(cluster, &name);
+            if self.nodes.get(&name).is_some_and(|n| n.has_paused(&cluster.clock)) {
+                self.try_from(cluster, &name, 0);
             }
         }
     }
 
     /// Handles the completion of a job. Returns true if it was a fencing job.
-    pub(super) fn fencing_ended(&mut self, job: JobId, outcome: &Outcome) -> bool {
-        if let Some(i) = self
-            .fencing
-            .devices
-            .iter()
-            .position(|d| d.job.is_some_and(|(j, _)| j == job))
-        {
-            self.device_answered(i, outcome);
+    pub(super) fn job_ended(&mut self, cluster: &mut Cluster, job: JobId, outcome: &Outcome) -> bool {
+        if let Some(i) = self.devices.iter().position(|d| d.job.is_some_and(|(j, _)| j == job)) {
+            self.device_answered(cluster, i, outcome);
             return true;
         }
         let running = |n: &Node| match &n.state {
@@ -504,52 +453,43 @@ impl Groups {
             _ => None,
         };
         let Some((name, device)) = self
-            .fencing
             .nodes
             .iter()
             .find_map(|(name, n)| running(n).map(|device| (name.clone(), device)))
         else {
             return false;
         };
-        let title = self
-            .fencing
-            .devices
-            .get(device)
-            .map_or_else(String::new, |d| d.spec.title());
+        let title = self.devices.get(device).map_or_else(String::new, |d| d.spec.title());
         if outcome.exit == Exit::Code(0) {
             // Scripts look for this heartbeat 3.0.6 log line.
             log::info!("node {name} now reset.");
-            self.fenced(&name, &title, true);
+            self.fenced(cluster, &name, &title, true);
             return true;
         }
         let why = format!("{title}: {}", reason(outcome));
-        self.fencing.failed += 1;
-        self.say_stonith(&name, "bad");
-        if let Some(node) = self.fencing.nodes.get_mut(&name) {
+        self.failed += 1;
+        say_stonith(cluster, &name, "bad");
+        if let Some(node) = self.nodes.get_mut(&name) {
             node.failures = node.failures.saturating_add(1);
             if node.failures <= 2 {
                 log::error!(target: IN_STATE, "STONITH of {name} failed.  Retrying... ({why})");
             }
             node.last = why;
         }
-        self.try_from(&name, device + 1);
+        self.try_from(cluster, &name, device + 1);
         true
     }
 
-    pub fn fencing_counts(&self) -> (u64, u64) {
-        self.fencing.counts()
-    }
-
     /// The view for `cl_status`. `None` for a node that no device can reset.
-    pub fn fencing_view(&self, name: &NodeName) -> Option<FencingView> {
-        let node = self.fencing.nodes.get(name)?;
+    pub fn view(&self, name: &NodeName) -> Option<FencingView> {
+        let node = self.nodes.get(name)?;
         // The status of the quorum protocol covers a node that no real device can reset.
-        let has_device = self.fencing.devices.iter().any(|d| d.covers(name) != Some(false));
+        let has_device = self.devices.iter().any(|d| d.covers(name) != Some(false));
         if !has_device {
             return None;
         }
         let fault = || {
-            let mut faults = self.fencing.devices.iter().filter(|d| d.covers(name) != Some(false));
+            let mut faults = self.devices.iter().filter(|d| d.covers(name) != Some(false));
             faults.find_map(|d| Some(format!("{}: {}", d.spec.title(), d.fault.as_ref()?)))
         };
         let (state, last) = match &node.state {
@@ -563,7 +503,7 @@ impl Groups {
             State::Free(Free::Fenced) => ("done", node.last.clone()),
             State::Idle | State::Free(Free::Unneeded | Free::NoDevice) => ("unneeded", String::new()),
         };
-        let people = matches!(node.state, State::Due(_)) && self.fencing.asks_people(name);
+        let people = matches!(node.state, State::Due(_)) && self.asks_people(name);
         Some(FencingView {
             state,
             failures: node.failures,
@@ -604,4 +544,51 @@ fn reason(outcome: &Outcome) -> String {
     };
     let clean = ha_base::secret::scrub(&ha_base::text::line(&text));
     clean.chars().take(LONGEST_REASON).collect()
+}
+
+/// Whether every group is on another live node, or is moving between two such nodes.
+fn all_are_held(cluster: &Cluster, but: &NodeName) -> bool {
+    cluster.groups.iter().all(|g| {
+        let ours = g.claim();
+        let theirs = cluster.peers.values().filter(|p| p.alive && p.name != *but);
+        let mut claims = theirs.filter_map(|p| p.claims.get(g.key())).chain(ours.as_ref());
+        claims.any(|c| match &c.state {
+            ClaimState::Moving(to) => to != but,
+            ClaimState::Starting | ClaimState::Running | ClaimState::Stopping | ClaimState::Blocked => true,
+            ClaimState::Failed => false,
+        })
+    })
+}
+
+/// Only the first node logs a warning that would be identical on all nodes.
+fn say_unfenced(cluster: &mut Cluster, name: &NodeName, result: &str) {
+    let speaks = |n: &&NodeName| *n != name && cluster.peers.get(*n).is_none_or(|p| p.can_serve() && !p.is_hb3());
+    if cluster.order.iter().find(speaks) == Some(&cluster.me) {
+        say_stonith(cluster, name, result);
+    }
+}
+
+fn say_stonith(cluster: &mut Cluster, name: &NodeName, result: &str) {
+    let message = Message::new("stonith")
+        .with(fields::NODE, name.as_str())
+        .with(fields::RESULT, result);
+    cluster.send(message);
+}
+
+/// Waits until the peers have reported their groups again. The fenced node may have handed groups to one of them
+/// while both were unreachable from here.
+fn ask_what_was_passed_on(cluster: &mut Cluster) {
+    if cluster.order.len() > 2 {
+        cluster.ask_again(|p| p.active && !p.is_hb3());
+    }
+}
+
+/// Discards a dead node's claims, so that its groups are taken over.
+fn free(cluster: &mut Cluster, name: &NodeName) {
+    if let Some(peer) = cluster.peers.get_mut(name) {
+        peer.forget_claims();
+        peer.hb3_has_nothing();
+    }
+    cluster.acquiring_from(name);
+    cluster.touch();
 }

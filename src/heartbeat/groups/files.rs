@@ -6,18 +6,24 @@
 //!
 //! A resource that one file lists in two groups is meant to run in both, and is exempt.
 
+use super::cluster::Cluster;
 use super::gate::Obstacle;
 use super::group::Group;
 use super::layout::{Layout, ResourceId};
-use super::manager::Groups;
 use super::peer::{Claim, Peer};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::Message;
+use ha_base::problem::IN_STATE;
 use ha_base::secret;
 use ha_base::sorted::Set;
-use ha_base::time::{Instant, Now};
-use ha_conf::ResourceSpec;
+use ha_base::time::Instant;
+use ha_conf::haresources::{digest, line_digests};
+use ha_conf::{Haresources, ResourceSpec};
 
+/// Extension field: the digest of the sender's haresources.
+pub(super) const DIGEST: &str = "hb_digest";
+/// Extension field: a short digest of each haresources line, separated by spaces.
+pub(super) const LINES: &str = "hb_lines";
 /// Extension field: the sender's rank, followed by `NODE=DIGEST` for each peer's file as the sender knows it.
 const FILES: &str = "hb_files";
 /// Extension field: the sender's [`Layout`].
@@ -27,16 +33,39 @@ const SHORT_DIGEST: usize = 8;
 /// Optional fields are omitted if they would make the message longer than this.
 pub(super) const MAX_MESSAGE: usize = 60_000;
 
+/// A compact summary of this node's haresources, which the peers compare with their own.
+#[derive(Debug, Default)]
+pub(super) struct Digests {
+    file: String,
+    /// One digest per line.
+    lines: Vec<(usize, String)>,
+}
+
+impl Digests {
+    pub fn of(haresources: &Haresources) -> Self {
+        Self {
+            file: digest(haresources),
+            lines: line_digests(haresources),
+        }
+    }
+
+    fn of_line(&self, line: usize) -> Option<&String> {
+        let at = self.lines.binary_search_by_key(&line, |(line, _)| *line).ok()?;
+        Some(&self.lines[at].1)
+    }
+}
+
 /// This node's side of the exchange.
 #[derive(Debug, Default)]
 pub(super) struct Files {
-    pub layout: Layout,
+    digests: Digests,
+    layout: Layout,
     /// Orders the files by age: when this one was loaded, in seconds, but always after any file known at that time.
     rank: u64,
-    /// Counts the changes of everything that [`Groups::add_files`] sends.
-    pub revision: u64,
+    /// Counts the changes of everything that [`Files::add_to`] sends.
+    revision: u64,
     /// A reload is not complete, or the files differ.
-    pub unsettled: bool,
+    unsettled: bool,
 }
 
 /// The haresources file of a peer, according to its last message.
@@ -51,29 +80,114 @@ pub struct PeerFile {
     unconfirmed: Option<Instant>,
 }
 
-impl Groups {
-    /// Records that this node has loaded another file. `old_digest` is that of the previous one.
-    pub(super) fn file_loaded(&mut self, now: Now, old_digest: Option<&str>) {
-        let newest = self.peers.values().map(|p| p.file.rank).fold(self.files.rank, u64::max);
-        self.files.rank = now.wall.0.max(newest.saturating_add(1));
-        for peer in self.peers.values_mut().filter(|p| !p.is_hb3()) {
-            peer.file.unconfirmed = Some(now.mono);
+impl Files {
+    /// Call this when the groups have been given their lines.
+    pub(super) fn load(&mut self, cluster: &mut Cluster, digests: Digests) {
+        let old = std::mem::replace(&mut self.digests, digests);
+        // A resource that could not be added is tried again, even if the file is the same.
+        self.unsettled = true;
+        // Their files are compared again with their next messages.
+        cluster.peers.values_mut().for_each(|peer| peer.digest = None);
+        if old.file == self.digests.file {
+            return;
+        }
+        let newest = cluster.peers.values().map(|p| p.file.rank).fold(self.rank, u64::max);
+        self.rank = cluster.clock.wall().0.max(newest.saturating_add(1));
+        for peer in cluster.peers.values_mut().filter(|p| !p.is_hb3()) {
+            peer.file.unconfirmed = Some(cluster.clock.now());
             // An older release sends no layout, but we know the file that it has.
-            if old_digest == Some(&peer.file.digest) {
-                peer.file.layout.listed.clone_from(&self.files.layout.listed);
+            if old.file == peer.file.digest {
+                peer.file.layout.listed.clone_from(&self.layout.listed);
             }
         }
-        self.files.layout = Layout::of(&self.groups);
-        self.files.revision += 1;
-        self.files.unsettled = true;
+        self.layout = Layout::of(&cluster.groups);
+        self.revision += 1;
+    }
+
+    /// The values of [`DIGEST`] and [`LINES`].
+    pub(super) fn summary(&self) -> (&str, String) {
+        let lines: Vec<&str> = self.digests.lines.iter().map(|(_, digest)| digest.as_str()).collect();
+        (&self.digests.file, lines.join(" "))
+    }
+
+    pub(super) fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    pub(super) fn is_unsettled(&self) -> bool {
+        self.unsettled
+    }
+
+    pub(super) fn unsettle(&mut self) {
+        self.unsettled = true;
+    }
+
+    /// Determines whether the reload is complete. `confirmed` means that no peer's confirmation is outstanding.
+    pub(super) fn review(&mut self, cluster: &Cluster, confirmed: bool) {
+        let is_changing = |p: &Peer| self.has_other_file(p) || (p.alive && !p.file.layout.outgoing.is_empty());
+        self.unsettled = !confirmed
+            || cluster
+                .groups
+                .iter()
+                .any(|g| g.change().is_pending() || g.held_back.is_some())
+            || cluster.peers.values().any(is_changing);
+    }
+
+    /// Logs, once, the lines of haresources that the peer does not have.
+    pub fn compare(&mut self, cluster: &mut Cluster, from: &NodeName, message: &Message) {
+        let (Some(digest), Some(lines)) = (message.get(DIGEST), message.get(LINES)) else {
+            return;
+        };
+        self.read_peer_file(cluster, from, digest, lines, message);
+        let Some(peer) = cluster.peers.get_mut(from) else {
+            return;
+        };
+        if peer.digest.as_deref() == Some(digest) {
+            return;
+        }
+        let before = peer.digest.replace(digest.to_owned()).is_some() || !peer.differs.is_empty();
+        peer.differs.clear();
+        if digest == self.digests.file {
+            if before {
+                log::info!("haresources: matches node {from}'s copy again");
+            }
+            return;
+        }
+        let theirs: Vec<&str> = lines.split_ascii_whitespace().collect();
+        let line_text = |line: usize| {
+            let group = cluster.groups.iter().find(|g| g.spec.line == line);
+            group.map(|g| g.spec.canonical()).unwrap_or_default()
+        };
+        for (line, digest) in &self.digests.lines {
+            if !theirs.contains(&digest.as_str()) {
+                peer.differs.push(format!(
+                    "haresources:{line}: node {from} does not have \"{}\"",
+                    line_text(*line)
+                ));
+            }
+        }
+        if peer.differs.is_empty() {
+            let more = theirs.len().saturating_sub(self.digests.lines.len());
+            peer.differs.push(match more {
+                0 => format!("haresources: node {from} has the same lines in a different order"),
+                n => format!(
+                    "haresources: node {from} has {} than this node",
+                    ha_base::text::count(n, "more line")
+                ),
+            });
+        }
+        log::error!(target: IN_STATE, "haresources: differs from the copy on node {from}; copy the correct file to both nodes, then reload");
+        for line in &peer.differs {
+            log::error!(target: IN_STATE, "{line}");
+        }
     }
 
     /// To be called when a group may have lost resources or disappeared.
-    pub(super) fn update_layout(&mut self) {
-        if !self.files.layout.outgoing.is_empty() {
-            let layout = Layout::of(&self.groups);
-            self.files.revision += u64::from(layout != self.files.layout);
-            self.files.layout = layout;
+    pub(super) fn update_layout(&mut self, cluster: &Cluster) {
+        if !self.layout.outgoing.is_empty() {
+            let layout = Layout::of(&cluster.groups);
+            self.revision += u64::from(layout != self.layout);
+            self.layout = layout;
         }
     }
 
@@ -82,34 +196,36 @@ impl Groups {
     }
 
     /// Adds our layout to a message if a peer needs it. `used` is the size of its other large fields.
-    pub(super) fn add_files(&self, message: &mut Message, used: usize) {
-        if self.files.layout.outgoing.is_empty() && !self.peers.values().any(|p| self.has_other_file(p)) {
+    pub(super) fn add_to(&self, cluster: &Cluster, message: &mut Message, used: usize) {
+        if self.layout.outgoing.is_empty() && !cluster.peers.values().any(|p| self.has_other_file(p)) {
             return;
         }
-        let known = self.peers.values().filter(|p| p.alive && !p.is_hb3());
+        let known = cluster.peers.values().filter(|p| p.alive && !p.is_hb3());
         let known: String = known
             .map(|p| format!(" {}", confirmation(&p.name, &p.file.digest)))
             .collect();
-        let layout = self.files.layout.write();
+        let layout = self.layout.write();
         if used + known.len() + layout.len() <= MAX_MESSAGE {
             message.set(LAYOUT, layout);
         }
         if used + known.len() <= MAX_MESSAGE {
-            message.set(FILES, format!("{:x}{known}", self.files.rank));
+            message.set(FILES, format!("{:x}{known}", self.rank));
         }
     }
 
     /// Reads the information about the sender's file from a message.
-    pub(super) fn take_files(&mut self, from: &NodeName, digest: &str, lines: &str, message: &Message) {
-        let Some(peer) = self.peers.get_mut(from) else { return };
+    fn read_peer_file(&mut self, cluster: &mut Cluster, from: &NodeName, digest: &str, lines: &str, message: &Message) {
+        let Some(peer) = cluster.peers.get_mut(from) else {
+            return;
+        };
         let (file, same) = (&mut peer.file, digest == self.digests.file);
         if file.digest != digest {
             // The peer is waiting for our confirmation, unless this is its first message and the files are the same.
-            self.files.revision += u64::from(!same || !file.digest.is_empty());
+            self.revision += u64::from(!same || !file.digest.is_empty());
             *file = PeerFile {
                 digest: digest.to_owned(),
                 lines: lines.split_ascii_whitespace().map(str::to_owned).collect(),
-                unconfirmed: Some(self.clock.now()),
+                unconfirmed: Some(cluster.clock.now()),
                 ..PeerFile::default()
             };
         }
@@ -118,7 +234,7 @@ impl Groups {
             Some(files) => {
                 let mut words = files.split_ascii_whitespace();
                 file.rank = words.next().and_then(|w| u64::from_str_radix(w, 16).ok()).unwrap_or(0);
-                let ours = confirmation(&self.me, &self.digests.file);
+                let ours = confirmation(&cluster.me, &self.digests.file);
                 words.any(|word| word == ours)
             }
         };
@@ -131,28 +247,23 @@ impl Groups {
             None => {}
         }
         // Nodes with the same file must have the same rank.
-        if same && file.rank > self.files.rank {
-            self.files.rank = file.rank;
-            self.files.revision += 1;
+        if same && file.rank > self.rank {
+            self.rank = file.rank;
+            self.revision += 1;
         }
-        self.files.unsettled |= !same || !file.layout.outgoing.is_empty();
-    }
-
-    /// When the wait for a peer's confirmation ends.
-    fn confirmed_by(&self, peer: &Peer) -> Option<Instant> {
-        let since = peer.file.unconfirmed.filter(|_| peer.alive && !peer.is_hb3())?;
-        Some(since.max(self.serving_since) + self.patience())
+        self.unsettled |= !same || !file.layout.outgoing.is_empty();
     }
 
     /// The peers whose confirmation we are waiting for.
-    pub(super) fn unconfirmed_peers(&self) -> impl Iterator<Item = &Peer> {
-        let waits = |p: &&Peer| self.confirmed_by(p).is_some_and(|at| !self.clock.has_passed(at));
-        self.peers.values().filter(waits)
+    pub(super) fn unconfirmed_peers<'a>(&self, cluster: &'a Cluster) -> impl Iterator<Item = &'a Peer> {
+        let waits = |p: &&Peer| confirmed_by(cluster, p).is_some_and(|at| !cluster.clock.has_passed(at));
+        cluster.peers.values().filter(waits)
     }
 
     /// Returns what keeps these resources from being started as part of `group`.
-    pub(super) fn file_obstacle<'a>(
+    pub(super) fn obstacle<'a>(
         &self,
+        cluster: &Cluster,
         group: &Group,
         resources: impl Iterator<Item = &'a ResourceSpec>,
     ) -> Option<Obstacle> {
@@ -161,14 +272,15 @@ impl Groups {
                 .of_line(group.spec.line)
                 .is_some_and(|d| !p.file.lines.contains(d))
         };
-        let mut transient = self.unconfirmed_peers().any(|p| group.edited || lacks_line(p));
+        let mut transient = self.unconfirmed_peers(cluster).any(|p| group.edited || lacks_line(p));
         // The two lines may prefer different nodes, each of which would start the group.
         let (key, key_id) = (group.key(), ResourceId::of(&group.spec.resources[0]));
-        let redefines =
-            |p: &&Peer| self.leaves_start_to(p, key) && lacks_line(p) && p.file.layout.listed.contains(key_id, key);
+        let redefines = |p: &&Peer| {
+            self.leaves_start_to(cluster, p, key) && lacks_line(p) && p.file.layout.listed.contains(key_id, key)
+        };
         let is_moving = |p: &Peer| p.alive && p.claims.get(key).is_some_and(Claim::is_moving);
-        if let Some(peer) = self.peers.values().find(redefines)
-            && !self.peers.values().any(is_moving)
+        if let Some(peer) = cluster.peers.values().find(redefines)
+            && !cluster.peers.values().any(is_moving)
         {
             let why = format!(
                 "node {} has a newer haresources with a different line for it",
@@ -178,9 +290,9 @@ impl Groups {
         }
         for resource in resources {
             let id = ResourceId::of(resource);
-            transient |= self.files.layout.outgoing.groups_of(id).next().is_some();
-            for peer in self.peers.values().filter(|p| p.alive) {
-                let Some(other) = self.rival(peer, group.key(), id) else {
+            transient |= self.layout.outgoing.groups_of(id).next().is_some();
+            for peer in cluster.peers.values().filter(|p| p.alive) {
+                let Some(other) = self.rival(cluster, peer, group.key(), id) else {
                     continue;
                 };
                 if self.has_other_file(peer) {
@@ -197,28 +309,29 @@ impl Groups {
     }
 
     /// Another group in which `peer` runs a resource of our group `key`, or is entitled to start it.
-    fn rival<'a>(&self, peer: &'a Peer, key: &ResourceName, id: ResourceId) -> Option<&'a ResourceName> {
+    fn rival<'a>(
+        &self,
+        cluster: &Cluster,
+        peer: &'a Peer,
+        key: &ResourceName,
+        id: ResourceId,
+    ) -> Option<&'a ResourceName> {
         let theirs = &peer.file.layout;
-        let is_rival = |other: &&ResourceName| !self.files.layout.listed.contains(id, other);
-        let has = |other: &ResourceName| peer.claims.get(other).is_some_and(|c| c.holds() || c.is_moving());
+        let is_rival = |other: &&ResourceName| !self.layout.listed.contains(id, other);
+        let has = |other: &ResourceName| peer.holds_or_gives(other);
         let mut listed = theirs.listed.groups_of(id).filter(is_rival);
         let mut outgoing = theirs.outgoing.groups_of(id).filter(is_rival);
         outgoing.find(|other| has(other)).or_else(|| {
-            listed.find(|other| !theirs.listed.contains(id, key) && (has(other) || self.leaves_start_to(peer, other)))
+            listed.find(|other| {
+                !theirs.listed.contains(id, key) && (has(other) || self.leaves_start_to(cluster, peer, other))
+            })
         })
     }
 
     /// True if no node holds the group `key`, and it is for `peer` to start it, because its file is newer than ours.
-    fn leaves_start_to(&self, peer: &Peer, key: &ResourceName) -> bool {
-        let is_newer = (peer.file.rank, &peer.file.digest) > (self.files.rank, &self.digests.file);
-        self.has_other_file(peer) && is_newer && self.will_serve(peer) && !peer.failed(key) && !self.is_held(key)
-    }
-
-    fn is_held(&self, key: &ResourceName) -> bool {
-        let here = self
-            .group_index(Some(key.as_str()))
-            .is_some_and(|i| !self.groups[i].is_stopped());
-        here || self.peers.values().any(|p| p.alive && p.holds(key))
+    fn leaves_start_to(&self, cluster: &Cluster, peer: &Peer, key: &ResourceName) -> bool {
+        let is_newer = (peer.file.rank, &peer.file.digest) > (self.rank, &self.digests.file);
+        self.has_other_file(peer) && is_newer && cluster.will_serve(peer) && !peer.failed(key) && !is_held(cluster, key)
     }
 
     /// True if a peer's file has resources of this group, but not the group. Waiting for that peer to start the group
@@ -234,13 +347,19 @@ impl Groups {
     }
 }
 
-impl PeerFile {
-    /// True while the peer is stopping resources that have left their groups.
-    pub(super) fn is_changing(&self) -> bool {
-        !self.layout.outgoing.is_empty()
-    }
-}
-
 fn confirmation(node: &NodeName, digest: &str) -> String {
     format!("{node}={}", digest.get(..SHORT_DIGEST).unwrap_or(digest))
+}
+
+fn is_held(cluster: &Cluster, key: &ResourceName) -> bool {
+    let here = cluster
+        .group_index(Some(key.as_str()))
+        .is_some_and(|i| !cluster.groups[i].is_stopped());
+    here || cluster.peers.values().any(|p| p.alive && p.holds(key))
+}
+
+/// When the wait for a peer's confirmation ends.
+fn confirmed_by(cluster: &Cluster, peer: &Peer) -> Option<Instant> {
+    let since = peer.file.unconfirmed.filter(|_| peer.alive && !peer.is_hb3())?;
+    Some(since.max(cluster.serving_since) + cluster.patience())
 }

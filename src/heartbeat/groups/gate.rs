@@ -4,10 +4,12 @@
 //! The status shows that obstacle for a group that is down. A new safety rule is a function here and a row there. Rules
 //! have no side effects, and read only what events have recorded in [`Groups`].
 
+use super::candidates;
+use super::cluster::Phase;
 use super::contact::CutOff;
 use super::group::Group;
 use super::inquiry::Probe;
-use super::manager::{Groups, Phase};
+use super::manager::Groups;
 use super::peer::{ClaimState, Peer};
 use ha_base::ids::NodeName;
 use ha_conf::AutoFailback;
@@ -122,20 +124,20 @@ impl fmt::Display for Obstacle {
 
 /// A dead node keeps its claims until it is fenced. A group that is being handed over belongs to its taker.
 fn other_owner(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    let reserved = |to: &NodeName| (*to != groups.me).then(|| Obstacle::ReservedFor(to.clone()));
+    let reserved = |to: &NodeName| (*to != groups.cluster.me).then(|| Obstacle::ReservedFor(to.clone()));
     let claimed = |peer: &Peer| match &peer.claims.get(group.key())?.state {
         ClaimState::Failed => None,
         // Its taker has since passed the group on to this node.
-        ClaimState::Moving(to) if groups.giver_of(group) == Some(to) => None,
+        ClaimState::Moving(to) if groups.cluster.giver_of(group) == Some(to) => None,
         ClaimState::Moving(to) => reserved(to).filter(|_| peer.alive),
         _ if peer.alive => Some(Obstacle::HeldBy(peer.name.clone())),
         _ => Some(Obstacle::Unfenced(peer.name.clone())),
     };
-    (groups.peers.values().find_map(claimed)).or_else(|| reserved(&group.place.moving.as_ref()?.0))
+    (groups.cluster.peers.values().find_map(claimed)).or_else(|| reserved(&group.place.moving.as_ref()?.0))
 }
 
 fn not_serving(groups: &Groups, _: &Group) -> Option<Obstacle> {
-    match groups.phase {
+    match groups.cluster.phase {
         Phase::Waiting => Some(Obstacle::NotActive),
         Phase::Serving => None,
         Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped => Some(Obstacle::Stopping),
@@ -147,13 +149,13 @@ fn withdrawn(groups: &Groups, _: &Group) -> Option<Obstacle> {
 }
 
 fn isolated(groups: &Groups, _: &Group) -> Option<Obstacle> {
-    groups.contact.state(&groups.clock).map(Obstacle::CutOff)
+    groups.contact.state(&groups.cluster.clock).map(Obstacle::CutOff)
 }
 
 /// A live peer that has not reported could have any group.
 fn unreported_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
-    let never_reports = |p: &Peer| groups.mode == AutoFailback::Legacy && p.is_hb3();
-    await_report(groups, |p| !never_reports(p) && !groups.is_known(p))
+    let never_reports = |p: &Peer| groups.cluster.mode == AutoFailback::Legacy && p.is_hb3();
+    await_report(groups, |p| !never_reports(p) && !groups.cluster.is_known(p))
 }
 
 fn missed_message(groups: &Groups, _: &Group) -> Option<Obstacle> {
@@ -161,13 +163,13 @@ fn missed_message(groups: &Groups, _: &Group) -> Option<Obstacle> {
 }
 
 fn await_report(groups: &Groups, is_awaited: impl Fn(&Peer) -> bool) -> Option<Obstacle> {
-    let mut peers = groups.peers.values();
-    let peer = peers.find(|p| p.alive && is_awaited(p) && !groups.has_self_fenced(&p.name))?;
+    let mut peers = groups.cluster.peers.values();
+    let peer = peers.find(|p| p.alive && is_awaited(p) && !groups.cluster.has_self_fenced(&p.name))?;
     Some(Obstacle::Unreported(peer.name.clone()))
 }
 
 fn unfenced_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
-    groups.fencing_obstacle()
+    groups.fencing.obstacle(&groups.cluster)
 }
 
 fn contested(_: &Groups, group: &Group) -> Option<Obstacle> {
@@ -183,7 +185,7 @@ fn no_grant(_: &Groups, group: &Group) -> Option<Obstacle> {
 fn other_files(groups: &Groups, group: &Group) -> Option<Obstacle> {
     match group.is_stopped() || group.is_leftover() {
         true => group.held_back.clone(),
-        false => groups.file_obstacle(group, group.incoming_resources()),
+        false => groups.files.obstacle(&groups.cluster, group, group.change().incoming()),
     }
 }
 
@@ -194,13 +196,14 @@ fn failed_here(_: &Groups, group: &Group) -> Option<Obstacle> {
 
 /// A peer may be starting the group, and its claim has not arrived yet.
 fn in_transit(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    let is_silent_since = |at| (groups.peers.values()).any(|p| p.alive && p.active && !p.is_hb3() && p.said_at <= at);
-    (group.place.transit.is_pending(&groups.clock, is_silent_since)).then_some(Obstacle::InTransit)
+    let is_silent_since =
+        |at| (groups.cluster.peers.values()).any(|p| p.alive && p.active && !p.is_hb3() && p.said_at <= at);
+    (group.place.transit.is_pending(&groups.cluster.clock, is_silent_since)).then_some(Obstacle::InTransit)
 }
 
 fn other_candidate(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    match groups.first_candidate(group) {
-        Some(node) if *node == groups.me => None,
+    match candidates::first(groups, group) {
+        Some(node) if *node == groups.cluster.me => None,
         Some(node) => Some(Obstacle::OtherCandidate(node.clone())),
         None => Some(Obstacle::NoCandidate),
     }
@@ -208,7 +211,10 @@ fn other_candidate(groups: &Groups, group: &Group) -> Option<Obstacle> {
 
 /// This rule comes last, because a probe is sent only when it is the one obstacle.
 fn address_probe(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    groups.probe_obstacle(group).map(Obstacle::Probe)
+    groups
+        .inquiries
+        .obstacle(&groups.cluster, &groups.fencing, group)
+        .map(Obstacle::Probe)
 }
 
 #[cfg(test)]

@@ -8,12 +8,13 @@ mod taking;
 
 use super::batched_release::BatchedRelease;
 use super::by_name::{GROUPS, selects};
+use super::candidates;
+use super::cluster::Phase;
 use super::files::MAX_MESSAGE;
 use super::group::Group;
-use super::manager::{GroupOrder, Groups, Phase};
+use super::manager::Groups;
 use super::messages::TO;
 use super::peer::{ClaimState, Peer};
-use super::place;
 use super::set::Set;
 use super::takeover::Wanted;
 use crate::transitions::Kind;
@@ -148,7 +149,7 @@ impl Groups {
                 &reqid,
                 "queued",
                 "another move is in progress",
-                Some(&self.me.clone()),
+                Some(&self.cluster.me.clone()),
                 to.as_ref(),
                 set,
             );
@@ -159,14 +160,14 @@ impl Groups {
             to,
             reqid,
             why: why.to_owned(),
-            begin_by: self.clock.now() + CALM_WITHIN,
+            begin_by: self.cluster.clock.now() + CALM_WITHIN,
         });
     }
 
     /// Begins the next queued move, or the failback to a node that has joined.
     pub(super) fn begin_next_move(&mut self) {
         while !self.moves.is_under_way() {
-            let waits = |r: &Request| !self.clock.has_passed(r.begin_by);
+            let waits = |r: &Request| !self.cluster.clock.has_passed(r.begin_by);
             if self.moves.queue.front().is_some_and(waits) && self.hb3_is_in_flux() {
                 return;
             }
@@ -175,22 +176,33 @@ impl Groups {
             };
             self.begin(request);
         }
-        let now = self.clock.now();
-        if self.moves.is_under_way() || !self.clock.has_passed(self.moves.failback_at) || !self.moves.wanted.is_empty()
+        let now = self.cluster.clock.now();
+        if self.moves.is_under_way()
+            || !self.cluster.clock.has_passed(self.moves.failback_at)
+            || !self.moves.wanted.is_empty()
         {
             return;
         }
         let due = |p: &&Peer| p.failback_due && p.can_serve() && p.told && !p.has_gap;
-        let due: Vec<NodeName> = self.peers.values().filter(due).map(|p| p.name.clone()).collect();
+        let due: Vec<NodeName> = self
+            .cluster
+            .peers
+            .values()
+            .filter(due)
+            .map(|p| p.name.clone())
+            .collect();
         for name in due {
-            let peer = &self.peers[&name];
+            let peer = &self.cluster.peers[&name];
             // A 3.0.6 node refuses while it is not stable itself.
-            if self.mode != AutoFailback::On || (peer.is_hb3() && !peer.stable) {
+            if self.cluster.mode != AutoFailback::On || (peer.is_hb3() && !peer.stable) {
                 return;
             }
-            let keys = self.keys_held(|g| g.spec.node == name && !peer.failed(g.key()) && !self.has_regrouped(peer, g));
+            let keys = self
+                .cluster
+                .keys_held(|g| g.spec.node == name && !peer.failed(g.key()) && !self.files.has_regrouped(peer, g));
             if keys.is_empty() {
-                self.peers
+                self.cluster
+                    .peers
                     .get_mut(&name)
                     .expect("the group was found above")
                     .failback_due = false;
@@ -210,17 +222,16 @@ impl Groups {
     }
 
     fn begin(&mut self, mut request: Request) {
-        let me = self.me.clone();
+        let me = self.cluster.me.clone();
         let to_hb3 = request
             .to
             .as_ref()
-            .and_then(|to| self.peers.get(to))
+            .and_then(|to| self.cluster.peers.get(to))
             .is_some_and(Peer::is_hb3);
         request.keys.retain(|k| {
             // A group that failed here is given to a 3.0.6 node only nominally.
             let given = |g: &Group| !g.is_stopped() || (to_hb3 && g.has_failed());
-            self.group_index(Some(k.as_str()))
-                .is_some_and(|i| given(&self.groups[i]))
+            self.cluster.group(k).is_some_and(|g| given(g))
         });
         if request.keys.is_empty() {
             self.tell_phase(
@@ -234,8 +245,13 @@ impl Groups {
             return;
         }
         let target = |g: &Groups, key: &ResourceName| match &request.to {
-            Some(to) => g.peers.get(to).is_some_and(|p| p.can_serve()).then(|| to.clone()),
-            None => g.other_node_for(key),
+            Some(to) => g
+                .cluster
+                .peers
+                .get(to)
+                .is_some_and(|p| p.can_serve())
+                .then(|| to.clone()),
+            None => candidates::successor(g, g.cluster.group(key)?).map(|p| p.name.clone()),
         };
         let Some(to) = request.keys.iter().find_map(|key| target(self, key)) else {
             let why = "no other node is active and able to take it";
@@ -261,14 +277,14 @@ impl Groups {
             why,
             names(&keys)
         );
-        self.note(
+        self.cluster.note(
             false,
             Kind::Move,
             &names(&keys),
             format!("asking node {to} to take it: {why}"),
         );
         self.tell_phase(&reqid, "asked", "", Some(&me), Some(&to), set);
-        let now = self.clock.now();
+        let now = self.cluster.clock.now();
         let step = Step::Asked {
             again: now,
             until: now + ANSWER_WITHIN,
@@ -285,36 +301,21 @@ impl Groups {
         self.go_on_with_handover();
     }
 
-    /// The default target for a group: its preferred node, or else the first other node that can serve it.
-    pub(super) fn other_node_for(&self, key: &ResourceName) -> Option<NodeName> {
-        let group = &self.groups[self.group_index(Some(key.as_str()))?];
-        let able: Vec<&NodeName> = self
-            .order
-            .iter()
-            .filter(|n| {
-                self.peers
-                    .get(*n)
-                    .is_some_and(|p| p.can_serve() && !p.failed(key) && !self.has_regrouped(p, group))
-            })
-            .collect();
-        place::choose(&group.spec.node, &able).cloned()
-    }
-
     pub(super) fn go_on_with_handover(&mut self) {
-        let now = self.clock.now();
+        let now = self.cluster.clock.now();
         let Some(h) = &mut self.moves.handover else { return };
         let (to, set) = (h.to.clone(), h.set);
         match h.step {
-            Step::Asked { until, .. } if self.clock.has_passed(until) => {
+            Step::Asked { until, .. } if self.cluster.clock.has_passed(until) => {
                 log::warn!("No reply to standby request of node {to}. Standby request cancelled.");
                 self.end_handover(Err(format!(
                     "node {to} did not respond within {} s",
                     ANSWER_WITHIN.as_secs()
                 )));
             }
-            Step::Asked { again, until } if self.clock.has_passed(again) => {
+            Step::Asked { again, until } if self.cluster.clock.has_passed(again) => {
                 // A 3.0.6 node would treat a repeated request as a new one, and complain.
-                let ours = self.peers.get(&to).is_some_and(|p| !p.is_hb3());
+                let ours = self.cluster.peers.get(&to).is_some_and(|p| !p.is_hb3());
                 h.step = Step::Asked {
                     again: if ours { now + ASK_AGAIN } else { Instant::NEVER },
                     until,
@@ -323,22 +324,17 @@ impl Groups {
                 self.say_standby(set, "me", Some(&to), &keys);
             }
             Step::Asked { .. } => {}
-            Step::Releasing { until } if self.clock.has_passed(until) => {
+            Step::Releasing { until } if self.cluster.clock.has_passed(until) => {
                 self.end_handover(Err("stopping the resources took longer than an hour".to_owned()));
             }
-            Step::Releasing { .. } if !h.batched_release.has_left() => {
-                let mut batched_release = std::mem::take(&mut h.batched_release);
-                self.proceed(&mut batched_release);
-                if let Some(h) = &mut self.moves.handover {
-                    h.batched_release = batched_release;
-                }
-            }
+            Step::Releasing { .. } if !h.batched_release.has_left() => h.batched_release.proceed(&mut self.cluster),
             Step::Releasing { until } => {
                 let keys = h.keys.clone();
                 // A group may have failed there and been acquired here again, while others are still being stopped.
                 let released = |k: &ResourceName| {
-                    self.group_index(Some(k.as_str()))
-                        .is_none_or(|i| self.groups[i].is_stopped() || self.groups[i].is_wanted_here())
+                    self.cluster
+                        .group(k)
+                        .is_none_or(|g| g.is_stopped() || g.is_wanted_here())
                 };
                 if keys.iter().all(released) {
                     if let Some(h) = &mut self.moves.handover {
@@ -346,16 +342,16 @@ impl Groups {
                     }
                     self.say_standby(set, "done", Some(&to), &[]);
                     self.released_for_hb3(&to, set);
-                } else if let Some(stuck) = keys.iter().find(|k| {
-                    self.group_index(Some(k.as_str()))
-                        .is_some_and(|i| self.groups[i].word() == "blocked")
-                }) {
+                } else if let Some(stuck) = keys
+                    .iter()
+                    .find(|k| self.cluster.group(k).is_some_and(|g| g.word() == "blocked"))
+                {
                     self.end_handover(Err(format!("group {stuck} cannot be stopped here; see the log")));
                 }
             }
             Step::Given { until } => {
                 let Some(h) = &self.moves.handover else { return };
-                let peer = self.peers.get(&to);
+                let peer = self.cluster.peers.get(&to);
                 let state = |k: &ResourceName| peer.and_then(|p| p.claims.get(k)).map(|c| c.state.clone());
                 let ours = peer.is_some_and(|p| !p.is_hb3());
                 let failed: Vec<&ResourceName> =
@@ -363,9 +359,7 @@ impl Groups {
                 let all_run = h.keys.iter().all(|k| state(k) == Some(ClaimState::Running));
                 // The taker did not take it, or the group was started here again.
                 let over = h.keys.iter().all(|k| {
-                    let moving = self
-                        .group_index(Some(k.as_str()))
-                        .is_some_and(|i| self.groups[i].place.moving.is_some());
+                    let moving = self.cluster.group(k).is_some_and(|g| g.place.moving.is_some());
                     !moving && !matches!(state(k), Some(ClaimState::Starting | ClaimState::Stopping))
                 });
                 let verdict = if all_run || (h.taker_done && !ours) {
@@ -376,7 +370,7 @@ impl Groups {
                     Some(Err(format!("node {to} did not start everything")))
                 } else if over && ours {
                     Some(Err(format!("node {to} does not have {}", names(&h.keys))))
-                } else if self.clock.has_passed(until) {
+                } else if self.cluster.clock.has_passed(until) {
                     Some(Err(format!("node {to} did not report within an hour")))
                 } else {
                     None
@@ -390,7 +384,7 @@ impl Groups {
 
     fn end_handover(&mut self, verdict: Result<(), String>) {
         let Some(h) = self.moves.handover.take() else { return };
-        let me = self.me.clone();
+        let me = self.cluster.me.clone();
         match verdict {
             Ok(()) => {
                 log::info!(
@@ -398,7 +392,7 @@ impl Groups {
                     h.to,
                     names(&h.keys)
                 );
-                self.note(
+                self.cluster.note(
                     false,
                     Kind::Move,
                     &names(&h.keys),
@@ -408,11 +402,12 @@ impl Groups {
             }
             Err(why) => {
                 // hb_monitor repeats its request if the group still does not work.
-                for group in self.groups.iter_mut().filter(|g| h.keys.contains(g.key())) {
+                for group in self.cluster.groups.iter_mut().filter(|g| h.keys.contains(g.key())) {
                     group.failures.set_pending(None);
                 }
                 log::warn!("standby [{}] to node {} not completed: {why}", h.set.as_str(), h.to);
-                self.note(true, Kind::Move, &names(&h.keys), format!("not completed: {why}"));
+                self.cluster
+                    .note(true, Kind::Move, &names(&h.keys), format!("not completed: {why}"));
                 self.tell_phase(&h.reqid, "failed", &why, Some(&me), Some(&h.to), h.set);
             }
         }
@@ -424,7 +419,7 @@ impl Groups {
         let mut message = Message::new("ask_resources")
             .with(fields::RSC_HOLD, set.as_str())
             .with(fields::INFO, info);
-        if let Some(to) = to.filter(|_| self.order.len() > 2) {
+        if let Some(to) = to.filter(|_| self.cluster.order.len() > 2) {
             message.set(TO, to.as_str());
         }
         let mut message = self.with_claims(message);
@@ -438,21 +433,21 @@ impl Groups {
         if !keys.is_empty() && used + keys.len() <= MAX_MESSAGE {
             message.set(GROUPS, keys);
         }
-        self.orders.push(GroupOrder::Send(message));
+        self.cluster.send(message);
     }
 
     /// Handles `ask_resources` from a peer.
     pub(super) fn standby_message(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
-        if let (Some(peer), Some("done")) = (self.peers.get_mut(from), message.get(fields::INFO)) {
+        if let (Some(peer), Some("done")) = (self.cluster.peers.get_mut(from), message.get(fields::INFO)) {
             peer.hb3_is_done();
         }
-        if self.phase != Phase::Serving || message.get(TO).is_some_and(|to| to != self.me.as_str()) {
+        if self.cluster.phase != Phase::Serving || message.get(TO).is_some_and(|to| to != self.cluster.me.as_str()) {
             return;
         }
         let Some(set) = message.get(fields::RSC_HOLD).map_or(Some(Set::ALL), Set::parse) else {
             return;
         };
-        if self.mode == AutoFailback::Legacy {
+        if self.cluster.mode == AutoFailback::Legacy {
             log::info!("Standby mode only implemented when auto_failback is on or off");
             return;
         }
@@ -465,7 +460,7 @@ impl Groups {
     }
 
     fn peer_is_ready(&mut self, from: &NodeName) {
-        let now = self.clock.now();
+        let now = self.cluster.clock.now();
         let Some(h) = &mut self.moves.handover else { return };
         if h.to != *from || !matches!(h.step, Step::Asked { .. }) {
             return;
@@ -475,15 +470,15 @@ impl Groups {
         };
         let (keys, set, reqid) = (h.keys.clone(), h.set, h.reqid.clone());
         log::info!("standby: {from} can take our {} resources", set.as_str());
-        let me = self.me.clone();
+        let me = self.cluster.me.clone();
         self.tell_phase(&reqid, "releasing", "", Some(&me), Some(from), set);
         if set.local {
-            self.empty.local = false;
+            self.cluster.empty.local = false;
         }
         if set.foreign {
-            self.empty.foreign = false;
+            self.cluster.empty.foreign = false;
         }
-        let batched_release = self.line_up(keys, format!("handed over to {from}"));
+        let batched_release = BatchedRelease::begin(&mut self.cluster, keys, format!("handed over to {from}"));
         if let Some(h) = &mut self.moves.handover {
             h.batched_release = batched_release;
         }
@@ -529,8 +524,8 @@ impl Groups {
 /// The smallest set that covers the groups.
 fn request_set(groups: &Groups, keys: &[ResourceName]) -> Set {
     let mut set = Set::NONE;
-    for i in keys.iter().filter_map(|k| groups.group_index(Some(k.as_str()))) {
-        if groups.groups[i].spec.node == groups.me {
+    for i in keys.iter().filter_map(|k| groups.cluster.group_index(Some(k.as_str()))) {
+        if groups.cluster.groups[i].spec.node == groups.cluster.me {
             set.local = true;
         } else {
             set.foreign = true;

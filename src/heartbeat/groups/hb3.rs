@@ -7,8 +7,9 @@
 //! A node is assumed to run 3.0.6 until it sends claims. Other files also make exceptions for it, where they call
 //! [`Peer::is_hb3`].
 
+use super::cluster::{GroupOrder, Phase};
 use super::group::Group;
-use super::manager::{GroupOrder, Groups, Phase};
+use super::manager::Groups;
 use super::peer::{Claim, ClaimState, Hears, Peer, Speaks};
 use super::set::Set;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
@@ -179,11 +180,11 @@ impl Failback {
 impl Groups {
     /// Handles `resource`. Returns false if the message must be ignored.
     pub(super) fn hb3_tells(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) -> bool {
-        let now = self.clock.now();
+        let now = self.cluster.clock.now();
         let info = message.get(fields::INFO);
         // A giver begins only once, so this holds even if the message is late.
         self.moves.giver_says(from, number, info == Some("standby"));
-        let Some(peer) = self.peers.get_mut(from) else {
+        let Some(peer) = self.cluster.peers.get_mut(from) else {
             return false;
         };
         if let Some(hb3) = peer.hb3_mut().filter(|_| info == Some("req_our_resources()")) {
@@ -235,14 +236,16 @@ impl Groups {
     /// releasing until it sends `done` or `shutdone`, or is stable after the move has ended. During the move, it also
     /// calls itself stable if it answers one of our reports.
     fn claims_of_hb3(&mut self, from: &NodeName) {
-        let stamp = self.clock.wall().0;
+        let stamp = self.cluster.clock.wall().0;
         let is_giving = self.moves.giver_at_work() == Some(from);
-        let Some(peer) = self.peers.get_mut(from) else { return };
+        let Some(peer) = self.cluster.peers.get_mut(from) else {
+            return;
+        };
         let Some((set, given)) = peer.hb3().map(|c| (c.set, c.given)) else {
             return;
         };
         peer.claims_text = None;
-        for group in &self.groups {
+        for group in &self.cluster.groups {
             let key = group.key();
             let is_local = group.spec.node == *from;
             if set.with(given).holds(is_local) {
@@ -263,18 +266,23 @@ impl Groups {
     /// Asks silent 3.0.6 nodes what they hold. A node that started while isolated from us reported that before we could
     /// receive it, and repeats it only to a node that becomes stable, so we announce that we are stable.
     pub(super) fn ask_silent_hb3_nodes(&mut self) {
-        let now = self.clock.now();
-        let patience = self.patience();
+        let now = self.cluster.clock.now();
+        let patience = self.cluster.patience();
         let mut silent = false;
-        for peer in self.peers.values_mut().filter(|p| p.alive && p.active && !p.told) {
+        for peer in self
+            .cluster
+            .peers
+            .values_mut()
+            .filter(|p| p.alive && p.active && !p.told)
+        {
             let since = peer.silent_since;
             let Some(hb3) = peer.hb3_mut() else { continue };
-            if self.clock.has_passed(since.max(hb3.asked_at) + patience) {
+            if self.cluster.clock.has_passed(since.max(hb3.asked_at) + patience) {
                 hb3.asked_at = now;
                 silent = true;
             }
         }
-        if !silent || self.mode == AutoFailback::Legacy {
+        if !silent || self.cluster.mode == AutoFailback::Legacy {
             return;
         }
         self.say_stable(false);
@@ -284,48 +292,51 @@ impl Groups {
         }
     }
 
-    /// Whether a live peer runs 3.0.6, or has not sent any claims yet.
-    pub(super) fn has_hb3_peer(&self) -> bool {
-        self.peers.values().any(|p| p.alive && p.is_hb3())
-    }
-
     /// Whether the peer would silently ignore a request, because it is not stable or does not know that we are, or
     /// would forget the result.
     pub(super) fn hb3_is_in_flux(&self) -> bool {
-        let mut able = self.peers.values().filter(|p| p.can_serve() && p.is_hb3());
+        let mut able = self.cluster.peers.values().filter(|p| p.can_serve() && p.is_hb3());
         let is_unstable = able.any(|p| p.told && !(p.stable && self.told.stable));
-        (self.mode != AutoFailback::Legacy && is_unstable) || self.hb3_is_acquiring()
+        (self.cluster.mode != AutoFailback::Legacy && is_unstable) || self.hb3_is_acquiring()
     }
 
     /// Whether the peer may still start the groups that prefer it, even if it gives them up now.
     pub(super) fn hb3_is_acquiring(&self) -> bool {
-        let able = self.peers.values().filter(|p| p.can_serve() && p.told);
-        let acquires = |hb3: &Hb3| !self.clock.has_passed(hb3.acquires_until);
-        self.mode != AutoFailback::Legacy && able.filter_map(Peer::hb3).any(acquires)
+        let able = self.cluster.peers.values().filter(|p| p.can_serve() && p.told);
+        let acquires = |hb3: &Hb3| !self.cluster.clock.has_passed(hb3.acquires_until);
+        self.cluster.mode != AutoFailback::Legacy && able.filter_map(Peer::hb3).any(acquires)
     }
 
     /// Whether the peer has been stable for so long that it will not take an unowned group.
     pub(super) fn leaves_orphans(&self, peer: &Peer) -> bool {
-        let idle = |c: &Hb3| self.clock.has_passed(c.calm_since + TAKES_WITHIN);
-        self.mode != AutoFailback::Legacy && peer.told && peer.stable && peer.hb3().is_some_and(idle)
+        let idle = |c: &Hb3| self.cluster.clock.has_passed(c.calm_since + TAKES_WITHIN);
+        self.cluster.mode != AutoFailback::Legacy && peer.told && peer.stable && peer.hb3().is_some_and(idle)
     }
 
     /// Called when our shutdown begins, possibly after we have told the peer to release groups.
     pub(super) fn let_hb3_finish(&mut self) {
-        let giver = self.moves.giver_at_work().and_then(|name| self.peers.get_mut(name));
+        let giver = self
+            .moves
+            .giver_at_work()
+            .and_then(|name| self.cluster.peers.get_mut(name));
         if let Some(hb3) = giver.and_then(Peer::hb3_mut) {
-            hb3.releases_until = self.clock.now() + RELEASES_WITHIN;
+            hb3.releases_until = self.cluster.clock.now() + RELEASES_WITHIN;
         }
     }
 
     pub(super) fn hb3_still_releases(&self) -> bool {
-        let mut hb3_nodes = self.peers.values().filter(|p| p.can_serve()).filter_map(Peer::hb3);
-        hb3_nodes.any(|hb3| !self.clock.has_passed(hb3.releases_until))
+        let mut hb3_nodes = self
+            .cluster
+            .peers
+            .values()
+            .filter(|p| p.can_serve())
+            .filter_map(Peer::hb3);
+        hb3_nodes.any(|hb3| !self.cluster.clock.has_passed(hb3.releases_until))
     }
 
     /// We are shutting down, so the peer is about to take over everything.
     pub(super) fn hb3_will_take_all(&mut self) {
-        for hb3 in self.peers.values_mut().filter_map(Peer::hb3_mut) {
+        for hb3 in self.cluster.peers.values_mut().filter_map(Peer::hb3_mut) {
             hb3.has_all = false;
         }
     }
@@ -333,14 +344,16 @@ impl Groups {
     /// Whether the peer is still taking over, and the wait that began at `since` has not timed out.
     pub(super) fn hb3_still_takes(&self, since: Instant, until: Instant) -> bool {
         let takes = |p: &Peer| p.can_serve() && p.told && p.hb3().is_some_and(|c| !c.has_all);
-        self.mode != AutoFailback::Legacy && until < since + TAKES_ALL_WITHIN && self.peers.values().any(takes)
+        self.cluster.mode != AutoFailback::Legacy
+            && until < since + TAKES_ALL_WITHIN
+            && self.cluster.peers.values().any(takes)
     }
 
     /// If only the peer's packets were lost, it has not noticed a partition, and keeps its groups.
     pub(super) fn no_longer_wait_for_hb3_nodes(&mut self) {
-        for peer in self.peers.values_mut().filter(|p| p.stable) {
+        for peer in self.cluster.peers.values_mut().filter(|p| p.stable) {
             let Some(hb3) = peer.hb3_mut() else { continue };
-            if hb3.gives_up.is_some_and(|at| self.clock.has_passed(at)) {
+            if hb3.gives_up.is_some_and(|at| self.cluster.clock.has_passed(at)) {
                 hb3.gives_up = None;
                 log::warn!(
                     "node {} kept receiving this node's heartbeats during a one-way outage, so it keeps its resources",
@@ -353,17 +366,18 @@ impl Groups {
     /// In legacy mode, 3.0.6 takes the groups that prefer it as soon as it is active. It requests them first only if it
     /// already knows that we are active. We request the groups that prefer us, because it may have started alone.
     pub(super) fn let_legacy_have_its_own(&mut self, node: &NodeName) {
-        for group in self.groups.iter().filter(|g| g.spec.node == self.me) {
+        for group in self.cluster.groups.iter().filter(|g| g.spec.node == self.cluster.me) {
             let ask = Message::new("ip-request").with(fields::IPADDR, group.key().as_str());
-            self.orders.push(GroupOrder::Send(ask));
+            self.cluster.orders.push(GroupOrder::Send(ask));
         }
         for group in self
+            .cluster
             .groups
             .iter_mut()
             .filter(|g| g.spec.node == *node && g.is_wanted_here())
         {
             group.release(
-                &mut self.scripts,
+                &mut self.cluster.scripts,
                 &format!("node {node} is reclaiming its groups in legacy mode"),
             );
         }
@@ -372,24 +386,27 @@ impl Groups {
     /// The set that contains group `i`, as seen from this node, and this node's groups in that set. 3.0.6 takes only
     /// whole sets.
     pub(super) fn whole_set(&self, i: usize) -> (Set, Vec<ResourceName>) {
-        let set = match self.groups[i].spec.node == self.me {
+        let set = match self.cluster.groups[i].spec.node == self.cluster.me {
             true => Set::LOCAL,
             false => Set::FOREIGN,
         };
-        (set, self.keys_held(|g| set.holds(g.spec.node == self.me)))
+        (
+            set,
+            self.cluster.keys_held(|g| set.holds(g.spec.node == self.cluster.me)),
+        )
     }
 
     /// Handles a failed start of group `i`. A peer running this implementation notices and tries the group itself.
     /// 3.0.6 is given the whole set, as its own scripts do after a 30 s delay. The set can come back in the same way.
     pub(super) fn failed_with_hb3_peer(&mut self, i: usize) {
         let able = |p: &&Peer| p.can_serve() && p.is_hb3() && p.told;
-        let to = self.peers.values().find(able).map(|p| p.name.clone());
-        self.groups[i].place.is_unoffered = to.is_none();
+        let to = self.cluster.peers.values().find(able).map(|p| p.name.clone());
+        self.cluster.groups[i].place.is_unoffered = to.is_none();
         let Some(to) = to else { return };
-        if self.phase != Phase::Serving || self.mode == AutoFailback::Legacy {
+        if self.cluster.phase != Phase::Serving || self.cluster.mode == AutoFailback::Legacy {
             return;
         }
-        let failed = self.groups[i].key().clone();
+        let failed = self.cluster.groups[i].key().clone();
         let (set, mut keys) = self.whole_set(i);
         log::info!(
             "group {failed}: asking node {to} (heartbeat 3.0.6) to take our {} resources",
@@ -401,12 +418,12 @@ impl Groups {
 
     /// Handles the starts that failed before the 3.0.6 peer had reported its groups.
     pub(super) fn offer_earlier_failures(&mut self) {
-        for i in 0..self.groups.len() {
-            let group = &mut self.groups[i];
+        for i in 0..self.cluster.groups.len() {
+            let group = &mut self.cluster.groups[i];
             if std::mem::take(&mut group.place.is_unoffered)
                 && group.has_failed()
                 && group.is_stopped()
-                && !self.peers.values().any(|p| p.holds(group.key()))
+                && !self.cluster.peers.values().any(|p| p.holds(group.key()))
             {
                 self.failed_with_hb3_peer(i);
             }
@@ -416,7 +433,7 @@ impl Groups {
     /// Hands over group `i`, which is running but does not work here. Unlike a failed start, this uses the standby
     /// protocol, so 3.0.6 never sees an unowned group.
     pub(super) fn give_to_hb3(&mut self, i: usize, to: NodeName, why: String) {
-        let group = &mut self.groups[i];
+        let group = &mut self.cluster.groups[i];
         log::error!(target: IN_STATE, "CRIT: group {}: Giving up resources due to failure: {why}", group.key());
         group.failures.set_pending(Some(why));
         let (set, keys) = self.whole_set(i);
@@ -425,7 +442,7 @@ impl Groups {
 
     /// We have released our `set`. The peer now starts all of its groups, including those that were not running here.
     pub(super) fn released_for_hb3(&mut self, to: &NodeName, set: Set) {
-        if let Some(hb3) = self.peers.get_mut(to).and_then(Peer::hb3_mut) {
+        if let Some(hb3) = self.cluster.peers.get_mut(to).and_then(Peer::hb3_mut) {
             hb3.given = hb3.given.with(set.mirrored());
             self.claims_of_hb3(to);
         }
@@ -433,14 +450,16 @@ impl Groups {
 
     /// The peer has given us its set `mirrored`. It now holds nothing of that set, whatever it last reported.
     pub(super) fn take_from_hb3(&mut self, from: &NodeName, mirrored: Set) {
-        let Some(peer) = self.peers.get_mut(from) else { return };
+        let Some(peer) = self.cluster.peers.get_mut(from) else {
+            return;
+        };
         let Some(hb3) = peer.hb3_mut() else { return };
         let released = mirrored.mirrored();
         (hb3.set, hb3.given) = (hb3.set.without(released), hb3.given.without(released));
-        for group in &mut self.groups {
-            if mirrored.holds(group.spec.node == self.me) {
+        for group in &mut self.cluster.groups {
+            if mirrored.holds(group.spec.node == self.cluster.me) {
                 peer.claims.remove(group.key());
-                group.adopt(&mut self.scripts, &format!("{from} handed it over"));
+                group.adopt(&mut self.cluster.scripts, &format!("{from} handed it over"));
             }
         }
     }
@@ -448,22 +467,22 @@ impl Groups {
     /// With `auto_failback on`, 3.0.6 fails back to a starting node automatically, unless that node starts during the
     /// takeover. In that case, request the groups once.
     pub(super) fn request_failback(&mut self) {
-        if self.failback.over || self.mode != AutoFailback::On {
+        if self.failback.over || self.cluster.mode != AutoFailback::On {
             return;
         }
-        let mine = |g: &&Group| g.spec.node == self.me;
+        let mine = |g: &&Group| g.spec.node == self.cluster.me;
         let with = |p: &Peer| {
             let hb3 = p.hb3().filter(|_| p.can_serve() && p.told && p.stable)?;
-            let holds = self.groups.iter().filter(mine).any(|g| p.holds(g.key()));
+            let holds = self.cluster.groups.iter().filter(mine).any(|g| p.holds(g.key()));
             holds.then(|| (p.name.clone(), hb3.calm_since))
         };
-        match self.peers.values().find_map(with) {
+        match self.cluster.peers.values().find_map(with) {
             None => {
                 // All groups are here, so nothing more will arrive.
-                self.failback.over = self.groups.iter().filter(mine).all(Group::is_running);
+                self.failback.over = self.cluster.groups.iter().filter(mine).all(Group::is_running);
             }
             Some((name, calm_since))
-                if self.clock.has_passed(calm_since + GIVES_WITHIN) && !self.moves.is_under_way() =>
+                if self.cluster.clock.has_passed(calm_since + GIVES_WITHIN) && !self.moves.is_under_way() =>
             {
                 log::info!("node {name} has not returned the groups that prefer this node; requesting them");
                 self.failback.over = true;

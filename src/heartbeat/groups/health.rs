@@ -1,8 +1,8 @@
 //! Whether a group that has an owner works, and why groups have failed. Nodes tell each other, so that every status
 //! shows the reason. No decision depends on it.
 
+use super::cluster::Cluster;
 use super::group::Group;
-use super::manager::Groups;
 use super::peer::{ClaimState, Peer};
 use super::repair::GROUP;
 use crate::transitions::Kind;
@@ -38,25 +38,28 @@ pub struct Trouble {
     pub awaits_check: bool,
 }
 
-impl Group {
-    pub(super) fn set_trouble(&mut self, now: Wall, why: &str, awaits_check: bool) {
-        let old = self.trouble.take();
-        self.trouble = Some(Trouble {
+impl Trouble {
+    /// Records another report. The time remains that of the first.
+    pub(super) fn report(trouble: &mut Option<Self>, now: Wall, why: &str, awaits_check: bool) {
+        let old = trouble.take();
+        *trouble = Some(Self {
             since: old.as_ref().map_or(now, |old| old.since),
             why: why.to_owned(),
             awaits_check: awaits_check || old.is_some_and(|old| old.awaits_check),
         });
     }
+}
 
-    fn reason(&self) -> Option<Reason> {
-        let (why, failing) = match (&self.trouble, self.failures.current(), &self.unready) {
+impl Reason {
+    fn of(group: &Group) -> Option<Self> {
+        let (why, failing) = match (&group.trouble, group.failures.current(), &group.unready) {
             (Some(trouble), ..) => (trouble.why.as_str(), Some(trouble.since.0)),
             (None, Some(failure), _) => (failure.why.as_str(), None),
-            (None, _, Some(unready)) if self.is_stopped() => (unready.why(), None),
+            (None, _, Some(unready)) if group.is_stopped() => (unready.why(), None),
             _ => return None,
         };
-        Some(Reason {
-            key: self.key().to_string(),
+        Some(Self {
+            key: group.key().to_string(),
             why: secret::scrub(why).chars().take(LONGEST).collect(),
             failing,
         })
@@ -83,23 +86,21 @@ impl Peer {
     }
 }
 
-impl Groups {
-    /// The reasons to send, beginning with groups that are not working.
-    pub(super) fn reasons(&self) -> Vec<Reason> {
-        let (troubled, others): (Vec<&Group>, _) = self.groups.iter().partition(|g| g.trouble.is_some());
-        let all = troubled.into_iter().chain(others);
-        all.filter_map(Group::reason).take(MOST_REASONS).collect()
-    }
+/// The reasons to send, beginning with groups that are not working.
+pub(super) fn reasons(cluster: &Cluster) -> Vec<Reason> {
+    let (troubled, others): (Vec<&Group>, _) = cluster.groups.iter().partition(|g| g.trouble.is_some());
+    let all = troubled.into_iter().chain(others);
+    all.filter_map(Reason::of).take(MOST_REASONS).collect()
+}
 
-    pub(super) fn healthy(&mut self, message: &Message) {
-        let only = message.get(GROUP);
-        for i in 0..self.groups.len() {
-            let group = &mut self.groups[i];
-            let is_meant = only.is_none_or(|key| *group.key() == *key) && group.is_running();
-            if is_meant && group.trouble.take_if(|trouble| trouble.awaits_check).is_some() && only.is_some() {
-                let key = group.key().clone();
-                self.note(false, Kind::Group, &key, "is passing its checks again".to_owned());
-            }
+pub(super) fn healthy(cluster: &mut Cluster, message: &Message) {
+    let only = message.get(GROUP);
+    for i in 0..cluster.groups.len() {
+        let group = &mut cluster.groups[i];
+        let is_meant = only.is_none_or(|key| *group.key() == *key) && group.is_running();
+        if is_meant && group.trouble.take_if(|trouble| trouble.awaits_check).is_some() && only.is_some() {
+            let key = group.key().clone();
+            cluster.note(false, Kind::Group, &key, "is passing its checks again".to_owned());
         }
     }
 }

@@ -6,9 +6,9 @@
 //! After all processes were killed, any time may have passed. The groups are then *leftovers*, which are claimed without
 //! starting anything. If another node has taken one over, it is stopped here. Otherwise this node acquires it again.
 
+use super::cluster::Cluster;
 use super::group::Group;
-use super::manager::{GroupOrder, Groups};
-use super::peer::Peer;
+use super::manager::Groups;
 use super::set::Set;
 use super::task::Task;
 use ha_base::ids::{NodeName, ResourceName};
@@ -74,28 +74,48 @@ impl HeldGroup {
     }
 }
 
+/// Stops the leftovers that a live node holds or is handing over.
+pub(super) fn stop_leftovers(cluster: &mut Cluster) {
+    for group in cluster.groups.iter_mut().filter(|g| g.is_leftover()) {
+        if let Some(owner) = cluster
+            .peers
+            .values()
+            .find(|p| p.alive && p.holds_or_gives(group.key()))
+        {
+            let why = format!(
+                "a previous heartbeat process left it running, and node {} has it",
+                owner.name
+            );
+            group.release(&mut cluster.scripts, &why);
+        }
+    }
+}
 impl Groups {
     /// Sets up the groups of a new daemon.
     pub(super) fn inherit(&mut self, inheritance: Inheritance, haresources: Haresources) {
-        let now = self.scripts.now;
+        let now = self.cluster.scripts.now;
         for held in &inheritance.held {
             let resources = held.resources.iter().map(|name| haresources::resource(name.as_str()));
             let resources: Vec<_> = resources.flatten().collect();
             if !resources.is_empty() {
-                let (node, line) = (self.me.clone(), 0);
-                self.groups
+                let (node, line) = (self.cluster.me.clone(), 0);
+                self.cluster
+                    .groups
                     .push(Group::leftover(GroupSpec { node, resources, line }, now));
             }
         }
         self.match_groups(haresources, Group::new);
         for held in &inheritance.held {
-            if let Some(i) = self.group_index(held.resources.first().map(ResourceName::as_str)) {
-                self.groups[i].resume(&mut self.scripts, held);
+            if let Some(i) = self
+                .cluster
+                .group_index(held.resources.first().map(ResourceName::as_str))
+            {
+                self.cluster.groups[i].resume(&mut self.cluster.scripts, held);
             }
         }
         for failed in &inheritance.failed {
-            if let Some(i) = self.group_index(Some(failed.key.as_str())) {
-                self.groups[i].inherit_failure(failed);
+            if let Some(i) = self.cluster.group_index(Some(failed.key.as_str())) {
+                self.cluster.groups[i].inherit_failure(failed);
             }
         }
         for (node, set) in &inheritance.unreported {
@@ -107,37 +127,20 @@ impl Groups {
     /// Has the master save the inheritance if it has changed. That must precede the scripts that are ordered now.
     pub(super) fn remember(&mut self) {
         let groups = Inheritance {
-            held: self.groups.iter().filter_map(Group::as_held).collect(),
-            failed: self
-                .groups
-                .iter()
-                .filter_map(Group::as_failed)
+            held: self.cluster.groups.iter().filter_map(Group::as_held).collect(),
+            // A failure that a 3.0.6 peer has yet to learn of is not inherited.
+            failed: (self.cluster.groups.iter())
+                .filter(|g| g.is_stopped() && !g.place.is_unoffered)
+                .filter_map(|g| g.failures.bequeath(g.key()))
                 .take(MOST_FAILURES)
                 .collect(),
-            unreported: (self.peers.values())
+            unreported: (self.cluster.peers.values())
                 .filter_map(|p| p.unreported().map(|set| (p.name.clone(), set)))
                 .collect(),
         };
         if groups != self.remembered {
             self.remembered.clone_from(&groups);
-            self.orders.push(GroupOrder::Do(Task::Remember { groups }));
+            self.cluster.task(Task::Remember { groups });
         }
     }
-
-    /// Stops the leftovers that a live node holds or is handing over.
-    pub(super) fn stop_leftovers(&mut self) {
-        for group in self.groups.iter_mut().filter(|g| g.is_leftover()) {
-            if let Some(owner) = self.peers.values().find(|p| has_taken(p, group)) {
-                let why = format!(
-                    "a previous heartbeat process left it running, and node {} has it",
-                    owner.name
-                );
-                group.release(&mut self.scripts, &why);
-            }
-        }
-    }
-}
-
-fn has_taken(peer: &Peer, group: &Group) -> bool {
-    peer.alive && peer.claims.get(group.key()).is_some_and(|c| c.holds() || c.is_moving())
 }

@@ -11,10 +11,11 @@
 //! those without an address.
 
 use super::clock::Clock;
+use super::cluster::Cluster;
+use super::fencing::Fencing;
 use super::gate::Obstacle;
 use super::group::Group;
 use super::lookout::AddressRequest;
-use super::manager::{GroupOrder, Groups};
 use super::peer::Peer;
 use super::place;
 use super::task::Task;
@@ -24,9 +25,8 @@ use ha_base::problem::IN_STATE;
 use ha_base::sorted::{Map, Set};
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
-use ha_conf::{IfAnswered, ResourceSpec};
+use ha_conf::{HaCf, IfAnswered};
 use std::fmt;
-use std::net::IpAddr;
 
 /// The timeout for the lookout process's reply, after which that process is considered dead.
 const ANSWER_WITHIN: Duration = Duration::from_millis(500);
@@ -48,8 +48,8 @@ enum State {
 
 #[derive(Debug, Default)]
 pub(super) struct Inquiries {
-    pub policy: IfAnswered,
-    pub deadtime: Duration,
+    policy: IfAnswered,
+    deadtime: Duration,
     /// The number of the last probe, and the addresses for the next one.
     number: u64,
     next: Vec<String>,
@@ -59,8 +59,6 @@ pub(super) struct Inquiries {
     groups: Map<ResourceName, State>,
     /// For each group, when and why it was last logged as not taken over.
     said: Map<ResourceName, (Instant, Obstacle)>,
-    /// The number of groups that were taken over although another host answered.
-    pub taken: u64,
 }
 
 enum Verdict<'a> {
@@ -103,6 +101,10 @@ fn hosts(answers: &[(String, Mac)]) -> String {
 }
 
 impl Inquiries {
+    pub fn configure(&mut self, cf: &HaCf) {
+        (self.policy, self.deadtime) = (cf.if_answered, cf.deadtime);
+    }
+
     /// Discards the results, which are invalid after fencing or after this node has been isolated.
     pub fn forget(&mut self) {
         self.groups.clear();
@@ -134,26 +136,20 @@ impl Inquiries {
             Some(State::Known { .. }) => Verdict::Ask,
         }
     }
-}
-
-impl Groups {
-    /// Whether this is an address from haresources, which may be on any node.
-    pub fn serves(&self, ip: IpAddr) -> bool {
-        let resources = self.groups.iter().flat_map(Group::resources);
-        resources.filter_map(ResourceSpec::address).any(|address| address == ip)
-    }
 
     /// Why the probe of an unowned group's addresses prevents its start, if it does.
-    pub(super) fn probe_obstacle(&self, group: &Group) -> Option<Probe> {
-        if !self.must_ask(group) {
+    pub(super) fn obstacle(&self, cluster: &Cluster, fencing: &Fencing, group: &Group) -> Option<Probe> {
+        if !self.must_ask(cluster, group) {
             return None;
         }
-        let inquiries = &self.lookout.inquiries;
+        let inquiries = self;
         let owner = group.place.had_by.as_ref();
         // One answer counts for all groups of a node, because many of a thousand simultaneous answers are lost.
-        let lives = owner.is_some_and(|node| self.lives_by_lease(node));
-        let is_fenceable = |node| self.peers.get(node).is_some_and(|p| !p.alive) && self.fencing.would_fence(node);
-        match (inquiries.verdict(&self.clock, group.key()), inquiries.policy) {
+        let answers = owner.is_some_and(|node| inquiries.live.contains_key(node));
+        // Fencing takes precedence if it is configured.
+        let lives = answers && inquiries.policy == IfAnswered::Fence && fencing.unheard(cluster).is_none();
+        let is_fenceable = |node| cluster.peers.get(node).is_some_and(|p| !p.alive) && fencing.would_fence(node);
+        match (inquiries.verdict(&cluster.clock, group.key()), inquiries.policy) {
             (Verdict::Ask, _) => Some(Probe::Needed),
             (Verdict::Wait, _) => Some(Probe::Pending),
             _ if lives => Some(Probe::OwnerServes),
@@ -164,107 +160,98 @@ impl Groups {
     }
 
     /// Takes the step that may remove this obstacle from group `i`.
-    pub(super) fn pursue_probe(&mut self, i: usize, probe: Probe) {
-        let key = self.groups[i].key().clone();
-        let who = match self.lookout.inquiries.verdict(&self.clock, &key) {
+    pub(super) fn pursue(&mut self, cluster: &mut Cluster, fencing: &mut Fencing, i: usize, probe: Probe) {
+        let key = cluster.groups[i].key().clone();
+        let who = match self.verdict(&cluster.clock, &key) {
             Verdict::Answered(answers) => hosts(answers),
             _ => String::new(),
         };
         match probe {
-            Probe::Needed => self.add_to_question(i),
+            Probe::Needed => self.add_to_question(cluster, i),
             Probe::Pending => {}
-            Probe::OwnerServes => self.leave_to_owner(i),
+            Probe::OwnerServes => self.leave_to_owner(cluster, i),
             Probe::InUse => {
-                if self.not_taken(i, Obstacle::Probe(probe)) {
+                if self.not_taken(cluster, i, Obstacle::Probe(probe)) {
                     log::error!(target: IN_STATE, "CRIT: group {key}: addresses still in use: {who}");
                 }
             }
             Probe::FenceFirst => {
-                if let Some(owner) = &self.groups[i].place.had_by {
-                    self.fencing.fence_for_answer(self.clock.now(), owner);
+                if let Some(owner) = &cluster.groups[i].place.had_by {
+                    fencing.fence_for_answer(cluster.clock.now(), owner);
                 }
                 log::error!(target: IN_STATE, "CRIT: group {key}: another host answers for {who}; fencing the previous owner first");
-                self.lookout.inquiries.groups.remove(&key);
-                self.go_on_with_fencing();
+                self.groups.remove(&key);
+                fencing.proceed(cluster);
             }
         }
     }
 
-    /// Group `i` is about to be started. Logs a warning unless the probe has shown that its addresses are free.
-    pub(super) fn end_probe(&mut self, i: usize) {
-        let key = self.groups[i].key().clone();
-        match self.lookout.inquiries.verdict(&self.clock, &key) {
-            _ if !self.must_ask(&self.groups[i]) => {}
+    /// Group `i` is about to be started. Logs a warning unless the probe has shown that its addresses are free, and
+    /// returns those that another host answers for.
+    pub(super) fn end(&mut self, cluster: &mut Cluster, i: usize) -> Vec<(String, Mac)> {
+        let (key, mut in_use) = (cluster.groups[i].key().clone(), Vec::new());
+        match self.verdict(&cluster.clock, &key) {
+            _ if !self.must_ask(cluster, &cluster.groups[i]) => {}
             Verdict::TimedOut => log::warn!(
                 target: IN_STATE, "group {key}: the probe for its addresses did not finish within {} ms",
                 ANSWER_WITHIN.as_millis()
             ),
             Verdict::Answered(answers) => {
-                let (answers, who) = (answers.to_vec(), hosts(answers));
+                let who = hosts(answers);
                 log::error!(
                     target: IN_STATE, "CRIT: group {key}: another host answers for {who}, and no node can be fenced; \
                      taking over anyway, which causes an address conflict until that host releases it \
                      (takeover_if_vip_answers)"
                 );
                 let text = format!("taken over although another host answers for {who}");
-                self.note(true, Kind::Group, &key, text);
-                self.lookout.inquiries.taken += 1;
-                self.doubt(&answers);
+                cluster.note(true, Kind::Group, &key, text);
+                in_use = answers.to_vec();
             }
             Verdict::Ask | Verdict::Wait | Verdict::Silence => {}
         }
-        self.lookout.inquiries.groups.remove(&key);
-        self.lookout.inquiries.said.remove(&key);
+        self.groups.remove(&key);
+        self.said.remove(&key);
+        in_use
     }
 
     /// The deadtime of `node` has almost expired. Its successor probes now, so that the result is ready in time.
-    pub(super) fn ask_ahead(&mut self, node: &NodeName) {
-        self.lookout.inquiries.live.remove(node);
-        if self.lookout.inquiries.policy == IfAnswered::On {
+    pub(super) fn ask_ahead(&mut self, cluster: &mut Cluster, node: &NodeName) {
+        self.live.remove(node);
+        if self.policy == IfAnswered::On {
             return;
         }
-        for i in 0..self.groups.len() {
-            let group = &self.groups[i];
+        for i in 0..cluster.groups.len() {
+            let group = &cluster.groups[i];
             if group.is_stopped()
-                && self.peers.get(node).is_some_and(|p| p.holds(group.key()))
-                && !self.addresses_to_ask(group).is_empty()
-                && self.is_next(group, node)
+                && cluster.peers.get(node).is_some_and(|p| p.holds(group.key()))
+                && !self.addresses_to_ask(cluster, group).is_empty()
+                && is_next(cluster, group, node)
             {
-                self.add_to_question(i);
+                self.add_to_question(cluster, i);
             }
         }
-        self.put_question();
-    }
-
-    /// Whether this node is the first candidate for `owner`'s group.
-    fn is_next(&self, group: &Group, owner: &NodeName) -> bool {
-        let is_able = |p: &Peer| p.name != *owner && p.can_serve() && !p.failed(group.key());
-        let able = self.order.iter().filter(|n| self.peers.get(*n).is_none_or(is_able));
-        place::choose(&group.spec.node, &able.collect::<Vec<_>>()) == Some(&self.me)
+        self.put_question(cluster);
     }
 
     /// The addresses whose answer shows that a group is still running. For a group without any, that is a leased address
     /// of another group of the same node.
-    fn addresses_to_ask(&self, group: &Group) -> Vec<String> {
+    fn addresses_to_ask(&self, cluster: &Cluster, group: &Group) -> Vec<String> {
         let own: Vec<String> = group.addresses().map(str::to_owned).collect();
-        let has_leases = |node| self.peers.get(node).is_some_and(|p| !p.leased_at.is_empty());
-        if !own.is_empty()
-            || self.lookout.inquiries.policy != IfAnswered::Fence
-            || !group.place.had_by.as_ref().is_some_and(has_leases)
-        {
+        let has_leases = |node| cluster.peers.get(node).is_some_and(|p| !p.leased_at.is_empty());
+        if !own.is_empty() || self.policy != IfAnswered::Fence || !group.place.had_by.as_ref().is_some_and(has_leases) {
             return own;
         }
-        let others = self
+        let others = cluster
             .groups
             .iter()
             .filter(|g| g.place.had_by == group.place.had_by && g.is_stopped());
         others.flat_map(Group::addresses).take(1).map(str::to_owned).collect()
     }
 
-    fn add_to_question(&mut self, i: usize) {
-        let addresses = self.addresses_to_ask(&self.groups[i]);
-        let (group, inquiries) = (&self.groups[i], &mut self.lookout.inquiries);
-        let (number, until) = (inquiries.number + 1, self.clock.now() + ANSWER_WITHIN);
+    fn add_to_question(&mut self, cluster: &Cluster, i: usize) {
+        let addresses = self.addresses_to_ask(cluster, &cluster.groups[i]);
+        let (group, inquiries) = (&cluster.groups[i], &mut *self);
+        let (number, until) = (inquiries.number + 1, cluster.clock.now() + ANSWER_WITHIN);
         inquiries
             .groups
             .insert(group.key().clone(), State::Asked { number, until });
@@ -272,8 +259,8 @@ impl Groups {
     }
 
     /// Sends one probe for all groups of one evaluation.
-    pub(super) fn put_question(&mut self) {
-        let inquiries = &mut self.lookout.inquiries;
+    pub(super) fn put_question(&mut self, cluster: &mut Cluster) {
+        let inquiries = &mut *self;
         if inquiries.next.is_empty() {
             return;
         }
@@ -282,17 +269,17 @@ impl Groups {
             number: inquiries.number,
             addresses: std::mem::take(&mut inquiries.next),
         };
-        self.orders.push(GroupOrder::Do(Task::Lookout { ask }));
+        cluster.task(Task::Lookout { ask });
     }
 
-    pub(super) fn answered(&mut self, number: u64, answers: Vec<(String, Mac)>) {
-        if number == self.lookout.inquiries.number {
-            self.hurry();
+    pub(super) fn answered(&mut self, cluster: &mut Cluster, number: u64, answers: Vec<(String, Mac)>) {
+        if number == self.number {
+            cluster.hurry();
         }
-        let (at, inquiries) = (self.clock.now(), &mut self.lookout.inquiries);
+        let (at, inquiries) = (cluster.clock.now(), &mut *self);
         let all: Map<String, Mac> = answers.into_iter().collect();
         let mut asked = Set::new();
-        for group in &self.groups {
+        for group in &cluster.groups {
             let is_asked = |state: &&mut State| matches!(state, State::Asked { number: n, .. } if *n == number);
             if let Some(state) = inquiries.groups.get_mut(group.key()).filter(is_asked) {
                 let answers = group
@@ -303,7 +290,7 @@ impl Groups {
                 asked.extend(&group.place.had_by);
             }
         }
-        for peer in self.peers.values() {
+        for peer in cluster.peers.values() {
             if all.values().any(|mac| peer.leased_at.contains(&mac.to_string())) {
                 inquiries.live.insert(peer.name.clone(), 0);
             } else if let Some(silences) = inquiries.live.get_mut(&peer.name) {
@@ -313,46 +300,50 @@ impl Groups {
         inquiries.live.retain(|_, silences| *silences < SILENCES);
     }
 
-    /// Whether a silent node's answers show that its daemon is alive. Fencing takes precedence if it is configured.
-    fn lives_by_lease(&self, node: &NodeName) -> bool {
-        let inquiries = &self.lookout.inquiries;
-        inquiries.policy == IfAnswered::Fence && inquiries.live.contains_key(node) && self.unheard().is_none()
-    }
-
-    fn leave_to_owner(&mut self, i: usize) {
-        self.not_taken(i, Obstacle::Probe(Probe::OwnerServes));
-        let inquiries = &self.lookout.inquiries;
-        let is_fresh = |at: &Instant| !self.clock.has_passed(*at + inquiries.pause());
-        match inquiries.groups.get(self.groups[i].key()) {
+    fn leave_to_owner(&mut self, cluster: &mut Cluster, i: usize) {
+        self.not_taken(cluster, i, Obstacle::Probe(Probe::OwnerServes));
+        let inquiries = &*self;
+        let is_fresh = |at: &Instant| !cluster.clock.has_passed(*at + inquiries.pause());
+        match inquiries.groups.get(cluster.groups[i].key()) {
             Some(State::Known { at, .. }) if is_fresh(at) => return,
             // The lookout process has not replied.
-            Some(State::Asked { number, .. }) => self.answered(*number, Vec::new()),
+            Some(State::Asked { number, .. }) => self.answered(cluster, *number, Vec::new()),
             Some(State::Known { .. }) | None => {}
         }
-        self.add_to_question(i);
+        self.add_to_question(cluster, i);
     }
 
     /// A probe is needed unless the last owner has reported that it no longer has the group.
-    fn must_ask(&self, group: &Group) -> bool {
-        if self.lookout.inquiries.policy == IfAnswered::On || self.addresses_to_ask(group).is_empty() {
+    fn must_ask(&self, cluster: &Cluster, group: &Group) -> bool {
+        if self.policy == IfAnswered::On || self.addresses_to_ask(cluster, group).is_empty() {
             return false;
         }
-        let last = group.place.had_by.as_ref().and_then(|node| self.peers.get(node));
+        let last = group.place.had_by.as_ref().and_then(|node| cluster.peers.get(node));
         !last.is_some_and(|p| p.leaving || (p.alive && p.told))
     }
 
     /// Logs why a group is not being taken over, at most once a minute. Returns true if it logged.
-    pub(super) fn not_taken(&mut self, i: usize, why: Obstacle) -> bool {
-        let now = self.clock.now();
-        let key = self.groups[i].key().clone();
-        let said = &mut self.lookout.inquiries.said;
+    pub(super) fn not_taken(&mut self, cluster: &mut Cluster, i: usize, why: Obstacle) -> bool {
+        let now = cluster.clock.now();
+        let key = cluster.groups[i].key().clone();
+        let said = &mut self.said;
         if said.get(&key).is_some_and(|(at, w)| *w == why && now - *at < REMIND) {
             return false;
         }
         said.insert(key.clone(), (now, why.clone()));
         log::error!("CRIT: group {key}: not taking over: {why}");
-        self.groups[i].last = format!("not taken over: {why}");
-        self.note(true, Kind::Group, &key, format!("is not taken over: {why}"));
+        cluster.groups[i].last = format!("not taken over: {why}");
+        cluster.note(true, Kind::Group, &key, format!("is not taken over: {why}"));
         true
     }
+}
+
+/// Whether this node is the first candidate for `owner`'s group.
+fn is_next(cluster: &Cluster, group: &Group, owner: &NodeName) -> bool {
+    let is_able = |p: &Peer| p.name != *owner && p.can_serve() && !p.failed(group.key());
+    let able = cluster
+        .order
+        .iter()
+        .filter(|n| cluster.peers.get(*n).is_none_or(is_able));
+    place::choose(&group.spec.node, &able.collect::<Vec<_>>()) == Some(&cluster.me)
 }

@@ -75,7 +75,7 @@ impl Layout {
             for resource in group.listed_resources() {
                 layout.listed.insert(ResourceId::of(resource), group.key());
             }
-            for resource in group.outgoing_resources() {
+            for resource in group.change().outgoing() {
                 layout.outgoing.insert(ResourceId::of(resource), group.key());
             }
         }

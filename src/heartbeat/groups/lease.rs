@@ -7,8 +7,8 @@
 //! A master that does not reply for half a lease can neither renew nor stop anything. This node then withdraws its
 //! claims, and the peers may take the groups as soon as the leases must have expired.
 
+use super::cluster::{Cluster, GroupOrder};
 use super::group::{ADDRESS_SCRIPTS, Group};
-use super::manager::{GroupOrder, Groups};
 use super::task::Task;
 use ha_base::ids::ResourceName;
 use ha_base::msg::Message;
@@ -64,7 +64,7 @@ pub enum Found {
 #[derive(Debug, Default)]
 pub(super) struct Leases {
     /// `None` when `vip_lease` is off.
-    pub length: Option<Lease>,
+    length: Option<Lease>,
     /// The number of the last renewal.
     number: u64,
     asked_at: Option<Instant>,
@@ -80,24 +80,6 @@ pub(super) struct Leases {
     without: Vec<ResourceName>,
 }
 
-impl Leases {
-    pub fn found(&self, address: &str) -> Option<Found> {
-        self.found.get(&Leased::group(address)).copied()
-    }
-
-    /// The client addresses that have a lease.
-    pub fn lent(&self) -> impl Iterator<Item = IpAddr> {
-        self.found.iter().filter_map(|pair| match pair {
-            (Leased::Client { ip }, Found::Renewed) => Some(*ip),
-            _ => None,
-        })
-    }
-
-    pub fn forget_found(&mut self) {
-        self.found.clear();
-    }
-}
-
 /// Whether the group has an OCF agent that manages an address. Such agents do not support leases.
 fn has_other_address(group: &Group) -> bool {
     // `OCF::AGENT`, `OCF::PROVIDER:AGENT`
@@ -105,24 +87,20 @@ fn has_other_address(group: &Group) -> bool {
     (group.resources()).any(|r| r.script == "OCF" && r.args.first().is_some_and(is_for_address))
 }
 
-impl Groups {
+impl Leases {
     /// Called when a heartbeat is sent. A node that receives it may rely on our addresses for another deadtime.
     /// `of_clients` are the addresses that were added for clients rather than groups.
-    pub fn heartbeat(&mut self, now: Now, of_clients: &[IpAddr]) {
-        self.watch_for_clients(of_clients);
-        if self.is_withdrawn() {
-            return;
-        }
-        let pause = self.leases.length.map_or(OFF_AGAIN, |length| length.served() / 4);
-        let due = self.leases.asked_at.is_none_or(|at| now.mono - at >= pause);
+    pub fn renew(&mut self, cluster: &mut Cluster, now: Now, of_clients: &[IpAddr]) {
+        let pause = self.length.map_or(OFF_AGAIN, |length| length.served() / 4);
+        let due = self.asked_at.is_none_or(|at| now.mono - at >= pause);
         if !due {
             return;
         }
-        let renewing = self.leases.length.is_some();
+        let renewing = self.length.is_some();
         if renewing {
-            self.say_without();
+            self.say_without(cluster);
         }
-        let addresses: Vec<Leased> = self
+        let addresses: Vec<Leased> = cluster
             .groups
             .iter()
             .flat_map(Group::addresses_up)
@@ -130,77 +108,103 @@ impl Groups {
             .chain(of_clients.iter().map(|&ip| Leased::Client { ip }))
             .collect();
         let asked: Set<&Leased> = addresses.iter().collect();
-        self.leases.found.retain(|address, _| asked.contains(address));
-        self.leases.coming.retain(|address, _| asked.contains(address));
+        self.found.retain(|address, _| asked.contains(address));
+        self.coming.retain(|address, _| asked.contains(address));
         // Tell the master once that no addresses remain, so that it discards their leases and removes them from the
         // lease filter.
-        let is_last = self.leases.asked_at.is_some() && renewing;
+        let is_last = self.asked_at.is_some() && renewing;
         // Without leases, have the master remove any lease that remains from before a reload.
-        let settled = |a: &Leased| self.leases.found.get(a).is_some_and(|f| *f != Found::Gone);
+        let settled = |a: &Leased| self.found.get(a).is_some_and(|f| *f != Found::Gone);
         if addresses.is_empty() && !is_last || !renewing && addresses.iter().all(settled) {
-            self.leases.asked_at = None;
-            self.leases.unanswered.clear();
+            self.asked_at = None;
+            self.unanswered.clear();
             return;
         }
-        let number = self.leases.number + 1;
-        self.leases.number = number;
-        self.leases.asked_at = Some(now.mono).filter(|_| !addresses.is_empty());
-        for group in self.groups.iter().filter(|g| g.is_busy()) {
-            self.leases
-                .coming
+        let number = self.number + 1;
+        self.number = number;
+        self.asked_at = Some(now.mono).filter(|_| !addresses.is_empty());
+        for group in cluster.groups.iter().filter(|g| g.is_busy()) {
+            self.coming
                 .extend(group.addresses_up().map(|a| (Leased::group(a), number)));
         }
         if renewing {
-            self.leases.unanswered.push_back((number, now.mono));
+            self.unanswered.push_back((number, now.mono));
         }
         let at = now.mono;
-        self.orders.push(GroupOrder::Do(Task::Renew { number, at, addresses }));
+        cluster.task(Task::Renew { number, at, addresses });
     }
 
     /// Whether this node has addresses whose leases depend on its heartbeats.
     pub fn renews(&self) -> bool {
-        self.leases.length.is_some() && self.leases.asked_at.is_some()
+        self.length.is_some() && self.asked_at.is_some()
     }
 
-    /// Our MAC addresses, if an answer from them for a virtual IP proves that this daemon is alive.
-    pub(super) fn leased_at(&self) -> Option<String> {
-        let all = self.leases.length.is_some() && !self.leases.found.values().any(|f| *f == Found::Permanent);
-        (all && !self.lookout.macs.is_empty()).then(|| self.lookout.macs.clone())
+    pub fn length(&self) -> Option<Lease> {
+        self.length
+    }
+
+    /// Whether all our addresses would expire if this daemon stopped sending heartbeats.
+    pub fn cover_all(&self) -> bool {
+        self.length.is_some() && !self.found.values().any(|f| *f == Found::Permanent)
+    }
+
+    fn is_permanent(&self, address: &str) -> bool {
+        self.found.get(&Leased::group(address)) == Some(&Found::Permanent)
+    }
+
+    /// Removes our addresses, except permanent ones that something else has added.
+    pub fn drop_addresses(&mut self, cluster: &mut Cluster) {
+        let is_ours = |address: &&str| !(self.length.is_some() && self.is_permanent(address));
+        let of_groups = cluster
+            .groups
+            .iter()
+            .flat_map(Group::addresses_maybe_up)
+            .filter(is_ours);
+        let of_clients = self.found.iter().filter_map(|pair| match pair {
+            (Leased::Client { ip }, Found::Renewed) => Some(ip.to_string()),
+            _ => None,
+        });
+        let addresses: Vec<String> = of_groups.map(str::to_owned).chain(of_clients).collect();
+        if !addresses.is_empty() {
+            self.forget_renewals();
+            self.found.clear();
+            cluster.task(Task::Drop { addresses });
+        }
     }
 
     /// Makes these client addresses permanent, so that they survive heartbeat.
-    pub fn keep(&mut self, permanent: &[IpAddr]) {
+    pub fn keep(&mut self, cluster: &mut Cluster, permanent: &[IpAddr]) {
         if permanent.is_empty() {
             return;
         }
-        self.leases.number += 1;
-        let (number, addresses) = (self.leases.number, permanent.to_vec());
-        self.orders.push(GroupOrder::Do(Task::Keep { number, addresses }));
+        self.number += 1;
+        let (number, addresses) = (self.number, permanent.to_vec());
+        cluster.task(Task::Keep { number, addresses });
     }
 
-    /// Handles the master's reply to a renewal.
-    pub fn renewed(&mut self, now: Now, number: u64, found: Vec<(Leased, Found)>) {
-        self.set_time(now);
+    /// Handles the master's reply to a renewal. Returns the addresses that the groups have lost.
+    pub fn answered(&mut self, cluster: &mut Cluster, number: u64, found: Vec<(Leased, Found)>) -> Vec<String> {
+        let mut lost = Vec::new();
         if found
             .iter()
-            .any(|(address, found)| *found == Found::Gone || self.leases.found.get(address) != Some(found))
+            .any(|(address, found)| *found == Found::Gone || self.found.get(address) != Some(found))
         {
-            self.touch();
+            cluster.touch();
         }
-        if number <= self.leases.void {
-            return;
+        if number <= self.void {
+            return lost;
         }
-        self.leases.unanswered.retain(|(n, _)| *n > number);
-        let renewing = self.leases.length.is_some();
+        self.unanswered.retain(|(n, _)| *n > number);
+        let renewing = self.length.is_some();
         for (leased, found) in found {
-            let before = self.leases.found.insert(leased.clone(), found);
-            let is_coming = self.leases.coming.get(&leased).is_some_and(|n| number <= *n);
+            let before = self.found.insert(leased.clone(), found);
+            let is_coming = self.coming.get(&leased).is_some_and(|n| number <= *n);
             let address = match leased {
                 Leased::Group { address } => address,
                 Leased::Client { ip } => {
                     if found == Found::Gone && before != Some(Found::Gone) {
                         let gone = Message::new(request::ADDRESS_GONE).with(field::TEXT, ip.to_string());
-                        self.orders.push(GroupOrder::Tell(gone));
+                        cluster.orders.push(GroupOrder::Tell(gone));
                     }
                     continue;
                 }
@@ -208,7 +212,7 @@ impl Groups {
             match found {
                 Found::Renewed => {}
                 Found::Gone if is_coming => {}
-                Found::Gone => self.address_lost(address),
+                Found::Gone => lost.push(address),
                 Found::Permanent if !renewing || before == Some(Found::Permanent) => {}
                 Found::Permanent => log::warn!(
                     "address {address} has no lease, because it was added manually or by a script without lease \
@@ -216,97 +220,77 @@ impl Groups {
                 ),
             }
         }
+        lost
     }
 
     /// The time at which the master will have been silent for half a lease.
     pub(super) fn answer_due(&self) -> Instant {
-        match (self.leases.length, self.leases.unanswered.front()) {
+        match (self.length, self.unanswered.front()) {
             (Some(length), Some((_, asked))) => *asked + length.lifetime / 2,
             (Some(_) | None, _) => Instant::NEVER,
         }
     }
 
-    /// Abandons the groups if the master's reply is overdue. Call this after reading the master's messages.
-    pub fn check_leases(&mut self, now: Now) {
-        self.set_time(now);
-        let Some(length) = self.leases.length.map(|l| l.lifetime) else {
-            return;
-        };
-        if now.mono < self.answer_due() {
-            return;
-        }
-        self.touch();
-        let last = self.leases.asked_at.unwrap_or(now.mono);
-        self.leases.unanswered.clear();
-        self.leases.asked_at = None;
+    /// Gives up waiting if the master's reply is overdue. Returns the time by which the addresses will have expired.
+    pub fn give_up_if_overdue(&mut self, now: Now) -> Option<Instant> {
+        let length = self.length.filter(|_| now.mono >= self.answer_due())?.lifetime;
+        let last = self.asked_at.unwrap_or(now.mono);
+        self.unanswered.clear();
+        self.asked_at = None;
         log::error!(
             "CRIT: the master process has not renewed this node's addresses for {} ms; its resources are lost, and \
              other nodes may take them over once the kernel has removed the addresses",
             (length / 2).as_millis()
         );
-        if self.enforced().is_some() {
-            self.quorum.has_hung_master = true;
-            return;
-        }
-        let until = last + length + KERNEL_LATE;
-        for group in &mut self.groups {
-            if group.addresses_up().next().is_some() {
-                group.lose(&mut self.scripts, until);
-            }
-        }
+        Some(last + length + KERNEL_LATE)
     }
 
     /// Ignores the replies to renewals from before this process stalled, because those leases have expired.
     pub(super) fn forget_renewals(&mut self) {
-        self.leases.unanswered.clear();
-        self.leases.asked_at = None;
-        self.leases.void = self.leases.number;
+        self.unanswered.clear();
+        self.asked_at = None;
+        self.void = self.number;
     }
 
-    pub(super) fn set_lease(&mut self, length: Option<Lease>) {
-        if length != self.leases.length {
+    pub(super) fn configure(&mut self, length: Option<Lease>) {
+        if length != self.length {
             self.forget_renewals();
-            self.leases.found.clear();
+            self.found.clear();
         }
-        self.leases.length = length;
+        self.length = length;
     }
 
     /// Logs, once per group, that its agent adds a permanent address.
-    fn say_without(&mut self) {
-        for group in self.groups.iter().filter(|g| g.is_running() && has_other_address(g)) {
-            if !self.leases.without.contains(group.key()) {
+    fn say_without(&mut self, cluster: &Cluster) {
+        for group in cluster.groups.iter().filter(|g| g.is_running() && has_other_address(g)) {
+            if !self.without.contains(group.key()) {
                 log::warn!(
                     "group {}: its OCF agent adds the address without a lease, so it will remain if heartbeat is \
                      killed. Use IPaddr::ADDRESS to give it a lease",
                     group.key()
                 );
-                self.leases.without.push(group.key().clone());
+                self.without.push(group.key().clone());
             }
         }
-        let groups = &self.groups;
-        self.leases.without.retain(|key| groups.iter().any(|g| g.key() == key));
+        let groups = &cluster.groups;
+        self.without.retain(|key| groups.iter().any(|g| g.key() == key));
     }
 
     /// The lease of a locally running group's addresses, or zero if any of them has none.
-    pub(super) fn lease_of(&self, group: &Group) -> Option<Duration> {
-        let permanent = |a: &str| self.leases.found(a) == Some(Found::Permanent);
+    pub(super) fn of(&self, group: &Group) -> Option<Duration> {
         let has_address = has_other_address(group) || group.addresses_up().next().is_some();
         if !has_address || !group.is_running() {
             return None;
         }
-        let lost = has_other_address(group) || group.addresses_up().any(permanent);
-        Some(
-            self.leases
-                .length
-                .filter(|_| !lost)
-                .map_or(Duration::ZERO, |l| l.lifetime),
-        )
+        let lost = has_other_address(group) || group.addresses_up().any(|a| self.is_permanent(a));
+        Some(self.length.filter(|_| !lost).map_or(Duration::ZERO, |l| l.lifetime))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::groups::Groups;
     use crate::groups::lookout::{AddressEvent, AddressRequest};
     use crate::messaging::{ClusterEvent, NodeStatus};
     use ha_base::ids::NodeName;
@@ -424,7 +408,7 @@ mod tests {
         }
 
         fn claim(&self, i: usize) -> String {
-            self.groups.groups[i].word().to_owned()
+            self.groups.cluster.groups[i].word().to_owned()
         }
     }
 
@@ -567,7 +551,7 @@ mod tests {
         let news = [Found::Renewed, Found::Gone, Found::Gone, Found::Renewed, Found::Gone];
         assert_eq!(news.map(|f| told(&mut a, 1, f)), [0, 1, 0, 0, 1]);
         told(&mut a, 1, Found::Renewed);
-        a.groups.drop_addresses();
+        a.groups.leases.drop_addresses(&mut a.groups.cluster);
         assert_eq!(a.settle(), ["drop 10.0.0.1 10.0.0.9"]);
         a.groups.keep(&[ip]);
         assert_eq!(a.settle(), ["keep 2 [10.0.0.9]"]);
@@ -575,7 +559,7 @@ mod tests {
 
     #[test]
     fn a_permanent_address_survives_a_pause_and_does_not_count_as_a_lease() {
-        let lease = |a: &Node| a.groups.lease_of(&a.groups.groups[0]).map(|d| d.as_secs());
+        let lease = |a: &Node| a.groups.leases.of(&a.groups.cluster.groups[0]).map(|d| d.as_secs());
         let mut a = Node::with("deadtime 5\n", ONE);
         assert_eq!(lease(&a), Some(4));
         a.heartbeat(100);

@@ -2,9 +2,9 @@
 
 use super::lease::{Found, Leased};
 use super::lookout::{AddressEvent, AddressRequest};
-use super::manager::{GroupOrder, Groups};
 use super::task::Task;
 use super::tickle::KIND;
+use super::{GroupOrder, Groups};
 use crate::messaging::{ClusterEvent, NodeStatus};
 use ha_base::ids::{Generation, JobId, NodeName, Seq};
 use ha_base::msg::Message;
@@ -218,11 +218,7 @@ impl Node {
     }
 
     fn count(&self, name: &str) -> u64 {
-        self.groups
-            .lookout_counts()
-            .find(|(n, _)| *n == name)
-            .expect("it is one")
-            .1
+        self.groups.counts().find(|(n, _)| *n == name).expect("it is one").1
     }
 }
 

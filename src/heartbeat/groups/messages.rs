@@ -1,29 +1,26 @@
 //! Messages between resource managers. They are those of heartbeat 3.0.6, with our claims added.
 
 use super::changes;
+use super::cluster::{GroupOrder, Phase, TELL_EVERY};
 use super::files::MAX_MESSAGE;
+use super::files::{DIGEST, LINES};
 use super::group::Group;
-use super::health::{REASONS, Reason};
-use super::manager::{GroupOrder, Groups, Phase};
-use super::peer::{Claim, ClaimState, Claims, Hears, Peer, Speaks, read_claims, write_claims};
+use super::health::{self, REASONS, Reason};
+use super::manager::Groups;
+use super::peer::{Claim, ClaimState, Claims, Hears, Speaks, read_claims, write_claims};
+use super::repair;
 use super::set::Set;
 use crate::transitions::Kind;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::json::Typed;
 use ha_base::msg::{Message, fields};
 use ha_base::problem::EVENT;
-use ha_base::problem::IN_STATE;
 use ha_base::time::{Duration, Instant};
-use ha_conf::haresources::{digest, line_digests};
-use ha_conf::{AutoFailback, Haresources};
+use ha_conf::AutoFailback;
 use std::borrow::Cow;
 
 /// Extension field: the sender's claims. See `peer::write_claims`.
 pub const CLAIMS: &str = "hb_groups";
-/// Extension field: the digest of the sender's haresources.
-const DIGEST: &str = "hb_digest";
-/// Extension field: a short digest of each haresources line, separated by spaces.
-const LINES: &str = "hb_lines";
 /// The data that nodes exchange about all groups. Both its size and its frequency grow with the number of groups.
 pub const OF_NODES: [&str; 6] = [
     CLAIMS,
@@ -59,35 +56,11 @@ pub(super) struct Announced {
     reasons: Vec<Reason>,
     /// All claims are sent early, at this time, because a group's taker may have missed an update.
     pub overdue_at: Option<Instant>,
-    /// The next message prompts the nodes that have not reported or are being probed.
-    pub asks: bool,
 }
 
 impl Announced {
     fn claims(&self) -> impl Iterator<Item = (&ResourceName, Cow<'_, Claim>)> {
         self.claims.iter().map(|(key, claim)| (key, Cow::Borrowed(claim)))
-    }
-}
-
-/// A compact summary of this node's haresources, which the peers compare with their own.
-#[derive(Debug)]
-pub(super) struct Digests {
-    pub file: String,
-    /// One digest per line.
-    lines: Vec<(usize, String)>,
-}
-
-impl Digests {
-    pub fn of(haresources: &Haresources) -> Self {
-        Self {
-            file: digest(haresources),
-            lines: line_digests(haresources),
-        }
-    }
-
-    pub fn of_line(&self, line: usize) -> Option<&String> {
-        let at = self.lines.binary_search_by_key(&line, |(line, _)| *line).ok()?;
-        Some(&self.lines[at].1)
     }
 }
 
@@ -105,15 +78,16 @@ pub(super) fn is_ours(kind: &str) -> bool {
             | "ip-request-resp"
             | "stonith"
             | changes::KIND
-            | super::repair::CLEAR
+            | repair::CLEAR
     )
 }
 
 impl Groups {
     /// Adds our claims and the digests of our haresources.
     pub(super) fn with_claims(&self, message: Message) -> Message {
-        let lines: Vec<&str> = self.digests.lines.iter().map(|(_, digest)| digest.as_str()).collect();
+        let (digest, lines) = self.files.summary();
         let heard: Vec<&str> = self
+            .cluster
             .peers
             .values()
             .filter(|p| p.alive)
@@ -121,31 +95,38 @@ impl Groups {
             .collect();
         let mut message = message
             .with(CLAIMS, write_claims(self.claims()))
-            .with(DIGEST, self.digests.file.as_str())
-            .with(LINES, lines.join(" "))
+            .with(DIGEST, digest)
+            .with(LINES, lines.as_str())
             .with(HEARS, heard.join(" "));
         if let Some(macs) = self.leased_at() {
             message.set(LEASED, macs);
         }
-        if self.groups.len() > changes::FEW {
+        if self.cluster.groups.len() > changes::FEW {
             message.set(changes::READS, "1");
         }
         let unready = |g: &&Group| g.is_stopped() && !g.has_failed() && g.unready.is_some();
-        let unready: Vec<&str> = self.groups.iter().filter(unready).map(|g| g.key().as_str()).collect();
-        let (unready, size) = (
-            unready.join(" "),
-            message.get(CLAIMS).map_or(0, str::len) + lines.join(" ").len(),
-        );
+        let unready: Vec<&str> = self
+            .cluster
+            .groups
+            .iter()
+            .filter(unready)
+            .map(|g| g.key().as_str())
+            .collect();
+        let (unready, size) = (unready.join(" "), message.get(CLAIMS).map_or(0, str::len) + lines.len());
         // Without this field, the peers treat these groups as failed on this node.
         if !unready.is_empty() && size + unready.len() <= MAX_MESSAGE {
             message.set(UNREADY, unready);
         }
         // A node that is not active yet fences no other.
-        if let Some(names) = self.unheard().filter(|_| self.phase != Phase::Waiting) {
+        if let Some(names) = self
+            .fencing
+            .unheard(&self.cluster)
+            .filter(|_| self.cluster.phase != Phase::Waiting)
+        {
             message.set(UNHEARD, names);
         }
         let used = [CLAIMS, LINES, HEARS, UNREADY].map(|field| message.get(field).map_or(0, str::len));
-        self.add_files(&mut message, used.iter().sum());
+        self.files.add_to(&self.cluster, &mut message, used.iter().sum());
         if !self.told.reasons.is_empty() {
             let reasons = self.told.reasons.to_json().to_string();
             let layout = message.get(super::files::LAYOUT).map_or(0, str::len);
@@ -156,8 +137,14 @@ impl Groups {
         message
     }
 
+    /// Our MAC addresses, if an answer from them for a virtual IP proves that this daemon is alive.
+    fn leased_at(&self) -> Option<String> {
+        (self.leases.cover_all() && !self.cables.macs().is_empty()).then(|| self.cables.macs().to_owned())
+    }
+
     pub(super) fn claims(&self) -> impl Iterator<Item = (&ResourceName, Cow<'_, Claim>)> {
-        self.groups
+        self.cluster
+            .groups
             .iter()
             .filter_map(|g| Some((g.key(), Cow::Owned(g.claim()?))))
     }
@@ -165,8 +152,8 @@ impl Groups {
     /// Sends our claims when they have changed, and every `TELL_EVERY`.
     pub(super) fn tell_if_due(&mut self) {
         // The first report waits until a peer appears, or until it is due.
-        let is_early = self.told.set.is_none() && !self.clock.has_passed(self.tell_due());
-        if is_early || self.phase == Phase::Stopped || self.must_catch_up() {
+        let is_early = self.told.set.is_none() && !self.cluster.clock.has_passed(self.tell_due());
+        if is_early || self.cluster.phase == Phase::Stopped || self.must_catch_up() {
             return;
         }
         let told = self
@@ -175,11 +162,11 @@ impl Groups {
             .is_some_and(|set| set == self.announced_set() || !self.follows_hb3())
             && self.told.stable == self.is_stable()
             && self.told.leased == self.leased_at()
-            && self.told.files_revision == self.files.revision
-            && !self.clock.has_passed(self.tell_due())
-            && self.told.reasons == self.reasons();
+            && self.told.files_revision == self.files.revision()
+            && !self.cluster.clock.has_passed(self.tell_due())
+            && self.told.reasons == health::reasons(&self.cluster);
         if !(told && (self.claims().eq(self.told.claims()) || self.tell_changes())) {
-            let info = match self.phase {
+            let info = match self.cluster.phase {
                 Phase::Serving if self.moves.is_releasing() => Some("standby"),
                 Phase::Serving | Phase::Waiting => None,
                 Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped => Some("shutdown"),
@@ -191,39 +178,19 @@ impl Groups {
     /// Heartbeat 3.0.6 acknowledges the end of a move and immediately reports its remaining sets. With more than two
     /// nodes running this implementation, that would be quadratic, and the claims carry the same information.
     fn follows_hb3(&self) -> bool {
-        self.order.len() <= 2 || self.has_hb3_peer()
-    }
-
-    /// Asks these nodes to report their groups again, and waits until they do.
-    pub(super) fn ask_again(&mut self, whom: impl Fn(&Peer) -> bool) {
-        let now = self.clock.now();
-        for peer in self.peers.values_mut().filter(|p| p.alive && whom(p)) {
-            peer.told = false;
-            peer.silent_since = now;
-            self.told.asks = true;
-        }
-        self.tell_at = now;
-    }
-
-    /// Asks a node to repeat its claims now. Until it does, further calls send nothing.
-    pub(super) fn probe(&mut self, node: &NodeName) {
-        if let Some(peer) = self.peers.get_mut(node).filter(|p| !p.is_probed) {
-            peer.is_probed = true;
-            self.told.asks = true;
-            self.tell_at = self.clock.now();
-        }
+        self.cluster.order.len() <= 2 || self.cluster.has_hb3_peer()
     }
 
     fn tell_due(&self) -> Instant {
-        self.tell_at.min(self.told.overdue_at.unwrap_or(Instant::NEVER))
+        self.cluster.tell_at.min(self.told.overdue_at.unwrap_or(Instant::NEVER))
     }
 
     pub(super) fn tell(&mut self, info: Option<&str>) {
         self.told.set = Some(self.announced_set());
         self.told.stable = self.is_stable();
         self.told.leased = self.leased_at();
-        self.told.files_revision = self.files.revision;
-        self.told.reasons = self.reasons();
+        self.told.files_revision = self.files.revision();
+        self.told.reasons = health::reasons(&self.cluster);
         if !self.claims().eq(self.told.claims()) {
             let claims: Vec<_> = self
                 .claims()
@@ -231,11 +198,11 @@ impl Groups {
                 .collect();
             self.told.claims = claims;
         }
-        self.tell_at = self.next_tell();
+        self.cluster.tell_at = self.cluster.clock.now() + TELL_EVERY;
         self.told.overdue_at = None;
         // 3.0.6 nodes in legacy mode do not support `resource` messages, and complain about them. They expect none
         // before our `starting`. After our `shutdone`, one would keep them in transition until this node is dead.
-        let mut message = match (self.mode, self.phase) {
+        let mut message = match (self.cluster.mode, self.cluster.phase) {
             (AutoFailback::Legacy, _) | (_, Phase::Waiting | Phase::Leaving { .. }) => Message::new("hb_claims"),
             (AutoFailback::On | AutoFailback::Off, _) => Message::new("resource"),
         }
@@ -245,12 +212,16 @@ impl Groups {
         if let Some(info) = info {
             message.set(fields::INFO, info);
         }
-        if std::mem::take(&mut self.told.asks) {
-            let awaited = self.peers.values().filter(|p| p.alive && (!p.told || p.is_probed));
+        if std::mem::take(&mut self.cluster.asks) {
+            let awaited = self
+                .cluster
+                .peers
+                .values()
+                .filter(|p| p.alive && (!p.told || p.is_probed));
             message.set(AWAITS, awaited.map(|p| p.name.as_str()).collect::<Vec<_>>().join(" "));
         }
         let message = self.with_claims(message);
-        self.orders.push(GroupOrder::Send(message));
+        self.cluster.send(message);
     }
 
     /// Repeats our claims with the given `stable` flag. The actual state follows in the next message.
@@ -260,14 +231,14 @@ impl Groups {
             .with(fields::RTYPE, "full")
             .with(fields::ISSTABLE, if stable { "1" } else { "0" });
         let message = self.with_claims(message);
-        self.orders.push(GroupOrder::Send(message));
+        self.cluster.send(message);
         self.told.stable = stable;
     }
 
     /// Handles a message from a peer. Our own messages also arrive here, and are ignored.
     pub(super) fn message(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
         let kind = message.kind();
-        if !is_ours(kind) || *from == self.me {
+        if !is_ours(kind) || *from == self.cluster.me {
             return;
         }
         if !self.take_claims(from, number, message) {
@@ -282,8 +253,10 @@ impl Groups {
             "hb_takeover" => self.peer_wants(from, message),
             "ip-request" => self.ip_request(from, message),
             "ip-request-resp" => self.ip_answer(message),
-            super::repair::CLEAR if message.get(fields::DEST) == Some(self.me.as_str()) => self.clear(message),
-            "stonith" => self.stonith_message(from, message),
+            repair::CLEAR if message.get(fields::DEST) == Some(self.cluster.me.as_str()) => {
+                repair::clear(&mut self.cluster, message)
+            }
+            "stonith" => self.fencing.stonith_message(&mut self.cluster, from, message),
             _ => {}
         }
     }
@@ -292,9 +265,9 @@ impl Groups {
     /// be ignored, which is safe because this implementation repeats everything important.
     fn take_claims(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) -> bool {
         let Some(claims) = message.get(CLAIMS) else {
-            return self.peers.contains_key(from);
+            return self.cluster.peers.contains_key(from);
         };
-        let Some(peer) = self.peers.get_mut(from) else {
+        let Some(peer) = self.cluster.peers.get_mut(from) else {
             return false;
         };
         if number <= peer.newest {
@@ -309,16 +282,16 @@ impl Groups {
             peer.claims_text = Some(claims.to_owned());
             self.note_claims(from, &before, &read);
         }
-        let Some(peer) = self.peers.get_mut(from) else {
+        let Some(peer) = self.cluster.peers.get_mut(from) else {
             return false;
         };
         let unready = message.get(UNREADY).unwrap_or("").split_ascii_whitespace();
         peer.unready = unready.filter_map(|key| key.parse().ok()).collect();
         peer.take_reasons(message);
         peer.newest = number;
-        peer.said_at = self.clock.now();
+        peer.said_at = self.cluster.clock.now();
         peer.is_probed = false;
-        let me = self.me.as_str();
+        let me = self.cluster.me.as_str();
         let names_us = |field| {
             message
                 .get(field)
@@ -326,10 +299,10 @@ impl Groups {
         };
         peer.deaf = names_us(UNHEARD);
         if names_us(AWAITS) {
-            self.tell_at = self.clock.now();
+            self.cluster.tell_at = self.cluster.clock.now();
         }
         // Right after a partition or a stall, both nodes still report each other as silent.
-        let had_time = peer.said_at - peer.silent_since >= self.deadtime / 2;
+        let had_time = peer.said_at - peer.silent_since >= self.cluster.deadtime / 2;
         peer.hears = match message.get(HEARS).filter(|_| had_time) {
             Some("") => Hears::NoNode,
             Some(names) if !names.split(' ').any(|n| n == me) => Hears::OthersOnly,
@@ -348,7 +321,7 @@ impl Groups {
         if message.get(fields::INFO) == Some("shutdown") {
             peer.leaving = true;
         }
-        self.compare_haresources(from, message);
+        self.files.compare(&mut self.cluster, from, message);
         true
     }
 
@@ -359,86 +332,43 @@ impl Groups {
                 continue;
             }
             if claim.state == ClaimState::Running
-                && let Some(i) = self.group_index(Some(key.as_str()))
+                && let Some(i) = self.cluster.group_index(Some(key.as_str()))
             {
-                self.groups[i].place.had_by = Some(from.clone());
+                self.cluster.groups[i].place.had_by = Some(from.clone());
             }
             let (bad, text) = match claim.state {
                 ClaimState::Running => {
-                    self.note_owner(key, from);
+                    self.cluster.note_owner(key, from);
                     continue;
                 }
                 ClaimState::Failed => (true, format!("failed on {from}")),
                 ClaimState::Blocked => (true, format!("is stuck on {from}: it cannot be stopped there")),
                 ClaimState::Starting | ClaimState::Stopping | ClaimState::Moving(_) => continue,
             };
-            self.note(bad, Kind::Group, key, text);
-        }
-    }
-
-    /// Logs, once, the lines of haresources that the peer does not have.
-    fn compare_haresources(&mut self, from: &NodeName, message: &Message) {
-        let (Some(digest), Some(lines)) = (message.get(DIGEST), message.get(LINES)) else {
-            return;
-        };
-        self.take_files(from, digest, lines, message);
-        let Some(peer) = self.peers.get_mut(from) else { return };
-        if peer.digest.as_deref() == Some(digest) {
-            return;
-        }
-        let before = peer.digest.replace(digest.to_owned()).is_some() || !peer.differs.is_empty();
-        peer.differs.clear();
-        if digest == self.digests.file {
-            if before {
-                log::info!("haresources: matches node {from}'s copy again");
-            }
-            return;
-        }
-        let theirs: Vec<&str> = lines.split_ascii_whitespace().collect();
-        let line_text = |line: usize| {
-            let group = self.groups.iter().find(|g| g.spec.line == line);
-            group.map(|g| g.spec.canonical()).unwrap_or_default()
-        };
-        for (line, digest) in &self.digests.lines {
-            if !theirs.contains(&digest.as_str()) {
-                peer.differs.push(format!(
-                    "haresources:{line}: node {from} does not have \"{}\"",
-                    line_text(*line)
-                ));
-            }
-        }
-        if peer.differs.is_empty() {
-            let more = theirs.len().saturating_sub(self.digests.lines.len());
-            peer.differs.push(match more {
-                0 => format!("haresources: node {from} has the same lines in a different order"),
-                n => format!(
-                    "haresources: node {from} has {} than this node",
-                    ha_base::text::count(n, "more line")
-                ),
-            });
-        }
-        log::error!(target: IN_STATE, "haresources: differs from the copy on node {from}; copy the correct file to both nodes, then reload");
-        for line in &peer.differs {
-            log::error!(target: IN_STATE, "{line}");
+            self.cluster.note(bad, Kind::Group, key, text);
         }
     }
 
     fn peer_starts(&mut self, from: &NodeName) {
-        let Some(peer) = self.peers.get_mut(from) else { return };
+        let Some(peer) = self.cluster.peers.get_mut(from) else {
+            return;
+        };
         peer.leaving = false;
         peer.stable = false;
-        peer.hb3_starts(self.clock.now());
-        peer.failback_due = self.mode == AutoFailback::On;
-        for group in &mut self.groups {
+        peer.hb3_starts(self.cluster.clock.now());
+        peer.failback_due = self.cluster.mode == AutoFailback::On;
+        for group in &mut self.cluster.groups {
             group.failures.peer_started();
         }
-        if self.phase == Phase::Serving {
+        if self.cluster.phase == Phase::Serving {
             self.tell(None);
         }
     }
 
     fn peer_tells(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
-        let Some(peer) = self.peers.get_mut(from) else { return };
+        let Some(peer) = self.cluster.peers.get_mut(from) else {
+            return;
+        };
         let was_stable = peer.stable;
         if peer.is_hb3() {
             if !self.hb3_tells(from, number, message) {
@@ -447,17 +377,19 @@ impl Groups {
         } else if let Some(stable) = message.get(fields::ISSTABLE) {
             peer.stable = stable == "1";
         }
-        let Some(peer) = self.peers.get(from) else { return };
+        let Some(peer) = self.cluster.peers.get(from) else {
+            return;
+        };
         let (stable, set) = (peer.stable, message.get(fields::RSC_HOLD).and_then(Set::parse));
         if let Some(set) = set {
             if set.foreign {
-                self.empty.local = false;
+                self.cluster.empty.local = false;
             }
             if set.local {
-                self.empty.foreign = false;
+                self.cluster.empty.foreign = false;
             }
         }
-        if stable && !was_stable && self.phase == Phase::Serving {
+        if stable && !was_stable && self.cluster.phase == Phase::Serving {
             log::info!("remote resource transition completed.");
             if self.follows_hb3() {
                 self.tell(None);
@@ -469,12 +401,14 @@ impl Groups {
     }
 
     fn peer_left(&mut self, from: &NodeName) {
-        let Some(peer) = self.peers.get_mut(from) else { return };
+        let Some(peer) = self.cluster.peers.get_mut(from) else {
+            return;
+        };
         log::info!("Received shutdown notice from '{from}'.");
         peer.leaving = true;
         peer.stable = true;
         peer.hb3_left();
-        self.empty.foreign = self.phase == Phase::Serving;
+        self.cluster.empty.foreign = self.cluster.phase == Phase::Serving;
         self.cancel_with(from, "it has stopped");
     }
 
@@ -482,7 +416,7 @@ impl Groups {
     fn peer_wants(&mut self, from: &NodeName, message: &Message) {
         let set = message.get(fields::RSC_HOLD).map_or(Some(Set::ALL), Set::parse);
         let Some(set) = set else { return };
-        if self.mode == AutoFailback::Legacy || self.phase != Phase::Serving {
+        if self.cluster.mode == AutoFailback::Legacy || self.cluster.phase != Phase::Serving {
             return;
         }
         // The set is named from the requester's point of view, so its local groups are those that prefer it.
@@ -494,11 +428,13 @@ impl Groups {
         // Skip a group that is already moving to that node.
         let on_its_way = |key: &ResourceName| self.moves.brings(key, from);
         let wanted = super::by_name::selects(message);
-        let keys = self.keys_held(|g| set.holds(g.spec.node == *from) && wanted(g.key()) && !on_its_way(g.key()));
+        let keys = self
+            .cluster
+            .keys_held(|g| set.holds(g.spec.node == *from) && wanted(g.key()) && !on_its_way(g.key()));
         if keys.is_empty() {
             return;
         }
-        for group in self.groups.iter_mut().filter(|g| keys.contains(g.key())) {
+        for group in self.cluster.groups.iter_mut().filter(|g| keys.contains(g.key())) {
             group.place.sent_away = true;
         }
         let mirrored = set.mirrored();
@@ -513,66 +449,62 @@ impl Groups {
 
     /// Requests each of our groups, in legacy mode. The node that has a group releases it and replies.
     pub(super) fn ask_for_local_groups(&mut self) {
-        let any_peer_alive = self.peers.values().any(|p| p.alive);
-        let until = self.clock.now() + ASK_FOR;
-        for group in self.groups.iter_mut().filter(|g| g.spec.node == self.me) {
+        let any_peer_alive = self.cluster.has_live_peer();
+        let until = self.cluster.clock.now() + ASK_FOR;
+        for group in self
+            .cluster
+            .groups
+            .iter_mut()
+            .filter(|g| g.spec.node == self.cluster.me)
+        {
             if any_peer_alive {
                 // A group that was resumed here may have been taken over meanwhile, so it is asked for as well.
                 let until = (group.is_stopped() || group.is_leftover()).then_some(until);
                 group.place.transit.await_reply(until);
                 let ask = Message::new("ip-request").with(fields::IPADDR, group.key().as_str());
-                self.orders.push(GroupOrder::Send(ask));
+                self.cluster.orders.push(GroupOrder::Send(ask));
             }
         }
     }
 
     fn ip_request(&mut self, from: &NodeName, message: &Message) {
-        let Some(i) = self.group_index(message.get(fields::IPADDR)) else {
+        let Some(i) = self.cluster.group_index(message.get(fields::IPADDR)) else {
             return;
         };
-        let group = &mut self.groups[i];
+        let group = &mut self.cluster.groups[i];
         let own = group.is_wanted_here();
         if own || group.is_leftover() {
-            group.release(&mut self.scripts, &format!("node {from} requested it (ip-request)"));
+            group.release(
+                &mut self.cluster.scripts,
+                &format!("node {from} requested it (ip-request)"),
+            );
         }
-        if self.groups[i].is_stopped() {
+        if self.cluster.groups[i].is_stopped() {
             self.answer_ip_request(from, i, own);
         } else {
-            self.groups[i].place.asked_by = Some(from.clone());
+            self.cluster.groups[i].place.asked_by = Some(from.clone());
         }
     }
 
     pub(super) fn answer_ip_request(&mut self, to: &NodeName, i: usize, own: bool) {
         let answer = Message::new("ip-request-resp")
             .with(fields::DEST, to.as_str())
-            .with(fields::IPADDR, self.groups[i].key().as_str())
+            .with(fields::IPADDR, self.cluster.groups[i].key().as_str())
             .with(fields::WEOWN, if own { "yes" } else { "no" })
             .with(fields::OK, "OK");
         let answer = self.with_claims(answer);
-        self.orders.push(GroupOrder::Send(answer));
+        self.cluster.send(answer);
     }
 
     fn ip_answer(&mut self, message: &Message) {
         // "Not mine" says nothing about a third node, which may have the group and be about to answer.
-        let others = self.peers.values().filter(|p| p.alive).count();
+        let others = self.cluster.peers.values().filter(|p| p.alive).count();
         let theirs = message.get(fields::WEOWN) == Some("yes");
         if message.get(fields::OK) != Some("OK") || (!theirs && others > 1) {
             return;
         }
-        if let Some(i) = self.group_index(message.get(fields::IPADDR)) {
-            self.groups[i].place.transit.await_reply(None);
+        if let Some(i) = self.cluster.group_index(message.get(fields::IPADDR)) {
+            self.cluster.groups[i].place.transit.await_reply(None);
         }
-    }
-
-    pub(super) fn group_index(&self, key: Option<&str>) -> Option<usize> {
-        self.index.get(key?).copied()
-    }
-
-    pub(super) fn keys_held(&self, which: impl Fn(&Group) -> bool) -> Vec<ResourceName> {
-        self.groups
-            .iter()
-            .filter(|g| g.is_wanted_here() && !g.removed && which(g))
-            .map(|g| g.key().clone())
-            .collect()
     }
 }

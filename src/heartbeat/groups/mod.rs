@@ -13,41 +13,46 @@
 //! A 3.0.6 peer knows only the sets `local` and `foreign`, so the same decisions are expressed in heartbeat 3.0.6's
 //! messages (`starting`, `resource`, `ask_resources`, `shutdone`, `hb_takeover`, `ip-request`).
 //!
-//! * `manager`: the state machine; `pace`, `clock`: when it runs; `task`: the orders that the master carries out
-//! * `gate`: whether a resource may be started now
-//! * `events`, `ended`: node events and script results; `orphans`, `conflicts`: groups with no owner or with two
-//! * `report`: external views of the groups
+//! [`Groups`] (`manager`) receives the events and calls the parts in a fixed order. The parts share only the `cluster`.
+//!
+//! * `cluster`: the groups, the peers and the orders; `pace`, `clock`: when they are evaluated
+//! * `group`: one group, with its resources and its goal; `failures`, `place`, `peer`: what is known about it elsewhere
+//! * `scripts`, `task`: the orders that the master carries out; `shared`: resources in several groups
+//! * `gate`: whether a resource may be started now; `candidates`: which node would start it
+//! * `events`, `ended`, `commands`: node events, script results and local requests
+//! * `orphans`, `conflicts`: groups with no owner or with two
+//! * `report`, `health`: external views of the groups
 //! * `messages`: sending and receiving messages; `changes`: incremental updates for many groups
-//! * `by_name`: moves of named groups, and dry runs
 //! * `handover`: planned moves (standby, takeover, failback); `batched_release`: releasing many addresses in batches
-//! * `takeover`: a local `hb_takeover`, from request to completion
+//! * `takeover`: a local `hb_takeover`, from request to completion; `by_name`: moves of named groups, and dry runs
+//! * `hb3`, `set`: heartbeat 3.0.6 peers and their sets
 //! * `fencing`: powering off a dead node before its groups are taken over
 //! * `quorum`: claims that need a grant, and self-fencing
 //! * `readiness`: whether this node could serve a peer's groups
 //! * `repair`: restarting a failing group in place, or failing it over
 //! * `lease`: addresses that expire unless this node sends heartbeats and its master responds
 //! * `inquiry`: probing the addresses of an unowned group
-//! * `lookout`: reactions to lost addresses and address conflicts
+//! * `lookout`: watching the addresses; `losses`, `duplicates`: those that have disappeared, or that another host has too
 //! * `cables`: interfaces that are down or have no carrier; `carrier`: the groups on such interfaces
 //! * `contact`: whether this node is cut off; `cut_off`: what it then does with its groups
-//! * `reload`: applying an edited haresources; `files`, `layout`: nodes whose files differ; `shared`: resources in
-//!   several groups
+//! * `reload`: applying an edited haresources; `files`, `layout`: nodes whose files differ
 //! * `inheritance`: what the next core or daemon learns about the groups, and how it continues
 //! * `strays`: services that are running here although another node has their group
 //! * `tickle`: sharing the connections to virtual IPs with the next owner
-//! * `group`: one group and its scripts, started left to right and stopped right to left
-//! * `peer`, `set`, `place`: a peer's state; heartbeat 3.0.6's sets; the two placement decisions
 
 mod batched_release;
 pub mod by_name;
 mod cables;
+mod candidates;
 mod carrier;
 mod changes;
 mod clock;
+mod cluster;
 mod commands;
 mod conflicts;
 pub mod contact;
 mod cut_off;
+pub mod duplicates;
 mod ended;
 mod events;
 mod failures;
@@ -65,6 +70,7 @@ pub mod lease;
 pub mod lookout;
 #[cfg(test)]
 mod lookout_tests;
+mod losses;
 pub mod manager;
 pub mod messages;
 mod orphans;
@@ -87,6 +93,7 @@ pub mod tickle;
 #[cfg(test)]
 mod tests;
 
-pub use manager::{GroupOrder, Groups};
+pub use cluster::GroupOrder;
+pub use manager::Groups;
 pub use set::Set;
 pub use task::Task;

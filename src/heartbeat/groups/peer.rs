@@ -209,6 +209,11 @@ impl Peer {
         self.claims.get(key).is_some_and(Claim::holds)
     }
 
+    /// Whether the node holds the group, or has released it for a node that has not taken it yet.
+    pub fn holds_or_gives(&self, key: &ResourceName) -> bool {
+        self.claims.get(key).is_some_and(|c| c.holds() || c.is_moving())
+    }
+
     pub fn failed(&self, key: &ResourceName) -> bool {
         self.claims.get(key).is_some_and(|c| c.state == ClaimState::Failed)
     }

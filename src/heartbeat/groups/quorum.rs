@@ -1,21 +1,20 @@
 //! Groups under `witness` or `quorum on`. A group is claimed first, and is started only when the quorum protocol grants the
 //! claim. A node that is self-fencing releases everything.
 
+use super::cluster::{Cluster, Phase};
 use super::gate::Obstacle;
 use super::group::Group;
-use super::manager::{Groups, Phase};
 use super::peer::Peer;
-use ha_base::ids::{NodeName, ResourceName};
-use ha_base::quorum::{Holdings, Report, Standing};
-use ha_base::time::Now;
+use ha_base::ids::ResourceName;
+use ha_base::quorum::{Holdings, Report};
+
+pub(super) const SELF_FENCING: &str = "this node is self-fencing";
 
 #[derive(Debug, Default)]
 pub(super) struct QuorumState {
-    /// `None` unless the protocol is configured.
-    standing: Option<Standing>,
     holdings: Option<Holdings>,
     /// The master did not answer. This is cleared when nothing is running any more.
-    pub has_hung_master: bool,
+    has_hung_master: bool,
 }
 
 /// A checksum of a set of groups, in any order.
@@ -38,55 +37,17 @@ fn believed(peer: &Peer) -> u64 {
     )
 }
 
-impl Groups {
-    /// Call this before [`Groups::settle`].
-    pub fn set_standing(&mut self, now: Now, standing: Option<Standing>) {
-        if standing == self.quorum.standing {
+impl QuorumState {
+    pub(super) fn obey(&mut self, cluster: &mut Cluster) {
+        if cluster.is_self_fencing() {
+            return self_fence(cluster);
+        }
+        if !cluster.groups.iter().any(|g| g.awaited_grant().is_some()) {
             return;
         }
-        self.set_time(now);
-        self.quorum.standing = standing;
-        self.touch();
-        self.hurry();
-        self.scripts.needs_grants = self.enforced().is_some();
-        self.set_self_fencing(self.scripts.needs_grants);
-        let enforced = self.quorum.standing.as_ref().filter(|s| s.is_enforced);
-        for peer in self.peers.values_mut() {
-            let mut standings = enforced.iter().flat_map(|s| &s.peers);
-            peer.is_barred = standings.any(|p| peer.name == *p.name && (p.is_fenced || !p.is_ready));
-        }
-    }
-
-    /// The holdings, if they have been determined since the last call.
-    pub fn take_holdings(&mut self) -> Option<Holdings> {
-        self.quorum.holdings.take()
-    }
-
-    pub(super) fn enforced(&self) -> Option<&Standing> {
-        self.quorum.standing.as_ref().filter(|s| s.is_enforced)
-    }
-
-    pub(super) fn has_self_fenced(&self, node: &NodeName) -> bool {
-        self.enforced()
-            .is_some_and(|s| s.has_lease && s.is_fenced(node.as_str()))
-    }
-
-    /// Whether the unreachable peer would get group `i` through the witness if this node released it.
-    pub(super) fn would_go_to_rival(&self, i: usize) -> bool {
-        let is_the_only_one = self.groups.iter().enumerate().all(|(n, g)| n == i || g.is_stopped());
-        self.enforced().is_some_and(|s| s.has_rival) && is_the_only_one && !self.peers.values().any(|p| p.alive)
-    }
-
-    pub(super) fn obey_quorum(&mut self) {
-        if self.quorum.standing.as_ref().is_some_and(|s| s.is_self_fencing) {
-            return self.self_fence();
-        }
-        if !self.groups.iter().any(|g| g.awaited_grant().is_some()) {
-            return;
-        }
-        let enforced = self.quorum.standing.as_ref().filter(|s| s.is_enforced);
-        let peers: Vec<(&Peer, u64)> = self.peers.values().map(|peer| (peer, believed(peer))).collect();
-        for group in &mut self.groups {
+        let enforced = cluster.standing.as_ref().filter(|s| s.is_enforced);
+        let peers: Vec<(&Peer, u64)> = cluster.peers.values().map(|peer| (peer, believed(peer))).collect();
+        for group in &mut cluster.groups {
             let Some((round, since)) = group.awaited_grant() else {
                 continue;
             };
@@ -97,50 +58,52 @@ impl Groups {
             };
             if enforced.is_none_or(|s| s.grants(round, agrees)) {
                 group.grant();
-            } else if self.clock.has_passed(since + self.deadtime) {
+            } else if cluster.clock.has_passed(since + cluster.deadtime) {
                 // Two nodes that cannot reach each other would otherwise block each other with their claims.
-                group.release(&mut self.scripts, &Obstacle::NoGrant.to_string());
+                group.release(&mut cluster.scripts, &Obstacle::NoGrant.to_string());
             }
         }
     }
 
-    fn self_fence(&mut self) {
-        const WHY: &str = "this node is self-fencing";
-        if self.phase == Phase::Serving {
-            self.end_all_moves(WHY);
-        }
-        for group in self.groups.iter_mut().filter(|g| !g.is_stopped()) {
-            group.abort_start(&mut self.scripts);
-            group.release(&mut self.scripts, WHY);
-            group.place.wants_failback = group.spec.node == self.me;
-        }
+    pub(super) fn master_hangs(&mut self) {
+        self.has_hung_master = true;
     }
 
-    pub(super) fn note_holdings(&mut self) {
-        if self.quorum.standing.is_none() {
+    pub(super) fn take_holdings(&mut self) -> Option<Holdings> {
+        self.holdings.take()
+    }
+
+    pub(super) fn note_holdings(&mut self, cluster: &Cluster, is_isolated: bool, is_unplugged: bool) {
+        if cluster.standing.is_none() {
             return;
         }
-        let held = || self.groups.iter().filter(|g| g.claim().is_some_and(|c| c.holds()));
+        let held = || cluster.groups.iter().filter(|g| g.claim().is_some_and(|c| c.holds()));
         let runs = held().any(Group::may_be_running);
-        self.quorum.has_hung_master &= runs;
-        let would_start = |g: &Group| g.held_back.is_none() && (!g.has_failed() || g.failures.may_retry(&self.clock));
+        self.has_hung_master &= runs;
+        let would_start =
+            |g: &Group| g.held_back.is_none() && (!g.has_failed() || g.failures.may_retry(&cluster.clock));
         let stuck = held()
             .find(|g| g.cannot_stop())
             .map(|g| format!("group {} cannot be stopped", g.key()));
         let hung = self
-            .quorum
             .has_hung_master
             .then(|| "its master process is not responding".to_owned());
-        self.quorum.holdings = Some(Holdings {
+        self.holdings = Some(Holdings {
             runs,
             claims: held().any(|g| !g.may_be_running() || g.awaited_grant().is_some()),
             digest: checksum(held().map(Group::key)),
-            round: self.scripts.round,
-            is_eager: self.phase == Phase::Serving
-                && self.contact.isolation().is_none()
-                && self.groups.iter().any(would_start),
-            is_unreachable: self.has_no_service_link(),
+            round: cluster.scripts.round,
+            is_eager: cluster.phase == Phase::Serving && !is_isolated && cluster.groups.iter().any(would_start),
+            is_unreachable: is_unplugged,
             fault: stuck.or(hung),
         });
+    }
+}
+
+fn self_fence(cluster: &mut Cluster) {
+    for group in cluster.groups.iter_mut().filter(|g| !g.is_stopped()) {
+        group.abort_start(&mut cluster.scripts);
+        group.release(&mut cluster.scripts, SELF_FENCING);
+        group.place.wants_failback = group.spec.node == cluster.me;
     }
 }

@@ -6,6 +6,7 @@
 //! is ready again as soon as the check passes or hb_monitor stops reporting it. A group that prefers the node then
 //! fails back according to `auto_failback`, unless a command has moved it away.
 
+use super::cluster::Cluster;
 use super::group::Group;
 use super::manager::Groups;
 use super::peer::Hears;
@@ -63,93 +64,99 @@ impl Unready {
     }
 }
 
+pub(super) fn reported(cluster: &mut Cluster, message: &Message) {
+    let Some(i) = cluster.group_index(message.get(GROUP)) else {
+        return;
+    };
+    let Some(why) = message.get(fields::INFO) else {
+        return clear(cluster, i, Cause::Check, HEARD_WITHIN);
+    };
+    set(cluster, i, Cause::Check, why);
+    if let Some(unready) = &mut cluster.groups[i].unready {
+        unready.until = cluster.clock.now() + Duration::from_millis(message.dec(FOR).unwrap_or(0));
+    }
+}
+
+pub(super) fn set(cluster: &mut Cluster, i: usize, cause: Cause, why: &str) {
+    let group = &mut cluster.groups[i];
+    if !group.is_stopped() {
+        return;
+    }
+    let why = format!("not ready: {why}");
+    let unready = group.unready.get_or_insert_with(|| Unready {
+        causes: Map::new(),
+        since: cluster.clock.wall(),
+        until: Instant::NEVER,
+    });
+    if unready.causes.insert(cause, why.clone()).as_ref() == Some(&why) {
+        return;
+    }
+    let key = group.key().clone();
+    if cause == Cause::Files {
+        log::warn!("group {key}: this node is {why}; copy the file to all nodes and reload");
+    } else {
+        log::warn!("group {key}: this node is {why}; it will take the group only if no other node can");
+    }
+    cluster.note(true, Kind::Group, &key, format!("this node is {why}"));
+}
+
+/// If this was the last cause, the group is not taken over during `pause`.
+pub(super) fn clear(cluster: &mut Cluster, i: usize, cause: Cause, pause: Duration) {
+    let group = &mut cluster.groups[i];
+    let Some(unready) = &mut group.unready else { return };
+    unready.causes.remove(&cause);
+    if cause == Cause::Check {
+        unready.until = Instant::NEVER;
+    }
+    if group.unready.take_if(|u| u.causes.is_empty()).is_none() || !group.is_stopped() {
+        return;
+    }
+    let key = group.key().clone();
+    log::info!("group {key}: this node is ready for it again");
+    group.place.wants_failback = group.spec.node == cluster.me && !group.place.sent_away && !group.has_failed();
+    // Another node may be starting it at this moment, since this one was not ready.
+    group.place.transit.postpone(cluster.clock.now() + pause);
+    cluster.note(false, Kind::Group, &key, "this node is ready for it again".to_owned());
+    cluster.ask_again(|p| !p.is_hb3());
+}
+
+/// Expires the reports that hb_monitor has not repeated in time, because it may have exited or its file may have
+/// changed.
+pub(super) fn expire(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        if cluster.groups[i]
+            .unready
+            .as_ref()
+            .is_some_and(|u| cluster.clock.has_passed(u.until))
+        {
+            clear(cluster, i, Cause::Check, HEARD_WITHIN);
+        }
+    }
+}
+
+/// A group that no ready node can take goes to an unready node, once the first checks have had time to run.
+pub(super) fn takes_unready(cluster: &Cluster, group: &Group) -> bool {
+    cluster.clock.has_passed(unready_from(cluster, group))
+}
+
+fn unready_from(cluster: &Cluster, group: &Group) -> Instant {
+    // A peer's death can cause the loss of carrier on a direct cable, and that must not delay the failover.
+    let lacks_only_a_link = |u: &Unready| u.causes.keys().eq([&Cause::Link]);
+    match group.place.unserved {
+        None => Instant::NEVER,
+        Some(_) if group.unready.as_ref().is_some_and(lacks_only_a_link) => cluster.serving_since + FIRST_CHECK,
+        Some(since) => since.max(cluster.serving_since) + FIRST_CHECK,
+    }
+}
+
 impl Groups {
-    pub(super) fn readiness(&mut self, message: &Message) {
-        let Some(i) = self.group_index(message.get(GROUP)) else {
-            return;
-        };
-        let Some(why) = message.get(fields::INFO) else {
-            return self.clear_unready(i, Cause::Check, HEARD_WITHIN);
-        };
-        self.set_unready(i, Cause::Check, why);
-        if let Some(unready) = &mut self.groups[i].unready {
-            unready.until = self.clock.now() + Duration::from_millis(message.dec(FOR).unwrap_or(0));
-        }
-    }
-
-    /// Sets or clears the reason why a stopped group conflicts with the haresources of another node.
-    pub(super) fn set_conflict(&mut self, i: usize, why: Option<String>) {
-        match why {
-            Some(why) => self.set_unready(i, Cause::Files, &why),
-            None if self.groups[i].unready.is_some() => {
-                // Of two nodes whose files have become the same, the one that reloaded waits for the other's confirmation.
-                let agreed = self.order.len() == 2 && !self.peers.values().any(|p| self.has_other_file(p));
-                self.clear_unready(i, Cause::Files, if agreed { Duration::ZERO } else { HEARD_WITHIN });
-            }
-            None => {}
-        }
-    }
-
-    pub(super) fn set_unready(&mut self, i: usize, cause: Cause, why: &str) {
-        let group = &mut self.groups[i];
-        if !group.is_stopped() {
-            return;
-        }
-        let why = format!("not ready: {why}");
-        let unready = group.unready.get_or_insert_with(|| Unready {
-            causes: Map::new(),
-            since: self.clock.wall(),
-            until: Instant::NEVER,
-        });
-        if unready.causes.insert(cause, why.clone()).as_ref() == Some(&why) {
-            return;
-        }
-        let key = group.key().clone();
-        if cause == Cause::Files {
-            log::warn!("group {key}: this node is {why}; copy the file to all nodes and reload");
-        } else {
-            log::warn!("group {key}: this node is {why}; it will take the group only if no other node can");
-        }
-        self.note(true, Kind::Group, &key, format!("this node is {why}"));
-    }
-
-    /// If this was the last cause, the group is not taken over during `pause`.
-    pub(super) fn clear_unready(&mut self, i: usize, cause: Cause, pause: Duration) {
-        let group = &mut self.groups[i];
-        let Some(unready) = &mut group.unready else { return };
-        unready.causes.remove(&cause);
-        if cause == Cause::Check {
-            unready.until = Instant::NEVER;
-        }
-        if group.unready.take_if(|u| u.causes.is_empty()).is_none() || !group.is_stopped() {
-            return;
-        }
-        let key = group.key().clone();
-        log::info!("group {key}: this node is ready for it again");
-        group.place.wants_failback = group.spec.node == self.me && !group.place.sent_away && !group.has_failed();
-        // Another node may be starting it at this moment, since this one was not ready.
-        group.place.transit.postpone(self.clock.now() + pause);
-        self.note(false, Kind::Group, &key, "this node is ready for it again".to_owned());
-        self.ask_again(|p| !p.is_hb3());
-    }
-
-    /// Expires the reports that hb_monitor has not repeated in time, because it may have exited or its file may have
-    /// changed. Also fails back the groups that this node has become ready for.
-    pub(super) fn check_readiness(&mut self) {
-        for i in 0..self.groups.len() {
-            if self.groups[i]
-                .unready
-                .as_ref()
-                .is_some_and(|u| self.clock.has_passed(u.until))
-            {
-                self.clear_unready(i, Cause::Check, HEARD_WITHIN);
-            }
-        }
-        let hb3 = self.peers.values().any(|p| p.can_serve() && p.is_hb3());
-        let unheard = self.peers.values().any(|p| p.alive && p.hears != Hears::Us);
+    /// Fails back the groups that this node has become ready for.
+    pub(super) fn fail_back_when_ready(&mut self) {
+        let hb3 = self.cluster.peers.values().any(|p| p.can_serve() && p.is_hb3());
+        let unheard = self.cluster.peers.values().any(|p| p.alive && p.hears != Hears::Us);
         // The owner of a group may not know yet that it prefers this node.
-        let files_differ = self.peers.values().any(|p| self.has_other_file(p));
-        if self.mode != AutoFailback::On || hb3 || unheard || files_differ || self.refusal().is_some() {
+        let files_differ = self.cluster.peers.values().any(|p| self.files.has_other_file(p));
+        if self.cluster.mode != AutoFailback::On || hb3 || unheard || files_differ || self.refusal().is_some() {
             return;
         }
         let elsewhere = |g: &&mut Group| {
@@ -157,9 +164,10 @@ impl Groups {
                 && g.is_stopped()
                 && g.place.unserved.is_none()
                 && g.unready.is_none()
-                && self.clock.has_passed(g.carrier.stable_from())
+                && self.cluster.clock.has_passed(g.carrier.stable_from())
         };
         let keys: Vec<ResourceName> = self
+            .cluster
             .groups
             .iter_mut()
             .filter(elsewhere)
@@ -170,21 +178,6 @@ impl Groups {
             .collect();
         if !keys.is_empty() {
             self.takeover_command(Set::ALL, Some(keys), None);
-        }
-    }
-
-    /// A group that no ready node can take goes to an unready node, once the first checks have had time to run.
-    pub(super) fn takes_unready(&self, group: &Group) -> bool {
-        self.clock.has_passed(self.unready_from(group))
-    }
-
-    fn unready_from(&self, group: &Group) -> Instant {
-        // A peer's death can cause the loss of carrier on a direct cable, and that must not delay the failover.
-        let lacks_only_a_link = |u: &Unready| u.causes.keys().eq([&Cause::Link]);
-        match group.place.unserved {
-            None => Instant::NEVER,
-            Some(_) if group.unready.as_ref().is_some_and(lacks_only_a_link) => self.serving_since + FIRST_CHECK,
-            Some(since) => since.max(self.serving_since) + FIRST_CHECK,
         }
     }
 }

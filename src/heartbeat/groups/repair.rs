@@ -5,15 +5,16 @@
 //! there is a node where it has not failed. Otherwise it stays, and is restarted indefinitely at the rate that the rule
 //! allows.
 
-use super::health::CONFIRMS;
-use super::manager::{Groups, Phase};
-use super::peer::{ClaimState, Peer};
+use super::candidates;
+use super::cluster::{Cluster, Phase};
+use super::health::{CONFIRMS, Trouble};
+use super::manager::Groups;
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::problem::IN_STATE;
 use ha_base::time::Duration;
-use ha_conf::{AutoFailback, Repair};
+use ha_conf::Repair;
 
 /// A message from hb_monitor or `hb_msg`: `group` does not work, for the reason in `info`.
 pub const REPAIR: &str = "hb_repair";
@@ -58,17 +59,85 @@ fn rule(message: &Message) -> Repair {
     }
 }
 
+/// Handles `hb_clear`, sent after a manual repair. Nothing moves, but this node may take the group again.
+pub(super) fn clear(cluster: &mut Cluster, message: &Message) {
+    let only = message.get(GROUP);
+    let mut cleared = Vec::new();
+    for group in &mut cluster.groups {
+        if only.is_none_or(|key| *group.key() == *key) {
+            if group.failures.forget() {
+                cleared.push(group.key().clone());
+            }
+            // If it is still failing, hb_monitor reports that with its next check.
+            if group.is_running() {
+                group.trouble = None;
+            }
+        }
+    }
+    if !cleared.is_empty() {
+        cluster.ask_whether_forgotten();
+    }
+    for key in cleared {
+        log::info!("group {key}: its failures on this node were cleared by hb_monitor --clear");
+        cluster.note(false, Kind::Group, &key, "its failures here were cleared".to_owned());
+    }
+}
+
+/// Clears expired failures.
+pub(super) fn forget_in_time(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        let group = &mut cluster.groups[i];
+        if group.is_stopped() && group.failures.has_expired(&cluster.clock) {
+            let key = group.key().clone();
+            group.failures.forget();
+            log::info!("group {key}: the failure recorded on this node has expired");
+            cluster.note(false, Kind::Group, &key, "its failures here have expired".to_owned());
+            cluster.ask_whether_forgotten();
+        }
+    }
+}
+
+/// Group `i` has just failed here.
+pub(super) fn note_whether_cut_off(cluster: &mut Cluster, i: usize) {
+    let group = &mut cluster.groups[i];
+    let is_lost = |name: &NodeName| cluster.peers.get(name).is_some_and(|p| !p.alive && !p.leaving);
+    group
+        .failures
+        .set_unreachable_owner(group.place.had_by.clone().filter(is_lost));
+}
+
+/// Clears failures that occurred here during a partition, once it has ended and another node has the group.
+/// Otherwise, a standby whose network was down for a minute would never take over.
+pub(super) fn forget_after_cut(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        let group = &mut cluster.groups[i];
+        let Some(lost) = group.failures.unreachable_owner() else {
+            continue;
+        };
+        let heard = || cluster.peers.values().filter(|p| p.alive && p.told);
+        if group.is_stopped() && heard().any(|p| p.name == *lost) && heard().any(|p| p.holds(group.key())) {
+            let key = group.key().clone();
+            group.failures.forget();
+            log::info!(
+                "group {key}: clearing its failure on this node, which occurred while its owner was only unreachable"
+            );
+            let text = "its failures here during a partition were cleared".to_owned();
+            cluster.note(false, Kind::Group, &key, text);
+        }
+    }
+}
+
 impl Groups {
     /// Handles `hb_repair` from a local client.
     pub(super) fn repair(&mut self, message: &Message) {
-        let now = self.clock.now();
+        let now = self.cluster.clock.now();
         let why = message.get(fields::INFO).unwrap_or("a check failed").to_owned();
-        let Some(i) = self.group_index(message.get(GROUP)) else {
+        let Some(i) = self.cluster.group_index(message.get(GROUP)) else {
             let name = message.get(GROUP).unwrap_or("").escape_debug();
             log::warn!("repair of {name}: no such group in this node's haresources; request ignored");
             return;
         };
-        let (group, rule) = (&self.groups[i], rule(message));
+        let (group, rule) = (&self.cluster.groups[i], rule(message));
         let key = group.key();
         let last = group.resources().count() - 1;
         let named = message
@@ -78,29 +147,29 @@ impl Groups {
             log::warn!("repair of {key}: the group was not started with that resource; request ignored");
             return;
         };
-        if self.phase != Phase::Serving || !group.is_idle() || self.moves.takes_away(key) {
+        if self.cluster.phase != Phase::Serving || !group.is_idle() || self.moves.takes_away(key) {
             log::debug!("repair of {key}: the group is already being moved or started");
             return;
         }
-        let (wall, confirms) = (self.clock.wall(), message.get(CONFIRMS).is_some());
-        self.groups[i].set_trouble(wall, &why, confirms);
-        let Err(restarted) = self.groups[i].failures.restart(now, &rule) else {
-            return self.groups[i].restart(&mut self.scripts, from, &why);
+        let (wall, confirms) = (self.cluster.clock.wall(), message.get(CONFIRMS).is_some());
+        Trouble::report(&mut self.cluster.groups[i].trouble, wall, &why, confirms);
+        let Err(restarted) = self.cluster.groups[i].failures.restart(now, &rule) else {
+            return self.cluster.groups[i].restart(&mut self.cluster.scripts, from, &why);
         };
         let tried = match restarted {
             0 => String::new(),
             1 => format!("; restarted in place once within {} s", rule.within.as_secs()),
             n => format!("; restarted in place {n} times within {} s", rule.within.as_secs()),
         };
-        if self.is_alone(i) {
-            let group = &mut self.groups[i];
+        if candidates::is_alone(self, &self.cluster.groups[i]) {
+            let group = &mut self.cluster.groups[i];
             if group.failures.set_unrepaired(Some(&why)) {
                 let key = group.key().clone();
                 log::error!(
                     target: IN_STATE, "CRIT: group {key}: {why}{tried}; no failover target, so restarting it locally \
                      as often as its repair rule allows"
                 );
-                self.note(
+                self.cluster.note(
                     true,
                     Kind::Group,
                     &key,
@@ -109,97 +178,14 @@ impl Groups {
             }
             return;
         }
-        let to = self.other_node_for(self.groups[i].key());
-        let hb3 = to.filter(|name| self.peers.get(name).is_some_and(Peer::is_hb3));
-        let group = &mut self.groups[i];
+        let to = candidates::successor(self, &self.cluster.groups[i]);
+        let hb3 = to.filter(|p| p.is_hb3()).map(|p| p.name.clone());
+        let group = &mut self.cluster.groups[i];
         group.failures.set_unrepaired(None);
         group.failures.expire_after(rule.forget);
         match hb3 {
             Some(to) => self.give_to_hb3(i, to, format!("{why}{tried}")),
-            None => drop(group.give_up(&mut self.scripts, format!("{why}{tried}"))),
+            None => drop(group.give_up(&mut self.cluster.scripts, format!("{why}{tried}"))),
         }
-    }
-
-    /// Whether group `i` currently has no failover target.
-    pub(super) fn is_alone(&self, i: usize) -> bool {
-        // In legacy mode, a 3.0.6 node takes no groups from us.
-        let takes = |p: &Peer| p.told && (!p.is_hb3() || self.mode != AutoFailback::Legacy);
-        let able = self.other_node_for(self.groups[i].key());
-        let able = able.and_then(|name| self.peers.get(&name)).is_some_and(takes);
-        (!able || self.fencing_obstacle().is_some()) && !self.would_go_to_rival(i)
-    }
-
-    /// Handles `hb_clear`, sent after a manual repair. Nothing moves, but this node may take the group again.
-    pub(super) fn clear(&mut self, message: &Message) {
-        let only = message.get(GROUP);
-        let mut cleared = Vec::new();
-        for group in &mut self.groups {
-            if only.is_none_or(|key| *group.key() == *key) {
-                if group.failures.forget() {
-                    cleared.push(group.key().clone());
-                }
-                // If it is still failing, hb_monitor reports that with its next check.
-                if group.is_running() {
-                    group.trouble = None;
-                }
-            }
-        }
-        if !cleared.is_empty() {
-            self.ask_whether_forgotten();
-        }
-        for key in cleared {
-            log::info!("group {key}: its failures on this node were cleared by hb_monitor --clear");
-            self.note(false, Kind::Group, &key, "its failures here were cleared".to_owned());
-        }
-    }
-
-    /// Clears expired failures.
-    pub(super) fn forget_in_time(&mut self) {
-        for i in 0..self.groups.len() {
-            let group = &mut self.groups[i];
-            if group.is_stopped() && group.failures.has_expired(&self.clock) {
-                let key = group.key().clone();
-                group.failures.forget();
-                log::info!("group {key}: the failure recorded on this node has expired");
-                self.note(false, Kind::Group, &key, "its failures here have expired".to_owned());
-                self.ask_whether_forgotten();
-            }
-        }
-    }
-
-    /// Group `i` has just failed here.
-    pub(super) fn note_whether_cut_off(&mut self, i: usize) {
-        let group = &mut self.groups[i];
-        let is_lost = |name: &NodeName| self.peers.get(name).is_some_and(|p| !p.alive && !p.leaving);
-        group
-            .failures
-            .set_unreachable_owner(group.place.had_by.clone().filter(is_lost));
-    }
-
-    /// Clears failures that occurred here during a partition, once it has ended and another node has the group.
-    /// Otherwise, a standby whose network was down for a minute would never take over.
-    pub(super) fn forget_after_cut(&mut self) {
-        for i in 0..self.groups.len() {
-            let group = &mut self.groups[i];
-            let Some(lost) = group.failures.unreachable_owner() else {
-                continue;
-            };
-            let heard = || self.peers.values().filter(|p| p.alive && p.told);
-            if group.is_stopped() && heard().any(|p| p.name == *lost) && heard().any(|p| p.holds(group.key())) {
-                let key = group.key().clone();
-                group.failures.forget();
-                log::info!(
-                    "group {key}: clearing its failure on this node, which occurred while its owner was only unreachable"
-                );
-                let text = "its failures here during a partition were cleared".to_owned();
-                self.note(false, Kind::Group, &key, text);
-            }
-        }
-    }
-
-    /// Waits until the nodes where a group failed have reported their groups again. They may also have cleared that
-    /// failure, and be starting the group right now. 3.0.6 nodes do not report failures.
-    pub(super) fn ask_whether_forgotten(&mut self) {
-        self.ask_again(|p| !p.is_hb3() && p.claims.values().any(|c| c.state == ClaimState::Failed));
     }
 }

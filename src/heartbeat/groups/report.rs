@@ -1,45 +1,19 @@
 //! External views of the groups: in heartbeat 3.0.6's terms, and for `cl_status`.
 
+use super::cables::Cables;
+use super::cluster::Phase;
+use super::fencing::Fencing;
 use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
-use super::manager::{Groups, Phase};
+use super::manager::Groups;
 use super::peer::{Claim, ClaimState, Peer};
 use super::set::Set;
-use crate::transitions::{Kind, Transition};
-use crate::view::{FailedView, GroupView};
-use ha_base::ids::{NodeName, ResourceName};
+use crate::view::{FailedView, GroupView, Notice};
+use ha_base::ids::NodeName;
 use ha_base::status::GroupState;
-use ha_base::time::{Now, Wall};
-
-/// Recent group events, kept until they have been added to the status.
-#[derive(Debug, Default)]
-pub(super) struct Notes(Vec<Transition>);
+use ha_base::time::{Instant, Now, Wall};
 
 impl Groups {
-    pub(super) fn note(&mut self, bad: bool, kind: Kind, subject: &impl ToString, text: String) {
-        let transition = Transition::good(self.clock.wall(), kind, subject.to_string(), text);
-        let here = kind == Kind::Group && !bad;
-        let runs = self
-            .group_index(Some(&transition.subject))
-            .is_some_and(|i| self.groups[i].is_running());
-        let owner = (here && runs).then(|| self.me.clone());
-        self.notes.0.push(Transition {
-            bad,
-            owner,
-            ..transition
-        });
-    }
-
-    pub(super) fn note_owner(&mut self, key: &ResourceName, node: &NodeName) {
-        let transition = Transition::good(self.clock.wall(), Kind::Group, key, format!("is running on {node}"));
-        let owner = Some(node.clone());
-        self.notes.0.push(Transition { owner, ..transition });
-    }
-
-    pub fn take_transitions(&mut self) -> Vec<Transition> {
-        std::mem::take(&mut self.notes.0)
-    }
-
     /// What we hold, as a heartbeat 3.0.6 set.
     pub fn set(&self) -> Set {
         self.set_of(Group::is_wanted_here)
@@ -52,14 +26,18 @@ impl Groups {
     }
 
     fn set_of(&self, is_held: impl Fn(&Group) -> bool) -> Set {
-        if matches!(self.phase, Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped) {
+        if matches!(
+            self.cluster.phase,
+            Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped
+        ) {
             return Set::NONE;
         }
         let holds = |local: bool, by_name: bool| {
             let mut of_set = self
+                .cluster
                 .groups
                 .iter()
-                .filter(|g| (g.spec.node == self.me) == local)
+                .filter(|g| (g.spec.node == self.cluster.me) == local)
                 .peekable();
             match of_set.peek() {
                 None => by_name,
@@ -67,8 +45,8 @@ impl Groups {
             }
         };
         Set {
-            local: holds(true, self.empty.local),
-            foreign: holds(false, self.empty.foreign),
+            local: holds(true, self.cluster.empty.local),
+            foreign: holds(false, self.cluster.empty.foreign),
         }
     }
 
@@ -77,10 +55,10 @@ impl Groups {
         let settled = |g: &Group| !g.is_busy() || g.is_running();
         // A node with many groups releases them in batches when it shuts down.
         let still_gives = |p: &Peer| p.alive && p.leaving && p.reads_changes && p.claims.values().any(Claim::holds);
-        self.phase == Phase::Serving
+        self.cluster.phase == Phase::Serving
             && !self.moves.is_under_way()
-            && self.groups.iter().all(settled)
-            && !self.peers.values().any(still_gives)
+            && self.cluster.groups.iter().all(settled)
+            && !self.cluster.peers.values().any(still_gives)
     }
 
     /// The word for `cl_status rscstatus`.
@@ -99,26 +77,54 @@ impl Groups {
             ("releases", self.counts.releases),
             ("failures", self.counts.failures),
             ("restarts", self.counts.restarts),
+            ("addresses_lost", self.counts.addresses_lost),
+            ("addresses_restored", self.counts.addresses_restored),
+            ("foreign_announcements", self.counts.foreign_announcements),
+            ("answered_takeovers", self.counts.answered_takeovers),
         ]
         .into_iter()
     }
 
+    pub fn fencing(&self) -> &Fencing {
+        &self.fencing
+    }
+
+    pub fn cables(&self) -> &Cables {
+        &self.cables
+    }
+
+    pub fn notices(&self, now: Instant) -> Vec<Notice> {
+        // For a stopped group, the readiness reason reports a faulty interface instead.
+        let held = self.cluster.groups.iter().flat_map(Group::addresses_set);
+        let mut notices = self.cables.notices(now, held);
+        notices.extend(self.duplicates.notices(now));
+        notices.extend(self.strays.notices(&self.cluster, now));
+        notices.extend(self.unapplied_lines());
+        notices
+    }
+
     pub fn peer_differs(&self, node: &NodeName) -> Vec<String> {
-        self.peers.get(node).map(|p| p.differs.clone()).unwrap_or_default()
+        self.cluster
+            .peers
+            .get(node)
+            .map(|p| p.differs.clone())
+            .unwrap_or_default()
     }
 
     pub fn view(&self, now: Now) -> Vec<GroupView> {
-        self.groups
+        self.cluster
+            .groups
             .iter()
             .map(|g| {
                 let mut owners: Vec<NodeName> = self
+                    .cluster
                     .peers
                     .values()
                     .filter(|p| p.alive && p.holds(g.key()))
                     .map(|p| p.name.clone())
                     .collect();
                 if g.claim().is_some_and(|c| c.holds()) {
-                    owners.insert(0, self.me.clone());
+                    owners.insert(0, self.cluster.me.clone());
                 }
                 GroupView {
                     key: g.key().clone(),
@@ -129,11 +135,12 @@ impl Groups {
                     failed: self.failed(g),
                     owner_state: owners.first().map(|owner| self.state_on(g, owner)),
                     trouble: self.trouble(g),
-                    lease: self.lease_of(g),
+                    lease: self.leases.of(g),
                     lease_filter: self
-                        .lease_of(g)
+                        .leases
+                        .of(g)
                         .filter(|l| !l.is_zero())
-                        .and_then(|_| self.leases.length?.lease_filter),
+                        .and_then(|_| self.leases.length()?.lease_filter),
                     obstacle: self.obstacle(g).map(|obstacle| obstacle.to_string()),
                     owners,
                     since: now.mono - g.since,
@@ -147,21 +154,21 @@ impl Groups {
     /// Why this node is not starting a group that no live node runs, or is not continuing to start its own.
     fn obstacle(&self, group: &Group) -> Option<Obstacle> {
         let intent = match group.is_stopped() || group.is_leftover() {
-            true if self.peers.values().any(|p| p.alive && p.holds(group.key())) => return None,
-            true if self.giver_of(group).is_some() => Intent::Handover,
+            true if self.cluster.peers.values().any(|p| p.alive && p.holds(group.key())) => return None,
+            true if self.cluster.giver_of(group).is_some() => Intent::Handover,
             true => Intent::Orphan,
             false if group.awaits_permit() => Intent::Script,
             false => return None,
         };
         let obstacle = gate::permit(self, group, intent).err()?;
-        Some(self.lookout.inquiries.shown(group.key(), obstacle))
+        Some(self.inquiries.shown(group.key(), obstacle))
     }
 
     /// An attempt to start an unserved group does not count as serving it.
     pub(super) fn note_unserved(&mut self) {
-        let now = self.clock.now();
-        let mut elsewhere = Vec::new();
-        for group in &mut self.groups {
+        let now = self.cluster.clock.now();
+        let (mut elsewhere, mut unreported) = (Vec::new(), Vec::new());
+        for group in &mut self.cluster.groups {
             let runs_there = |p: &Peer| {
                 let starts = p
                     .claims
@@ -170,22 +177,24 @@ impl Groups {
                 p.alive && p.holds(group.key()) && !starts
             };
             let server = match group.is_running() {
-                true => Some(self.me.clone()),
-                false => self.peers.values().find(|p| runs_there(p)).map(|p| p.name.clone()),
+                true => Some(self.cluster.me.clone()),
+                false => self
+                    .cluster
+                    .peers
+                    .values()
+                    .find(|p| runs_there(p))
+                    .map(|p| p.name.clone()),
             };
-            let is_served = group.is_running() || self.peers.values().any(|p| p.runs(group));
+            let is_served = group.is_running() || self.cluster.peers.values().any(|p| p.runs(group));
             group.place.unserved = group.place.unserved.or(Some(now)).filter(|_| !is_served);
             // Local events are recorded separately.
             if let Some(other) = server
                 .as_ref()
-                .filter(|s| **s != self.me && group.place.server.as_ref() != Some(s))
+                .filter(|s| **s != self.cluster.me && group.place.server.as_ref() != Some(s))
             {
                 // A peer running this implementation has already reported it.
-                if self.peers.get(other).is_some_and(Peer::is_hb3) {
-                    let text = format!("is running on {other}");
-                    let transition = Transition::good(self.clock.wall(), Kind::Group, group.key(), text);
-                    let owner = Some(other.clone());
-                    self.notes.0.push(Transition { owner, ..transition });
+                if self.cluster.peers.get(other).is_some_and(Peer::is_hb3) {
+                    unreported.push((group.key().clone(), other.clone()));
                 }
                 elsewhere.push(group.key().clone());
             }
@@ -193,11 +202,16 @@ impl Groups {
                 group.place.server = server;
             }
         }
-        elsewhere.into_iter().for_each(|key| self.find_strays_of(key));
+        unreported
+            .iter()
+            .for_each(|(key, node)| self.cluster.note_owner(key, node));
+        elsewhere
+            .into_iter()
+            .for_each(|key| self.strays.schedule(&self.cluster, key));
     }
 
     fn state_on(&self, group: &Group, owner: &NodeName) -> GroupState {
-        let claim = match self.peers.get(owner) {
+        let claim = match self.cluster.peers.get(owner) {
             None => group.claim(),
             Some(peer) => peer.claims.get(group.key()).cloned(),
         };
@@ -218,8 +232,8 @@ impl Groups {
             why: Some(why.clone()),
             unready: false,
         };
-        let here = group.trouble.as_ref().map(|t| view(&self.me, t.since, &t.why));
-        let mut owners = self.peers.values().filter(|p| p.alive && p.holds(group.key()));
+        let here = group.trouble.as_ref().map(|t| view(&self.cluster.me, t.since, &t.why));
+        let mut owners = self.cluster.peers.values().filter(|p| p.alive && p.holds(group.key()));
         here.or_else(|| {
             owners.find_map(|p| {
                 let reason = p.reason(group)?;
@@ -230,7 +244,7 @@ impl Groups {
 
     fn owned_since(&self, group: &Group, owner: Option<&NodeName>, now: Now) -> Option<Wall> {
         let owner = owner?;
-        let claim = match self.peers.get(owner) {
+        let claim = match self.cluster.peers.get(owner) {
             None => group.claim(),
             Some(peer) => peer.claims.get(group.key()).cloned(),
         };
@@ -241,19 +255,19 @@ impl Groups {
     /// The nodes that could not start the group, this node first.
     fn failed(&self, group: &Group) -> Vec<FailedView> {
         let here = group.failures.current().map(|failure| FailedView {
-            node: self.me.clone(),
+            node: self.cluster.me.clone(),
             at: failure.at.wall,
             why: Some(failure.why.clone()),
             unready: false,
         });
         let unready = group.unready.as_ref().filter(|_| here.is_none() && group.is_stopped());
         let unready = unready.map(|u| FailedView {
-            node: self.me.clone(),
+            node: self.cluster.me.clone(),
             at: u.since,
             why: Some(u.why().to_owned()),
             unready: true,
         });
-        let there = self.peers.values().filter(|p| p.alive && p.failed(group.key()));
+        let there = self.cluster.peers.values().filter(|p| p.alive && p.failed(group.key()));
         let there = there.map(|p| FailedView {
             node: p.name.clone(),
             at: Wall(p.claims.get(group.key()).map_or(0, |c| c.stamp)),

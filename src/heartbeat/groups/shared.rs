@@ -1,7 +1,7 @@
 //! Resources that haresources lists in several groups. Such a resource keeps running while any of these groups is on the
 //! node, and its `stop` never overlaps with another of its scripts.
 
-use super::manager::Groups;
+use super::cluster::Cluster;
 use ha_base::ids::{JobId, ResourceName};
 use ha_base::sorted::{Map, Set};
 use ha_base::time::Duration;
@@ -25,64 +25,55 @@ impl SharedResources {
         let mut same = self.running.values().filter(|(name, _)| *name == command.resource.name);
         same.any(|(_, verb)| *verb == Verb::Stop || command.verb == Verb::Stop)
     }
-}
 
-impl Groups {
-    pub(super) fn find_shared_resources(&mut self) {
+    pub(super) fn find(&mut self, cluster: &Cluster) {
         let mut seen = Set::new();
-        self.shared.names.clear();
-        for group in &self.groups {
+        self.names.clear();
+        for group in &cluster.groups {
             let resources = group.resources().chain(group.listed_resources());
             for name in resources.map(|r| &r.name).collect::<Set<_>>() {
                 if !seen.insert(name) {
-                    self.shared.names.insert(name.clone());
+                    self.names.insert(name.clone());
                 }
             }
         }
     }
 
-    /// Delays or skips the ordered scripts of shared resources. Returns true if it skipped one, which advances its group.
-    pub(super) fn order_shared_scripts(&mut self) -> bool {
-        let shared = &mut self.shared;
-        if shared.names.is_empty() && shared.waiting.is_empty() {
-            return false;
-        }
+    /// Takes the scripts of shared resources out of the queue. Each must then be passed to [`Self::admit`].
+    pub(super) fn intercept(&mut self, cluster: &mut Cluster) -> Vec<(JobId, Command)> {
         let is_new = |(job, command): &mut (JobId, Command)| {
-            shared.names.contains(&command.resource.name) && !shared.running.contains_key(job)
+            self.names.contains(&command.resource.name) && !self.running.contains_key(job)
         };
-        let new: Vec<_> = self.scripts.orders.extract_if(.., is_new).collect();
-        let mut skipped = false;
-        for (job, command) in std::mem::take(&mut self.shared.waiting).into_iter().chain(new) {
-            if self.shared.must_wait(&command) {
-                self.shared.waiting.push((job, command));
-            } else if let Some(user) = self.other_user(job, &command) {
-                log::info!(
-                    "resource {}: not stopped, because group {user} still uses it",
-                    command.resource.name
-                );
-                let outcome = Outcome {
-                    exit: Exit::Code(0),
-                    output: String::new(),
-                    took: Duration::ZERO,
-                };
-                self.job_ended(self.scripts.now, job, &outcome);
-                skipped = true;
-            } else {
-                self.shared
-                    .running
-                    .insert(job, (command.resource.name.clone(), command.verb));
-                self.scripts.orders.push((job, command));
-            }
-        }
-        skipped
+        let mut scripts = std::mem::take(&mut self.waiting);
+        scripts.extend(cluster.scripts.orders.extract_if(.., is_new));
+        scripts
     }
 
-    /// For a `stop` that is not part of a restart: the key of another group that needs the resource.
-    fn other_user(&self, job: JobId, command: &Command) -> Option<&ResourceName> {
-        if command.verb != Verb::Stop || self.groups.iter().any(|g| g.waits_for(job) && g.is_restarting()) {
-            return None;
+    /// Orders, delays or skips a script. Returns the result of a skipped one.
+    pub(super) fn admit(&mut self, cluster: &mut Cluster, job: JobId, command: Command) -> Option<Outcome> {
+        let name = &command.resource.name;
+        if self.must_wait(&command) {
+            self.waiting.push((job, command));
+        } else if let Some(user) = other_user(cluster, job, &command) {
+            log::info!("resource {name}: not stopped, because group {user} still uses it");
+            return Some(Outcome {
+                exit: Exit::Code(0),
+                output: String::new(),
+                took: Duration::ZERO,
+            });
+        } else {
+            self.running.insert(job, (name.clone(), command.verb));
+            cluster.scripts.orders.push((job, command));
         }
-        let mut others = self.groups.iter().filter(|g| !g.waits_for(job));
-        others.find(|g| g.uses(&command.resource.name)).map(|g| g.key())
+        None
     }
+}
+
+/// For a `stop` that is not part of a restart: the key of another group that needs the resource.
+fn other_user<'a>(cluster: &'a Cluster, job: JobId, command: &Command) -> Option<&'a ResourceName> {
+    if command.verb != Verb::Stop || cluster.groups.iter().any(|g| g.waits_for(job) && g.is_restarting()) {
+        return None;
+    }
+    let mut others = cluster.groups.iter().filter(|g| !g.waits_for(job));
+    others.find(|g| g.uses(&command.resource.name)).map(|g| g.key())
 }

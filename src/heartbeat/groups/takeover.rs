@@ -3,7 +3,7 @@
 
 use super::group::Group;
 use super::handover::names;
-use super::manager::{GroupOrder, Groups};
+use super::manager::Groups;
 use super::set::Set;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
@@ -53,7 +53,7 @@ impl Groups {
             self.tell_phase(&id, "refused", why, None, None, set);
             return;
         }
-        let me = self.me.clone();
+        let me = self.cluster.me.clone();
         log::info!("{me} wants to take over [{}]", set.as_str());
         if self.moves.is_any() || !self.moves.wanted.is_empty() {
             self.tell_phase(&id, "queued", "another move is in progress", None, Some(&me), set);
@@ -89,12 +89,12 @@ impl Groups {
             };
             if let Some((phase, why)) = verdict {
                 if let Some(w) = self.moves.wanted.pop_front() {
-                    let me = self.me.clone();
+                    let me = self.cluster.me.clone();
                     self.tell_phase(&w.id, phase, &why, None, Some(&me), w.set);
                 }
                 continue;
             }
-            let is_due = |w: &Wanted| matches!(w.step, Step::Asked { again } if self.clock.has_passed(again));
+            let is_due = |w: &Wanted| matches!(w.step, Step::Asked { again } if self.cluster.clock.has_passed(again));
             if !self.moves.is_any() && self.moves.wanted.front().is_some_and(is_due) {
                 self.ask_for_wanted();
             }
@@ -104,14 +104,14 @@ impl Groups {
 
     /// Decides now which groups are wanted. An earlier move may have changed that.
     fn begin_wanted(&mut self) -> Option<(&'static str, String)> {
-        let now = self.clock.now();
-        let me = self.me.clone();
+        let now = self.cluster.clock.now();
+        let me = self.cluster.me.clone();
         let mut forgotten = false;
         if let Some(refused) = self.not_ready_for_wanted() {
             return Some(("refused", refused));
         }
         let w = self.moves.wanted.front_mut()?;
-        for group in &mut self.groups {
+        for group in &mut self.cluster.groups {
             let meant = match &w.named {
                 Some(keys) => keys.contains(group.key()),
                 None => w.set.holds(group.spec.node == me),
@@ -131,7 +131,7 @@ impl Groups {
         w.begin_by = now + BEGIN_WITHIN;
         let (id, set) = (w.id.clone(), w.set);
         if forgotten {
-            self.ask_whether_forgotten();
+            self.cluster.ask_whether_forgotten();
         }
         self.tell_phase(&id, "asked", "", None, Some(&me), set);
         None
@@ -142,18 +142,17 @@ impl Groups {
         let w = self.moves.wanted.front()?;
         let meant = |g: &&Group| self.is_meant(w.set, w.named.as_deref(), g.key(), &g.spec.node);
         let unready = |g: &&Group| g.unready.is_some() && g.place.unserved.is_none();
-        let group = self.groups.iter().filter(meant).find(unready)?;
+        let group = self.cluster.groups.iter().filter(meant).find(unready)?;
         let why = group.unready.as_ref().map_or("", |u| u.why());
         Some(format!("{}: {why}", group.key()))
     }
 
     fn note_arrivals(&mut self) {
-        let begin_by = self.clock.now() + BEGIN_WITHIN;
-        let (groups, index) = (&self.groups, &self.index);
+        let begin_by = self.cluster.clock.now() + BEGIN_WITHIN;
         let Some(w) = self.moves.wanted.front_mut() else { return };
         let before = w.keys.len();
         w.keys
-            .retain(|k| index.get(k.as_str()).is_some_and(|i| !groups[*i].is_running()));
+            .retain(|k| self.cluster.group(k).is_some_and(|g| !g.is_running()));
         if w.keys.len() < before {
             w.begin_by = begin_by;
         }
@@ -161,7 +160,11 @@ impl Groups {
 
     fn verdict_on_wanted(&self) -> Option<(&'static str, String)> {
         let w = self.moves.wanted.front()?;
-        let group = |k: &ResourceName| self.group_index(Some(k.as_str())).map(|i| &self.groups[i]);
+        let group = |k: &ResourceName| {
+            self.cluster
+                .group_index(Some(k.as_str()))
+                .map(|i| &self.cluster.groups[i])
+        };
         let failed: Vec<&ResourceName> = w
             .keys
             .iter()
@@ -177,14 +180,14 @@ impl Groups {
             return Some(("done", String::new()));
         }
         match w.step {
-            Step::Asked { .. } if self.clock.has_passed(w.begin_by) => Some((
+            Step::Asked { .. } if self.cluster.clock.has_passed(w.begin_by) => Some((
                 "failed",
                 format!(
                     "the current owner did not begin the move within {} s",
                     BEGIN_WITHIN.as_secs()
                 ),
             )),
-            Step::Begun { until } if self.clock.has_passed(until) => {
+            Step::Begun { until } if self.cluster.clock.has_passed(until) => {
                 Some(("failed", "starting the resources took longer than an hour".to_owned()))
             }
             Step::Queued | Step::Asked { .. } | Step::Begun { .. } => None,
@@ -193,31 +196,21 @@ impl Groups {
 
     /// Requests the groups from their owners. Unowned groups are placed by the usual rule, which all nodes share.
     fn ask_for_wanted(&mut self) {
-        let now = self.clock.now();
+        let now = self.cluster.clock.now();
         let Some(w) = self.moves.wanted.front() else { return };
         let (keys, set) = (w.keys.clone(), w.set);
-        let mut held = false;
-        for key in &keys {
-            // A group that is moving to another node counts as held there, because that node may be starting it.
-            let theirs = self
-                .peers
-                .values()
-                .filter(|p| p.alive)
-                .filter_map(|p| p.claims.get(key))
-                .any(|c| c.holds() || c.is_moving());
-            let moving = self
-                .group_index(Some(key.as_str()))
-                .is_some_and(|i| self.groups[i].place.moving.is_some());
-            held |= theirs || moving;
-        }
+        // A group that is moving to another node counts as held there, because that node may be starting it.
+        let mut held = keys.iter().any(|key| {
+            (self.cluster.peers.values()).any(|p| p.alive && p.holds_or_gives(key))
+                || self.cluster.group(key).is_some_and(|g| g.place.moving.is_some())
+        });
         // The request is repeated when a starting 3.0.6 node is ready for it.
         held &= !self.hb3_is_acquiring();
-        let all_here = keys.iter().all(|k| {
-            self.group_index(Some(k.as_str()))
-                .is_none_or(|i| self.groups[i].is_wanted_here())
-        });
+        let all_here = keys
+            .iter()
+            .all(|k| self.cluster.group(k).is_none_or(|g| g.is_wanted_here()));
         // A 3.0.6 node would treat a repeated request as a new one.
-        let repeat = !self.has_hb3_peer();
+        let repeat = !self.cluster.has_hb3_peer();
         if let Some(w) = self.moves.wanted.front_mut()
             && let Step::Asked { .. } = w.step
         {
@@ -237,14 +230,14 @@ impl Groups {
                 super::by_name::GROUPS,
                 keys.iter().map(ResourceName::as_str).collect::<Vec<_>>().join(" "),
             );
-            self.orders.push(GroupOrder::Send(message));
+            self.cluster.send(message);
         }
     }
 
     /// Reports the progress of a move to the command that is waiting for it.
     pub(super) fn wanted_phase(&mut self, phase: &str, from: &NodeName) {
-        let me = self.me.clone();
-        let until = self.clock.now() + MOVE_WITHIN;
+        let me = self.cluster.me.clone();
+        let until = self.cluster.clock.now() + MOVE_WITHIN;
         let Some(w) = self.moves.wanted.front_mut().filter(|w| w.step != Step::Queued) else {
             return;
         };
@@ -255,7 +248,7 @@ impl Groups {
 
     /// Requests the groups that are still missing after a move has finished.
     pub(super) fn wanted_move_over(&mut self) {
-        let now = self.clock.now();
+        let now = self.cluster.clock.now();
         if let Some(w) = self.moves.wanted.front_mut()
             && let Step::Begun { .. } = w.step
         {

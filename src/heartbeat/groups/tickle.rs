@@ -8,14 +8,15 @@
 //! periodically, so a lost message does no harm. Because peers are not trusted, the list is bounded, and only
 //! connections to the addresses of the peer's own groups are kept.
 
+use super::cluster::{Cluster, GroupOrder};
 use super::group::Group;
 use super::lookout::{AddressRequest, Ends};
-use super::manager::{GroupOrder, Groups};
 use super::task::Task;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
 use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
+use ha_conf::HaCf;
 use std::net::{IpAddr, SocketAddr};
 
 /// The message type.
@@ -30,35 +31,20 @@ pub const MOST: usize = 512;
 const IN_PART: usize = 128;
 const MOST_PARTS: usize = MOST / IN_PART;
 /// The delay before a changed list is sent.
-const TELL_EVERY: Duration = Duration::from_secs(2);
+const SEND_AFTER: Duration = Duration::from_secs(2);
 /// The interval at which an unchanged list is repeated, in case a message was lost or a peer is new.
 const REPEAT_EVERY: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
 pub(super) struct Connections {
     /// `tickle` in ha.cf
-    pub on: bool,
+    on: bool,
     /// This node's connections.
     ours: Vec<Ends>,
     changed: bool,
     told_at: Option<Instant>,
     /// The connections that the peers have reported, by part of their list.
     theirs: Map<NodeName, Vec<Vec<Ends>>>,
-}
-
-impl Connections {
-    pub fn wanted(&self) -> bool {
-        self.on
-    }
-
-    fn due(&self) -> Instant {
-        let pause = if self.changed { TELL_EVERY } else { REPEAT_EVERY };
-        match self.told_at {
-            _ if !self.on || (self.ours.is_empty() && !self.changed) => Instant::NEVER,
-            None => Instant::default(),
-            Some(at) => at + pause,
-        }
-    }
 }
 
 /// Formats `OURS=THEIRS` entries, separated by spaces.
@@ -94,19 +80,36 @@ fn ip_of(word: &str) -> Option<IpAddr> {
     word.split('/').next()?.parse().ok()
 }
 
-impl Groups {
-    pub(super) fn connections_seen(&mut self, mut list: Vec<Ends>) {
+impl Connections {
+    pub fn configure(&mut self, cf: &HaCf) {
+        self.on = cf.tickle;
+    }
+
+    pub fn is_on(&self) -> bool {
+        self.on
+    }
+
+    fn due(&self) -> Instant {
+        let pause = if self.changed { SEND_AFTER } else { REPEAT_EVERY };
+        match self.told_at {
+            _ if !self.on || (self.ours.is_empty() && !self.changed) => Instant::NEVER,
+            None => Instant::default(),
+            Some(at) => at + pause,
+        }
+    }
+
+    pub(super) fn seen(&mut self, mut list: Vec<Ends>) {
         list.truncate(MOST);
-        let connections = &mut self.lookout.connections;
+        let connections = &mut *self;
         connections.changed |= connections.ours != list;
         connections.ours = list;
     }
 
-    pub(super) fn tell_connections(&mut self) {
-        let now = self.clock.now();
-        let heard = self.peers.values().any(|p| p.alive && !p.is_hb3());
-        let connections = &mut self.lookout.connections;
-        if !heard || !self.clock.has_passed(connections.due()) {
+    pub(super) fn share(&mut self, cluster: &mut Cluster) {
+        let now = cluster.clock.now();
+        let heard = cluster.peers.values().any(|p| p.alive && !p.is_hb3());
+        let connections = &mut *self;
+        if !heard || !cluster.clock.has_passed(connections.due()) {
             return;
         }
         connections.told_at = Some(now);
@@ -120,13 +123,13 @@ impl Groups {
                 .with(PART, n.to_string())
                 .with(PARTS, parts.len().to_string())
                 .with(LIST, write(part));
-            self.orders.push(GroupOrder::SendAside(message));
+            cluster.orders.push(GroupOrder::SendAside(message));
         }
     }
 
     /// Handles one part of a peer's list.
-    pub fn connections_told(&mut self, from: &NodeName, message: &Message) {
-        if !self.lookout.connections.on {
+    pub fn received(&mut self, cluster: &Cluster, from: &NodeName, message: &Message) {
+        if !self.on {
             return;
         }
         let (Some(n), Some(parts), Some(list)) = (message.dec(PART), message.dec(PARTS), message.get(LIST)) else {
@@ -135,12 +138,14 @@ impl Groups {
         let (Ok(n), Ok(parts)) = (usize::try_from(n), usize::try_from(parts)) else {
             return;
         };
-        let Some(peer) = self.peers.get(from) else { return };
+        let Some(peer) = cluster.peers.get(from) else {
+            return;
+        };
         if parts == 0 || parts > MOST_PARTS || n >= parts {
             return;
         }
         // Only connections to groups that the node has are kept.
-        let groups = self.groups.iter().filter(|g| peer.holds(g.key()));
+        let groups = cluster.groups.iter().filter(|g| peer.holds(g.key()));
         let known: Vec<IpAddr> = groups.flat_map(Group::addresses).filter_map(ip_of).collect();
         let mut list = read(list);
         list.retain(|(ours, theirs)| known.contains(&ours.ip()) && !known.contains(&theirs.ip()));
@@ -148,18 +153,18 @@ impl Groups {
             "node {from} reports {} to its addresses",
             ha_base::text::count(list.len(), "connection")
         );
-        let theirs = self.lookout.connections.theirs.entry(from.clone()).or_default();
+        let theirs = self.theirs.entry(from.clone()).or_default();
         theirs.resize(parts, Vec::new());
         theirs[n] = list;
     }
 
     /// Sends tickle ACKs to the clients that the previous owner of group `i` reported, now that it is running here.
-    pub(super) fn tickle(&mut self, i: usize, last: Option<&NodeName>) {
-        if !self.lookout.connections.on {
+    pub(super) fn tickle(&mut self, cluster: &mut Cluster, i: usize, last: Option<&NodeName>) {
+        if !self.on {
             return;
         }
-        let known: Vec<IpAddr> = self.groups[i].addresses().filter_map(ip_of).collect();
-        let Some(theirs) = last.and_then(|node| self.lookout.connections.theirs.get_mut(node)) else {
+        let known: Vec<IpAddr> = cluster.groups[i].addresses().filter_map(ip_of).collect();
+        let Some(theirs) = last.and_then(|node| self.theirs.get_mut(node)) else {
             return;
         };
         let mut connections = Vec::new();
@@ -171,12 +176,12 @@ impl Groups {
         }
         log::info!(
             "group {}: sending tickle ACKs for {} that node {} had",
-            self.groups[i].key(),
+            cluster.groups[i].key(),
             ha_base::text::count(connections.len(), "connection"),
             last.map_or("", |n| n.as_str())
         );
         let ask = AddressRequest::Tickle { connections };
-        self.orders.push(GroupOrder::Do(Task::Lookout { ask }));
+        cluster.task(Task::Lookout { ask });
     }
 }
 

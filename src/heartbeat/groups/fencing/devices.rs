@@ -1,7 +1,7 @@
 //! STONITH devices: which nodes they reset, the order in which they are tried, and their results.
 
-use super::{ASK_WITHIN, CHECK_EVERY, Device, Due, REMIND, RESET_WITHIN, RETRY, State, Step, reason};
-use crate::groups::manager::{GroupOrder, Groups};
+use super::{ASK_WITHIN, CHECK_EVERY, Device, Due, Fencing, REMIND, RESET_WITHIN, RETRY, State, Step, reason};
+use crate::groups::cluster::{Cluster, GroupOrder};
 use crate::groups::task::Task;
 use ha_base::ids::{JobId, NodeName};
 use ha_base::problem::EVENT;
@@ -10,26 +10,27 @@ use ha_base::time::Instant;
 use ha_conf::FenceKind;
 use ha_scripts::job::{Exit, FenceCommand, FenceVerb, Outcome};
 
-impl Groups {
-    pub(in crate::groups) fn set_self_fencing(&mut self, is_on: bool) {
-        if std::mem::replace(&mut self.fencing.is_self_fencing, is_on) == is_on {
+impl Fencing {
+    pub(in crate::groups) fn follow_quorum(&mut self, cluster: &Cluster) {
+        let is_on = cluster.enforced().is_some();
+        if std::mem::replace(&mut self.is_self_fencing, is_on) == is_on {
             return;
         }
-        for node in self.fencing.nodes.values_mut() {
+        for node in self.nodes.values_mut() {
             if let State::Due(Due {
                 step: Step::Pause(until),
                 ..
             }) = &mut node.state
             {
-                *until = self.clock.now();
+                *until = cluster.clock.now();
             }
         }
     }
 
     /// Tries the devices once the node has self-fenced.
-    pub(super) fn await_self_fencing(&mut self, name: &NodeName) {
-        let has_self_fenced = self.has_self_fenced(name);
-        let state = self.fencing.nodes.get_mut(name).map(|node| &mut node.state);
+    pub(super) fn await_self_fencing(&mut self, cluster: &mut Cluster, name: &NodeName) {
+        let has_self_fenced = cluster.has_self_fenced(name);
+        let state = self.nodes.get_mut(name).map(|node| &mut node.state);
         if let Some(State::Due(Due {
             step: Step::Pause(until),
             ..
@@ -37,26 +38,26 @@ impl Groups {
         {
             *until = Instant::NEVER;
             if has_self_fenced {
-                self.try_from(name, 0);
+                self.try_from(cluster, name, 0);
             }
         }
     }
 
-    pub(super) fn ask_devices(&mut self) {
+    pub(super) fn ask_devices(&mut self, cluster: &mut Cluster) {
         let mut orders = Vec::new();
-        for (i, device) in self.fencing.devices.iter_mut().enumerate() {
+        for (i, device) in self.devices.iter_mut().enumerate() {
             if device.job.is_some() {
                 continue;
             }
-            let verb = if device.hosts.is_none() && self.clock.has_passed(device.ask_at) {
+            let verb = if device.hosts.is_none() && cluster.clock.has_passed(device.ask_at) {
                 FenceVerb::Hosts
-            } else if device.hosts.is_some() && self.clock.has_passed(device.inspect) {
+            } else if device.hosts.is_some() && cluster.clock.has_passed(device.inspect) {
                 FenceVerb::Status
             } else {
                 continue;
             };
-            self.scripts.next_job += 1;
-            let job = JobId(self.scripts.next_job);
+            cluster.scripts.next_job += 1;
+            let job = JobId(cluster.scripts.next_job);
             device.job = Some((job, verb));
             let command = FenceCommand {
                 device: i,
@@ -67,17 +68,17 @@ impl Groups {
             };
             orders.push(GroupOrder::Do(Task::Fence { job, command }));
         }
-        self.orders.extend(orders);
+        cluster.orders.extend(orders);
     }
 
-    pub(super) fn remind(&mut self, name: &NodeName) {
-        let now = self.clock.now();
-        let people = self.fencing.asks_people(name);
-        let Some(node) = self.fencing.nodes.get_mut(name) else {
+    pub(super) fn remind(&mut self, cluster: &Cluster, name: &NodeName) {
+        let now = cluster.clock.now();
+        let people = self.asks_people(name);
+        let Some(node) = self.nodes.get_mut(name) else {
             return;
         };
         let State::Due(due) = &mut node.state else { return };
-        if !self.clock.has_passed(due.remind_at) {
+        if !cluster.clock.has_passed(due.remind_at) {
             return;
         }
         due.remind_at = now + REMIND;
@@ -96,16 +97,16 @@ impl Groups {
     }
 
     /// Requests the reset from the first capable device, starting at index `first`.
-    pub(super) fn try_from(&mut self, name: &NodeName, first: usize) {
-        let now = self.clock.now();
+    pub(super) fn try_from(&mut self, cluster: &mut Cluster, name: &NodeName, first: usize) {
+        let now = cluster.clock.now();
         let can = |d: &Device| d.spec.kind != FenceKind::Meatware && d.covers(name) == Some(true);
-        let devices = &self.fencing.devices;
+        let devices = &self.devices;
         let next = (first..devices.len()).find(|i| can(&devices[*i]));
         let title = next.map(|i| devices[i].spec.title());
-        if next.is_none() && self.has_self_fenced(name) {
-            return self.fenced(name, "the quorum protocol", false);
+        if next.is_none() && cluster.has_self_fenced(name) {
+            return self.fenced(cluster, name, "the quorum protocol", false);
         }
-        let Some(node) = self.fencing.nodes.get_mut(name) else {
+        let Some(node) = self.nodes.get_mut(name) else {
             return;
         };
         let State::Due(due) = &mut node.state else { return };
@@ -113,8 +114,8 @@ impl Groups {
             due.step = Step::Pause(now + RETRY);
             return;
         };
-        self.scripts.next_job += 1;
-        let job = JobId(self.scripts.next_job);
+        cluster.scripts.next_job += 1;
+        let job = JobId(cluster.scripts.next_job);
         due.step = Step::Running { job, device };
         if node.failures == 0 {
             log::info!("Resetting node {name} with [{title}]");
@@ -126,12 +127,12 @@ impl Groups {
             node: Some(name.clone()),
             limit: RESET_WITHIN,
         };
-        self.orders.push(GroupOrder::Do(Task::Fence { job, command }));
+        cluster.task(Task::Fence { job, command });
     }
 
-    pub(super) fn device_answered(&mut self, i: usize, outcome: &Outcome) {
-        let now = self.clock.now();
-        let device = &mut self.fencing.devices[i];
+    pub(super) fn device_answered(&mut self, cluster: &Cluster, i: usize, outcome: &Outcome) {
+        let now = cluster.clock.now();
+        let device = &mut self.devices[i];
         let title = device.spec.title();
         let Some((_, verb)) = device.job.take() else { return };
         let fault = (outcome.exit != Exit::Code(0)).then(|| reason(outcome));
@@ -142,7 +143,7 @@ impl Groups {
                 let hosts: Vec<String> = outcome.output.split_ascii_whitespace().map(str::to_owned).collect();
                 log::info!("STONITH device {title}: can reset {}", hosts.join(", "));
                 device.hosts = Some(hosts);
-                for node in self.fencing.nodes.values_mut() {
+                for node in self.nodes.values_mut() {
                     if let State::Due(Due {
                         step: Step::Pause(until),
                         ..
@@ -151,12 +152,7 @@ impl Groups {
                         *until = now;
                     }
                 }
-                let missing: Vec<&NodeName> = self
-                    .fencing
-                    .nodes
-                    .keys()
-                    .filter(|n| self.fencing.covers(n) == Some(false))
-                    .collect();
+                let missing: Vec<&NodeName> = self.nodes.keys().filter(|n| self.covers(n) == Some(false)).collect();
                 for name in missing {
                     log::warn!(target: EVENT, "node {name}: no STONITH device on this node can reset it; its groups will be taken over without fencing");
                 }
@@ -175,6 +171,6 @@ impl Groups {
                 device.inspect = now + if device.hosts.is_some() { CHECK_EVERY } else { RETRY };
             }
         }
-        self.fencing.devices[i].fault = fault;
+        self.devices[i].fault = fault;
     }
 }

@@ -4,6 +4,57 @@ use super::members::Members;
 use super::{Goal, Group, Permit, ScriptQueue};
 use ha_conf::{GroupSpec, ResourceSpec};
 
+/// The difference between a group's resources and its line.
+#[derive(Clone, Copy, Debug)]
+pub struct Change<'a> {
+    members: &'a Members,
+    listed: &'a [ResourceSpec],
+}
+
+impl<'a> Change<'a> {
+    /// Whether the group's resources differ from its line.
+    pub fn is_pending(self) -> bool {
+        !self.members.resources().eq(self.listed)
+    }
+
+    /// The resources that may be running in this group although haresources no longer lists them in it.
+    pub fn outgoing(self) -> impl Iterator<Item = &'a ResourceSpec> {
+        self.members.resources().filter(move |r| !self.listed.contains(r))
+    }
+
+    /// The resources that haresources lists for this group, and that it has not started yet.
+    pub fn incoming(self) -> impl Iterator<Item = &'a ResourceSpec> {
+        let listed = self.listed.iter();
+        listed.filter(move |listed| !self.members.resources().any(|r| r == *listed))
+    }
+
+    /// The resources that [`Group::stop_outgoing`] stops. A service that follows an outgoing one may depend on it, so it
+    /// is stopped too, and started again as incoming. Removing an address stops nothing else.
+    fn to_be_stopped(self) -> Vec<ResourceSpec> {
+        let mut follows = false;
+        let is_affected = |resource: &&ResourceSpec| {
+            let is_outgoing = !self.listed.contains(resource);
+            follows |= is_outgoing && resource.address().is_none();
+            is_outgoing || (follows && resource.address().is_none())
+        };
+        self.members.resources().filter(is_affected).cloned().collect()
+    }
+
+    /// True if [`Group::stop_outgoing`] would stop resources that are still listed.
+    pub fn would_interrupt(self) -> bool {
+        self.to_be_stopped().iter().any(|r| self.listed.contains(r))
+    }
+
+    pub fn stops_listed_services(self) -> bool {
+        let is_stopped = |r: &ResourceSpec| !self.members.staying().any(|stays| stays == r);
+        self.members.any_is_interrupted()
+            || self
+                .members
+                .resources()
+                .any(|r| is_stopped(r) && self.listed.contains(r))
+    }
+}
+
 impl Group {
     /// Applies the group's line from a reloaded haresources.
     pub fn redefine(&mut self, spec: GroupSpec) {
@@ -27,50 +78,14 @@ impl Group {
         if self.removed { &[] } else { &self.spec.resources }
     }
 
-    /// Whether the group's resources differ from its line.
-    pub fn is_changing(&self) -> bool {
-        !self.resources().eq(self.listed_resources())
-    }
-
-    /// The resources that may be running in this group although haresources no longer lists them in it.
-    pub fn outgoing_resources(&self) -> impl Iterator<Item = &ResourceSpec> {
-        self.resources().filter(|r| !self.listed_resources().contains(r))
-    }
-
-    /// The resources that haresources lists for this group, and that it has not started yet.
-    pub fn incoming_resources(&self) -> impl Iterator<Item = &ResourceSpec> {
-        let listed = self.listed_resources().iter();
-        listed.filter(|listed| !self.resources().any(|r| r == *listed))
-    }
-
-    /// The resources that [`Self::stop_outgoing`] stops. A service that follows an outgoing one may depend on it, so it
-    /// is stopped too, and started again as incoming. Removing an address stops nothing else.
-    fn to_be_stopped(&self) -> Vec<ResourceSpec> {
-        let mut follows = false;
-        let is_affected = |resource: &&ResourceSpec| {
-            let is_outgoing = !self.listed_resources().contains(resource);
-            follows |= is_outgoing && resource.address().is_none();
-            is_outgoing || (follows && resource.address().is_none())
-        };
-        self.resources().filter(is_affected).cloned().collect()
-    }
-
-    /// True if [`Self::stop_outgoing`] would stop resources that are still listed.
-    pub fn would_interrupt(&self) -> bool {
-        self.to_be_stopped().iter().any(|r| self.listed_resources().contains(r))
-    }
-
-    pub(super) fn stops_listed_services(&self) -> bool {
-        let is_stopped = |r: &ResourceSpec| !self.members.staying().any(|stays| stays == r);
-        self.members.any_is_interrupted()
-            || self
-                .resources()
-                .any(|r| is_stopped(r) && self.spec.resources.contains(r))
+    pub fn change(&self) -> Change<'_> {
+        let (members, listed) = (&self.members, self.listed_resources());
+        Change { members, listed }
     }
 
     /// Stops the outgoing resources of an idle group.
     pub fn stop_outgoing(&mut self, scripts: &mut ScriptQueue) {
-        self.shrink(scripts, &self.to_be_stopped());
+        self.shrink(scripts, &self.change().to_be_stopped());
     }
 
     pub(super) fn shrink(&mut self, scripts: &mut ScriptQueue, resources: &[ResourceSpec]) {
@@ -86,7 +101,7 @@ impl Group {
 
     /// Starts the first incoming resource of an idle group that has no outgoing ones. If there is none, the change is complete.
     pub fn start_incoming(&mut self, _: Permit, scripts: &mut ScriptQueue) {
-        if let Some(resource) = self.incoming_resources().next() {
+        if let Some(resource) = self.change().incoming().next() {
             log::info!("group {}: its line has changed; adding {}", self.key(), resource.name);
         }
         let goal = match self.members.any_is_interrupted() {

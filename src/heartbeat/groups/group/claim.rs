@@ -44,13 +44,7 @@ impl Group {
 
     /// The group is starting or running here, and not about to be stopped.
     pub fn is_wanted_here(&self) -> bool {
-        self.wanted_claim().is_some()
-    }
-
-    /// The claim of a group that is wanted here.
-    pub fn wanted_claim(&self) -> Option<Claim> {
-        self.claim()
-            .filter(|c| matches!(c.state, ClaimState::Starting | ClaimState::Running))
+        (self.claim()).is_some_and(|c| matches!(c.state, ClaimState::Starting | ClaimState::Running))
     }
 
     /// Dates the claim from now, because another node may have held the group while this node was stalled.

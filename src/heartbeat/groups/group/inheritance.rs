@@ -68,12 +68,6 @@ impl Group {
         })
     }
 
-    /// A failure that a 3.0.6 peer has yet to learn of is not inherited.
-    pub fn as_failed(&self) -> Option<FailedGroup> {
-        let is_final = self.is_stopped() && !self.place.is_unoffered;
-        self.failures.bequeath(self.key()).filter(|_| is_final)
-    }
-
     pub fn inherit_failure(&mut self, failed: &FailedGroup) {
         self.failures = Failures::inherited(failed);
         (self.stamp, self.last) = (failed.wall, format!("failed: {}", failed.why));

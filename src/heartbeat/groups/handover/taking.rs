@@ -52,7 +52,7 @@ impl Groups {
         set: Set,
         is_named: &dyn Fn(&ResourceName) -> bool,
     ) {
-        if self.fencing_obstacle().is_some() {
+        if self.fencing.obstacle(&self.cluster).is_some() {
             log::warn!(
                 "node {from}: not answering its standby request, because a node that may also have the groups has not been fenced yet"
             );
@@ -61,7 +61,7 @@ impl Groups {
         if let Some(h) = &self.moves.handover {
             // If both nodes ask simultaneously, the one with the lower name gives first. A 3.0.6 node never waits.
             let both = h.to == *from && matches!(h.step, Step::Asked { .. });
-            if !both || (self.me < *from && !self.peers[from].is_hb3()) {
+            if !both || (self.cluster.me < *from && !self.cluster.peers[from].is_hb3()) {
                 log::info!("node {from}: its standby request is queued until this node's request completes");
                 return;
             }
@@ -80,7 +80,7 @@ impl Groups {
                 to: None,
                 reqid: h.reqid,
                 why: "hb_standby".to_owned(),
-                begin_by: self.clock.now(),
+                begin_by: self.cluster.clock.now(),
             });
         }
         let mirrored = set.mirrored();
@@ -93,13 +93,14 @@ impl Groups {
             Some(_) | None => {}
         }
         // Its failback is complete, so the groups that it gives now should stay here.
-        let all_returned = self.keys_held(|g| g.spec.node == *from).is_empty();
-        if let Some(peer) = self.peers.get_mut(from).filter(|_| all_returned) {
+        let all_returned = self.cluster.keys_held(|g| g.spec.node == *from).is_empty();
+        if let Some(peer) = self.cluster.peers.get_mut(from).filter(|_| all_returned) {
             peer.failback_due = false;
         }
-        let me = self.me.clone();
-        let peer = &self.peers[from];
+        let me = self.cluster.me.clone();
+        let peer = &self.cluster.peers[from];
         let keys: Vec<ResourceName> = self
+            .cluster
             .groups
             .iter()
             .filter(|g| mirrored.holds(g.spec.node == me) && is_named(g.key()) && peer.holds(g.key()))
@@ -110,11 +111,11 @@ impl Groups {
             set.as_str()
         );
         for key in &keys {
-            if let Some(i) = self.group_index(Some(key.as_str())) {
-                self.groups[i].failures.forget();
+            if let Some(i) = self.cluster.group_index(Some(key.as_str())) {
+                self.cluster.groups[i].failures.forget();
             }
         }
-        self.note(
+        self.cluster.note(
             false,
             Kind::Move,
             &names(&keys),
@@ -127,8 +128,8 @@ impl Groups {
             asked,
             begun: false,
             releases: false,
-            answer_by: self.clock.now() + ANSWER_WITHIN + CALLS_OFF_WITHIN,
-            until: self.clock.now() + MOVE_WITHIN,
+            answer_by: self.cluster.clock.now() + ANSWER_WITHIN + CALLS_OFF_WITHIN,
+            until: self.cluster.clock.now() + MOVE_WITHIN,
         });
         self.wanted_phase("releasing", from);
         self.say_standby(set, "other", Some(from), &[]);
@@ -141,11 +142,11 @@ impl Groups {
         }
         t.begun = true;
         let (mut keys, mirrored) = (t.keys.clone(), t.set.mirrored());
-        self.empty.local |= mirrored.local;
-        self.empty.foreign |= mirrored.foreign;
+        self.cluster.empty.local |= mirrored.local;
+        self.cluster.empty.foreign |= mirrored.foreign;
         self.take_from_hb3(from, mirrored);
         // A request that names only a set may have covered more groups than the peer has released.
-        let peer = self.peers.get(from).filter(|peer| !peer.is_hb3());
+        let peer = self.cluster.peers.get(from).filter(|peer| !peer.is_hb3());
         keys.retain(|key| peer.is_none_or(|peer| !peer.holds(key)));
         log::info!("standby: acquire {} resources of {from}", names(&keys));
         self.wanted_phase("acquiring", from);
@@ -154,7 +155,7 @@ impl Groups {
     pub(in crate::groups) fn go_on_with_taking(&mut self) {
         self.go_on_with_wanted();
         let Some(t) = &self.moves.taking else { return };
-        if self.clock.has_passed(t.until) {
+        if self.cluster.clock.has_passed(t.until) {
             log::warn!(
                 "standby: node {} did not finish releasing its resources; abandoning the move",
                 t.from
@@ -162,9 +163,9 @@ impl Groups {
             self.end_taking();
             return;
         }
-        let peer = &self.peers[&t.from];
+        let peer = &self.cluster.peers[&t.from];
         if !t.begun {
-            if peer.is_hb3() && !t.releases && self.clock.has_passed(t.answer_by) {
+            if peer.is_hb3() && !t.releases && self.cluster.clock.has_passed(t.answer_by) {
                 log::info!("standby: node {} cancelled its move", t.from);
                 if t.set.foreign {
                     self.failback.was_called_off();
@@ -175,11 +176,11 @@ impl Groups {
         }
         let settled = |k: &ResourceName| {
             let still_coming =
-                matches!(peer.claims.get(k).map(|c| &c.state), Some(ClaimState::Moving(to)) if *to == self.me);
-            match self.group_index(Some(k.as_str())) {
+                matches!(peer.claims.get(k).map(|c| &c.state), Some(ClaimState::Moving(to)) if *to == self.cluster.me);
+            match self.cluster.group_index(Some(k.as_str())) {
                 None => true,
                 Some(i) => {
-                    let group = &self.groups[i];
+                    let group = &self.cluster.groups[i];
                     let to_come = still_coming && group.is_stopped() && !group.has_failed();
                     !group.is_busy() && !to_come
                 }
@@ -190,7 +191,7 @@ impl Groups {
             log::info!("standby: the move from node {from} is complete");
             let text = format!("the move from node {from} is complete");
             let keys = names(&t.keys);
-            self.note(false, Kind::Move, &keys, text);
+            self.cluster.note(false, Kind::Move, &keys, text);
             self.end_taking();
             self.say_standby(set, "done", Some(&from), &[]);
         }
@@ -199,11 +200,11 @@ impl Groups {
     /// Ends a move whose giver is stable and does not hand anything to us.
     pub(in crate::groups) fn giver_is_done(&mut self, from: &NodeName) {
         let Some(t) = &self.moves.taking else { return };
-        let peer = &self.peers[from];
+        let peer = &self.cluster.peers[from];
         let giving = peer
             .claims
             .values()
-            .any(|c| c.state == ClaimState::Moving(self.me.clone()) || c.state == ClaimState::Stopping);
+            .any(|c| c.state == ClaimState::Moving(self.cluster.me.clone()) || c.state == ClaimState::Stopping);
         if t.from == *from && !t.begun && !peer.is_hb3() && !giving {
             log::info!("standby: node {from} cancelled its move");
             self.end_taking();

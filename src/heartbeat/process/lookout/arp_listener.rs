@@ -5,7 +5,8 @@
 //! sends thousands per second costs a small constant share of one CPU, and is reported ten times a second.
 
 use super::interfaces::Interfaces;
-use crate::groups::lookout::{AddressEvent, DOUBT};
+use crate::groups::duplicates::DOUBT;
+use crate::groups::lookout::AddressEvent;
 use ha_base::sorted::{self, Map, Set};
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;

@@ -1,0 +1,331 @@
+//! The cluster as this node knows it: its groups, its peers and the time. Every part of the resource manager works on
+//! this, and keeps the rest of its state to itself.
+
+use super::clock::Clock;
+use super::group::Group;
+use super::pace::Pace;
+use super::peer::{Claim, ClaimState, Peer};
+use super::scripts::ScriptQueue;
+use super::set::Set;
+use super::task::Task;
+use crate::messaging::ASKS_FOR;
+use crate::transitions::{Kind, Transition};
+use ha_base::ids::{NodeName, ResourceName};
+use ha_base::msg::Message;
+use ha_base::quorum::Standing;
+use ha_base::sorted::{self, Map};
+use ha_base::time::{Duration, Instant, Now};
+use ha_conf::{AutoFailback, HaCf};
+
+/// The interval at which we repeat our claims, for peers that missed a message.
+pub(super) const TELL_EVERY: Duration = Duration::from_secs(2);
+
+/// An order from the resource manager to its driver. Orders are carried out in sequence.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum GroupOrder {
+    Send(Message),
+    /// A message without a sequence number. It is neither sent over serial lines nor retransmitted.
+    SendAside(Message),
+    /// A message for local clients only.
+    Tell(Message),
+    /// Work for the master process.
+    Do(Task),
+    /// The clean shutdown is complete.
+    Stopped,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Phase {
+    /// This node is not `active` yet.
+    Waiting,
+    Serving,
+    /// Releasing everything.
+    Stopping,
+    /// Everything is released, and `shutdone` has been sent. We wait until `until`, or until all groups have an owner.
+    Leaving {
+        since: Instant,
+        until: Instant,
+    },
+    Stopped,
+}
+
+#[derive(Debug)]
+pub(super) struct Cluster {
+    pub me: NodeName,
+    pub clock: Clock,
+    pub pace: Pace,
+    pub mode: AutoFailback,
+    pub deadtime: Duration,
+    initdead: Duration,
+    pub phase: Phase,
+    /// When this node became active.
+    pub serving_since: Instant,
+    /// `None` unless the quorum protocol is configured.
+    pub standing: Option<Standing>,
+    /// All normal nodes in the order of ha.cf.
+    pub order: Vec<NodeName>,
+    pub peers: Map<NodeName, Peer>,
+    /// In the order of haresources.
+    pub groups: Vec<Group>,
+    /// The index of each group, by key.
+    index: Map<String, usize>,
+    /// The heartbeat 3.0.6 sets that contain no groups, and that we hold only nominally.
+    pub empty: Set,
+    /// When our claims are next sent.
+    pub tell_at: Instant,
+    /// That message prompts the nodes that have not reported or are being probed.
+    pub asks: bool,
+    pub scripts: ScriptQueue,
+    pub orders: Vec<GroupOrder>,
+    /// Recent events, kept until they have been added to the status.
+    notes: Vec<Transition>,
+}
+
+impl Cluster {
+    pub fn new(now: Now, me: NodeName, cf: &HaCf) -> Self {
+        let mut cluster = Self {
+            me,
+            clock: Clock::new(now),
+            pace: Pace::default(),
+            mode: cf.auto_failback,
+            deadtime: cf.deadtime,
+            initdead: cf.initdead,
+            phase: Phase::Waiting,
+            serving_since: now.mono,
+            standing: None,
+            order: Vec::new(),
+            peers: Map::new(),
+            groups: Vec::new(),
+            index: Map::new(),
+            empty: Set::NONE,
+            tell_at: now.mono + TELL_EVERY,
+            asks: false,
+            scripts: ScriptQueue::default(),
+            orders: Vec::new(),
+            notes: Vec::new(),
+        };
+        cluster.set_time(now);
+        cluster.configure(cf);
+        cluster
+    }
+
+    pub fn configure(&mut self, cf: &HaCf) {
+        (self.mode, self.deadtime, self.initdead) = (cf.auto_failback, cf.deadtime, cf.initdead);
+        self.scripts.limit = cf.resource_timeout;
+        // Only the message layer removes a node.
+        let unlisted = self.order.iter().filter(|node| !cf.normal_nodes().any(|n| n == *node));
+        self.order = cf.normal_nodes().chain(unlisted).cloned().collect();
+        self.set_peers();
+    }
+
+    pub fn set_peers(&mut self) {
+        let (me, order) = (self.me.clone(), self.order.clone());
+        self.peers.retain(|name, _| order.contains(name));
+        for name in order.iter().filter(|n| **n != me) {
+            self.peers
+                .entry(name.clone())
+                .or_insert_with(|| Peer::new(name.clone()));
+        }
+    }
+
+    pub fn set_standing(&mut self, standing: Option<Standing>) {
+        self.standing = standing;
+        self.scripts.needs_grants = self.enforced().is_some();
+        let enforced = self.standing.as_ref().filter(|s| s.is_enforced);
+        for peer in self.peers.values_mut() {
+            let mut standings = enforced.iter().flat_map(|s| &s.peers);
+            peer.is_barred = standings.any(|p| peer.name == *p.name && (p.is_fenced || !p.is_ready));
+        }
+    }
+
+    pub fn set_time(&mut self, now: Now) {
+        (self.clock, self.scripts.now) = (Clock::new(now), now);
+    }
+
+    /// Records an event that may affect the placement of groups.
+    pub fn touch(&mut self) {
+        self.pace.touch();
+    }
+
+    /// Ends the pause between evaluations, for an isolated event that addresses are waiting for.
+    pub fn hurry(&mut self) {
+        self.pace.hurry();
+    }
+
+    pub fn group_index(&self, key: Option<&str>) -> Option<usize> {
+        self.index.get(key?).copied()
+    }
+
+    pub fn group(&self, key: &ResourceName) -> Option<&Group> {
+        self.groups.get(self.group_index(Some(key.as_str()))?)
+    }
+
+    /// The group that has this address up.
+    pub fn group_with(&self, address: &str) -> Option<usize> {
+        self.groups.iter().position(|g| g.addresses_set().any(|a| a == address))
+    }
+
+    pub fn keys_held(&self, which: impl Fn(&Group) -> bool) -> Vec<ResourceName> {
+        self.groups
+            .iter()
+            .filter(|g| g.is_wanted_here() && !g.removed && which(g))
+            .map(|g| g.key().clone())
+            .collect()
+    }
+
+    /// The nodes that haresources prefers for a group.
+    pub fn preferred_nodes(&self) -> Vec<NodeName> {
+        let mut nodes: Vec<NodeName> = self.groups.iter().map(|g| g.spec.node.clone()).collect();
+        sorted::sort(&mut nodes);
+        nodes.dedup();
+        nodes
+    }
+
+    /// Call this after adding or removing groups.
+    pub fn make_index(&mut self) {
+        let places = self.groups.iter().enumerate().rev();
+        self.index = places.map(|(i, g)| (g.key().to_string(), i)).collect();
+    }
+
+    /// Removed groups are at the end of the list, so the listed ones keep their order. A reload can remove a thousand
+    /// groups, and rebuilding the index for each of them would delay the heartbeat.
+    pub fn forget_removed_group(&mut self, i: usize) {
+        let gone = self.groups.swap_remove(i);
+        self.index.remove(gone.key().as_str());
+        if let Some(moved) = self.groups.get(i) {
+            self.index.insert(moved.key().to_string(), i);
+        }
+    }
+
+    pub fn has_live_peer(&self) -> bool {
+        self.peers.values().any(|p| p.alive)
+    }
+
+    /// Whether a live peer runs 3.0.6, or has not sent any claims yet.
+    pub fn has_hb3_peer(&self) -> bool {
+        self.peers.values().any(|p| p.alive && p.is_hb3())
+    }
+
+    /// Whether the node has reported its groups, or has had time to. Even a node that is not active yet may hold groups,
+    /// because it can have inherited them.
+    pub fn is_known(&self, peer: &Peer) -> bool {
+        peer.told || self.clock.has_passed(peer.silent_since + self.tells_within())
+    }
+
+    /// The time within which a node has either reported its groups or been declared dead. It may have been cut
+    /// off just before it would have reported.
+    fn tells_within(&self) -> Duration {
+        self.patience().max(TELL_EVERY + self.deadtime)
+    }
+
+    /// How long a node is given to report its groups.
+    pub fn patience(&self) -> Duration {
+        self.deadtime.max(TELL_EVERY * 2)
+    }
+
+    /// Whether the node is a candidate for unowned groups. A starting node is waited for until it has either become
+    /// active or been declared dead. If it were skipped earlier, it might start the same groups.
+    pub fn will_serve(&self, peer: &Peer) -> bool {
+        let joins_by = peer.silent_since + self.initdead.max(self.deadtime) + ASKS_FOR + self.deadtime;
+        peer.can_serve() || (peer.alive && !peer.active && !peer.leaving && !self.clock.has_passed(joins_by))
+    }
+
+    /// The peer that has released the group for this node.
+    pub fn giver_of(&self, group: &Group) -> Option<&NodeName> {
+        let is_for_me = |claim: &Claim| matches!(&claim.state, ClaimState::Moving(to) if *to == self.me);
+        let gives = |p: &&Peer| p.alive && p.claims.get(group.key()).is_some_and(is_for_me);
+        self.peers.values().find(gives).map(|p| &p.name)
+    }
+
+    /// Asks these nodes to report their groups again, and waits until they do.
+    pub fn ask_again(&mut self, whom: impl Fn(&Peer) -> bool) {
+        let now = self.clock.now();
+        for peer in self.peers.values_mut().filter(|p| p.alive && whom(p)) {
+            peer.told = false;
+            peer.silent_since = now;
+            self.asks = true;
+        }
+        self.tell_at = now;
+    }
+
+    /// Waits until the nodes where a group failed have reported their groups again. They may also have cleared that
+    /// failure, and be starting the group right now. 3.0.6 nodes do not report failures.
+    pub fn ask_whether_forgotten(&mut self) {
+        self.ask_again(|p| !p.is_hb3() && p.claims.values().any(|c| c.state == ClaimState::Failed));
+    }
+
+    /// Asks a node to repeat its claims now. Until it does, further calls send nothing.
+    pub fn probe(&mut self, node: &NodeName) {
+        if let Some(peer) = self.peers.get_mut(node).filter(|p| !p.is_probed) {
+            peer.is_probed = true;
+            self.asks = true;
+            self.tell_at = self.clock.now();
+        }
+    }
+
+    /// Logs that the groups of a dead node are free.
+    pub fn acquiring_from(&mut self, node: &NodeName) {
+        if self.peers.get(node).is_some_and(|p| p.leaving) {
+            log::info!("Dead node {node} gave up resources.");
+        } else if self.phase == Phase::Serving {
+            log::info!("Resources being acquired from {node}.");
+            self.empty.foreign = true;
+        }
+    }
+
+    /// The standing, if the quorum protocol is enforced.
+    pub fn enforced(&self) -> Option<&Standing> {
+        self.standing.as_ref().filter(|s| s.is_enforced)
+    }
+
+    pub fn is_self_fencing(&self) -> bool {
+        self.standing.as_ref().is_some_and(|s| s.is_self_fencing)
+    }
+
+    pub fn has_self_fenced(&self, node: &NodeName) -> bool {
+        self.enforced()
+            .is_some_and(|s| s.has_lease && s.is_fenced(node.as_str()))
+    }
+
+    pub fn task(&mut self, task: Task) {
+        self.orders.push(GroupOrder::Do(task));
+    }
+
+    pub fn send(&mut self, message: Message) {
+        self.orders.push(GroupOrder::Send(message));
+    }
+
+    pub fn take_orders(&mut self) -> Vec<GroupOrder> {
+        for (job, command) in std::mem::take(&mut self.scripts.orders) {
+            self.orders.push(GroupOrder::Do(Task::Run { job, command }));
+        }
+        let aborts = self.scripts.aborts.drain(..);
+        self.orders
+            .extend(aborts.map(|job| GroupOrder::Do(Task::Abort { job })));
+        std::mem::take(&mut self.orders)
+    }
+
+    pub fn note(&mut self, bad: bool, kind: Kind, subject: &impl ToString, text: String) {
+        let transition = Transition::good(self.clock.wall(), kind, subject.to_string(), text);
+        let here = kind == Kind::Group && !bad;
+        let runs = self
+            .group_index(Some(&transition.subject))
+            .is_some_and(|i| self.groups[i].is_running());
+        let owner = (here && runs).then(|| self.me.clone());
+        self.notes.push(Transition {
+            bad,
+            owner,
+            ..transition
+        });
+    }
+
+    pub fn note_owner(&mut self, key: &ResourceName, node: &NodeName) {
+        let transition = Transition::good(self.clock.wall(), Kind::Group, key, format!("is running on {node}"));
+        let owner = Some(node.clone());
+        self.notes.push(Transition { owner, ..transition });
+    }
+
+    pub fn take_transitions(&mut self) -> Vec<Transition> {
+        std::mem::take(&mut self.notes)
+    }
+}

@@ -1,0 +1,72 @@
+//! Addresses that have disappeared from this node while their groups were running.
+
+use super::clock::Clock;
+use super::cluster::Cluster;
+use crate::transitions::Kind;
+use ha_base::ids::ResourceName;
+use ha_base::sorted::{Map, Set};
+use ha_base::time::{Duration, Instant};
+use std::collections::VecDeque;
+
+/// More losses than this within `LOSSES_WITHIN` mean that something on this machine is removing the address.
+pub const MOST_LOSSES: usize = 5;
+pub const LOSSES_WITHIN: Duration = Duration::from_secs(60);
+/// The delay before restoring such an address if there is no failover target.
+const AGAIN_EVERY: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct Losses {
+    /// The addresses that have not been restored yet.
+    missing: Set<String>,
+    /// For each group, the times of its recent losses.
+    recent: Map<ResourceName, VecDeque<Instant>>,
+    /// For each group, when an address was last restored.
+    restored_at: Map<ResourceName, Instant>,
+}
+
+impl Losses {
+    /// Both the lookout and the master process detect a loss, and the former repeats it when it gets a new list. Returns
+    /// true for the first report.
+    pub fn record(&mut self, cluster: &mut Cluster, address: String) -> bool {
+        // An address that is being stopped is expected to disappear, and one that is being started has yet to appear.
+        let Some(i) = cluster
+            .group_with(&address)
+            .filter(|_| !self.missing.contains(&address))
+        else {
+            return false;
+        };
+        let (now, key) = (cluster.clock.now(), cluster.groups[i].key().clone());
+        let recent = self.recent.entry(key.clone()).or_default();
+        recent.push_back(now);
+        while recent.len() > MOST_LOSSES + 1 || recent.front().is_some_and(|at| now - *at > LOSSES_WITHIN) {
+            recent.pop_front();
+        }
+        let text = format!("its address {address} was removed from this node");
+        cluster.note(true, Kind::Group, &key, text);
+        self.missing.insert(address)
+    }
+
+    /// The addresses that are still to be restored.
+    pub fn missing(&mut self, cluster: &Cluster) -> Vec<String> {
+        self.missing.retain(|address| cluster.group_with(address).is_some());
+        self.missing.iter().cloned().collect()
+    }
+
+    pub fn are_frequent(&self, group: &ResourceName) -> bool {
+        self.recent.get(group).is_some_and(|recent| recent.len() > MOST_LOSSES)
+    }
+
+    /// The group is failing over because of its losses.
+    pub fn forget(&mut self, group: &ResourceName) {
+        self.recent.remove(group);
+    }
+
+    pub fn must_pause(&self, clock: &Clock, group: &ResourceName) -> bool {
+        self.are_frequent(group) && (self.restored_at.get(group)).is_some_and(|at| !clock.has_passed(*at + AGAIN_EVERY))
+    }
+
+    pub fn restoring(&mut self, now: Instant, group: &ResourceName, address: &String) {
+        self.restored_at.insert(group.clone(), now);
+        self.missing.remove(address);
+    }
+}
