@@ -131,9 +131,9 @@ impl Daemon {
         std::mem::take(&mut self.out)
     }
 
-    /// See [`Groups::doubt_idle`].
-    pub fn doubt_idle(&mut self) {
-        self.groups.doubt_idle();
+    /// See [`Groups::verify_idle`].
+    pub fn verify_idle(&mut self) {
+        self.groups.verify_idle();
     }
 
     pub fn idle_errors(&self) -> u64 {

@@ -99,7 +99,7 @@ impl Messaging {
         let mut links: Vec<&LinkName> = self.media().map(|(_, link, _)| link).collect();
         sorted::sort(&mut links);
         links.dedup();
-        let dark = |link: &LinkName| Some((link.clone(), groups.cables().dark_for(link.as_str(), now)?));
+        let dark = |link: &LinkName| Some((link.clone(), groups.cables().without_carrier_for(link.as_str(), now)?));
         let dark = links.into_iter().filter_map(dark);
         dark.map(|(link, since)| Notice {
             bad: true,

@@ -8,20 +8,20 @@ use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
 
 /// The batch size. The master process adds this many addresses in about a millisecond.
-const ABREAST: usize = 16;
+const MIN_BATCH: usize = 16;
 /// The maximum number of batches. Each batch costs a scan of all groups and addresses on both nodes, so beyond this
 /// limit the batches grow instead.
-const MOST_ROWS: usize = 16;
+const MAX_BATCHES: usize = 16;
 /// How long a shutdown waits for the peers to take one batch. After a timeout, it does not wait again.
-const ROW_WITHIN: Duration = Duration::from_secs(1);
+const BATCH_WITHIN: Duration = Duration::from_secs(1);
 
 /// The address-only groups of a handover or shutdown. Groups with scripts are released in parallel, independently of
 /// the batches.
 #[derive(Debug, Default)]
 pub(super) struct BatchedRelease {
     waiting: Vec<ResourceName>,
-    abreast: usize,
-    on_the_way: Vec<ResourceName>,
+    batch_size: usize,
+    in_transit: Vec<ResourceName>,
     /// When the current batch was released.
     since: Instant,
     /// The reason, for the log.
@@ -36,8 +36,8 @@ fn release_all(cluster: &mut Cluster, keys: &[ResourceName], why: &str) {
     }
 }
 
-fn abreast(all: usize) -> usize {
-    all.div_ceil(MOST_ROWS).max(ABREAST)
+fn batch_size(all: usize) -> usize {
+    all.div_ceil(MAX_BATCHES).max(MIN_BATCH)
 }
 
 impl BatchedRelease {
@@ -47,16 +47,16 @@ impl BatchedRelease {
 
     /// Releases the groups that need not wait. A 3.0.6 peer starts only after all groups have been released.
     pub fn begin(cluster: &mut Cluster, keys: Vec<ResourceName>, why: String) -> Self {
-        let in_turns = keys.len() > ABREAST && !cluster.has_hb3_peer() && cluster.peers.values().any(Peer::can_serve);
+        let in_turns = keys.len() > MIN_BATCH && !cluster.has_hb3_peer() && cluster.peers.values().any(Peer::can_serve);
         let is_addresses = |g: &Group| g.resources().all(|r| r.address().is_some());
         let (waiting, immediate): (Vec<_>, Vec<_>) = keys
             .into_iter()
             .partition(|key| in_turns && cluster.group(key).is_some_and(is_addresses));
         release_all(cluster, &immediate, &why);
         Self {
-            abreast: abreast(waiting.len()),
+            batch_size: batch_size(waiting.len()),
             waiting,
-            on_the_way: Vec::new(),
+            in_transit: Vec::new(),
             since: cluster.clock.now(),
             why,
         }
@@ -75,19 +75,21 @@ impl BatchedRelease {
                 .is_some_and(|g| g.is_busy() || g.place.moving.is_some())
                 || theirs.any(|c| c.state == ClaimState::Starting)
         };
-        if self.on_the_way.iter().any(is_on_the_way) {
+        if self.in_transit.iter().any(is_on_the_way) {
             return;
         }
         // Go backwards, because removing the first address of a subnet makes the kernel rebuild the routes of all the
         // others.
-        self.on_the_way = self.waiting.split_off(self.waiting.len().saturating_sub(self.abreast));
+        self.in_transit = self
+            .waiting
+            .split_off(self.waiting.len().saturating_sub(self.batch_size));
         self.since = cluster.clock.now();
-        release_all(cluster, &self.on_the_way, &self.why);
+        release_all(cluster, &self.in_transit, &self.why);
     }
 
     /// The same for a shutdown, which does not wait for a peer that is slow to take a batch.
     pub fn proceed_or_finish(&mut self, cluster: &mut Cluster) {
-        if !self.has_left() && cluster.clock.has_passed(self.since + ROW_WITHIN) {
+        if !self.has_left() && cluster.clock.has_passed(self.since + BATCH_WITHIN) {
             release_all(cluster, &std::mem::take(&mut self.waiting), &self.why);
         } else {
             self.proceed(cluster);
@@ -97,12 +99,12 @@ impl BatchedRelease {
 
 #[cfg(test)]
 mod tests {
-    use super::abreast;
+    use super::batch_size;
 
     #[test]
     fn more_groups_make_batches_larger_not_more_numerous() {
         for (all, wide, rows) in [(17, 16, 2), (256, 16, 16), (257, 17, 16), (1000, 63, 16)] {
-            assert_eq!((abreast(all), all.div_ceil(abreast(all))), (wide, rows), "{all}");
+            assert_eq!((batch_size(all), all.div_ceil(batch_size(all))), (wide, rows), "{all}");
         }
     }
 }

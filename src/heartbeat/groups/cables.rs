@@ -9,7 +9,7 @@ use std::fmt;
 #[derive(Debug, Default)]
 pub struct Cables {
     /// Interfaces that are up but have no carrier, and since when.
-    dark: Map<String, Instant>,
+    without_carrier: Map<String, Instant>,
     /// For each virtual IP whose interface is down or has no carrier: the interface, and since when.
     stranded: Map<String, (String, Instant)>,
     /// Those of their interfaces that are administratively down.
@@ -41,9 +41,9 @@ impl fmt::Display for LinkFault {
 }
 
 impl Cables {
-    pub fn set_dark(&mut self, now: Instant, interfaces: Vec<String>) {
-        let since = |name: &String| self.dark.get(name).copied().unwrap_or(now);
-        self.dark = interfaces.iter().map(|name| (name.clone(), since(name))).collect();
+    pub fn set_without_carrier(&mut self, now: Instant, interfaces: Vec<String>) {
+        let since = |name: &String| self.without_carrier.get(name).copied().unwrap_or(now);
+        self.without_carrier = interfaces.iter().map(|name| (name.clone(), since(name))).collect();
     }
 
     pub fn set_stranded(&mut self, now: Instant, addresses: Vec<(String, String)>, down: Vec<String>) {
@@ -74,12 +74,12 @@ impl Cables {
     }
 
     /// How long this interface has had no carrier.
-    pub fn dark_for(&self, interface: &str, now: Instant) -> Option<Duration> {
-        self.dark.get(interface).map(|since| now - *since)
+    pub fn without_carrier_for(&self, interface: &str, now: Instant) -> Option<Duration> {
+        self.without_carrier.get(interface).map(|since| now - *since)
     }
 
     pub fn is_faulty(&self, name: &str) -> bool {
-        self.dark.contains_key(name) || self.stranded.values().any(|(interface, _)| interface == name)
+        self.without_carrier.contains_key(name) || self.stranded.values().any(|(interface, _)| interface == name)
     }
 
     /// The first faulty interface of these addresses.

@@ -51,7 +51,7 @@ pub(super) fn successor<'a>(groups: &'a Groups, group: &Group) -> Option<&'a Pee
 pub(super) fn is_alone(groups: &Groups, group: &Group) -> bool {
     let cluster = &groups.cluster;
     // In legacy mode, a 3.0.6 node takes no groups from us.
-    let takes = |p: &Peer| p.told && (!p.is_hb3() || cluster.mode != AutoFailback::Legacy);
+    let takes = |p: &Peer| p.has_reported && (!p.is_hb3() || cluster.mode != AutoFailback::Legacy);
     let has_taker = successor(groups, group).is_some_and(takes) && groups.fencing.obstacle(cluster).is_none();
     // An unreachable peer gets the group through the witness if this node holds nothing else.
     let has_rival = cluster.enforced().is_some_and(|s| s.has_rival)

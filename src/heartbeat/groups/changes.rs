@@ -46,7 +46,7 @@ impl Groups {
             .cluster
             .peers
             .values()
-            .all(|p| !p.alive || (p.told && !p.is_hb3() && p.reads_changes));
+            .all(|p| !p.alive || (p.has_reported && !p.is_hb3() && p.reads_changes));
         if self.cluster.groups.len() <= FEW || !all_read || matches!(self.cluster.phase, Phase::Leaving { .. }) {
             return false;
         }
@@ -54,7 +54,7 @@ impl Groups {
             .claims()
             .map(|(key, claim)| (key.clone(), claim.into_owned()))
             .collect();
-        let mut before: Map<_, _> = self.told.claims.iter().map(|(key, claim)| (key, claim)).collect();
+        let mut before: Map<_, _> = self.announced.claims.iter().map(|(key, claim)| (key, claim)).collect();
         let mut changed = Vec::new();
         // Only the full list distinguishes a failed group from one that the node is not ready for.
         let has_failed = |claim: &Claim| claim.state == ClaimState::Failed;
@@ -75,8 +75,8 @@ impl Groups {
             .with(SUM, Value::hex(sum(claims.iter().map(|(key, claim)| (key, claim)))));
         self.cluster.send(message);
         let waits = claims.iter().any(|(_, claim)| claim.is_moving());
-        self.told.overdue_at = waits.then(|| self.cluster.clock.now() + CLAIMED_WITHIN);
-        self.told.claims = claims;
+        self.announced.overdue_at = waits.then(|| self.cluster.clock.now() + CLAIMED_WITHIN);
+        self.announced.claims = claims;
         true
     }
 

@@ -209,7 +209,7 @@ impl Cluster {
     /// Whether the node has reported its groups, or has had time to. Even a node that is not active yet may hold groups,
     /// because it can have inherited them.
     pub fn is_known(&self, peer: &Peer) -> bool {
-        peer.told || self.clock.has_passed(peer.silent_since + self.tells_within())
+        peer.has_reported || self.clock.has_passed(peer.silent_since + self.tells_within())
     }
 
     /// The time within which a node has either reported its groups or been declared dead. It may have been cut
@@ -241,7 +241,7 @@ impl Cluster {
     pub fn ask_again(&mut self, whom: impl Fn(&Peer) -> bool) {
         let now = self.clock.now();
         for peer in self.peers.values_mut().filter(|p| p.alive && whom(p)) {
-            peer.told = false;
+            peer.has_reported = false;
             peer.silent_since = now;
             self.asks = true;
         }

@@ -22,7 +22,7 @@ pub(super) fn resolve(cluster: &mut Cluster, failback: &mut Failback) {
         let mut contested = false;
         let mut lost_to = None;
         let mut unheard = false;
-        for peer in cluster.peers.values().filter(|p| p.alive && p.told) {
+        for peer in cluster.peers.values().filter(|p| p.alive && p.has_reported) {
             let Some(theirs) = peer.claims.get(key).filter(|c| c.holds()) else {
                 continue;
             };

@@ -132,7 +132,7 @@ impl Groups {
     }
 
     pub(super) fn must_stay_withdrawn(&self) -> bool {
-        let all_reported = self.cluster.peers.values().all(|p| p.alive && p.told);
+        let all_reported = self.cluster.peers.values().all(|p| p.alive && p.has_reported);
         self.contact.must_wait(&self.cluster.clock, all_reported)
     }
 

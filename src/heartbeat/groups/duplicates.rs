@@ -15,12 +15,12 @@ const SAY_EVERY: Duration = Duration::from_secs(1);
 /// The interval between such events in `cl_status`.
 const NOTE_EVERY: Duration = Duration::from_secs(60);
 /// The interval between probes that check whether the other host still has the address.
-const DOUBT_EVERY: Duration = Duration::from_secs(5);
+const RECHECK_EVERY: Duration = Duration::from_secs(5);
 /// The number of that probe. Nothing waits for its result.
-pub const DOUBT: u64 = 0;
+pub const RECHECK: u64 = 0;
 /// If the other host sends no announcement for this long, it is assumed to have released the address.
 const CLAIMED_FOR: Duration = Duration::from_secs(15);
-/// How long the status shows such an announcement. A claim that persists is renewed after each [`DOUBT_EVERY`].
+/// How long the status shows such an announcement. A claim that persists is renewed after each [`RECHECK_EVERY`].
 const CLAIM_SHOWN_FOR: Duration = Duration::from_secs(8);
 
 #[derive(Debug, Default)]
@@ -67,7 +67,7 @@ pub(super) struct Announcement {
 pub(super) struct Duplicates {
     claimed: Map<String, Claimed>,
     /// Addresses that another host answered for at takeover, and when to probe them again.
-    doubted: Map<String, Instant>,
+    rechecks: Map<String, Instant>,
 }
 
 impl Duplicates {
@@ -79,14 +79,18 @@ impl Duplicates {
     }
 
     pub fn retain(&mut self, held: &[String]) {
-        (self.claimed).retain(|address, _| held.contains(address) || self.doubted.contains_key(address));
+        (self.claimed).retain(|address, _| held.contains(address) || self.rechecks.contains_key(address));
     }
 
     /// Schedules probes for an address that was taken over although another host answered. That host may never send an
     /// announcement.
     pub fn suspect(&mut self, now: Instant, answers: &[(String, Mac)]) {
         self.answered(now, answers);
-        (self.doubted).extend(answers.iter().map(|(address, _)| (address.clone(), now + DOUBT_EVERY)));
+        (self.rechecks).extend(
+            answers
+                .iter()
+                .map(|(address, _)| (address.clone(), now + RECHECK_EVERY)),
+        );
     }
 
     pub fn recheck(&mut self, cluster: &mut Cluster) {
@@ -103,22 +107,25 @@ impl Duplicates {
             seen.is_some_and(|s| now - s.last <= CLAIMED_FOR)
         };
         let kept: Vec<String> = self
-            .doubted
+            .rechecks
             .keys()
             .filter(|a| lasts(a) && is_ours(a))
             .cloned()
             .collect();
-        self.doubted.retain(|address, _| kept.contains(address));
-        let due = self.doubted.iter_mut().filter(|(_, at)| cluster.clock.has_passed(**at));
+        self.rechecks.retain(|address, _| kept.contains(address));
+        let due = self
+            .rechecks
+            .iter_mut()
+            .filter(|(_, at)| cluster.clock.has_passed(**at));
         let addresses: Vec<String> = due
             .map(|(address, at)| {
-                *at = now + DOUBT_EVERY;
+                *at = now + RECHECK_EVERY;
                 address.clone()
             })
             .collect();
         if !addresses.is_empty() {
             let ask = AddressRequest::Whether {
-                number: DOUBT,
+                number: RECHECK,
                 addresses,
             };
             cluster.task(Task::Lookout { ask });
@@ -152,7 +159,7 @@ impl Duplicates {
             .filter(|i| sure && !cluster.groups[*i].place.contested);
         // Only the host that had the address first answers each announcement, because clients would flap if both did.
         // The crm does not record who was first, so its addresses are defended only once a minute.
-        let answers = owner.is_some() && !self.doubted.contains_key(address) || of_client && sure && note;
+        let answers = owner.is_some() && !self.rechecks.contains_key(address) || of_client && sure && note;
         if say {
             let what = if answers { "; announcing it as ours" } else { "" };
             log::error!(

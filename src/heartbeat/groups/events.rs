@@ -64,7 +64,7 @@ impl Groups {
                 if let Some(peer) = self.cluster.peers.get_mut(node) {
                     // Its claims remain valid until it sends new ones, because it may have restarted with its groups
                     // still running.
-                    peer.told = false;
+                    peer.has_reported = false;
                     peer.forget_program();
                     peer.stable = false;
                     peer.leaving = false;
@@ -78,7 +78,7 @@ impl Groups {
             }
             ClusterEvent::Returned { node } => {
                 if let Some(peer) = self.cluster.peers.get_mut(node) {
-                    peer.told = false;
+                    peer.has_reported = false;
                     peer.silent_since = now.mono;
                     peer.hb3_returned(now.mono);
                 }
@@ -202,7 +202,7 @@ impl Groups {
         let could_take_over = peer.can_serve();
         peer.alive = false;
         peer.active = false;
-        peer.told = false;
+        peer.has_reported = false;
         let leaving = peer.leaving;
         for group in &mut self.cluster.groups {
             if !leaving && peer.holds(group.key()) {

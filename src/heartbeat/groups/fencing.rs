@@ -80,7 +80,7 @@ enum State {
     Unheard,
     Alive,
     /// The node is responding again, or for the first time, and has not yet reported its groups.
-    Doubtful,
+    Unreported,
     /// The node held nothing when it died. It is fenced only before starting a group that it may have started since.
     Idle,
     Due(Due),
@@ -169,7 +169,7 @@ impl Fencing {
     fn unfenced(&self) -> Option<&NodeName> {
         let blocks = |(name, node): &(&NodeName, &Node)| match node.state {
             State::Due(_) => true,
-            State::Unheard | State::Doubtful | State::Idle => self.covers(name) != Some(false),
+            State::Unheard | State::Unreported | State::Idle => self.covers(name) != Some(false),
             State::Alive | State::Free(_) => false,
         };
         self.nodes.iter().find(blocks).map(|(name, _)| name)
@@ -177,7 +177,7 @@ impl Fencing {
 
     /// Whether this dead node would be fenced if one of its addresses still answered.
     pub(super) fn would_fence(&self, name: &NodeName) -> bool {
-        let is_spared = |n: &Node| matches!(n.state, State::Free(Free::Fenced) | State::Alive | State::Doubtful);
+        let is_spared = |n: &Node| matches!(n.state, State::Free(Free::Fenced) | State::Alive | State::Unreported);
         self.covers(name) == Some(true) && !self.nodes.get(name).is_none_or(is_spared)
     }
 
@@ -229,7 +229,7 @@ impl Fencing {
         if let State::Due(_) = node.state {
             log::warn!("node {name} is responding again; fencing cancelled");
         }
-        node.state = State::Doubtful;
+        node.state = State::Unreported;
         node.failures = 0;
     }
 
@@ -281,8 +281,8 @@ impl Fencing {
         };
         let node = self.nodes.get(name);
         let heard = node.is_some_and(|n| !matches!(n.state, State::Unheard));
-        let told = heard && peer.told && !peer.may_hold_a_set();
-        told && !peer.claims.values().any(Claim::holds)
+        let is_known = heard && peer.has_reported && !peer.may_hold_a_set();
+        is_known && !peer.claims.values().any(Claim::holds)
     }
 
     /// Schedules the fencing of idle nodes when a group loses its owner, because one of them may have started it.
@@ -350,7 +350,7 @@ impl Fencing {
         };
         match node.state {
             State::Due(_) | State::Unheard | State::Idle => self.fenced(cluster, &name, &format!("node {from}"), false),
-            State::Alive | State::Doubtful => node.reset_by_other = true,
+            State::Alive | State::Unreported => node.reset_by_other = true,
             State::Free(_) => {}
         }
     }
@@ -391,7 +391,7 @@ impl Fencing {
         if cluster.enforced().is_some_and(|standing| !standing.is_ready()) {
             return Some(Obstacle::Quorum);
         }
-        match cluster.peers.values().find(|p| p.alive && p.deaf) {
+        match cluster.peers.values().find(|p| p.alive && p.may_fence_us) {
             Some(peer) => Some(Obstacle::NotHeardBy(peer.name.clone())),
             None => self.unfenced().cloned().map(Obstacle::Unfenced),
         }
@@ -407,7 +407,7 @@ impl Fencing {
             };
             // A 3.0.6 node in legacy mode never reports its groups.
             let is_silent = || peer.active && cluster.clock.has_passed(peer.silent_since + patience);
-            if matches!(node.state, State::Doubtful) && peer.alive && (peer.told || is_silent()) {
+            if matches!(node.state, State::Unreported) && peer.alive && (peer.has_reported || is_silent()) {
                 node.state = State::Alive;
             }
         }
@@ -493,7 +493,7 @@ impl Fencing {
             faults.find_map(|d| Some(format!("{}: {}", d.spec.title(), d.fault.as_ref()?)))
         };
         let (state, last) = match &node.state {
-            State::Unheard | State::Doubtful | State::Alive => ("ready", fault().unwrap_or_default()),
+            State::Unheard | State::Unreported | State::Alive => ("ready", fault().unwrap_or_default()),
             State::Due(_) if node.failures > 0 => ("failed", node.last.clone()),
             State::Due(Due {
                 step: Step::Running { .. },

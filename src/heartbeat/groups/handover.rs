@@ -183,7 +183,7 @@ impl Groups {
         {
             return;
         }
-        let due = |p: &&Peer| p.failback_due && p.can_serve() && p.told && !p.has_gap;
+        let due = |p: &&Peer| p.failback_due && p.can_serve() && p.has_reported && !p.has_gap;
         let due: Vec<NodeName> = self
             .cluster
             .peers

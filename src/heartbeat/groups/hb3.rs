@@ -101,7 +101,7 @@ impl Peer {
         let Some(hb3) = self.hb3_mut() else { return };
         (hb3.gives_up, hb3.calm_since) = (None, now);
         (hb3.is_starting, hb3.acquires_until) = (true, Instant::default());
-        (self.told, self.silent_since) = (false, now);
+        (self.has_reported, self.silent_since) = (false, now);
     }
 
     /// Handles `shutdone`. The peer has released everything.
@@ -109,7 +109,7 @@ impl Peer {
         if self.is_hb3() {
             self.hb3_has_nothing();
             self.forget_claims();
-            self.told = true;
+            self.has_reported = true;
         }
     }
 
@@ -226,7 +226,7 @@ impl Groups {
         if stable != was_stable || hb3.set != had {
             hb3.calm_since = now;
         }
-        peer.told = true;
+        peer.has_reported = true;
         peer.leaving = info == Some("shutdown");
         self.claims_of_hb3(from);
         true
@@ -273,7 +273,7 @@ impl Groups {
             .cluster
             .peers
             .values_mut()
-            .filter(|p| p.alive && p.active && !p.told)
+            .filter(|p| p.alive && p.active && !p.has_reported)
         {
             let since = peer.silent_since;
             let Some(hb3) = peer.hb3_mut() else { continue };
@@ -296,13 +296,13 @@ impl Groups {
     /// would forget the result.
     pub(super) fn hb3_is_in_flux(&self) -> bool {
         let mut able = self.cluster.peers.values().filter(|p| p.can_serve() && p.is_hb3());
-        let is_unstable = able.any(|p| p.told && !(p.stable && self.told.stable));
+        let is_unstable = able.any(|p| p.has_reported && !(p.stable && self.announced.stable));
         (self.cluster.mode != AutoFailback::Legacy && is_unstable) || self.hb3_is_acquiring()
     }
 
     /// Whether the peer may still start the groups that prefer it, even if it gives them up now.
     pub(super) fn hb3_is_acquiring(&self) -> bool {
-        let able = self.cluster.peers.values().filter(|p| p.can_serve() && p.told);
+        let able = self.cluster.peers.values().filter(|p| p.can_serve() && p.has_reported);
         let acquires = |hb3: &Hb3| !self.cluster.clock.has_passed(hb3.acquires_until);
         self.cluster.mode != AutoFailback::Legacy && able.filter_map(Peer::hb3).any(acquires)
     }
@@ -310,7 +310,7 @@ impl Groups {
     /// Whether the peer has been stable for so long that it will not take an unowned group.
     pub(super) fn leaves_orphans(&self, peer: &Peer) -> bool {
         let idle = |c: &Hb3| self.cluster.clock.has_passed(c.calm_since + TAKES_WITHIN);
-        self.cluster.mode != AutoFailback::Legacy && peer.told && peer.stable && peer.hb3().is_some_and(idle)
+        self.cluster.mode != AutoFailback::Legacy && peer.has_reported && peer.stable && peer.hb3().is_some_and(idle)
     }
 
     /// Called when our shutdown begins, possibly after we have told the peer to release groups.
@@ -343,7 +343,7 @@ impl Groups {
 
     /// Whether the peer is still taking over, and the wait that began at `since` has not timed out.
     pub(super) fn hb3_still_takes(&self, since: Instant, until: Instant) -> bool {
-        let takes = |p: &Peer| p.can_serve() && p.told && p.hb3().is_some_and(|c| !c.has_all);
+        let takes = |p: &Peer| p.can_serve() && p.has_reported && p.hb3().is_some_and(|c| !c.has_all);
         self.cluster.mode != AutoFailback::Legacy
             && until < since + TAKES_ALL_WITHIN
             && self.cluster.peers.values().any(takes)
@@ -399,7 +399,7 @@ impl Groups {
     /// Handles a failed start of group `i`. A peer running this implementation notices and tries the group itself.
     /// 3.0.6 is given the whole set, as its own scripts do after a 30 s delay. The set can come back in the same way.
     pub(super) fn failed_with_hb3_peer(&mut self, i: usize) {
-        let able = |p: &&Peer| p.can_serve() && p.is_hb3() && p.told;
+        let able = |p: &&Peer| p.can_serve() && p.is_hb3() && p.has_reported;
         let to = self.cluster.peers.values().find(able).map(|p| p.name.clone());
         self.cluster.groups[i].place.is_unoffered = to.is_none();
         let Some(to) = to else { return };
@@ -472,7 +472,7 @@ impl Groups {
         }
         let mine = |g: &&Group| g.spec.node == self.cluster.me;
         let with = |p: &Peer| {
-            let hb3 = p.hb3().filter(|_| p.can_serve() && p.told && p.stable)?;
+            let hb3 = p.hb3().filter(|_| p.can_serve() && p.has_reported && p.stable)?;
             let holds = self.cluster.groups.iter().filter(mine).any(|g| p.holds(g.key()));
             holds.then(|| (p.name.clone(), hb3.calm_since))
         };

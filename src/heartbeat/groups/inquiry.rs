@@ -319,7 +319,7 @@ impl Inquiries {
             return false;
         }
         let last = group.place.had_by.as_ref().and_then(|node| cluster.peers.get(node));
-        !last.is_some_and(|p| p.leaving || (p.alive && p.told))
+        !last.is_some_and(|p| p.leaving || (p.alive && p.has_reported))
     }
 
     /// Logs why a group is not being taken over, at most once a minute. Returns true if it logged.

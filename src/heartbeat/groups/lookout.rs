@@ -15,7 +15,7 @@
 
 use super::candidates;
 use super::cluster::{Cluster, Phase};
-use super::duplicates::{Announcement, DOUBT};
+use super::duplicates::{Announcement, RECHECK};
 use super::gate::{self, Intent};
 use super::group::Group;
 use super::losses::{LOSSES_WITHIN, MOST_LOSSES};
@@ -155,7 +155,10 @@ impl Groups {
         self.cluster.touch();
         match seen {
             AddressEvent::Began => self.lookout.watched = None,
-            AddressEvent::Answered { number: DOUBT, answers } => self.duplicates.answered(now.mono, &answers),
+            AddressEvent::Answered {
+                number: RECHECK,
+                answers,
+            } => self.duplicates.answered(now.mono, &answers),
             AddressEvent::Answered { number, answers } => self.inquiries.answered(&mut self.cluster, number, answers),
             AddressEvent::Lost { address } => self.address_lost(address),
             AddressEvent::Foreign {
@@ -195,7 +198,7 @@ impl Groups {
                 log::info!("interface {interface}: its MAC address has changed; announcing the virtual IPs");
                 self.lookout.announce_all();
             }
-            AddressEvent::Dark { interfaces } => self.cables.set_dark(now.mono, interfaces),
+            AddressEvent::Dark { interfaces } => self.cables.set_without_carrier(now.mono, interfaces),
             AddressEvent::Stranded { addresses, down } => self.cables.set_stranded(now.mono, addresses, down),
             AddressEvent::Cards { macs, unplugged } => self.cables.set_cards(&macs, unplugged),
             AddressEvent::Connections { connections } => self.connections.seen(connections),

@@ -49,7 +49,7 @@ pub struct Groups {
     pub(super) last_batched_release: BatchedRelease,
     pub(super) files: Files,
     pub(super) shared: SharedResources,
-    pub(super) told: Announced,
+    pub(super) announced: Announced,
     pub(super) failback: Failback,
     /// What the master process has last been asked to save.
     pub(super) remembered: Inheritance,
@@ -103,7 +103,7 @@ impl Groups {
             last_batched_release: BatchedRelease::default(),
             files: Files::default(),
             shared: SharedResources::default(),
-            told: Announced::default(),
+            announced: Announced::default(),
             failback: Failback::new(is_replacement),
             remembered: Inheritance::default(),
             counts: Counts::default(),
@@ -163,7 +163,7 @@ impl Groups {
 
     /// Evaluates even when idle, for the simulator. [`Self::idle_errors`] counts the evaluations that turned out to be
     /// needed.
-    pub fn doubt_idle(&mut self) {
+    pub fn verify_idle(&mut self) {
         self.idle_errors = Some(0);
     }
 

@@ -127,8 +127,8 @@ impl Groups {
         }
         let used = [CLAIMS, LINES, HEARS, UNREADY].map(|field| message.get(field).map_or(0, str::len));
         self.files.add_to(&self.cluster, &mut message, used.iter().sum());
-        if !self.told.reasons.is_empty() {
-            let reasons = self.told.reasons.to_json().to_string();
+        if !self.announced.reasons.is_empty() {
+            let reasons = self.announced.reasons.to_json().to_string();
             let layout = message.get(super::files::LAYOUT).map_or(0, str::len);
             if used.iter().sum::<usize>() + layout + reasons.len() <= MAX_MESSAGE {
                 message.set(REASONS, reasons);
@@ -152,20 +152,20 @@ impl Groups {
     /// Sends our claims when they have changed, and every `TELL_EVERY`.
     pub(super) fn tell_if_due(&mut self) {
         // The first report waits until a peer appears, or until it is due.
-        let is_early = self.told.set.is_none() && !self.cluster.clock.has_passed(self.tell_due());
+        let is_early = self.announced.set.is_none() && !self.cluster.clock.has_passed(self.tell_due());
         if is_early || self.cluster.phase == Phase::Stopped || self.must_catch_up() {
             return;
         }
-        let told = self
-            .told
+        let is_current = self
+            .announced
             .set
             .is_some_and(|set| set == self.announced_set() || !self.follows_hb3())
-            && self.told.stable == self.is_stable()
-            && self.told.leased == self.leased_at()
-            && self.told.files_revision == self.files.revision()
+            && self.announced.stable == self.is_stable()
+            && self.announced.leased == self.leased_at()
+            && self.announced.files_revision == self.files.revision()
             && !self.cluster.clock.has_passed(self.tell_due())
-            && self.told.reasons == health::reasons(&self.cluster);
-        if !(told && (self.claims().eq(self.told.claims()) || self.tell_changes())) {
+            && self.announced.reasons == health::reasons(&self.cluster);
+        if !(is_current && (self.claims().eq(self.announced.claims()) || self.tell_changes())) {
             let info = match self.cluster.phase {
                 Phase::Serving if self.moves.is_releasing() => Some("standby"),
                 Phase::Serving | Phase::Waiting => None,
@@ -182,24 +182,26 @@ impl Groups {
     }
 
     fn tell_due(&self) -> Instant {
-        self.cluster.tell_at.min(self.told.overdue_at.unwrap_or(Instant::NEVER))
+        self.cluster
+            .tell_at
+            .min(self.announced.overdue_at.unwrap_or(Instant::NEVER))
     }
 
     pub(super) fn tell(&mut self, info: Option<&str>) {
-        self.told.set = Some(self.announced_set());
-        self.told.stable = self.is_stable();
-        self.told.leased = self.leased_at();
-        self.told.files_revision = self.files.revision();
-        self.told.reasons = health::reasons(&self.cluster);
-        if !self.claims().eq(self.told.claims()) {
+        self.announced.set = Some(self.announced_set());
+        self.announced.stable = self.is_stable();
+        self.announced.leased = self.leased_at();
+        self.announced.files_revision = self.files.revision();
+        self.announced.reasons = health::reasons(&self.cluster);
+        if !self.claims().eq(self.announced.claims()) {
             let claims: Vec<_> = self
                 .claims()
                 .map(|(key, claim)| (key.clone(), claim.into_owned()))
                 .collect();
-            self.told.claims = claims;
+            self.announced.claims = claims;
         }
         self.cluster.tell_at = self.cluster.clock.now() + TELL_EVERY;
-        self.told.overdue_at = None;
+        self.announced.overdue_at = None;
         // 3.0.6 nodes in legacy mode do not support `resource` messages, and complain about them. They expect none
         // before our `starting`. After our `shutdone`, one would keep them in transition until this node is dead.
         let mut message = match (self.cluster.mode, self.cluster.phase) {
@@ -217,7 +219,7 @@ impl Groups {
                 .cluster
                 .peers
                 .values()
-                .filter(|p| p.alive && (!p.told || p.is_probed));
+                .filter(|p| p.alive && (!p.has_reported || p.is_probed));
             message.set(AWAITS, awaited.map(|p| p.name.as_str()).collect::<Vec<_>>().join(" "));
         }
         let message = self.with_claims(message);
@@ -232,7 +234,7 @@ impl Groups {
             .with(fields::ISSTABLE, if stable { "1" } else { "0" });
         let message = self.with_claims(message);
         self.cluster.send(message);
-        self.told.stable = stable;
+        self.announced.stable = stable;
     }
 
     /// Handles a message from a peer. Our own messages also arrive here, and are ignored.
@@ -297,7 +299,7 @@ impl Groups {
                 .get(field)
                 .is_some_and(|names| names.split(' ').any(|n| n == me))
         };
-        peer.deaf = names_us(UNHEARD);
+        peer.may_fence_us = names_us(UNHEARD);
         if names_us(AWAITS) {
             self.cluster.tell_at = self.cluster.clock.now();
         }
@@ -317,7 +319,7 @@ impl Groups {
         peer.reads_changes = message.get(changes::READS).is_some();
         peer.incomplete = false;
         peer.speaks = Speaks::Claims;
-        peer.told = true;
+        peer.has_reported = true;
         if message.get(fields::INFO) == Some("shutdown") {
             peer.leaving = true;
         }

@@ -47,7 +47,7 @@ pub(super) fn end_reservations(cluster: &mut Cluster) {
         .filter(|g| g.place.is_reserved_for(&cluster.me))
     {
         let cannot_start = group.unready.is_some() || group.held_back.is_some() || cluster.phase != Phase::Serving;
-        let mut peers = cluster.peers.values().filter(|p| p.alive && p.told);
+        let mut peers = cluster.peers.values().filter(|p| p.alive && p.has_reported);
         // heartbeat 3.0.6 ignores reservations.
         if peers.any(|p| cannot_start || p.is_hb3() || p.holds_or_gives(group.key())) {
             group.place.moving = None;

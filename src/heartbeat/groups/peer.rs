@@ -125,12 +125,12 @@ pub struct Peer {
     /// The node's status is `active`, so it may be given groups.
     pub active: bool,
     /// The node has reported its groups since it started or returned.
-    pub told: bool,
+    pub has_reported: bool,
     /// When the wait for its report began.
     pub silent_since: Instant,
     pub speaks: Speaks,
     /// The node uses fencing, and is not receiving our heartbeats.
-    pub deaf: bool,
+    pub may_fence_us: bool,
     /// The quorum protocol does not allow the node to start anything.
     pub is_barred: bool,
     pub hears: Hears,
@@ -171,10 +171,10 @@ impl Peer {
             name,
             alive: false,
             active: false,
-            told: false,
+            has_reported: false,
             silent_since: Instant::default(),
             speaks: Speaks::default(),
-            deaf: false,
+            may_fence_us: false,
             is_barred: false,
             hears: Hears::Us,
             leased_at: Vec::new(),

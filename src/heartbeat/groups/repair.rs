@@ -114,7 +114,7 @@ pub(super) fn forget_after_cut(cluster: &mut Cluster) {
         let Some(lost) = group.failures.unreachable_owner() else {
             continue;
         };
-        let heard = || cluster.peers.values().filter(|p| p.alive && p.told);
+        let heard = || cluster.peers.values().filter(|p| p.alive && p.has_reported);
         if group.is_stopped() && heard().any(|p| p.name == *lost) && heard().any(|p| p.holds(group.key())) {
             let key = group.key().clone();
             group.failures.forget();

@@ -5,7 +5,7 @@
 //! sends thousands per second costs a small constant share of one CPU, and is reported ten times a second.
 
 use super::interfaces::Interfaces;
-use crate::groups::duplicates::DOUBT;
+use crate::groups::duplicates::RECHECK;
 use crate::groups::lookout::AddressEvent;
 use ha_base::sorted::{self, Map, Set};
 use ha_base::time::{Duration, Instant};
@@ -182,7 +182,7 @@ impl ArpListener {
         let addresses: Set<&str> = addresses.iter().map(String::as_str).collect();
         let asked = interfaces.placements().filter(|(word, ip, index)| {
             let running = interfaces.link(*index).is_some_and(|(link, _)| link.is_running());
-            addresses.contains(word) && running && (number == DOUBT || !here.contains(ip))
+            addresses.contains(word) && running && (number == RECHECK || !here.contains(ip))
         });
         let asked: Vec<(String, IpAddr, u32)> = asked.map(|(word, ip, index)| (word.to_owned(), ip, index)).collect();
         let question = Question {

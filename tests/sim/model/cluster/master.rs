@@ -206,7 +206,7 @@ impl Sim {
                 actions.extend(daemon.handle(now, Event::WatchdogFault { fault: None }));
             }
             if self.config.doubtful {
-                daemon.doubt_idle();
+                daemon.verify_idle();
             }
             (Program::Ours(Box::new(daemon)), actions)
         };
