@@ -44,15 +44,6 @@ impl<'a> Change<'a> {
     pub fn would_interrupt(self) -> bool {
         self.to_be_stopped().iter().any(|r| self.listed.contains(r))
     }
-
-    pub fn stops_listed_services(self) -> bool {
-        let is_stopped = |r: &ResourceSpec| !self.members.staying().any(|stays| stays == r);
-        self.members.any_is_interrupted()
-            || self
-                .members
-                .resources()
-                .any(|r| is_stopped(r) && self.listed.contains(r))
-    }
 }
 
 impl Group {
@@ -104,7 +95,7 @@ impl Group {
         if let Some(resource) = self.change().incoming().next() {
             log::info!("group {}: its line has changed; adding {}", self.key(), resource.name);
         }
-        let goal = match self.members.any_is_interrupted() {
+        let goal = match self.members.interrupts(&self.spec.resources) {
             true => Goal::Resume,
             false => Goal::Extend,
         };

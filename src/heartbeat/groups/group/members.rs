@@ -47,6 +47,10 @@ impl Member {
         matches!(self.actual, Actual::Unknown | Actual::Up)
     }
 
+    fn is_service_in(&self, line: &[ResourceSpec]) -> bool {
+        self.spec.address().is_none() && line.contains(&self.spec)
+    }
+
     fn is_kept(&self) -> bool {
         self.may_be_up() && self.due != Some(Due::Stopping)
     }
@@ -205,10 +209,14 @@ impl Members {
         }
     }
 
+    /// Whether one of the `listed` services has been stopped.
+    pub fn interrupts(&self, listed: &[ResourceSpec]) -> bool {
+        self.0.iter().any(|m| !m.may_be_up() && m.is_service_in(listed))
+    }
+
     /// Cancels all work, and drops the resources that have been stopped unless they are `listed` services.
     pub fn shrink(&mut self, listed: &[ResourceSpec]) {
-        self.0
-            .retain(|m| m.may_be_up() || (m.spec.address().is_none() && listed.contains(&m.spec)));
+        self.0.retain(|m| m.may_be_up() || m.is_service_in(listed));
         for member in &mut self.0 {
             member.due = None;
             if !member.may_be_up() {
@@ -273,10 +281,6 @@ impl Members {
 
     pub fn any_has_run(&self) -> bool {
         self.0.iter().any(Member::has_run)
-    }
-
-    pub fn any_is_interrupted(&self) -> bool {
-        self.0.iter().any(|m| m.actual == Actual::Interrupted)
     }
 
     pub fn is_stopping(&self) -> bool {

@@ -193,7 +193,7 @@ impl Group {
             stopping::Verdict::Verify => self.order_script(scripts),
             stopping::Verdict::Retry(why) => self.pause(scripts.now.mono, why),
             // The rest of the group keeps its addresses.
-            stopping::Verdict::Stuck(why) if goal == Goal::Shrink && !self.change().stops_listed_services() => {
+            stopping::Verdict::Stuck(why) if goal == Goal::Shrink && !self.members.interrupts(&self.spec.resources) => {
                 log::error!("group {}: cannot remove a resource: {why}", self.key());
                 self.change_failure = Some((resource, why));
                 return self.reached(scripts.now, goal);

@@ -524,3 +524,31 @@ fn a_start_that_could_not_run_goes_to_the_other_node_or_is_tried_again() {
         (None, Some(Done::Acquired))
     );
 }
+
+fn names<'a>(resources: impl Iterator<Item = &'a ResourceSpec>) -> String {
+    resources.map(|r| r.name.as_str()).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_stop_that_fails_during_a_reload_blocks_the_group_only_if_a_listed_service_is_down() {
+    #[rustfmt::skip]
+    let table = [
+        // new line            stuck   claim                resources afterwards
+        (&["ip", "db", "web"][..], "mail", ClaimState::Running, "ip db web mail"),
+        (&["ip", "web"],       "mail", ClaimState::Running, "ip db web mail"),
+        (&["ip", "web"],       "web",  ClaimState::Running, "ip db web"),
+        (&["ip", "web"],       "db",   ClaimState::Blocked, "ip db web mail"),
+        (&["ip"],              "db",   ClaimState::Running, "ip db"),
+    ];
+    for (line, stuck, claim, resources) in table {
+        let (mut g, mut b) = running(&["ip", "db", "web", "mail"]);
+        g.redefine(group(line).spec);
+        g.stop_outgoing(&mut b);
+        simulate(&mut g, &mut b, &[&format!("{stuck} stop"), &format!("{stuck} status")]);
+        assert_eq!(
+            (state(&g), names(g.resources()).as_str()),
+            (Some(claim), resources),
+            "{line:?} {stuck}"
+        );
+    }
+}
