@@ -264,9 +264,7 @@ impl Members {
 
     /// The same, without those that are waiting for a script and have not been seen running.
     pub fn in_use(&self) -> impl Iterator<Item = &ResourceSpec> {
-        let is_stopping = self.is_stopping();
-        let is_in_use = move |m: &&Member| m.is_in_use() || (is_stopping && m.due == Some(Due::Stop));
-        self.0.iter().filter(is_in_use).map(|m| &m.spec)
+        self.select(Member::is_in_use)
     }
 
     /// The resources that no stop has been planned for.

@@ -552,3 +552,16 @@ fn a_stop_that_fails_during_a_reload_blocks_the_group_only_if_a_listed_service_i
         );
     }
 }
+
+/// The lookout process would report such an address as lost.
+#[test]
+fn an_inherited_address_is_not_watched_while_its_group_is_being_stopped() {
+    let mut b = scripts();
+    let mut g = Group::leftover(group(&["IPaddr", "web"]).spec, b.now);
+    g.release(&mut b, "another node has it");
+    assert_eq!((g.addresses_set().count(), g.addresses_maybe_up().count()), (0, 1));
+
+    let (mut g, mut b) = running(&["IPaddr", "web"]);
+    g.release(&mut b, "test");
+    assert_eq!(g.addresses_set().count(), 1);
+}
