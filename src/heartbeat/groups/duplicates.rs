@@ -199,3 +199,39 @@ impl Duplicates {
             .collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn only_the_host_that_had_an_address_first_answers_every_announcement() {
+        #[rustfmt::skip]
+        let table = [
+            // address   of a client  sure   was in use at takeover  answers to two announcements
+            ("10.0.0.1", false,       true,  false,                  2),
+            ("10.0.0.1", false,       false, false,                  0),
+            ("10.0.0.1", false,       true,  true,                   0),
+            ("10.0.0.9", true,        true,  false,                  1),
+        ];
+        for (row, (address, of_client, sure, was_in_use, answers)) in table.into_iter().enumerate() {
+            let (mut cluster, mut duplicates) = (cluster("a 10.0.0.1\n"), Duplicates::default());
+            run(&mut cluster, 0);
+            let (address, mac, interface, times) = (address.to_owned(), Mac([2; 6]), "eth0".to_owned(), 1);
+            if was_in_use {
+                duplicates.suspect(at(0).mono, &[(address.clone(), mac)]);
+            }
+            let announcement = Announcement {
+                address,
+                mac,
+                interface,
+                times,
+            };
+            (0..2).for_each(|_| duplicates.announced(&mut cluster, &announcement, of_client, sure));
+            assert_eq!(cluster.take_orders().len(), answers, "row {row}");
+            let shown = [8_000, 8_001].map(|ms| duplicates.notices(at(ms).mono).len());
+            assert_eq!(shown, [1, 0], "row {row}");
+        }
+    }
+}

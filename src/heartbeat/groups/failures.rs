@@ -150,3 +150,76 @@ impl Failures {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    /// A record of this many failed starts at time 0.
+    fn failed(times: u32) -> Failures {
+        let mut failures = Failures::default();
+        (0..times).for_each(|_| failures.record(at(0), "broken".to_owned()));
+        failures
+    }
+
+    #[test]
+    fn a_group_is_retried_after_30_s_until_it_has_failed_three_times() {
+        type Event = fn(&mut Failures);
+        #[rustfmt::skip]
+        let table: [(u32, Event, u64, bool); 6] = [
+            // failures, then        time    may retry
+            (0, |_| {},                 30_000, false),
+            (1, |_| {},                 29_999, false),
+            (2, |_| {},                 30_000, true),
+            (3, |_| {},                 90_000, false),
+            (3, Failures::peer_started, 30_000, true),
+            (1, Failures::retry,        30_000, false),
+        ];
+        for (row, (times, event, ms, may_retry)) in table.into_iter().enumerate() {
+            let mut failures = failed(times);
+            event(&mut failures);
+            assert_eq!(failures.may_retry(&Clock::new(at(ms))), may_retry, "row {row}");
+        }
+    }
+
+    #[test]
+    fn restarts_in_place_are_limited_within_a_sliding_window() {
+        let rule = Repair {
+            restarts: 2,
+            within: Duration::from_secs(10),
+            ..Repair::default()
+        };
+        let mut failures = Failures::default();
+        for (ms, want) in [
+            (0, Ok(())),
+            (4_000, Ok(())),
+            (9_999, Err(2)),
+            (10_000, Ok(())),
+            (13_999, Err(2)),
+        ] {
+            assert_eq!(failures.restart(at(ms).mono, &rule), want, "{ms}");
+        }
+    }
+
+    #[test]
+    fn a_partition_is_blamed_only_if_every_attempt_failed_during_one() {
+        for (owner_was_unreachable, is_blamed) in [
+            (&[true][..], true),
+            (&[true, true], true),
+            (&[false, true], false),
+            (&[true, false], false),
+        ] {
+            let mut failures = Failures::default();
+            for was_unreachable in owner_was_unreachable {
+                failures.record(at(0), "broken".to_owned());
+                failures.set_unreachable_owner(was_unreachable.then(|| node("b")));
+            }
+            let is_inherited = failures.bequeath(&"web".parse().unwrap()).is_some();
+            assert_eq!(
+                (failures.unreachable_owner().is_some(), is_inherited),
+                (is_blamed, !is_blamed)
+            );
+        }
+    }
+}

@@ -592,3 +592,36 @@ fn free(cluster: &mut Cluster, name: &NodeName) {
     cluster.acquiring_from(name);
     cluster.touch();
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn a_dead_node_is_fenced_if_it_may_hold_a_group_and_a_device_can_reset_it() {
+        const DEVICE: &str = "stonith_host * meatware a b\n";
+        #[rustfmt::skip]
+        let table = [
+            // devices  claims of b      b has left  the group is here  due    takeovers wait
+            (DEVICE,    "web running 1", false,      false,             true,  true),
+            (DEVICE,    "",              false,      false,             true,  true),
+            (DEVICE,    "",              false,      true,              false, true),
+            (DEVICE,    "",              true,       false,             false, false),
+            ("",        "web running 1", false,      false,             false, false),
+        ];
+        for (row, (devices, claims, has_left, is_here, is_due, waits)) in table.into_iter().enumerate() {
+            let (mut cluster, mut fencing, b) = (cluster("a web\n"), Fencing::default(), node("b"));
+            fencing.configure(&cluster, &ha_cf(devices));
+            fencing.heard(&cluster, &b, true);
+            b_claims(&mut cluster, claims);
+            cluster.peers.get_mut(&b).unwrap().leaving = has_left;
+            if is_here {
+                run(&mut cluster, 0);
+            }
+            assert_eq!(fencing.died(&mut cluster, &b), is_due, "row {row}");
+            assert_eq!(fencing.obstacle(&cluster).is_some(), waits, "row {row}");
+            assert_eq!(fencing.confirmed(&mut cluster, "B").is_ok(), is_due, "row {row}");
+        }
+    }
+}

@@ -363,3 +363,51 @@ fn confirmed_by(cluster: &Cluster, peer: &Peer) -> Option<Instant> {
     let since = peer.file.unconfirmed.filter(|_| peer.alive && !peer.is_hb3())?;
     Some(since.max(cluster.serving_since) + cluster.patience())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    /// The files of a node that loaded these lines at this time, with the message that it sends to a different peer.
+    fn loaded(lines: &str, ms: u64) -> (Cluster, Files, Message) {
+        let (mut cluster, mut files) = (cluster(lines), Files::default());
+        cluster.set_time(at(ms));
+        files.load(&mut cluster, Digests::of(&file(lines)));
+        let (digest, lines) = files.summary();
+        let message = Message::new("resource")
+            .with(DIGEST, digest)
+            .with(LINES, lines)
+            .with(LAYOUT, files.layout.write())
+            .with(FILES, format!("{:x}", files.rank));
+        (cluster, files, message)
+    }
+
+    #[test]
+    fn a_resource_is_not_started_while_a_peer_has_it_in_another_group_or_may_start_it() {
+        #[rustfmt::skip]
+        let table = [
+            // the file of b      loaded at  claims of b      conflict
+            ("a web db\n",        9_000,     "",              false),
+            ("a web\nb db\n",     1_000,     "",              false),
+            ("a web\nb db\n",     1_000,     "db running 1",  true),
+            ("b db\n",            9_000,     "",              true),
+            ("b db\n",            9_000,     "db failed 1",   false),
+            ("b web db\n",        9_000,     "",              true),
+        ];
+        for (row, (theirs, ms, claims, is_conflict)) in table.into_iter().enumerate() {
+            let (mut cluster, mut files, _) = loaded("a web db\n", 5_000);
+            b_claims(&mut cluster, claims);
+            files.compare(&mut cluster, &node("b"), &loaded(theirs, ms).2);
+            // The wait for a confirmation is over.
+            cluster.set_time(at(60_000));
+            let group = &cluster.groups[0];
+            let obstacle = files.obstacle(&cluster, group, group.resources());
+            assert_eq!(
+                obstacle.map(|o| matches!(o, Obstacle::FileConflict(_))),
+                is_conflict.then_some(true),
+                "row {row}"
+            );
+        }
+    }
+}

@@ -347,3 +347,46 @@ fn is_next(cluster: &Cluster, group: &Group, owner: &NodeName) -> bool {
         .filter(|n| cluster.peers.get(*n).is_none_or(is_able));
     place::choose(&group.spec.node, &able.collect::<Vec<_>>()) == Some(&cluster.me)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn an_answer_prevents_a_takeover_according_to_the_policy_and_the_lease() {
+        const MAC: Mac = Mac([2; 6]);
+        #[rustfmt::skip]
+        let table = [
+            // policy           b has leases  reply               time  obstacle
+            (IfAnswered::On,    false,        Some(&[MAC][..]),   0,    None),
+            (IfAnswered::Off,   false,        Some(&[MAC]),       0,    Some(Probe::InUse)),
+            (IfAnswered::Off,   false,        Some(&[MAC]),       1000, Some(Probe::Needed)),
+            (IfAnswered::Off,   false,        Some(&[]),          999,  None),
+            (IfAnswered::Off,   false,        None,               499,  Some(Probe::Pending)),
+            (IfAnswered::Off,   false,        None,               500,  None),
+            (IfAnswered::Fence, false,        Some(&[MAC]),       0,    None),
+            (IfAnswered::Fence, true,         Some(&[MAC]),       0,    Some(Probe::OwnerServes)),
+        ];
+        for (row, (policy, has_leases, reply, ms, want)) in table.into_iter().enumerate() {
+            let (mut cluster, mut fencing) = (cluster("b 10.0.0.1\n"), Fencing::default());
+            let mut inquiries = Inquiries::default();
+            (inquiries.policy, inquiries.deadtime) = (policy, cluster.deadtime);
+            let b = cluster.peers.get_mut(&node("b")).unwrap();
+            (b.alive, b.leased_at) = (false, has_leases.then(|| MAC.to_string()).into_iter().collect());
+            cluster.groups[0].place.had_by = Some(node("b"));
+            inquiries.pursue(&mut cluster, &mut fencing, 0, Probe::Needed);
+            inquiries.put_question(&mut cluster);
+            if let Some(hosts) = reply {
+                let answers = hosts.iter().map(|mac| ("10.0.0.1".to_owned(), *mac));
+                inquiries.answered(&mut cluster, 1, answers.collect());
+            }
+            cluster.set_time(at(ms));
+            assert_eq!(
+                inquiries.obstacle(&cluster, &fencing, &cluster.groups[0]),
+                want,
+                "row {row}"
+            );
+        }
+    }
+}

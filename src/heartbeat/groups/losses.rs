@@ -70,3 +70,30 @@ impl Losses {
         self.missing.remove(address);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn six_losses_within_a_minute_are_frequent() {
+        for (times, interval, are_frequent) in [(5, 1_000, false), (6, 12_000, true), (6, 12_001, false)] {
+            let (mut cluster, mut losses) = (cluster("a 10.0.0.1\n"), Losses::default());
+            let (key, address) = (cluster.groups[0].key().clone(), "10.0.0.1".to_owned());
+            assert!(!losses.record(&mut cluster, address.clone()), "the group is stopped");
+            run(&mut cluster, 0);
+            for n in 0..times {
+                cluster.set_time(at(n * interval));
+                assert!(losses.record(&mut cluster, address.clone()));
+                assert!(!losses.record(&mut cluster, address.clone()), "the same loss");
+                losses.restoring(cluster.clock.now(), &key, &address);
+            }
+            assert_eq!(
+                losses.must_pause(&cluster.clock, &key),
+                are_frequent,
+                "{times} every {interval} ms"
+            );
+        }
+    }
+}

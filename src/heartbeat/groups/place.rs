@@ -122,6 +122,7 @@ pub fn keeper<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::groups::tests::fixtures::at;
 
     #[test]
     fn orphans_go_to_their_preferred_node_or_the_first_eligible_one() {
@@ -136,6 +137,31 @@ mod tests {
         ];
         for (preferred, able, want) in table {
             assert_eq!(choose(preferred, &able), want, "{preferred} {able:?}");
+        }
+    }
+
+    #[test]
+    fn a_claim_may_be_in_transit_after_a_live_peer_has_dropped_its_own() {
+        type Events = fn(&mut Transit);
+        #[rustfmt::skip]
+        let table: [(Events, bool, u64, bool); 6] = [
+            // after the claim                                   third node silent, time, pending
+            (|t| t.watch(at(0).mono, true),                      true,  0,     false),
+            (|t| t.watch(at(0).mono, false),                     false, 2_499, true),
+            (|t| t.watch(at(0).mono, false),                     false, 2_500, false),
+            (|t| t.watch(at(0).mono, false),                     true,  9_000, true),
+            (|t| { t.peer_died(); t.watch(at(0).mono, false) },  true,  0,     false),
+            (|t| { t.postpone(at(9).mono); t.postpone(at(5).mono) }, false, 8, true),
+        ];
+        for (row, (events, is_silent, ms, is_pending)) in table.into_iter().enumerate() {
+            let mut transit = Transit::default();
+            transit.watch(at(0).mono, true);
+            events(&mut transit);
+            assert_eq!(
+                transit.is_pending(&Clock::new(at(ms)), |_| is_silent),
+                is_pending,
+                "row {row}"
+            );
         }
     }
 

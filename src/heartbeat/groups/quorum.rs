@@ -107,3 +107,51 @@ fn self_fence(cluster: &mut Cluster) {
         group.place.wants_failback = group.spec.node == cluster.me;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::gate::Permit;
+    use crate::groups::tests::fixtures::*;
+    use ha_base::quorum::{PeerStanding, Standing};
+
+    #[test]
+    fn a_claim_is_granted_when_the_peer_has_seen_it_and_holds_what_this_node_believes() {
+        let sum = |key: &str| checksum([key.parse().unwrap()].iter());
+        #[rustfmt::skip]
+        let table = [
+            // claims of b      its round, holds, checksum   time    state here, is granted
+            ("",                (1, false, 0),               0,      ("starting", true)),
+            ("",                (0, false, 0),               0,      ("starting", false)),
+            ("mail running 1",  (1, true,  sum("mail")),     0,      ("starting", true)),
+            ("mail running 1",  (1, true,  sum("web")),      0,      ("starting", false)),
+            ("web running 1",   (1, true,  sum("web")),      4_999,  ("starting", false)),
+            ("web running 1",   (1, true,  sum("web")),      5_000,  ("stopping", false)),
+        ];
+        for (row, (claims, (round, holds, digest), ms, want)) in table.into_iter().enumerate() {
+            let mut cluster = cluster("a web\nb mail\n");
+            let b = PeerStanding {
+                name: "b".to_owned(),
+                is_fenced: false,
+                is_ready: true,
+                report: Some(Report { round, holds, digest }),
+            };
+            cluster.set_standing(Some(Standing {
+                is_enforced: true,
+                round: 1,
+                runs: false,
+                has_lease: true,
+                may_start: true,
+                is_self_fencing: false,
+                has_rival: false,
+                peers: vec![b],
+            }));
+            b_claims(&mut cluster, claims);
+            cluster.groups[0].acquire(Permit::unchecked(), &mut cluster.scripts, "test");
+            cluster.set_time(at(ms));
+            QuorumState::default().obey(&mut cluster);
+            let group = &cluster.groups[0];
+            assert_eq!((group.word(), group.may_be_running()), want, "row {row}");
+        }
+    }
+}

@@ -77,3 +77,37 @@ fn other_user<'a>(cluster: &'a Cluster, job: JobId, command: &Command) -> Option
     let mut others = cluster.groups.iter().filter(|g| !g.waits_for(job));
     others.find(|g| g.uses(&command.resource.name)).map(|g| g.key())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn a_shared_resource_is_stopped_by_its_last_user_and_never_during_another_script() {
+        #[rustfmt::skip]
+        let table = [
+            // other group runs, earlier script, script, ordered, skipped
+            (false, None,               Verb::Stop,  true,  false),
+            (true,  None,               Verb::Stop,  false, true),
+            (false, Some(Verb::Status), Verb::Stop,  false, false),
+            (false, Some(Verb::Stop),   Verb::Start, false, false),
+            (false, Some(Verb::Start),  Verb::Start, true,  false),
+        ];
+        for (row, (other_runs, earlier, verb, is_ordered, is_skipped)) in table.into_iter().enumerate() {
+            let (mut cluster, mut shared) = (cluster("a web nfs\na mail nfs\n"), SharedResources::default());
+            shared.find(&cluster);
+            if other_runs {
+                run(&mut cluster, 1);
+            }
+            let mut result = (false, false);
+            for verb in earlier.into_iter().chain([verb]) {
+                cluster.scripts.order(&resources("nfs")[0], verb);
+                let (job, command) = shared.intercept(&mut cluster).remove(0);
+                let outcome = shared.admit(&mut cluster, job, command);
+                result = (!cluster.take_orders().is_empty(), outcome.is_some());
+            }
+            assert_eq!(result, (is_ordered, is_skipped), "row {row}");
+        }
+    }
+}

@@ -157,3 +157,38 @@ fn is_lone(cluster: &Cluster, resource: &ResourceSpec) -> bool {
     };
     !ADDRESS_SCRIPTS.contains(&script) && script != "LinuxSCSI" && !cluster.groups.iter().any(is_shared)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn a_stray_is_reported_from_a_running_status_until_a_stopped_one() {
+        let [running, stopped] = [(0, "running"), (3, "stopped")].map(|(code, text)| outcome(Exit::Code(code), text));
+        let hangs = outcome(Exit::TimedOut, "");
+        for (statuses, is_reported) in [
+            (&[&stopped][..], false),
+            (&[&hangs], false),
+            (&[&running], true),
+            (&[&running, &hangs], true),
+            (&[&running, &stopped], false),
+        ] {
+            let (mut cluster, mut strays) = (cluster("b 10.0.0.1 db\n"), Strays::default());
+            cluster.groups[0].place.unserved = None;
+            strays.schedule(&cluster, cluster.groups[0].key().clone());
+            for (status, ms) in statuses.iter().zip([3_000, 13_000]) {
+                cluster.set_time(at(ms));
+                strays.check(&mut cluster);
+                let (job, command) = cluster.scripts.orders.remove(0);
+                assert_eq!((command.resource.name.as_str(), command.verb), ("db", Verb::Status));
+                assert!(strays.job_ended(&mut cluster, job, status));
+            }
+            assert_eq!(
+                strays.notices(&cluster, at(13_000).mono).len(),
+                usize::from(is_reported),
+                "{statuses:?}"
+            );
+        }
+    }
+}

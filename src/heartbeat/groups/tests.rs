@@ -2,6 +2,7 @@
 //! group `web` prefers `a`, and `mail` prefers `b`.
 
 mod bed;
+pub(super) mod fixtures;
 
 use super::GroupOrder;
 use crate::messaging::{ClusterEvent, NodeStatus};

@@ -1,0 +1,67 @@
+//! Values for the tests of single parts.
+
+use crate::groups::cluster::{Cluster, Phase};
+use crate::groups::gate::Permit;
+use crate::groups::group::Group;
+use crate::groups::peer::{Speaks, read_claims};
+use ha_base::ids::NodeName;
+use ha_base::time::{Duration, Instant, Now, Wall};
+use ha_conf::{HaCf, Haresources, ResourceSpec, ha_cf, haresources};
+use ha_scripts::job::{Exit, Outcome};
+
+pub fn at(ms: u64) -> Now {
+    Now {
+        mono: Instant::from_millis(ms),
+        wall: Wall(ms / 1000),
+    }
+}
+
+pub fn node(name: &str) -> NodeName {
+    name.parse().unwrap()
+}
+
+pub fn outcome(exit: Exit, output: &str) -> Outcome {
+    let (output, took) = (output.to_owned(), Duration::ZERO);
+    Outcome { exit, output, took }
+}
+
+pub fn ha_cf(more: &str) -> HaCf {
+    let text = format!("keepalive 500ms\ndeadtime 5\nauto_failback on\nnode a b\nbcast eth0\n{more}");
+    ha_cf::parse("ha.cf".as_ref(), &text, &node("a")).value.unwrap()
+}
+
+pub fn file(text: &str) -> Haresources {
+    haresources::parse("haresources".as_ref(), text, &[]).value.unwrap()
+}
+
+pub fn resources(words: &str) -> Vec<ResourceSpec> {
+    file(&format!("a {words}\n")).groups.remove(0).resources
+}
+
+/// Node a at time 0, with these lines. Node b is active, and has reported that it holds nothing.
+pub fn cluster(lines: &str) -> Cluster {
+    let mut cluster = Cluster::new(at(0), node("a"), &ha_cf(""));
+    let group = |spec| Group::new(spec, at(0).mono);
+    cluster.groups = file(lines).groups.into_iter().map(group).collect();
+    cluster.make_index();
+    cluster.phase = Phase::Serving;
+    let b = cluster.peers.get_mut(&node("b")).unwrap();
+    (b.alive, b.active, b.has_reported, b.speaks) = (true, true, true, Speaks::Claims);
+    cluster
+}
+
+/// Sets the claims of node b, such as `web running 1`.
+pub fn b_claims(cluster: &mut Cluster, claims: &str) {
+    cluster.peers.get_mut(&node("b")).unwrap().claims = read_claims(claims).unwrap();
+}
+
+/// Starts group `i` with scripts that succeed.
+pub fn run(cluster: &mut Cluster, i: usize) {
+    let (group, scripts) = (&mut cluster.groups[i], &mut cluster.scripts);
+    group.acquire(Permit::unchecked(), scripts, "test");
+    while group.is_busy() {
+        group.run_next(Permit::unchecked(), scripts);
+        group.job_ended(scripts, &outcome(Exit::Code(0), "running"), false, false);
+    }
+    scripts.orders.clear();
+}
