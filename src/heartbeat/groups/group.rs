@@ -54,8 +54,6 @@ enum Goal {
     Shrink,
     /// Start a resource that a reload has added.
     Extend,
-    /// The same, while services that [`Goal::Shrink`] has interrupted are waiting for it.
-    Resume,
     /// Add an address that has disappeared, and then do the same as [`Goal::Recheck`].
     Restore,
     /// Start the services that were lost with an address or a link, such as routes and tunnels.
@@ -77,7 +75,7 @@ enum State {
 
 /// The leases of the group's addresses.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Leases {
+enum AddressLease {
     Renewed,
     /// The kernel removes the addresses by this time.
     Expiring(Instant),
@@ -137,7 +135,7 @@ pub struct Group {
     pub link_returned: bool,
     /// The group is no longer in haresources, and is discarded once it has stopped.
     pub removed: bool,
-    leases: Leases,
+    lease: AddressLease,
     /// The round and the time of a claim that the quorum protocol has not granted yet.
     awaited_grant: Option<(u64, Instant)>,
 }
@@ -164,7 +162,7 @@ impl Group {
             change_failure: None,
             link_returned: false,
             removed: false,
-            leases: Leases::Renewed,
+            lease: AddressLease::Renewed,
             awaited_grant: None,
         }
     }
@@ -211,7 +209,8 @@ impl Group {
         }
     }
 
-    /// Stops a group that does not work here, so that another node can take it.
+    /// Stops a group that does not work here, so that another node can take it. The result is immediate only if nothing
+    /// has been started.
     pub fn give_up(&mut self, scripts: &mut ScriptQueue, why: String) -> Option<Done> {
         log::error!(target: IN_STATE, "CRIT: group {}: Giving up resources due to failure: {why}", self.key());
         self.last = format!("giving up: {why}");
@@ -223,14 +222,14 @@ impl Group {
     pub fn lose(&mut self, scripts: &mut ScriptQueue, until: Instant) {
         let why = "its addresses were not renewed".to_owned();
         self.last = format!("giving up: {why}");
-        self.leases = Leases::Expiring(until);
+        self.lease = AddressLease::Expiring(until);
         if !matches!(self.state, State::Busy(Goal::Release(Some(_)), _)) {
             self.stop_all(scripts, Some(why));
         }
     }
 
     fn stop_all(&mut self, scripts: &mut ScriptQueue, failure: Option<String>) -> Option<Done> {
-        self.members.stop(|_, _| true);
+        self.members.stop(|_| true);
         if let State::Busy(goal, job) = &mut self.state
             && (self.members.is_stopping() || job.supersede())
         {
@@ -247,7 +246,7 @@ impl Group {
         };
         log::warn!("group {}: restarting {} in place ({why})", self.key(), first.name);
         self.last = format!("restarted in place: {why}");
-        self.members.stop(|at, _| at >= from);
+        self.members.stop(|at| at >= from);
         self.pursue(scripts, Goal::Restart);
     }
 
@@ -305,7 +304,7 @@ impl Group {
 
     /// True if the group has started this resource, and has not begun to stop it.
     pub fn uses(&self, name: &ResourceName) -> bool {
-        self.members.in_use().any(|r| r.name == *name)
+        self.members.uses(name)
     }
 
     /// The group's addresses, as written in haresources.
@@ -325,11 +324,11 @@ impl Group {
 
     /// The addresses that are present according to their scripts.
     pub fn addresses_set(&self) -> impl Iterator<Item = &str> {
-        self.if_served(self.members.in_use())
+        self.if_served(self.members.expected())
     }
 
     fn if_served<'a>(&self, resources: impl Iterator<Item = &'a ResourceSpec>) -> impl Iterator<Item = &'a str> {
-        let is_served = (self.is_idle() || self.is_busy()) && self.leases == Leases::Renewed;
+        let is_served = (self.is_idle() || self.is_busy()) && self.lease == AddressLease::Renewed;
         resources.take_while(move |_| is_served).filter_map(leased_address)
     }
 
@@ -338,5 +337,7 @@ impl Group {
     }
 }
 
+#[cfg(test)]
+mod random_tests;
 #[cfg(test)]
 mod tests;

@@ -14,35 +14,35 @@ pub struct Change<'a> {
 impl<'a> Change<'a> {
     /// Whether the group's resources differ from its line.
     pub fn is_pending(self) -> bool {
-        !self.members.resources().eq(self.listed)
+        !(self.members.resources().eq(self.listed) && self.members.added().eq(self.listed))
     }
 
     /// The resources that may be running in this group although haresources no longer lists them in it.
     pub fn outgoing(self) -> impl Iterator<Item = &'a ResourceSpec> {
-        self.members.resources().filter(move |r| !self.listed.contains(r))
+        let is_pending = self.is_pending();
+        (self.members.resources()).filter(move |r| is_pending && !self.listed.contains(r))
     }
 
     /// The resources that haresources lists for this group, and that it has not started yet.
     pub fn incoming(self) -> impl Iterator<Item = &'a ResourceSpec> {
         let listed = self.listed.iter();
-        listed.filter(move |listed| !self.members.resources().any(|r| r == *listed))
+        listed.filter(move |listed| !self.members.added().any(|r| r == *listed))
     }
 
-    /// The resources that [`Group::stop_outgoing`] stops. A service that follows an outgoing one may depend on it, so it
-    /// is stopped too, and started again as incoming. Removing an address stops nothing else.
-    fn to_be_stopped(self) -> Vec<ResourceSpec> {
+    /// For each resource, whether [`Group::stop_outgoing`] stops it. A service that follows an outgoing one may depend on
+    /// it, so it is stopped too, and started again as incoming. Removing an address stops nothing else.
+    fn stops(self) -> impl Iterator<Item = bool> {
         let mut follows = false;
-        let is_affected = |resource: &&ResourceSpec| {
+        self.members.resources().map(move |resource| {
             let is_outgoing = !self.listed.contains(resource);
             follows |= is_outgoing && resource.address().is_none();
             is_outgoing || (follows && resource.address().is_none())
-        };
-        self.members.resources().filter(is_affected).cloned().collect()
+        })
     }
 
     /// True if [`Group::stop_outgoing`] would stop resources that are still listed.
     pub fn would_interrupt(self) -> bool {
-        self.to_be_stopped().iter().any(|r| self.listed.contains(r))
+        self.stops().filter(|stops| *stops).count() > self.outgoing().count()
     }
 }
 
@@ -54,13 +54,9 @@ impl Group {
         self.members.relist(&spec.resources);
         if self.is_stopped() {
             self.members = Members::down(&spec.resources);
-        } else if self.is_idle()
-            && let Some((failed, _)) = self.change_failure.take()
-            && spec.resources.contains(&failed)
-        {
-            // It is added again.
-            self.members.remove(&failed);
         }
+        // What has failed is tried again.
+        self.change_failure = None;
         self.spec = spec;
     }
 
@@ -76,17 +72,19 @@ impl Group {
 
     /// Stops the outgoing resources of an idle group.
     pub fn stop_outgoing(&mut self, scripts: &mut ScriptQueue) {
-        self.shrink(scripts, &self.change().to_be_stopped());
+        let stops: Vec<bool> = self.change().stops().collect();
+        self.shrink(scripts, |at| stops[at]);
     }
 
-    pub(super) fn shrink(&mut self, scripts: &mut ScriptQueue, resources: &[ResourceSpec]) {
-        let names: Vec<&str> = resources.iter().map(|r| r.name.as_str()).collect();
+    pub(super) fn shrink(&mut self, scripts: &mut ScriptQueue, is_selected: impl Fn(usize) -> bool) {
+        let selected = self.resources().enumerate().filter(|(at, _)| is_selected(*at));
+        let names: Vec<&str> = selected.map(|(_, r)| r.name.as_str()).collect();
         log::info!(
             "group {}: its line has changed; stopping {}",
             self.key(),
             names.join(", ")
         );
-        self.members.stop(|_, r| resources.contains(r));
+        self.members.stop(is_selected);
         self.pursue(scripts, Goal::Shrink);
     }
 
@@ -95,11 +93,7 @@ impl Group {
         if let Some(resource) = self.change().incoming().next() {
             log::info!("group {}: its line has changed; adding {}", self.key(), resource.name);
         }
-        let goal = match self.members.interrupts(&self.spec.resources) {
-            true => Goal::Resume,
-            false => Goal::Extend,
-        };
         let line = self.spec.resources.clone();
-        self.maintain(scripts, goal, |members| members.extend(&line));
+        self.maintain(scripts, Goal::Extend, |members| members.extend(&line));
     }
 }

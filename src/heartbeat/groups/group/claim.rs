@@ -1,7 +1,7 @@
 //! The state of a group as the other nodes and the status tools see it.
 
 use super::job::Job;
-use super::{Goal, Group, Leases, State};
+use super::{AddressLease, Goal, Group, State};
 use crate::groups::peer::{Claim, ClaimState};
 use ha_base::time::{Instant, Wall};
 
@@ -9,11 +9,11 @@ impl Group {
     /// The claim that we send to the peers.
     pub fn claim(&self) -> Option<Claim> {
         let state = match &self.state {
-            State::Busy(..) if self.leases == Leases::Expired => ClaimState::Failed,
+            State::Busy(..) if self.lease == AddressLease::Expired => ClaimState::Failed,
             State::Busy(goal, _) => match goal {
                 // While a part of the group is down, it must not move to another node.
                 Goal::Acquire | Goal::Restart | Goal::Shrink => ClaimState::Starting,
-                Goal::Extend | Goal::Resume | Goal::Restore | Goal::Recheck | Goal::Announce => ClaimState::Running,
+                Goal::Extend | Goal::Restore | Goal::Recheck | Goal::Announce => ClaimState::Running,
                 Goal::Release(_) => ClaimState::Stopping,
             },
             State::Running => ClaimState::Running,
@@ -63,7 +63,8 @@ impl Group {
 
     /// False for a claim that was never granted.
     pub fn may_be_running(&self) -> bool {
-        !self.is_stopped() && (self.awaited_grant.is_none() || self.members.any_has_run() || self.cannot_stop())
+        !self.is_stopped()
+            && (self.awaited_grant.is_none() || self.members.have_run().next().is_some() || self.cannot_stop())
     }
 
     pub fn cannot_stop(&self) -> bool {

@@ -4,7 +4,6 @@ use super::members::Members;
 use super::{Goal, Group, ScriptQueue, State};
 use crate::groups::failures::Failures;
 use crate::groups::inheritance::{self, FailedGroup, HeldGroup};
-use ha_base::ids::ResourceName;
 use ha_base::time::Now;
 use ha_conf::GroupSpec;
 
@@ -26,16 +25,15 @@ impl Group {
         if !self.is_leftover() {
             return;
         }
-        let resources: Vec<_> = self.resources().cloned().collect();
         self.change_failure = held.change_failure.as_ref().and_then(|(name, why)| {
-            let resource = resources.iter().find(|r| r.name == *name)?;
+            let resource = self.resources().find(|r| r.name == *name)?;
             Some((resource.clone(), why.clone()))
         });
         match held.goal {
             inheritance::Goal::Run => self.adopt(scripts, "it was running here before heartbeat restarted"),
-            inheritance::Goal::Shrink { kept } if (1..resources.len()).contains(&kept) => {
+            inheritance::Goal::Shrink { kept } if (1..self.resources().count()).contains(&kept) => {
                 self.last = "acquired: it was running here before heartbeat restarted".to_owned();
-                self.shrink(scripts, &resources[kept..]);
+                self.shrink(scripts, |at| at >= kept);
             }
             inheritance::Goal::Shrink { .. } | inheritance::Goal::Stop => {
                 self.release(scripts, "it was being released before heartbeat restarted")
@@ -53,10 +51,9 @@ impl Group {
             State::Leftover => inheritance::Goal::Undecided,
             _ if !self.is_wanted_here() => inheritance::Goal::Stop,
             State::Busy(Goal::Shrink, _) => {
-                let stays = |name: &ResourceName| self.members.staying().any(|r| r.name == *name);
-                let stopped: Vec<_> = resources.extract_if(.., |name| !stays(name)).collect();
-                let kept = resources.len();
-                resources.extend(stopped);
+                let lists = self.members.by_fate();
+                let kept = lists[0].len();
+                resources = lists.concat();
                 inheritance::Goal::Shrink { kept }
             }
             State::Busy(..) | State::Running | State::Stopped | State::Blocked => inheritance::Goal::Run,

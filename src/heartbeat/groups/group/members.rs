@@ -12,8 +12,6 @@ use ha_scripts::job::Verb;
 enum Actual {
     /// This node has not begun to start it, or has stopped it.
     Down,
-    /// It was stopped only because a reload removed a resource that precedes it.
-    Interrupted,
     /// It may have been started, but has not been seen running.
     Tried,
     /// It was running, and may still be.
@@ -31,20 +29,45 @@ enum Due {
     Stopping,
 }
 
+/// Why a listed resource still has to be added to the running group.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Addition {
+    /// It is new, or a reload has failed to start or to stop it.
+    Incomplete,
+    /// It was stopped only because a reload removed a resource that precedes it.
+    Interrupted,
+}
+
 #[derive(Debug)]
 struct Member {
     spec: ResourceSpec,
     actual: Actual,
     due: Option<Due>,
+    addition: Option<Addition>,
 }
 
 impl Member {
+    fn new(spec: &ResourceSpec, actual: Actual) -> Self {
+        let (spec, due, addition) = (spec.clone(), None, None);
+        Self {
+            spec,
+            actual,
+            due,
+            addition,
+        }
+    }
+
     fn may_be_up(&self) -> bool {
-        !matches!(self.actual, Actual::Down | Actual::Interrupted)
+        self.actual != Actual::Down
     }
 
     fn has_run(&self) -> bool {
         matches!(self.actual, Actual::Unknown | Actual::Up)
+    }
+
+    /// False while it is down and waits for its addition. No other goal may start it.
+    fn is_managed(&self) -> bool {
+        self.may_be_up() || self.addition.is_none()
     }
 
     fn is_service_in(&self, line: &[ResourceSpec]) -> bool {
@@ -53,10 +76,6 @@ impl Member {
 
     fn is_kept(&self) -> bool {
         self.may_be_up() && self.due != Some(Due::Stopping)
-    }
-
-    fn is_in_use(&self) -> bool {
-        self.is_kept() && (self.actual == Actual::Up || self.due.is_none())
     }
 }
 
@@ -79,21 +98,12 @@ pub struct Members(Vec<Member>);
 
 impl Members {
     pub fn down(resources: &[ResourceSpec]) -> Self {
-        Self::all(resources, Actual::Down)
+        Self(resources.iter().map(|r| Member::new(r, Actual::Down)).collect())
     }
 
     /// The resources that an earlier process held.
     pub fn inherited(resources: &[ResourceSpec]) -> Self {
-        Self::all(resources, Actual::Unknown)
-    }
-
-    fn all(resources: &[ResourceSpec], actual: Actual) -> Self {
-        let member = |spec: &ResourceSpec| Member {
-            spec: spec.clone(),
-            actual,
-            due: None,
-        };
-        Self(resources.iter().map(member).collect())
+        Self(resources.iter().map(|r| Member::new(r, Actual::Unknown)).collect())
     }
 
     fn next(&self) -> Option<usize> {
@@ -135,26 +145,33 @@ impl Members {
             Finding::NeverBegun if !member.has_run() => (Actual::Down, None),
             Finding::NeverBegun | Finding::Nothing => (member.actual, None),
         };
+        if matches!(
+            finding,
+            Finding::Running | Finding::Stopped | Finding::StoppedForRestart
+        ) {
+            member.addition = None;
+        }
     }
 
-    /// Marks everything for a start, except `skipped`. A new address gets no `status`, because `start` is harmless on an
-    /// existing address and every extra script adds downtime.
-    pub fn start_all(&mut self, skipped: Option<&ResourceSpec>) {
-        for member in self.0.iter_mut().filter(|m| Some(&m.spec) != skipped) {
+    /// Marks everything for a start, except what a reload has `failed` on. A new address gets no `status`, because
+    /// `start` is harmless on an existing address and every extra script adds downtime.
+    pub fn start_all(&mut self, failed: Option<&ResourceSpec>) {
+        for member in &mut self.0 {
+            if Some(&member.spec) == failed {
+                member.addition = Some(Addition::Incomplete);
+                continue;
+            }
             let is_new_address = member.actual == Actual::Down && is_address_script(&member.spec);
             member.due = Some(if is_new_address { Due::Start } else { Due::Check });
         }
     }
 
-    /// Marks the selected resources for a stop, and cancels all other work. The selector gets the position in
-    /// [`Self::resources`].
-    pub fn stop(&mut self, mut selects: impl FnMut(usize, &ResourceSpec) -> bool) {
-        let members = self.0.iter_mut().filter(|m| m.actual != Actual::Interrupted);
-        for (at, member) in members.enumerate() {
-            let is_selected = selects(at, &member.spec);
+    /// Marks the selected positions in [`Self::resources`] for a stop, and cancels all other work.
+    pub fn stop(&mut self, is_selected: impl Fn(usize) -> bool) {
+        for (at, member) in self.0.iter_mut().filter(|m| m.is_managed()).enumerate() {
             member.due = match member.due {
                 Some(Due::Stopping) => Some(Due::Stopping),
-                _ => (is_selected && member.may_be_up()).then_some(Due::Stop),
+                _ => (is_selected(at) && member.may_be_up()).then_some(Due::Stop),
             };
         }
     }
@@ -192,42 +209,46 @@ impl Members {
         }
     }
 
-    /// Adopts the order of `line`, and marks the first of its resources that is missing here for a start. Every member
-    /// must be in `line`.
+    /// Adopts the order of `line`, and marks the first of its resources that has yet to be added. Every member must be
+    /// in `line`.
     pub fn extend(&mut self, line: &[ResourceSpec]) {
-        let old = std::mem::take(&mut self.0);
+        let mut old = std::mem::take(&mut self.0);
         let mut first = Some(Due::Check);
         for spec in line {
-            let (actual, due) = match old.iter().find(|m| m.spec == *spec).map(|m| m.actual) {
+            let mut member = match old.iter().position(|m| m.spec == *spec) {
+                Some(at) => old.remove(at),
                 None if first.is_none() => continue,
-                None => (Actual::Down, first.take()),
-                Some(Actual::Interrupted) => (Actual::Interrupted, first.take()),
-                Some(actual) => (actual, None),
+                None => Member {
+                    addition: Some(Addition::Incomplete),
+                    ..Member::new(spec, Actual::Down)
+                },
             };
-            let spec = spec.clone();
-            self.0.push(Member { spec, actual, due });
+            member.due = member.addition.and_then(|_| first.take());
+            self.0.push(member);
         }
     }
 
-    /// Whether one of the `listed` services has been stopped.
+    /// Whether a reload has stopped one of the `listed` services, and has not started it again.
     pub fn interrupts(&self, listed: &[ResourceSpec]) -> bool {
-        self.0.iter().any(|m| !m.may_be_up() && m.is_service_in(listed))
+        let was_stopped = |m: &&Member| !m.may_be_up() || m.addition == Some(Addition::Interrupted);
+        self.0.iter().filter(was_stopped).any(|m| m.is_service_in(listed))
     }
 
-    /// Cancels all work, and drops the resources that have been stopped unless they are `listed` services.
+    /// Ends the stops of a reload. What has been stopped is dropped, except the `listed` services.
     pub fn shrink(&mut self, listed: &[ResourceSpec]) {
         self.0.retain(|m| m.may_be_up() || m.is_service_in(listed));
         for member in &mut self.0 {
-            member.due = None;
-            if !member.may_be_up() {
-                member.actual = Actual::Interrupted;
+            if member.due.take() == Some(Due::Stopping) {
+                member.addition = Some(Addition::Incomplete);
+            } else if !member.may_be_up() {
+                member.addition = Some(Addition::Interrupted);
             }
         }
     }
 
-    /// Drops the interrupted resources that are no longer `listed`.
+    /// Drops the interrupted services that are no longer `listed`.
     pub fn relist(&mut self, listed: &[ResourceSpec]) {
-        (self.0).retain(|m| m.actual != Actual::Interrupted || listed.contains(&m.spec));
+        self.0.retain(|m| m.is_managed() || listed.contains(&m.spec));
     }
 
     pub fn remove(&mut self, resource: &ResourceSpec) {
@@ -236,52 +257,168 @@ impl Members {
 
     /// Cancels all work after a failure. The administrator may start anything now, so a later stop covers everything.
     pub fn abandon(&mut self) {
-        for member in &mut self.0 {
+        for member in self.0.iter_mut().filter(|m| m.is_managed()) {
             member.due = None;
-            if member.actual == Actual::Down {
-                member.actual = Actual::Tried;
+            if member.actual != Actual::Up {
+                member.actual = Actual::Unknown;
             }
         }
     }
 
-    fn select(&self, keeps: fn(&Member) -> bool) -> impl Iterator<Item = &ResourceSpec> + Clone {
+    fn select(&self, keeps: impl Fn(&Member) -> bool + Clone) -> impl Iterator<Item = &ResourceSpec> + Clone {
         self.0.iter().filter(move |m| keeps(m)).map(|m| &m.spec)
     }
 
     /// The resources that start and stop with the group.
     pub fn resources(&self) -> impl Iterator<Item = &ResourceSpec> + Clone {
-        self.select(|m| m.actual != Actual::Interrupted)
+        self.select(Member::is_managed)
     }
 
+    /// The same, without those whose addition is incomplete.
+    pub fn added(&self) -> impl Iterator<Item = &ResourceSpec> {
+        self.select(|m| m.addition.is_none())
+    }
+
+    /// [`Self::resources`] in two lists: those that stay up, and those that are stopped or are going to be.
+    pub fn by_fate(&self) -> [Vec<ResourceName>; 2] {
+        let stays = |m: &Member| m.may_be_up() && !matches!(m.due, Some(Due::Stop | Due::Stopping));
+        let names = |fate| {
+            self.select(move |m| m.is_managed() && stays(m) == fate)
+                .map(|r| r.name.clone())
+        };
+        [true, false].map(|fate| names(fate).collect())
+    }
+
+    /// The resources that may exist on this machine.
     pub fn maybe_up(&self) -> impl Iterator<Item = &ResourceSpec> {
         self.select(Member::may_be_up)
     }
 
-    /// The resources that may be up, and whose stop has not begun.
+    /// Those of them that must not disappear, because their stop has not begun.
     pub fn kept(&self) -> impl Iterator<Item = &ResourceSpec> {
         self.select(Member::is_kept)
     }
 
-    /// The same, without those that are waiting for a script and have not been seen running.
-    pub fn in_use(&self) -> impl Iterator<Item = &ResourceSpec> {
-        self.select(Member::is_in_use)
+    /// Those of them whose absence would be a fault, because no script is about to find out.
+    pub fn expected(&self) -> impl Iterator<Item = &ResourceSpec> {
+        self.select(|m| m.is_kept() && (m.actual == Actual::Up || m.due.is_none()))
     }
 
-    /// The resources that no stop has been planned for.
-    pub fn staying(&self) -> impl Iterator<Item = &ResourceSpec> + Clone {
-        self.select(|m| m.may_be_up() && !matches!(m.due, Some(Due::Stop | Due::Stopping)))
+    /// The resources that have been running, and are not known to have stopped since.
+    pub fn have_run(&self) -> impl Iterator<Item = &ResourceName> {
+        self.select(Member::has_run).map(|r| &r.name)
     }
 
-    /// Whether the resource has been running, and is not known to have stopped since.
-    pub fn has_run(&self, name: &ResourceName) -> bool {
-        self.select(Member::has_run).any(|r| r.name == *name)
-    }
-
-    pub fn any_has_run(&self) -> bool {
-        self.0.iter().any(Member::has_run)
+    /// Whether the resource has been running, and its stop has not begun.
+    pub fn uses(&self, name: &ResourceName) -> bool {
+        self.select(|m| m.has_run() && m.is_kept()).any(|r| r.name == *name)
     }
 
     pub fn is_stopping(&self) -> bool {
         self.0.iter().any(|m| m.due == Some(Due::Stopping))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    const LINE: &str = "10.0.0.1 db 10.0.0.2 web";
+
+    fn short(resource: &ResourceSpec) -> String {
+        resource.name.as_str().replace("10.0.0.", "ip")
+    }
+
+    /// Runs at most `limit` jobs. Every `status` reports a stopped resource, and everything else succeeds.
+    fn work(members: &mut Members, limit: usize) -> String {
+        let mut jobs = Vec::new();
+        while jobs.len() < limit
+            && let Some(verb) = members.begin_job()
+        {
+            jobs.push(format!("{} {}", verb.as_str(), short(members.next_job().unwrap().0)));
+            members.end_job(match verb {
+                Verb::Status => Finding::NeedsStart,
+                Verb::Start => Finding::Running,
+                Verb::Stop => Finding::Stopped,
+            });
+        }
+        jobs.join(", ")
+    }
+
+    fn running() -> Members {
+        let mut members = Members::down(&resources(LINE));
+        members.start_all(None);
+        work(&mut members, usize::MAX);
+        members
+    }
+
+    #[test]
+    fn marks_become_stops_from_the_right_and_starts_from_the_left() {
+        let down = || Members::down(&resources(LINE));
+        let inherited = || Members::inherited(&resources("10.0.0.1 db web"));
+        type Mark = fn(&mut Members);
+        #[rustfmt::skip]
+        let table: [(Members, Mark, &str); 10] = [
+            (down(),      |m| m.start_all(None),         "start ip1, status db, start db, start ip2, status web, start web"),
+            (inherited(), |m| m.start_all(resources("db").first()), "status ip1, start ip1, status web, start web"),
+            (down(),      |m| m.stop(|_| true),       ""),
+            (inherited(), |m| m.stop(|_| true),       "stop web, stop db, stop ip1"),
+            (running(),   |m| m.stop(|at| at >= 2),   "stop web, stop ip2"),
+            (running(),   Members::announce,             "start ip1, start ip2"),
+            (running(),   |m| m.restore("10.0.0.2"),     "start ip2, status web, start web"),
+            (running(),   Members::recheck,              "status db, start db, status web, start web"),
+            (running(),   |m| m.extend(&resources("10.0.0.1 web a db b 10.0.0.2")), "status a, start a"),
+            (down(),      |m| { m.abandon(); m.stop(|_| true) }, "stop web, stop ip2, stop db, stop ip1"),
+        ];
+        for (row, (mut members, mark, jobs)) in table.into_iter().enumerate() {
+            mark(&mut members);
+            assert_eq!(work(&mut members, usize::MAX), jobs, "row {row}");
+        }
+    }
+
+    #[test]
+    fn an_interrupted_start_is_undone_from_the_resource_that_it_had_reached() {
+        for (jobs, expected, stops) in [
+            (0, "", "stop ip1"),
+            (1, "ip1", "stop db, stop ip1"),
+            (2, "ip1", "stop db, stop ip1"),
+            (3, "ip1 db", "stop ip2, stop db, stop ip1"),
+        ] {
+            let mut members = Members::down(&resources(LINE));
+            members.start_all(None);
+            work(&mut members, jobs);
+            members.begin_job();
+            members.stop(|_| true);
+            assert_eq!(members.expected().map(short).collect::<Vec<_>>().join(" "), expected);
+            assert_eq!(work(&mut members, usize::MAX), stops, "after {jobs} jobs");
+        }
+    }
+
+    #[test]
+    fn a_stop_that_has_begun_is_finished_first() {
+        let mut members = running();
+        members.stop(|at| at == 1);
+        members.begin_job();
+        members.stop(|_| true);
+        assert_eq!((members.kept().count(), members.maybe_up().count()), (3, 4));
+        assert_eq!(work(&mut members, usize::MAX), "stop db, stop web, stop ip2, stop ip1");
+    }
+
+    #[test]
+    fn an_interrupted_service_is_started_only_as_an_addition() {
+        let (mut members, line) = (running(), resources("10.0.0.1 10.0.0.2 web"));
+        members.stop(|at| at % 2 == 1);
+        work(&mut members, usize::MAX);
+        members.shrink(&line);
+        assert!(members.interrupts(&line));
+        members.recheck();
+        assert_eq!(
+            (work(&mut members, usize::MAX).as_str(), members.resources().count()),
+            ("", 2)
+        );
+        members.extend(&line);
+        assert_eq!(work(&mut members, usize::MAX), "status web, start web");
+        assert!(!members.interrupts(&line));
     }
 }

@@ -3,7 +3,7 @@
 use super::job::Job;
 use super::members::{Finding, Members};
 use super::stopping::Stop;
-use super::{Done, Goal, Group, Leases, Permit, ScriptQueue, State, starting, stopping};
+use super::{AddressLease, Done, Goal, Group, Permit, ScriptQueue, State, starting, stopping};
 use crate::groups::clock::Clock;
 use crate::groups::scripts::was_kept_from_running;
 use ha_base::ids::JobId;
@@ -70,12 +70,12 @@ impl Group {
     }
 
     pub fn timer(&mut self, scripts: &mut ScriptQueue, clock: &Clock) {
-        if matches!(self.leases, Leases::Expiring(until) if clock.has_passed(until)) {
+        if matches!(self.lease, AddressLease::Expiring(until) if clock.has_passed(until)) {
             log::error!(
                 "group {}: the kernel has dropped its addresses; another node may have it",
                 self.key()
             );
-            self.leases = Leases::Expired;
+            self.lease = AddressLease::Expired;
         }
         if let State::Busy(_, job) = &mut self.state
             && job.wake(clock)
@@ -117,7 +117,7 @@ impl Group {
             group: self.spec.key(),
             resource: &resource.name,
             // Under the quorum protocol, only a confirmed stop of a running resource ends the claim.
-            must_confirm: scripts.needs_grants && self.members.has_run(&resource.name),
+            must_confirm: scripts.needs_grants && self.members.have_run().any(|name| *name == resource.name),
             is_patient,
         };
         let verdict = job.stopping.script_ended(&stop, outcome);
@@ -145,6 +145,9 @@ impl Group {
             starting::Verdict::Ignore(why) => {
                 log::error!("group {key}: {why}; continuing");
                 self.members.end_job(Finding::Nothing);
+            }
+            starting::Verdict::NotAdded(why) if self.members.interrupts(&self.spec.resources) => {
+                return self.give_up(scripts, why);
             }
             starting::Verdict::NotAdded(why) => {
                 log::error!("group {key}: cannot add a resource: {why}");
@@ -250,7 +253,7 @@ impl Group {
                 self.members.shrink(&self.spec.resources);
                 Done::Changed
             }
-            Goal::Extend | Goal::Resume | Goal::Recheck => Done::Changed,
+            Goal::Extend | Goal::Recheck => Done::Changed,
             Goal::Restore => Done::Restored,
             Goal::Announce => return None,
         })
@@ -258,7 +261,7 @@ impl Group {
 
     fn enter(&mut self, now: Instant, state: State) {
         if matches!(state, State::Stopped | State::Blocked) {
-            (self.leases, self.change_failure, self.trouble) = (Leases::Renewed, None, None);
+            (self.lease, self.change_failure, self.trouble) = (AddressLease::Renewed, None, None);
         }
         (self.state, self.since) = (state, now);
     }

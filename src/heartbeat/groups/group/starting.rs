@@ -18,20 +18,19 @@ pub enum Verdict {
     GiveUp(Finding, String),
     /// The group is left as it is, because there is no failover target.
     Limp(String),
-    /// The group keeps running without its new resource.
+    /// The group keeps running without its new resource, unless interrupted services are waiting for that.
     NotAdded(String),
 }
 
-/// `alone` means that there is no failover target.
+/// The first matching rule decides. `alone` means that there is no failover target.
 pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outcome, alone: bool) -> Verdict {
     let (name, ok) = (&resource.name, outcome.exit == Exit::Code(0));
     let is_lost_service = matches!(goal, Goal::Restore | Goal::Recheck) && !is_address_script(resource);
-    let is_added = matches!(goal, Goal::Extend | Goal::Resume);
     let failure = || format!("{} of {name} {}", verb.as_str(), how(outcome));
     let start_unless = |runs| Verdict::Continue(if runs { Finding::Running } else { Finding::NeedsStart });
     match (verb, goal) {
-        (_, Goal::Announce) => Verdict::Continue(Finding::Nothing),
         (Verb::Start, _) if ok => Verdict::Continue(Finding::Running),
+        (_, Goal::Announce) => Verdict::Continue(Finding::Nothing),
 
         (Verb::Status, _) if is_lost_service && says_clearly_stopped(outcome) => Verdict::Continue(Finding::NeedsStart),
         (Verb::Status, _) if is_lost_service => Verdict::Continue(Finding::Nothing),
@@ -42,11 +41,10 @@ pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outco
         )),
 
         // `start` is what gives an existing address its lease.
-        (Verb::Status, _) if is_added => {
+        (Verb::Status, Goal::Extend) => {
             start_unless(resource.address().is_none() && says_running(&outcome.exit, &outcome.output))
         }
         (_, Goal::Extend) => Verdict::NotAdded(failure()),
-        (_, Goal::Resume) => Verdict::GiveUp(Finding::Nothing, failure()),
 
         _ if !ok && was_kept_from_running(outcome) => match (verb, &outcome.exit) {
             _ if alone => Verdict::Retry(failure()),
@@ -70,4 +68,53 @@ pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outco
 fn says_clearly_stopped(outcome: &Outcome) -> bool {
     let Outcome { exit, output, .. } = outcome;
     matches!(exit, Exit::Code(code) if says_stopped(*code, output)) && !says_nothing(exit, output)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn the_goal_decides_what_a_result_means() {
+        use Verb::{Start, Status};
+        let [fails, stopped, running, usage, starved] = [
+            (1, ""),
+            (3, "stopped"),
+            (0, "running"),
+            (3, "Usage: web start|stop"),
+            (2, "Cannot fork"),
+        ]
+        .map(|(code, output)| outcome(Exit::Code(code), output));
+        let missing = outcome(Exit::CannotRun("no script".into()), "");
+        let no_process = outcome(Exit::NotStarted("no process".into()), "");
+        const IP: &str = "10.0.0.1";
+        #[rustfmt::skip]
+        let table = [
+            // goal          resource verb    result       with a peer             alone
+            (Goal::Acquire,  "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
+            (Goal::Acquire,  "web",   Status, &usage,      "Continue(NeedsStart",  "Continue(NeedsStart"),
+            (Goal::Acquire,  "web",   Status, &missing,    "GiveUp(Nothing",       "GiveUp(Nothing"),
+            (Goal::Acquire,  "web",   Status, &starved,    "GiveUp(NeverBegun",    "Retry"),
+            (Goal::Acquire,  "web",   Start,  &no_process, "GiveUp(NeverBegun",    "Retry"),
+            (Goal::Acquire,  "web",   Start,  &starved,    "GiveUp(Nothing",       "Retry"),
+            (Goal::Acquire,  "web",   Start,  &fails,      "GiveUp(Nothing",       "GiveUp(Nothing"),
+            (Goal::Restart,  "web",   Start,  &fails,      "GiveUp(Nothing",       "Limp"),
+            (Goal::Extend,   "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
+            (Goal::Extend,   IP,      Status, &running,    "Continue(NeedsStart",  "Continue(NeedsStart"),
+            (Goal::Extend,   "web",   Start,  &starved,    "NotAdded",             "NotAdded"),
+            (Goal::Restore,  IP,      Start,  &fails,      "GiveUp(Nothing",       "GiveUp(Nothing"),
+            (Goal::Restore,  IP,      Start,  &no_process, "GiveUp(NeverBegun",    "Retry"),
+            (Goal::Restore,  "web",   Start,  &fails,      "Ignore",               "Ignore"),
+            (Goal::Recheck,  "web",   Status, &stopped,    "Continue(NeedsStart",  "Continue(NeedsStart"),
+            (Goal::Recheck,  "web",   Status, &usage,      "Continue(Nothing",     "Continue(Nothing"),
+            (Goal::Announce, IP,      Start,  &fails,      "Continue(Nothing",     "Continue(Nothing"),
+        ];
+        for (row, (goal, resource, verb, outcome, with_peer, alone)) in table.into_iter().enumerate() {
+            for (is_alone, want) in [(false, with_peer), (true, alone)] {
+                let verdict = verdict(&goal, &resources(resource)[0], verb, outcome, is_alone);
+                assert!(format!("{verdict:?}").starts_with(want), "row {row}: {verdict:?}");
+            }
+        }
+    }
 }

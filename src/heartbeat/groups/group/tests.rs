@@ -565,3 +565,111 @@ fn an_inherited_address_is_not_watched_while_its_group_is_being_stopped() {
     g.release(&mut b, "test");
     assert_eq!(g.addresses_set().count(), 1);
 }
+
+#[test]
+fn under_the_quorum_protocol_a_missing_script_does_not_count_as_the_stop_of_what_has_run() {
+    type History = fn(&mut ScriptQueue) -> Group;
+    let inherited: History = |b| Group::leftover(group(&["ip", "web"]).spec, b.now);
+    let added: History = |b| {
+        let mut g = running(&["ip"]).0;
+        g.redefine(group(&["ip", "web"]).spec);
+        g.start_incoming(Permit::unchecked(), b);
+        simulate(&mut g, b, &[]);
+        g
+    };
+    let limping: History = |b| {
+        let mut g = running(&["ip", "web"]).0;
+        g.restart(b, 1, "test");
+        simulate_alone(&mut g, b, &["web start"], true);
+        g
+    };
+    let never_started: History = |b| {
+        let mut g = group(&["web"]);
+        g.acquire(Permit::unchecked(), b, "test");
+        g
+    };
+    for (history, next) in [
+        (inherited, Some("web stop")),
+        (added, Some("web stop")),
+        (limping, Some("web stop")),
+        (never_started, None),
+    ] {
+        let mut b = scripts();
+        b.needs_grants = true;
+        let mut g = history(&mut b);
+        g.release(&mut b, "test");
+        let missing = (Exit::CannotRun("no script".into()), "");
+        assert_eq!(answer(&mut g, &mut b, missing, false).0.as_deref(), next);
+        assert_eq!(g.cannot_stop(), next.is_some());
+    }
+}
+
+#[test]
+fn a_resource_that_a_reload_failed_to_start_or_stop_is_checked_again_and_never_forgotten() {
+    for (before, after, fails) in [
+        (&["ip"][..], &["ip", "web"][..], &["web start"][..]),
+        (&["ip", "web"], &["ip"], &["web stop", "web status"]),
+    ] {
+        for is_released in [false, true] {
+            let (mut g, mut b) = running(before);
+            g.redefine(group(after).spec);
+            match g.change().outgoing().count() {
+                0 => g.start_incoming(Permit::unchecked(), &mut b),
+                _ => g.stop_outgoing(&mut b),
+            }
+            simulate(&mut g, &mut b, fails);
+            g.redefine(group(&["ip", "web"]).spec);
+            assert!(g.change().is_pending() && g.change_failure.is_none());
+            let want = if is_released {
+                g.release(&mut b, "test");
+                ["web stop", "ip stop"]
+            } else {
+                g.start_incoming(Permit::unchecked(), &mut b);
+                ["web status", "web start"]
+            };
+            assert_eq!(simulate(&mut g, &mut b, &[]).0, want, "{fails:?}");
+            assert!(!g.change().is_pending());
+        }
+    }
+}
+
+#[test]
+fn a_failed_addition_fails_the_group_only_while_an_interrupted_service_is_listed() {
+    for (added, line_meanwhile, claim) in [
+        (&["ip", "new", "web"][..], &["ip", "new", "web"][..], ClaimState::Failed),
+        (&["ip", "new", "web"], &["ip", "new"], ClaimState::Running),
+        (&["ip", "web"], &["ip", "web"], ClaimState::Failed),
+        (&["ip", "web"], &["ip"], ClaimState::Running),
+    ] {
+        let (mut g, mut b) = running(&["ip", "db", "web"]);
+        g.redefine(group(added).spec);
+        g.stop_outgoing(&mut b);
+        simulate(&mut g, &mut b, &[]);
+        g.start_incoming(Permit::unchecked(), &mut b);
+        g.redefine(group(line_meanwhile).spec);
+        simulate(&mut g, &mut b, &["new start", "web start"]);
+        assert_eq!(state(&g), Some(claim), "{added:?} {line_meanwhile:?}");
+    }
+}
+
+#[test]
+fn a_resource_that_is_listed_twice_keeps_its_first_place_and_is_started_again() {
+    let (mut g, mut b) = running(&["web", "db", "web"]);
+    g.redefine(group(&["web", "web"]).spec);
+    g.stop_outgoing(&mut b);
+    assert_eq!(simulate(&mut g, &mut b, &[]).0, ["web stop", "db stop"]);
+    assert_eq!(names(g.resources()), "web");
+    g.start_incoming(Permit::unchecked(), &mut b);
+    assert_eq!(simulate(&mut g, &mut b, &[]).0, ["web status", "web start"]);
+    assert!(!g.change().is_pending());
+}
+
+#[test]
+fn a_shared_resource_stays_in_use_while_an_inherited_group_is_being_checked() {
+    let (mut g, mut b) = (group(&["ip", "nfs"]), scripts());
+    let nfs = "nfs".parse().unwrap();
+    g.acquire(Permit::unchecked(), &mut b, "test");
+    assert!(!g.uses(&nfs));
+    adopt(&mut g, &mut b);
+    assert!(g.uses(&nfs));
+}
