@@ -13,7 +13,8 @@
 //! A 3.0.6 peer knows only the sets `local` and `foreign`, so the same decisions are expressed in heartbeat 3.0.6's
 //! messages (`starting`, `resource`, `ask_resources`, `shutdone`, `hb_takeover`, `ip-request`).
 //!
-//! [`Groups`] (`manager`) receives the events and calls the parts in a fixed order. The parts share only the `cluster`.
+//! [`Groups`] (`manager`) receives the events and calls the parts in a fixed order. Each part works on the `cluster`.
+//! If it needs another part, that is a parameter.
 //!
 //! * `cluster`: the groups, the peers and the orders; `pace`, `clock`: when they are evaluated
 //! * `group`: one group, with its resources and its goal; `failures`, `place`, `peer`: what is known about it elsewhere

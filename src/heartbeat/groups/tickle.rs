@@ -42,7 +42,7 @@ pub(super) struct Connections {
     /// This node's connections.
     ours: Vec<Ends>,
     changed: bool,
-    told_at: Option<Instant>,
+    sent_at: Option<Instant>,
     /// The connections that the peers have reported, by part of their list.
     theirs: Map<NodeName, Vec<Vec<Ends>>>,
 }
@@ -91,7 +91,7 @@ impl Connections {
 
     fn due(&self) -> Instant {
         let pause = if self.changed { SEND_AFTER } else { REPEAT_EVERY };
-        match self.told_at {
+        match self.sent_at {
             _ if !self.on || (self.ours.is_empty() && !self.changed) => Instant::NEVER,
             None => Instant::default(),
             Some(at) => at + pause,
@@ -112,7 +112,7 @@ impl Connections {
         if !heard || !cluster.clock.has_passed(connections.due()) {
             return;
         }
-        connections.told_at = Some(now);
+        connections.sent_at = Some(now);
         connections.changed = false;
         let parts: Vec<&[Ends]> = match connections.ours.is_empty() {
             true => vec![&[]],
