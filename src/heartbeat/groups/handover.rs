@@ -231,7 +231,7 @@ impl Groups {
         request.keys.retain(|k| {
             // A group that failed here is given to a 3.0.6 node only nominally.
             let given = |g: &Group| !g.is_stopped() || (to_hb3 && g.has_failed());
-            self.cluster.group(k).is_some_and(|g| given(g))
+            self.cluster.group(k).is_some_and(given)
         });
         if request.keys.is_empty() {
             self.tell_phase(
