@@ -20,7 +20,7 @@ const COMPUTED: &[(&str, &str, &[&str])] = &[
     ("src/heartbeat/messaging/counters.rs",   "{what} ({n} similar messages suppressed)", &[]),
     ("src/heartbeat/messaging/receive.rs",    "",                 &["two machines are using this name"]),
     ("src/heartbeat/lib.rs",                  "{}: refused: {why}", &["was not applied on this node:"]),
-    ("src/heartbeat/groups/messages.rs",      "{line}",           &["haresources: differs from the copy on node"]),
+    ("src/heartbeat/groups/files.rs",         "{line}",           &["haresources: differs from the copy on node"]),
     ("src/ipc/server.rs",                     "{why}",            &["register: ignoring input that"]),
     ("src/ipc/server.rs",                     "{why} (and {} more)", &["register: ignoring input that"]),
     ("src/scripts/output.rs",                 "{}: {text}",       &[]),

@@ -142,8 +142,9 @@ impl Group {
                 }
                 self.members.end_job(finding);
             }
-            starting::Verdict::Ignore(why) => {
-                log::error!("group {key}: {why}; continuing");
+            starting::Verdict::Ignore(how) => {
+                let name = &resource.name;
+                log::error!("group {key}: start of {name}, which was lost with the address, {how}; continuing");
                 self.members.end_job(Finding::Nothing);
             }
             starting::Verdict::NotAdded(why) if self.members.interrupts(&self.spec.resources) => {

@@ -10,7 +10,7 @@ use ha_scripts::status::{says_nothing, says_running, says_stopped};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
     Continue(Finding),
-    /// The start has failed, but the group continues.
+    /// The start of a lost service has failed in this way, but the group continues.
     Ignore(String),
     /// The same script is run again after a pause.
     Retry(String),
@@ -35,10 +35,7 @@ pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outco
         (Verb::Status, _) if is_lost_service && says_clearly_stopped(outcome) => Verdict::Continue(Finding::NeedsStart),
         (Verb::Status, _) if is_lost_service => Verdict::Continue(Finding::Nothing),
         // It may be running anyway. Some old scripts fail to start a running service and also report the wrong status.
-        _ if is_lost_service => Verdict::Ignore(format!(
-            "start of {name}, which was lost with the address, {}",
-            how(outcome)
-        )),
+        _ if is_lost_service => Verdict::Ignore(how(outcome)),
 
         // `start` is what gives an existing address its lease.
         (Verb::Status, Goal::Extend) => {
