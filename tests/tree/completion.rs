@@ -37,6 +37,7 @@ const CIB: &str = "<cib><configuration><nodes><node id='1' uname='lonely'/></nod
     <status><node_state id='1' uname='lonely' in_ccm='true' crmd='online'/></status></cib>";
 
 /// Runs a shell on a terminal. For each line, it types the line and Tab, and makes the shell record the result.
+/// It waits for the shell to exit, because bash writes its history to the test's directory after the hangup.
 const TYPIST: &str = r#"
 import os, pty, signal, sys
 signal.alarm(120)
@@ -51,6 +52,8 @@ def enter(line):
 enter(sys.argv[3])
 for line in sys.argv[4:]:
     enter(line + "\t\x01echo \x05 >>completed")
+os.close(terminal)
+os.waitpid(pid, 0)
 "#;
 
 fn try_in(shell: &str, options: &str, setup: &str) {
