@@ -124,7 +124,7 @@ impl Groups {
                     (true, true) => (None, "this node already has it"),
                     (true, false) if unready.is_some() => (None, unready.unwrap_or_default()),
                     (true, false) => (Some(self.cluster.me.clone()), ""),
-                    (false, true) => match candidates::successor(self, g) {
+                    (false, true) => match candidates::successor(&self.cluster, g) {
                         Some(to) => (Some(to.name.clone()), ""),
                         None => (None, "no other node is active and able to take it"),
                     },

@@ -1,5 +1,8 @@
 //! Which node would start a group. Like the gate, these functions have no side effects.
 
+use super::cluster::Cluster;
+use super::fencing::Fencing;
+use super::files::has_regrouped;
 use super::group::Group;
 use super::manager::Groups;
 use super::peer::Peer;
@@ -13,8 +16,7 @@ pub(super) fn first<'a>(groups: &'a Groups, group: &Group) -> Option<&'a NodeNam
     if group.is_leftover() || group.place.is_reserved_for(&cluster.me) {
         return Some(&cluster.me);
     }
-    let is_able =
-        |p: &Peer| cluster.will_serve(p) && !groups.leaves_orphans(p) && !groups.files.has_regrouped(p, group);
+    let is_able = |p: &Peer| cluster.will_serve(p) && !groups.leaves_orphans(p) && !has_regrouped(cluster, p, group);
     let choose = |with_unready: bool, with_failed: bool| {
         let fits = |failed: bool, unready: bool| (with_unready || !unready) && (with_failed || !failed);
         let is_candidate = |node: &&NodeName| match cluster.peers.get(*node) {
@@ -38,9 +40,8 @@ pub(super) fn first<'a>(groups: &'a Groups, group: &Group) -> Option<&'a NodeNam
 }
 
 /// The node that gets a group if this node releases it: its preferred node, or else the first that can serve it.
-pub(super) fn successor<'a>(groups: &'a Groups, group: &Group) -> Option<&'a Peer> {
-    let cluster = &groups.cluster;
-    let is_able = |p: &Peer| p.can_serve() && !p.failed(group.key()) && !groups.files.has_regrouped(p, group);
+pub(super) fn successor<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
+    let is_able = |p: &Peer| p.can_serve() && !p.failed(group.key()) && !has_regrouped(cluster, p, group);
     let able = (cluster.order.iter()).filter(|node| cluster.peers.get(*node).is_some_and(is_able));
     cluster
         .peers
@@ -48,11 +49,10 @@ pub(super) fn successor<'a>(groups: &'a Groups, group: &Group) -> Option<&'a Pee
 }
 
 /// Whether a group currently has no failover target.
-pub(super) fn is_alone(groups: &Groups, group: &Group) -> bool {
-    let cluster = &groups.cluster;
+pub(super) fn is_alone(cluster: &Cluster, fencing: &Fencing, group: &Group) -> bool {
     // In legacy mode, a 3.0.6 node takes no groups from us.
     let takes = |p: &Peer| p.has_reported && (!p.is_hb3() || cluster.mode != AutoFailback::Legacy);
-    let has_taker = successor(groups, group).is_some_and(takes) && groups.fencing.obstacle(cluster).is_none();
+    let has_taker = successor(cluster, group).is_some_and(takes) && fencing.obstacle(cluster).is_none();
     // An unreachable peer gets the group through the witness if this node holds nothing else.
     let has_rival = cluster.enforced().is_some_and(|s| s.has_rival)
         && !cluster.has_live_peer()

@@ -74,13 +74,13 @@ impl Groups {
         let can_move = group.is_running()
             && !self.moves.takes_away(&key)
             && !self.is_withdrawn()
-            && !candidates::is_alone(self, &self.cluster.groups[i]);
+            && !candidates::is_alone(&self.cluster, &self.fencing, &self.cluster.groups[i]);
         let at = &mut self.cluster.groups[i].carrier.hand_over_at;
         *at = at.or(Some(now + self.cluster.deadtime)).filter(|_| can_move);
         let Some(due) = at.take_if(|at| self.cluster.clock.has_passed(*at)) else {
             return;
         };
-        let Some(to) = candidates::successor(self, &self.cluster.groups[i]).map(|p| p.name.clone()) else {
+        let Some(to) = candidates::successor(&self.cluster, &self.cluster.groups[i]).map(|p| p.name.clone()) else {
             return;
         };
         // The fault that took our link may have taken that node too, and it is not declared dead before deadtime.

@@ -4,13 +4,13 @@
 //! An update carries a checksum of all claims. A node that computes a different checksum has missed an update, and
 //! starts nothing until it receives the full list, which every node repeats periodically.
 
-use super::cluster::Phase;
+use super::cluster::{Cluster, Phase};
 use super::manager::Groups;
+use super::messages::words;
 use super::peer::{Claim, ClaimState, Claims, read_claims, write_claims};
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::msg::{Message, Value};
 use ha_base::sorted::Map;
-use ha_base::time::Duration;
 use std::borrow::Cow;
 
 pub(super) const KIND: &str = "hb_changes";
@@ -23,8 +23,6 @@ const SUM: &str = "hb_sum";
 pub(super) const READS: &str = "hb_reads_changes";
 /// Up to this number, all claims fit in one packet.
 pub(super) const FEW: usize = 16;
-/// A node that is offered a group claims it within this time.
-const CLAIMED_WITHIN: Duration = Duration::from_millis(200);
 
 /// An order-independent checksum.
 fn sum<'a>(claims: impl Iterator<Item = (&'a ResourceName, &'a Claim)>) -> u64 {
@@ -39,47 +37,36 @@ fn sum<'a>(claims: impl Iterator<Item = (&'a ResourceName, &'a Claim)>) -> u64 {
     claims.map(one).sum()
 }
 
-impl Groups {
-    /// Sends the changes since the last claims message. Returns false if the full list must be sent.
-    pub(super) fn tell_changes(&mut self) -> bool {
-        let all_read = self
-            .cluster
-            .peers
-            .values()
-            .all(|p| !p.alive || (p.has_reported && !p.is_hb3() && p.reads_changes));
-        if self.cluster.groups.len() <= FEW || !all_read || matches!(self.cluster.phase, Phase::Leaving { .. }) {
-            return false;
-        }
-        let claims: Vec<_> = self
-            .claims()
-            .map(|(key, claim)| (key.clone(), claim.into_owned()))
-            .collect();
-        let mut before: Map<_, _> = self.announced.claims.iter().map(|(key, claim)| (key, claim)).collect();
-        let mut changed = Vec::new();
-        // Only the full list distinguishes a failed group from one that the node is not ready for.
-        let has_failed = |claim: &Claim| claim.state == ClaimState::Failed;
-        for (key, claim) in &claims {
-            match before.remove(key) {
-                Some(old) if old == claim => {}
-                old if has_failed(claim) || old.is_some_and(has_failed) => return false,
-                Some(_) | None => changed.push((key, Cow::Borrowed(claim))),
-            }
-        }
-        if before.values().any(|old| has_failed(old)) {
-            return false;
-        }
-        let dropped: Vec<&str> = before.keys().map(|key| key.as_str()).collect();
-        let message = Message::new(KIND)
-            .with(CHANGED, write_claims(changed.into_iter()))
-            .with(DROPPED, dropped.join(" "))
-            .with(SUM, Value::hex(sum(claims.iter().map(|(key, claim)| (key, claim)))));
-        self.cluster.send(message);
-        let waits = claims.iter().any(|(_, claim)| claim.is_moving());
-        self.announced.overdue_at = waits.then(|| self.cluster.clock.now() + CLAIMED_WITHIN);
-        self.announced.claims = claims;
-        true
+/// The update from the claims that were last sent to the current ones, unless the full list must be sent.
+pub(super) fn update(
+    cluster: &Cluster,
+    sent: &[(ResourceName, Claim)],
+    claims: &[(ResourceName, Claim)],
+) -> Option<Message> {
+    let all_read = (cluster.peers.values()).all(|p| !p.alive || (p.has_reported && !p.is_hb3() && p.reads_changes));
+    if cluster.groups.len() <= FEW || !all_read || matches!(cluster.phase, Phase::Leaving { .. }) {
+        return None;
     }
+    let mut before: Map<_, _> = sent.iter().map(|(key, claim)| (key, claim)).collect();
+    let mut changed = Vec::new();
+    // Only the full list distinguishes a failed group from one that the node is not ready for.
+    let has_failed = |claim: &Claim| claim.state == ClaimState::Failed;
+    for (key, claim) in claims {
+        match before.remove(key) {
+            Some(old) if old == claim => {}
+            old if has_failed(claim) || old.is_some_and(has_failed) => return None,
+            Some(_) | None => changed.push((key, Cow::Borrowed(claim))),
+        }
+    }
+    (!before.values().any(|old| has_failed(old))).then(|| {
+        Message::new(KIND)
+            .with(CHANGED, write_claims(changed.into_iter()))
+            .with(DROPPED, words(before.keys().map(|key| key.as_str())))
+            .with(SUM, Value::hex(sum(claims.iter().map(|(key, claim)| (key, claim)))))
+    })
+}
 
+impl Groups {
     pub(super) fn take_changes(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
         let Some(peer) = self
             .cluster

@@ -67,6 +67,8 @@ pub(super) struct Cluster {
     pub peers: Map<NodeName, Peer>,
     /// In the order of haresources.
     pub groups: Vec<Group>,
+    /// The digest of the haresources that lists them.
+    pub digest: String,
     /// The index of each group, by key.
     index: Map<String, usize>,
     /// The heartbeat 3.0.6 sets that contain no groups, and that we hold only nominally.
@@ -96,6 +98,7 @@ impl Cluster {
             order: Vec::new(),
             peers: Map::new(),
             groups: Vec::new(),
+            digest: String::new(),
             index: Map::new(),
             empty: Set::NONE,
             tell_at: now.mono + TELL_EVERY,
@@ -160,6 +163,11 @@ impl Cluster {
         self.groups.get(self.group_index(Some(key.as_str()))?)
     }
 
+    /// Whether the group prefers this node, and so belongs to its set `local`.
+    pub fn is_local(&self, group: &Group) -> bool {
+        group.spec.node == self.me
+    }
+
     /// The group that has this address up.
     pub fn group_with(&self, address: &str) -> Option<usize> {
         self.groups.iter().position(|g| g.addresses_set().any(|a| a == address))
@@ -204,6 +212,12 @@ impl Cluster {
     /// Whether a live peer runs 3.0.6, or has not sent any claims yet.
     pub fn has_hb3_peer(&self) -> bool {
         self.peers.values().any(|p| p.alive && p.is_hb3())
+    }
+
+    /// Whether the end of a move is acknowledged, and a changed set is reported at once, as heartbeat 3.0.6 does. With
+    /// more than two nodes that would be quadratic, and the claims carry the same information.
+    pub fn announces_sets(&self) -> bool {
+        self.order.len() <= 2 || self.has_hb3_peer()
     }
 
     /// Whether the node has reported its groups, or has had time to. Even a node that is not active yet may hold groups,

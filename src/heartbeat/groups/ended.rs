@@ -29,7 +29,7 @@ impl Groups {
             log::debug!("job {job}: its result is no longer needed");
             return;
         };
-        let alone = candidates::is_alone(self, &self.cluster.groups[i]);
+        let alone = candidates::is_alone(&self.cluster, &self.fencing, &self.cluster.groups[i]);
         let done = self.cluster.groups[i].job_ended(&mut self.cluster.scripts, outcome, patient, alone);
         if self.is_withdrawn() {
             // A start that was in progress may have added an address.
@@ -122,7 +122,7 @@ impl Groups {
         let until = self.cluster.clock.now() + MOVING_FOR;
         let to = match (self.cluster.phase, self.cluster.groups[i].place.next_owner.take()) {
             (Phase::Stopping, _) | (_, Some(NextOwner::Successor)) => {
-                candidates::successor(self, &self.cluster.groups[i]).map(|p| p.name.clone())
+                candidates::successor(&self.cluster, &self.cluster.groups[i]).map(|p| p.name.clone())
             }
             (_, Some(NextOwner::ThisNode)) => Some(self.cluster.me.clone()),
             (_, None) => self.moves.taker_of(self.cluster.groups[i].key()).cloned(),
@@ -142,10 +142,10 @@ impl Groups {
         if self.cluster.order.len() > 2
             && is_free
             && !self.cluster.has_hb3_peer()
-            && !candidates::is_alone(self, &self.cluster.groups[i])
+            && !candidates::is_alone(&self.cluster, &self.fencing, &self.cluster.groups[i])
         {
             let until = self.cluster.clock.now() + MOVING_FOR;
-            self.cluster.groups[i].place.moving = candidates::successor(self, &self.cluster.groups[i])
+            self.cluster.groups[i].place.moving = candidates::successor(&self.cluster, &self.cluster.groups[i])
                 .map(|p| p.name.clone())
                 .map(|to| (to, until));
         }

@@ -1,5 +1,6 @@
 //! Handles message layer events: nodes joining, leaving, returning and sending messages.
 
+use super::announcer::Say;
 use super::cluster::Phase;
 use super::group::Group;
 use super::lease::{Found, Leased};
@@ -186,8 +187,7 @@ impl Groups {
         // A set without any group is "held" by the node that it is local to, as in heartbeat 3.0.6.
         self.cluster.empty.local = true;
         if self.cluster.mode != AutoFailback::Legacy {
-            let starting = self.with_claims(Message::new("starting"));
-            self.cluster.send(starting);
+            self.say(Say::Message(Message::new("starting")));
         } else {
             self.ask_for_local_groups();
         }

@@ -48,17 +48,13 @@ impl Digests {
             lines: line_digests(haresources),
         }
     }
-
-    fn of_line(&self, line: usize) -> Option<&String> {
-        let at = self.lines.binary_search_by_key(&line, |(line, _)| *line).ok()?;
-        Some(&self.lines[at].1)
-    }
 }
 
 /// This node's side of the exchange.
 #[derive(Debug, Default)]
 pub(super) struct Files {
-    digests: Digests,
+    /// The number and the digest of each line.
+    lines: Vec<(usize, String)>,
     layout: Layout,
     /// Orders the files by age: when this one was loaded, in seconds, but always after any file known at that time.
     rank: u64,
@@ -83,12 +79,13 @@ pub struct PeerFile {
 impl Files {
     /// Call this when the groups have been given their lines.
     pub(super) fn load(&mut self, cluster: &mut Cluster, digests: Digests) {
-        let old = std::mem::replace(&mut self.digests, digests);
+        let old = std::mem::replace(&mut cluster.digest, digests.file);
+        self.lines = digests.lines;
         // A resource that could not be added is tried again, even if the file is the same.
         self.unsettled = true;
         // Their files are compared again with their next messages.
         cluster.peers.values_mut().for_each(|peer| peer.digest = None);
-        if old.file == self.digests.file {
+        if old == cluster.digest {
             return;
         }
         let newest = cluster.peers.values().map(|p| p.file.rank).fold(self.rank, u64::max);
@@ -96,18 +93,12 @@ impl Files {
         for peer in cluster.peers.values_mut().filter(|p| !p.is_hb3()) {
             peer.file.unconfirmed = Some(cluster.clock.now());
             // An older release sends no layout, but we know the file that it has.
-            if old.file == peer.file.digest {
+            if old == peer.file.digest {
                 peer.file.layout.listed.clone_from(&self.layout.listed);
             }
         }
         self.layout = Layout::of(&cluster.groups);
         self.revision += 1;
-    }
-
-    /// The values of [`DIGEST`] and [`LINES`].
-    pub(super) fn summary(&self) -> (&str, String) {
-        let lines: Vec<&str> = self.digests.lines.iter().map(|(_, digest)| digest.as_str()).collect();
-        (&self.digests.file, lines.join(" "))
     }
 
     pub(super) fn revision(&self) -> u64 {
@@ -124,7 +115,7 @@ impl Files {
 
     /// Determines whether the reload is complete. `confirmed` means that no peer's confirmation is outstanding.
     pub(super) fn review(&mut self, cluster: &Cluster, confirmed: bool) {
-        let is_changing = |p: &Peer| self.has_other_file(p) || (p.alive && !p.file.layout.outgoing.is_empty());
+        let is_changing = |p: &Peer| has_other_file(cluster, p) || (p.alive && !p.file.layout.outgoing.is_empty());
         self.unsettled = !confirmed
             || cluster
                 .groups
@@ -147,7 +138,7 @@ impl Files {
         }
         let before = peer.digest.replace(digest.to_owned()).is_some() || !peer.differs.is_empty();
         peer.differs.clear();
-        if digest == self.digests.file {
+        if digest == cluster.digest {
             if before {
                 log::info!("haresources: matches node {from}'s copy again");
             }
@@ -158,7 +149,7 @@ impl Files {
             let group = cluster.groups.iter().find(|g| g.spec.line == line);
             group.map(|g| g.spec.canonical()).unwrap_or_default()
         };
-        for (line, digest) in &self.digests.lines {
+        for (line, digest) in &self.lines {
             if !theirs.contains(&digest.as_str()) {
                 peer.differs.push(format!(
                     "haresources:{line}: node {from} does not have \"{}\"",
@@ -167,7 +158,7 @@ impl Files {
             }
         }
         if peer.differs.is_empty() {
-            let more = theirs.len().saturating_sub(self.digests.lines.len());
+            let more = theirs.len().saturating_sub(self.lines.len());
             peer.differs.push(match more {
                 0 => format!("haresources: node {from} has the same lines in a different order"),
                 n => format!(
@@ -191,13 +182,20 @@ impl Files {
         }
     }
 
-    pub(super) fn has_other_file(&self, peer: &Peer) -> bool {
-        peer.alive && !peer.is_hb3() && !peer.file.digest.is_empty() && peer.file.digest != self.digests.file
+    fn of_line(&self, line: usize) -> Option<&String> {
+        let at = self.lines.binary_search_by_key(&line, |(line, _)| *line).ok()?;
+        Some(&self.lines[at].1)
+    }
+
+    /// The value of [`LINES`].
+    pub(super) fn line_digests(&self) -> String {
+        let lines: Vec<&str> = self.lines.iter().map(|(_, digest)| digest.as_str()).collect();
+        lines.join(" ")
     }
 
     /// Adds our layout to a message if a peer needs it. `used` is the size of its other large fields.
     pub(super) fn add_to(&self, cluster: &Cluster, message: &mut Message, used: usize) {
-        if self.layout.outgoing.is_empty() && !cluster.peers.values().any(|p| self.has_other_file(p)) {
+        if self.layout.outgoing.is_empty() && !cluster.peers.values().any(|p| has_other_file(cluster, p)) {
             return;
         }
         let known = cluster.peers.values().filter(|p| p.alive && !p.is_hb3());
@@ -218,7 +216,7 @@ impl Files {
         let Some(peer) = cluster.peers.get_mut(from) else {
             return;
         };
-        let (file, same) = (&mut peer.file, digest == self.digests.file);
+        let (file, same) = (&mut peer.file, digest == cluster.digest);
         if file.digest != digest {
             // The peer is waiting for our confirmation, unless this is its first message and the files are the same.
             self.revision += u64::from(!same || !file.digest.is_empty());
@@ -234,7 +232,7 @@ impl Files {
             Some(files) => {
                 let mut words = files.split_ascii_whitespace();
                 file.rank = words.next().and_then(|w| u64::from_str_radix(w, 16).ok()).unwrap_or(0);
-                let ours = confirmation(&cluster.me, &self.digests.file);
+                let ours = confirmation(&cluster.me, &cluster.digest);
                 words.any(|word| word == ours)
             }
         };
@@ -267,11 +265,7 @@ impl Files {
         group: &Group,
         resources: impl Iterator<Item = &'a ResourceSpec>,
     ) -> Option<Obstacle> {
-        let lacks_line = |p: &Peer| {
-            self.digests
-                .of_line(group.spec.line)
-                .is_some_and(|d| !p.file.lines.contains(d))
-        };
+        let lacks_line = |p: &Peer| self.of_line(group.spec.line).is_some_and(|d| !p.file.lines.contains(d));
         let mut transient = self.unconfirmed_peers(cluster).any(|p| group.edited || lacks_line(p));
         // The two lines may prefer different nodes, each of which would start the group.
         let (key, key_id) = (group.key(), ResourceId::of(&group.spec.resources[0]));
@@ -295,7 +289,7 @@ impl Files {
                 let Some(other) = self.rival(cluster, peer, group.key(), id) else {
                     continue;
                 };
-                if self.has_other_file(peer) {
+                if has_other_file(cluster, peer) {
                     return Some(Obstacle::FileConflict(format!(
                         "{} is in group {other} on node {}, which has a different haresources",
                         secret::hide(resource.name.as_str()),
@@ -330,21 +324,29 @@ impl Files {
 
     /// True if no node holds the group `key`, and it is for `peer` to start it, because its file is newer than ours.
     fn leaves_start_to(&self, cluster: &Cluster, peer: &Peer, key: &ResourceName) -> bool {
-        let is_newer = (peer.file.rank, &peer.file.digest) > (self.rank, &self.digests.file);
-        self.has_other_file(peer) && is_newer && cluster.will_serve(peer) && !peer.failed(key) && !is_held(cluster, key)
+        let is_newer = (peer.file.rank, &peer.file.digest) > (self.rank, &cluster.digest);
+        has_other_file(cluster, peer)
+            && is_newer
+            && cluster.will_serve(peer)
+            && !peer.failed(key)
+            && !is_held(cluster, key)
     }
+}
 
-    /// True if a peer's file has resources of this group, but not the group. Waiting for that peer to start the group
-    /// would leave the resources down.
-    pub(super) fn has_regrouped(&self, peer: &Peer, group: &Group) -> bool {
-        if !self.has_other_file(peer) {
-            return false;
-        }
-        let listed = &peer.file.layout.listed;
-        let mut ids = group.resources().map(ResourceId::of);
-        let has_group = listed.contains(ResourceId::of(&group.spec.resources[0]), group.key());
-        !has_group && ids.any(|id| listed.groups_of(id).next().is_some())
+pub(super) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {
+    peer.alive && !peer.is_hb3() && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
+}
+
+/// True if a peer's file has resources of this group, but not the group. Waiting for that peer to start the group
+/// would leave the resources down.
+pub(super) fn has_regrouped(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
+    if !has_other_file(cluster, peer) {
+        return false;
     }
+    let listed = &peer.file.layout.listed;
+    let mut ids = group.resources().map(ResourceId::of);
+    let has_group = listed.contains(ResourceId::of(&group.spec.resources[0]), group.key());
+    !has_group && ids.any(|id| listed.groups_of(id).next().is_some())
 }
 
 fn confirmation(node: &NodeName, digest: &str) -> String {
@@ -374,10 +376,9 @@ mod tests {
         let (mut cluster, mut files) = (cluster(lines), Files::default());
         cluster.set_time(at(ms));
         files.load(&mut cluster, Digests::of(&file(lines)));
-        let (digest, lines) = files.summary();
         let message = Message::new("resource")
-            .with(DIGEST, digest)
-            .with(LINES, lines)
+            .with(DIGEST, cluster.digest.as_str())
+            .with(LINES, files.line_digests())
             .with(LAYOUT, files.layout.write())
             .with(FILES, format!("{:x}", files.rank));
         (cluster, files, message)

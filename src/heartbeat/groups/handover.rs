@@ -6,11 +6,11 @@
 
 mod taking;
 
+use super::announcer::Say;
 use super::batched_release::BatchedRelease;
-use super::by_name::{GROUPS, selects};
+use super::by_name::selects;
 use super::candidates;
 use super::cluster::Phase;
-use super::files::MAX_MESSAGE;
 use super::group::Group;
 use super::manager::Groups;
 use super::messages::TO;
@@ -197,9 +197,9 @@ impl Groups {
             if self.cluster.mode != AutoFailback::On || (peer.is_hb3() && !peer.stable) {
                 return;
             }
-            let keys = self
-                .cluster
-                .keys_held(|g| g.spec.node == name && !peer.failed(g.key()) && !self.files.has_regrouped(peer, g));
+            let keys = self.cluster.keys_held(|g| {
+                g.spec.node == name && !peer.failed(g.key()) && !super::files::has_regrouped(&self.cluster, peer, g)
+            });
             if keys.is_empty() {
                 self.cluster
                     .peers
@@ -251,7 +251,7 @@ impl Groups {
                 .get(to)
                 .is_some_and(|p| p.can_serve())
                 .then(|| to.clone()),
-            None => candidates::successor(g, g.cluster.group(key)?).map(|p| p.name.clone()),
+            None => candidates::successor(&g.cluster, g.cluster.group(key)?).map(|p| p.name.clone()),
         };
         let Some(to) = request.keys.iter().find_map(|key| target(self, key)) else {
             let why = "no other node is active and able to take it";
@@ -411,29 +411,12 @@ impl Groups {
                 self.tell_phase(&h.reqid, "failed", &why, Some(&me), Some(&h.to), h.set);
             }
         }
-        self.tell(None);
+        self.say(Say::Report(None));
     }
 
-    /// A request names its `keys` if they fit. Heartbeat 3.0.6 and version 0.2.0 read only the set.
-    fn say_standby(&mut self, set: Set, info: &str, to: Option<&NodeName>, keys: &[ResourceName]) {
-        let mut message = Message::new("ask_resources")
-            .with(fields::RSC_HOLD, set.as_str())
-            .with(fields::INFO, info);
-        if let Some(to) = to.filter(|_| self.cluster.order.len() > 2) {
-            message.set(TO, to.as_str());
-        }
-        let mut message = self.with_claims(message);
-        let keys = keys.iter().map(ResourceName::as_str).collect::<Vec<_>>().join(" ");
-        let used: usize = message
-            .fields()
-            .iter()
-            .filter_map(|f| message.get(&f.name))
-            .map(str::len)
-            .sum();
-        if !keys.is_empty() && used + keys.len() <= MAX_MESSAGE {
-            message.set(GROUPS, keys);
-        }
-        self.cluster.send(message);
+    fn say_standby(&mut self, set: Set, step: &'static str, to: Option<&NodeName>, keys: &[ResourceName]) {
+        let (to, keys) = (to.cloned(), keys.to_vec());
+        self.say(to.map(|to| Say::Standby { step, set, to, keys }));
     }
 
     /// Handles `ask_resources` from a peer.
@@ -482,7 +465,7 @@ impl Groups {
         if let Some(h) = &mut self.moves.handover {
             h.batched_release = batched_release;
         }
-        self.tell(Some("standby"));
+        self.say(Say::Report(Some("standby")));
     }
 
     /// Handles `done`. The giver sends it when everything is released, and the taker when everything is running.

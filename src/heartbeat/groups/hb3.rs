@@ -285,10 +285,10 @@ impl Groups {
         if !silent || self.cluster.mode == AutoFailback::Legacy {
             return;
         }
-        self.say_stable(false);
+        self.announcer().say_stable(false);
         // Our scripts may hang for a long time, while both nodes run the other groups.
         if !self.moves.is_under_way() {
-            self.say_stable(true);
+            self.announcer().say_stable(true);
         }
     }
 
@@ -296,7 +296,7 @@ impl Groups {
     /// would forget the result.
     pub(super) fn hb3_is_in_flux(&self) -> bool {
         let mut able = self.cluster.peers.values().filter(|p| p.can_serve() && p.is_hb3());
-        let is_unstable = able.any(|p| p.has_reported && !(p.stable && self.announced.stable));
+        let is_unstable = able.any(|p| p.has_reported && !(p.stable && self.announced.is_stable()));
         (self.cluster.mode != AutoFailback::Legacy && is_unstable) || self.hb3_is_acquiring()
     }
 

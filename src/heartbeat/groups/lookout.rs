@@ -252,7 +252,7 @@ impl Groups {
             return;
         };
         let key = group.key().clone();
-        if self.losses.are_frequent(&key) && candidates::successor(self, group).is_some() {
+        if self.losses.are_frequent(&key) && candidates::successor(&self.cluster, group).is_some() {
             self.losses.forget(&key);
             self.hand_over_lost(i, address);
         }

@@ -1,5 +1,6 @@
 //! The state machine: its state, its events, and the evaluation of all groups after each event.
 
+use super::announcer::{Announced, Announcer, Say};
 use super::batched_release::BatchedRelease;
 use super::cables::Cables;
 use super::cluster::{Cluster, GroupOrder, Phase};
@@ -16,7 +17,6 @@ use super::inquiry::Inquiries;
 use super::lease::Leases;
 use super::lookout::Lookout;
 use super::losses::Losses;
-use super::messages::Announced;
 use super::quorum::{QuorumState, SELF_FENCING};
 use super::readiness;
 use super::repair;
@@ -158,7 +158,7 @@ impl Groups {
             .map(|g| g.key().clone())
             .collect();
         self.last_batched_release = BatchedRelease::begin(&mut self.cluster, held, "heartbeat is stopping".to_owned());
-        self.tell(Some("shutdown"));
+        self.say(Say::Report(Some("shutdown")));
     }
 
     /// Evaluates even when idle, for the simulator. [`Self::idle_errors`] counts the evaluations that turned out to be
@@ -269,8 +269,7 @@ impl Groups {
                 self.last_batched_release.proceed_or_finish(&mut self.cluster);
                 if self.cluster.groups.iter().all(Group::is_stopped) && !self.hb3_still_releases() {
                     log::info!("All HA resources relinquished.");
-                    let shutdone = self.with_claims(Message::new("shutdone").with("st", "dead"));
-                    self.cluster.send(shutdone);
+                    self.say(Say::Message(Message::new("shutdone").with("st", "dead")));
                     self.hb3_will_take_all();
                     self.cluster.phase = Phase::Leaving {
                         since: now.mono,
@@ -294,13 +293,32 @@ impl Groups {
         self.note_unserved();
         self.check_addresses();
         (0..self.cluster.groups.len()).for_each(|i| self.run_next_script(i));
-        self.tell_if_due();
+        if self.cluster.phase != Phase::Stopped && !self.must_catch_up() {
+            self.announcer().report_if_due();
+        }
         self.quorum.note_holdings(
             &self.cluster,
             self.contact.isolation().is_some(),
             self.cables.are_unplugged(),
         );
         self.remember();
+    }
+
+    pub(super) fn announcer(&mut self) -> Announcer<'_> {
+        Announcer {
+            cluster: &mut self.cluster,
+            announced: &mut self.announced,
+            files: &self.files,
+            fencing: &self.fencing,
+            moves: &self.moves,
+            leased_at: Some(self.cables.macs()).filter(|macs| self.leases.cover_all() && !macs.is_empty()),
+        }
+    }
+
+    pub(super) fn say(&mut self, say: impl Into<Option<Say>>) {
+        if let Some(say) = say.into() {
+            self.announcer().say(say);
+        }
     }
 
     pub fn take_orders(&mut self) -> Vec<GroupOrder> {

@@ -1,23 +1,19 @@
 //! Messages between resource managers. They are those of heartbeat 3.0.6, with our claims added.
 
+use super::announcer::Say;
 use super::changes;
-use super::cluster::{GroupOrder, Phase, TELL_EVERY};
-use super::files::MAX_MESSAGE;
+use super::cluster::{GroupOrder, Phase};
 use super::files::{DIGEST, LINES};
-use super::group::Group;
-use super::health::{self, REASONS, Reason};
 use super::manager::Groups;
-use super::peer::{Claim, ClaimState, Claims, Hears, Speaks, read_claims, write_claims};
+use super::peer::{ClaimState, Claims, Hears, Speaks, read_claims};
 use super::repair;
 use super::set::Set;
 use crate::transitions::Kind;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
-use ha_base::json::Typed;
 use ha_base::msg::{Message, fields};
 use ha_base::problem::EVENT;
-use ha_base::time::{Duration, Instant};
+use ha_base::time::Duration;
 use ha_conf::AutoFailback;
-use std::borrow::Cow;
 
 /// Extension field: the sender's claims. See `peer::write_claims`.
 pub const CLAIMS: &str = "hb_groups";
@@ -31,37 +27,23 @@ pub const OF_NODES: [&str; 6] = [
     changes::DROPPED,
 ];
 /// Extension field: the nodes whose heartbeats the sender receives.
-const HEARS: &str = "hb_hears";
+pub(super) const HEARS: &str = "hb_hears";
 /// Extension field: the sender's MAC addresses, if all its virtual IPs have a lease.
-const LEASED: &str = "hb_leased";
+pub(super) const LEASED: &str = "hb_leased";
 /// Extension field: the groups that the sender is not ready for. Its claims list them as failed.
-const UNREADY: &str = "hb_unready";
+pub(super) const UNREADY: &str = "hb_unready";
 /// Extension field: the nodes that are silent at the sender, if it uses fencing.
-const UNHEARD: &str = "hb_unheard";
+pub(super) const UNHEARD: &str = "hb_unheard";
 /// Extension field: the nodes that the sender is waiting for. They report their groups immediately.
-const AWAITS: &str = "hb_awaits";
+pub(super) const AWAITS: &str = "hb_awaits";
 /// Extension field: the target of a standby request, in a cluster of more than two nodes.
 pub(super) const TO: &str = "hb_to";
 /// The timeout for the reply to an `ip-request`, in legacy mode.
 const ASK_FOR: Duration = Duration::from_secs(5);
 
-/// What this node last reported to its peers.
-#[derive(Debug, Default)]
-pub(super) struct Announced {
-    set: Option<Set>,
-    pub stable: bool,
-    pub claims: Vec<(ResourceName, Claim)>,
-    leased: Option<String>,
-    files_revision: u64,
-    reasons: Vec<Reason>,
-    /// All claims are sent early, at this time, because a group's taker may have missed an update.
-    pub overdue_at: Option<Instant>,
-}
-
-impl Announced {
-    fn claims(&self) -> impl Iterator<Item = (&ResourceName, Cow<'_, Claim>)> {
-        self.claims.iter().map(|(key, claim)| (key, Cow::Borrowed(claim)))
-    }
+/// Formats a list of names as the value of a field.
+pub(super) fn words<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    names.collect::<Vec<_>>().join(" ")
 }
 
 /// Whether this message type is exchanged between resource managers.
@@ -83,160 +65,6 @@ pub(super) fn is_ours(kind: &str) -> bool {
 }
 
 impl Groups {
-    /// Adds our claims and the digests of our haresources.
-    pub(super) fn with_claims(&self, message: Message) -> Message {
-        let (digest, lines) = self.files.summary();
-        let heard: Vec<&str> = self
-            .cluster
-            .peers
-            .values()
-            .filter(|p| p.alive)
-            .map(|p| p.name.as_str())
-            .collect();
-        let mut message = message
-            .with(CLAIMS, write_claims(self.claims()))
-            .with(DIGEST, digest)
-            .with(LINES, lines.as_str())
-            .with(HEARS, heard.join(" "));
-        if let Some(macs) = self.leased_at() {
-            message.set(LEASED, macs);
-        }
-        if self.cluster.groups.len() > changes::FEW {
-            message.set(changes::READS, "1");
-        }
-        let unready = |g: &&Group| g.is_stopped() && !g.has_failed() && g.unready.is_some();
-        let unready: Vec<&str> = self
-            .cluster
-            .groups
-            .iter()
-            .filter(unready)
-            .map(|g| g.key().as_str())
-            .collect();
-        let (unready, size) = (unready.join(" "), message.get(CLAIMS).map_or(0, str::len) + lines.len());
-        // Without this field, the peers treat these groups as failed on this node.
-        if !unready.is_empty() && size + unready.len() <= MAX_MESSAGE {
-            message.set(UNREADY, unready);
-        }
-        // A node that is not active yet fences no other.
-        if let Some(names) = self
-            .fencing
-            .unheard(&self.cluster)
-            .filter(|_| self.cluster.phase != Phase::Waiting)
-        {
-            message.set(UNHEARD, names);
-        }
-        let used = [CLAIMS, LINES, HEARS, UNREADY].map(|field| message.get(field).map_or(0, str::len));
-        self.files.add_to(&self.cluster, &mut message, used.iter().sum());
-        if !self.announced.reasons.is_empty() {
-            let reasons = self.announced.reasons.to_json().to_string();
-            let layout = message.get(super::files::LAYOUT).map_or(0, str::len);
-            if used.iter().sum::<usize>() + layout + reasons.len() <= MAX_MESSAGE {
-                message.set(REASONS, reasons);
-            }
-        }
-        message
-    }
-
-    /// Our MAC addresses, if an answer from them for a virtual IP proves that this daemon is alive.
-    fn leased_at(&self) -> Option<String> {
-        (self.leases.cover_all() && !self.cables.macs().is_empty()).then(|| self.cables.macs().to_owned())
-    }
-
-    pub(super) fn claims(&self) -> impl Iterator<Item = (&ResourceName, Cow<'_, Claim>)> {
-        self.cluster
-            .groups
-            .iter()
-            .filter_map(|g| Some((g.key(), Cow::Owned(g.claim()?))))
-    }
-
-    /// Sends our claims when they have changed, and every `TELL_EVERY`.
-    pub(super) fn tell_if_due(&mut self) {
-        // The first report waits until a peer appears, or until it is due.
-        let is_early = self.announced.set.is_none() && !self.cluster.clock.has_passed(self.tell_due());
-        if is_early || self.cluster.phase == Phase::Stopped || self.must_catch_up() {
-            return;
-        }
-        let is_current = self
-            .announced
-            .set
-            .is_some_and(|set| set == self.announced_set() || !self.follows_hb3())
-            && self.announced.stable == self.is_stable()
-            && self.announced.leased == self.leased_at()
-            && self.announced.files_revision == self.files.revision()
-            && !self.cluster.clock.has_passed(self.tell_due())
-            && self.announced.reasons == health::reasons(&self.cluster);
-        if !(is_current && (self.claims().eq(self.announced.claims()) || self.tell_changes())) {
-            let info = match self.cluster.phase {
-                Phase::Serving if self.moves.is_releasing() => Some("standby"),
-                Phase::Serving | Phase::Waiting => None,
-                Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped => Some("shutdown"),
-            };
-            self.tell(info);
-        }
-    }
-
-    /// Heartbeat 3.0.6 acknowledges the end of a move and immediately reports its remaining sets. With more than two
-    /// nodes running this implementation, that would be quadratic, and the claims carry the same information.
-    fn follows_hb3(&self) -> bool {
-        self.cluster.order.len() <= 2 || self.cluster.has_hb3_peer()
-    }
-
-    fn tell_due(&self) -> Instant {
-        self.cluster
-            .tell_at
-            .min(self.announced.overdue_at.unwrap_or(Instant::NEVER))
-    }
-
-    pub(super) fn tell(&mut self, info: Option<&str>) {
-        self.announced.set = Some(self.announced_set());
-        self.announced.stable = self.is_stable();
-        self.announced.leased = self.leased_at();
-        self.announced.files_revision = self.files.revision();
-        self.announced.reasons = health::reasons(&self.cluster);
-        if !self.claims().eq(self.announced.claims()) {
-            let claims: Vec<_> = self
-                .claims()
-                .map(|(key, claim)| (key.clone(), claim.into_owned()))
-                .collect();
-            self.announced.claims = claims;
-        }
-        self.cluster.tell_at = self.cluster.clock.now() + TELL_EVERY;
-        self.announced.overdue_at = None;
-        // 3.0.6 nodes in legacy mode do not support `resource` messages, and complain about them. They expect none
-        // before our `starting`. After our `shutdone`, one would keep them in transition until this node is dead.
-        let mut message = match (self.cluster.mode, self.cluster.phase) {
-            (AutoFailback::Legacy, _) | (_, Phase::Waiting | Phase::Leaving { .. }) => Message::new("hb_claims"),
-            (AutoFailback::On | AutoFailback::Off, _) => Message::new("resource"),
-        }
-        .with(fields::RSC_HOLD, self.announced_set().as_str())
-        .with(fields::RTYPE, "full")
-        .with(fields::ISSTABLE, if self.is_stable() { "1" } else { "0" });
-        if let Some(info) = info {
-            message.set(fields::INFO, info);
-        }
-        if std::mem::take(&mut self.cluster.asks) {
-            let awaited = self
-                .cluster
-                .peers
-                .values()
-                .filter(|p| p.alive && (!p.has_reported || p.is_probed));
-            message.set(AWAITS, awaited.map(|p| p.name.as_str()).collect::<Vec<_>>().join(" "));
-        }
-        let message = self.with_claims(message);
-        self.cluster.send(message);
-    }
-
-    /// Repeats our claims with the given `stable` flag. The actual state follows in the next message.
-    pub(super) fn say_stable(&mut self, stable: bool) {
-        let message = Message::new("resource")
-            .with(fields::RSC_HOLD, self.announced_set().as_str())
-            .with(fields::RTYPE, "full")
-            .with(fields::ISSTABLE, if stable { "1" } else { "0" });
-        let message = self.with_claims(message);
-        self.cluster.send(message);
-        self.announced.stable = stable;
-    }
-
     /// Handles a message from a peer. Our own messages also arrive here, and are ignored.
     pub(super) fn message(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
         let kind = message.kind();
@@ -363,7 +191,7 @@ impl Groups {
             group.failures.peer_started();
         }
         if self.cluster.phase == Phase::Serving {
-            self.tell(None);
+            self.say(Say::Report(None));
         }
     }
 
@@ -393,8 +221,8 @@ impl Groups {
         }
         if stable && !was_stable && self.cluster.phase == Phase::Serving {
             log::info!("remote resource transition completed.");
-            if self.follows_hb3() {
-                self.tell(None);
+            if self.cluster.announces_sets() {
+                self.say(Say::Report(None));
             }
         }
         if stable {
@@ -494,8 +322,7 @@ impl Groups {
             .with(fields::IPADDR, self.cluster.groups[i].key().as_str())
             .with(fields::WEOWN, if own { "yes" } else { "no" })
             .with(fields::OK, "OK");
-        let answer = self.with_claims(answer);
-        self.cluster.send(answer);
+        self.say(Say::Message(answer));
     }
 
     fn ip_answer(&mut self, message: &Message) {

@@ -41,6 +41,7 @@
 //! * `strays`: services that are running here although another node has their group
 //! * `tickle`: sharing the connections to virtual IPs with the next owner
 
+mod announcer;
 mod batched_release;
 pub mod by_name;
 mod cables;
@@ -64,6 +65,7 @@ pub mod group;
 mod handover;
 mod hb3;
 pub mod health;
+mod holdings;
 pub mod inheritance;
 mod inquiry;
 mod layout;

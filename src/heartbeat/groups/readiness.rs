@@ -155,7 +155,11 @@ impl Groups {
         let hb3 = self.cluster.peers.values().any(|p| p.can_serve() && p.is_hb3());
         let unheard = self.cluster.peers.values().any(|p| p.alive && p.hears != Hears::Us);
         // The owner of a group may not know yet that it prefers this node.
-        let files_differ = self.cluster.peers.values().any(|p| self.files.has_other_file(p));
+        let files_differ = self
+            .cluster
+            .peers
+            .values()
+            .any(|p| super::files::has_other_file(&self.cluster, p));
         if self.cluster.mode != AutoFailback::On || hb3 || unheard || files_differ || self.refusal().is_some() {
             return;
         }

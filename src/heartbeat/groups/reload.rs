@@ -118,8 +118,12 @@ impl Groups {
             Some(why) => readiness::set(&mut self.cluster, i, Cause::Files, &why),
             None if self.cluster.groups[i].unready.is_some() => {
                 // Of two nodes whose files have become the same, the one that reloaded waits for the other's confirmation.
-                let agreed =
-                    self.cluster.order.len() == 2 && !self.cluster.peers.values().any(|p| self.files.has_other_file(p));
+                let agreed = self.cluster.order.len() == 2
+                    && !self
+                        .cluster
+                        .peers
+                        .values()
+                        .any(|p| super::files::has_other_file(&self.cluster, p));
                 readiness::clear(
                     &mut self.cluster,
                     i,

@@ -161,7 +161,7 @@ impl Groups {
             1 => format!("; restarted in place once within {} s", rule.within.as_secs()),
             n => format!("; restarted in place {n} times within {} s", rule.within.as_secs()),
         };
-        if candidates::is_alone(self, &self.cluster.groups[i]) {
+        if candidates::is_alone(&self.cluster, &self.fencing, &self.cluster.groups[i]) {
             let group = &mut self.cluster.groups[i];
             if group.failures.set_unrepaired(Some(&why)) {
                 let key = group.key().clone();
@@ -178,7 +178,7 @@ impl Groups {
             }
             return;
         }
-        let to = candidates::successor(self, &self.cluster.groups[i]);
+        let to = candidates::successor(&self.cluster, &self.cluster.groups[i]);
         let hb3 = to.filter(|p| p.is_hb3()).map(|p| p.name.clone());
         let group = &mut self.cluster.groups[i];
         group.failures.set_unrepaired(None);

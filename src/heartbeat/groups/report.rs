@@ -1,73 +1,21 @@
 //! External views of the groups: in heartbeat 3.0.6's terms, and for `cl_status`.
 
 use super::cables::Cables;
-use super::cluster::Phase;
 use super::fencing::Fencing;
 use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
+use super::holdings;
 use super::manager::Groups;
-use super::peer::{Claim, ClaimState, Peer};
-use super::set::Set;
+use super::peer::{ClaimState, Peer};
 use crate::view::{FailedView, GroupView, Notice};
 use ha_base::ids::NodeName;
 use ha_base::status::GroupState;
 use ha_base::time::{Instant, Now, Wall};
 
 impl Groups {
-    /// What we hold, as a heartbeat 3.0.6 set.
-    pub fn set(&self) -> Set {
-        self.set_of(Group::is_wanted_here)
-    }
-
-    /// The set that we announce. It includes a failed group until its move begins, because 3.0.6 logs an error if both
-    /// nodes are stable and a set has no owner.
-    pub(super) fn announced_set(&self) -> Set {
-        self.set_of(|g| g.is_wanted_here() || (g.has_failed() && self.moves.is_queued(g.key())))
-    }
-
-    fn set_of(&self, is_held: impl Fn(&Group) -> bool) -> Set {
-        if matches!(
-            self.cluster.phase,
-            Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped
-        ) {
-            return Set::NONE;
-        }
-        let holds = |local: bool, by_name: bool| {
-            let mut of_set = self
-                .cluster
-                .groups
-                .iter()
-                .filter(|g| (g.spec.node == self.cluster.me) == local)
-                .peekable();
-            match of_set.peek() {
-                None => by_name,
-                Some(_) => of_set.any(&is_held),
-            }
-        };
-        Set {
-            local: holds(true, self.cluster.empty.local),
-            foreign: holds(false, self.cluster.empty.foreign),
-        }
-    }
-
-    /// No group is being moved or about to be.
-    pub fn is_stable(&self) -> bool {
-        let settled = |g: &Group| !g.is_busy() || g.is_running();
-        // A node with many groups releases them in batches when it shuts down.
-        let still_gives = |p: &Peer| p.alive && p.leaving && p.reads_changes && p.claims.values().any(Claim::holds);
-        self.cluster.phase == Phase::Serving
-            && !self.moves.is_under_way()
-            && self.cluster.groups.iter().all(settled)
-            && !self.cluster.peers.values().any(still_gives)
-    }
-
     /// The word for `cl_status rscstatus`.
     pub fn hold_word(&self) -> &'static str {
-        if self.is_stable() {
-            self.set().as_str()
-        } else {
-            "transition"
-        }
+        holdings::word(&self.cluster, &self.moves)
     }
 
     pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> {

@@ -89,7 +89,7 @@ fn a_request_to_an_hb3_node_is_sent_once_and_times_out_after_ten_seconds() {
     assert_eq!(seen, NOTHING, "asked again it complains");
     bed.wait(Duration::from_secs(2));
     assert_eq!(bed.here(), ["web"]);
-    assert!(bed.groups.is_stable(), "the move is forgotten");
+    assert!(bed.is_stable(), "the move is forgotten");
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn a_standby_to_an_hb3_node_goes_in_four_messages() {
     assert_eq!(bed.ask("local", "other"), ["web stop", "> ask_resources local done"]);
     bed.holds("all", true, "");
     bed.ask("local", "done");
-    assert!(bed.groups.is_stable());
+    assert!(bed.is_stable());
     bed.wait(Duration::from_secs(60));
     assert_eq!(bed.here(), NOTHING);
 }
@@ -409,16 +409,13 @@ fn an_hb3_node_that_got_no_answer_to_its_standby_is_not_waited_for() {
     assert_eq!(bed.ask("local", "me"), ["> ask_resources local other"]);
     bed.holds("local", false, "");
     bed.wait(Duration::from_millis(14_900));
-    assert!(!bed.groups.is_stable());
+    assert!(!bed.is_stable());
     bed.wait(Duration::from_millis(200));
-    assert!(
-        bed.groups.is_stable(),
-        "b releases nothing, so it has abandoned the standby"
-    );
+    assert!(bed.is_stable(), "b releases nothing, so it has abandoned the standby");
     bed.ask("local", "me");
     bed.holds("none", false, "standby");
     bed.wait(Duration::from_secs(600));
-    assert!(!bed.groups.is_stable(), "its scripts are at work");
+    assert!(!bed.is_stable(), "its scripts are at work");
 }
 
 #[test]

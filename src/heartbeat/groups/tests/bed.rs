@@ -154,6 +154,10 @@ impl Bed {
         self.up(&ClusterEvent::Status { node, status })
     }
 
+    pub fn is_stable(&self) -> bool {
+        self.groups.hold_word() != "transition"
+    }
+
     /// The groups that are running on this node.
     pub fn here(&self) -> Vec<String> {
         let views = self.groups.view(self.now);

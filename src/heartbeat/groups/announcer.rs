@@ -1,0 +1,245 @@
+//! Sends this node's claims: when they change, every [`TELL_EVERY`], and with the messages of other parts.
+
+use super::by_name::GROUPS;
+use super::changes;
+use super::cluster::{Cluster, Phase, TELL_EVERY};
+use super::fencing::Fencing;
+use super::files::{DIGEST, Files, LAYOUT, LINES, MAX_MESSAGE};
+use super::group::Group;
+use super::handover::Moves;
+use super::health::{self, REASONS, Reason};
+use super::holdings;
+use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, TO, UNHEARD, UNREADY, words};
+use super::peer::{Claim, write_claims};
+use super::set::Set;
+use ha_base::ids::{NodeName, ResourceName};
+use ha_base::json::Typed;
+use ha_base::msg::{Message, fields};
+use ha_base::time::{Duration, Instant};
+use ha_conf::AutoFailback;
+use std::borrow::Cow;
+
+/// A node that is offered a group claims it within this time.
+const CLAIMED_WITHIN: Duration = Duration::from_millis(200);
+
+/// What a part wants sent. Each of these carries the claims.
+#[derive(PartialEq, Eq, Debug)]
+pub(super) enum Say {
+    /// What this node holds, with this `info`.
+    Report(Option<&'static str>),
+    /// A step of a planned move.
+    Standby {
+        step: &'static str,
+        set: Set,
+        to: NodeName,
+        keys: Vec<ResourceName>,
+    },
+    Message(Message),
+}
+
+/// What this node last reported to its peers.
+#[derive(Debug, Default)]
+pub(super) struct Announced {
+    /// `None` before the first report.
+    summary: Option<Summary>,
+    claims: Vec<(ResourceName, Claim)>,
+    /// All claims are sent early, at this time, because a group's taker may have missed an update.
+    overdue_at: Option<Instant>,
+}
+
+/// Everything but the claims whose change causes a report.
+#[derive(PartialEq, Debug)]
+struct Summary {
+    set: Set,
+    is_stable: bool,
+    leased_at: Option<String>,
+    files_revision: u64,
+    reasons: Vec<Reason>,
+}
+
+impl Announced {
+    pub fn is_stable(&self) -> bool {
+        self.summary.as_ref().is_some_and(|summary| summary.is_stable)
+    }
+}
+
+/// The parts that contribute to a report. They are only read.
+pub(super) struct Announcer<'a> {
+    pub cluster: &'a mut Cluster,
+    pub announced: &'a mut Announced,
+    pub files: &'a Files,
+    pub fencing: &'a Fencing,
+    pub moves: &'a Moves,
+    /// Our MAC addresses, if an answer from them for a virtual IP proves that this daemon is alive.
+    pub leased_at: Option<&'a str>,
+}
+
+fn claims(cluster: &Cluster) -> impl Iterator<Item = (&ResourceName, Claim)> {
+    cluster.groups.iter().filter_map(|g| Some((g.key(), g.claim()?)))
+}
+
+impl Announcer<'_> {
+    pub fn say(&mut self, say: Say) {
+        let message = match say {
+            Say::Report(info) => return self.report(info),
+            Say::Standby { step, set, to, keys } => self.standby(step, set, &to, &keys),
+            Say::Message(message) => self.with_claims(message),
+        };
+        self.cluster.send(message);
+    }
+
+    /// Sends a report or an update if something has changed, or if one is due. The first report waits until a peer
+    /// appears.
+    pub fn report_if_due(&mut self) {
+        let due = (self.cluster.tell_at).min(self.announced.overdue_at.unwrap_or(Instant::NEVER));
+        let (is_due, mut summary) = (self.cluster.clock.has_passed(due), self.summary());
+        if let Some(old) = (self.announced.summary.as_ref()).filter(|_| !self.cluster.announces_sets()) {
+            summary.set = old.set;
+        }
+        let is_current = match &self.announced.summary {
+            _ if is_due => false,
+            None => true,
+            Some(old) => *old == summary && (self.are_claims_current() || self.send_update()),
+        };
+        if !is_current {
+            self.report(match self.cluster.phase {
+                Phase::Serving if self.moves.is_releasing() => Some("standby"),
+                Phase::Serving | Phase::Waiting => None,
+                Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped => Some("shutdown"),
+            });
+        }
+    }
+
+    /// Repeats our claims with the given `stable` flag. The actual state follows in the next report.
+    pub fn say_stable(&mut self, is_stable: bool) {
+        let set = holdings::announced_set(self.cluster, self.moves);
+        self.say(Say::Message(with_set(Message::new("resource"), set, is_stable)));
+        if let Some(summary) = &mut self.announced.summary {
+            summary.is_stable = is_stable;
+        }
+    }
+
+    fn summary(&self) -> Summary {
+        Summary {
+            set: holdings::announced_set(self.cluster, self.moves),
+            is_stable: holdings::is_stable(self.cluster, self.moves),
+            leased_at: self.leased_at.map(str::to_owned),
+            files_revision: self.files.revision(),
+            reasons: health::reasons(self.cluster),
+        }
+    }
+
+    fn are_claims_current(&self) -> bool {
+        claims(self.cluster).eq(self.announced.claims.iter().map(|(key, claim)| (key, claim.clone())))
+    }
+
+    fn current_claims(&self) -> Vec<(ResourceName, Claim)> {
+        claims(self.cluster).map(|(key, claim)| (key.clone(), claim)).collect()
+    }
+
+    /// Sends the changes since the last claims message. Returns false if the full list must be sent.
+    fn send_update(&mut self) -> bool {
+        let claims = self.current_claims();
+        let Some(update) = changes::update(self.cluster, &self.announced.claims, &claims) else {
+            return false;
+        };
+        self.cluster.send(update);
+        let waits = claims.iter().any(|(_, claim)| claim.is_moving());
+        self.announced.overdue_at = waits.then(|| self.cluster.clock.now() + CLAIMED_WITHIN);
+        self.announced.claims = claims;
+        true
+    }
+
+    fn report(&mut self, info: Option<&str>) {
+        // 3.0.6 nodes in legacy mode do not support `resource` messages, and complain about them. They expect none
+        // before our `starting`. After our `shutdone`, one would keep them in transition until this node is dead.
+        let kind = match (self.cluster.mode, self.cluster.phase) {
+            (AutoFailback::Legacy, _) | (_, Phase::Waiting | Phase::Leaving { .. }) => "hb_claims",
+            (AutoFailback::On | AutoFailback::Off, _) => "resource",
+        };
+        let summary = self.summary();
+        let mut message = with_set(Message::new(kind), summary.set, summary.is_stable);
+        if let Some(info) = info {
+            message.set(fields::INFO, info);
+        }
+        if std::mem::take(&mut self.cluster.asks) {
+            let awaited = (self.cluster.peers.values()).filter(|p| p.alive && (!p.has_reported || p.is_probed));
+            message.set(AWAITS, words(awaited.map(|p| p.name.as_str())));
+        }
+        if !self.are_claims_current() {
+            self.announced.claims = self.current_claims();
+        }
+        (self.announced.summary, self.announced.overdue_at) = (Some(summary), None);
+        self.cluster.tell_at = self.cluster.clock.now() + TELL_EVERY;
+        self.say(Say::Message(message));
+    }
+
+    /// A request names its `keys` if they fit. Heartbeat 3.0.6 and version 0.2.0 read only the set.
+    fn standby(&self, step: &str, set: Set, to: &NodeName, keys: &[ResourceName]) -> Message {
+        let mut message = Message::new("ask_resources")
+            .with(fields::RSC_HOLD, set.as_str())
+            .with(fields::INFO, step);
+        if self.cluster.order.len() > 2 {
+            message.set(TO, to.as_str());
+        }
+        let mut message = self.with_claims(message);
+        let keys = words(keys.iter().map(ResourceName::as_str));
+        let values = message.fields().iter().filter_map(|f| message.get(&f.name));
+        if !keys.is_empty() && values.map(str::len).sum::<usize>() + keys.len() <= MAX_MESSAGE {
+            message.set(GROUPS, keys);
+        }
+        message
+    }
+
+    /// Adds our claims and the digests of our haresources. Optional fields are added if they fit.
+    fn with_claims(&self, message: Message) -> Message {
+        let cluster = &*self.cluster;
+        let size = |message: &Message, names: &[&str]| names.iter().filter_map(|f| message.get(f)).map(str::len).sum();
+        let fits = |message: &Message, names: &[&str], more: &str| {
+            let used: usize = size(message, names);
+            used + more.len() <= MAX_MESSAGE
+        };
+        let heard = cluster.peers.values().filter(|p| p.alive);
+        let mut message = message
+            .with(CLAIMS, write_claims(claims(cluster).map(|(k, c)| (k, Cow::Owned(c)))))
+            .with(DIGEST, cluster.digest.as_str())
+            .with(LINES, self.files.line_digests())
+            .with(HEARS, words(heard.map(|p| p.name.as_str())));
+        if let Some(macs) = self.leased_at {
+            message.set(LEASED, macs);
+        }
+        if cluster.groups.len() > changes::FEW {
+            message.set(changes::READS, "1");
+        }
+        let is_unready = |g: &&Group| g.is_stopped() && !g.has_failed() && g.unready.is_some();
+        let unready = words(cluster.groups.iter().filter(is_unready).map(|g| g.key().as_str()));
+        // Without this field, the peers treat these groups as failed on this node.
+        if !unready.is_empty() && fits(&message, &[CLAIMS, LINES], &unready) {
+            message.set(UNREADY, unready);
+        }
+        // A node that is not active yet fences no other.
+        if let Some(names) = self
+            .fencing
+            .unheard(cluster)
+            .filter(|_| cluster.phase != Phase::Waiting)
+        {
+            message.set(UNHEARD, names);
+        }
+        let used = size(&message, &[CLAIMS, LINES, HEARS, UNREADY]);
+        self.files.add_to(cluster, &mut message, used);
+        if let Some(summary) = self.announced.summary.as_ref().filter(|s| !s.reasons.is_empty()) {
+            let reasons = summary.reasons.to_json().to_string();
+            if fits(&message, &[CLAIMS, LINES, HEARS, UNREADY, LAYOUT], &reasons) {
+                message.set(REASONS, reasons);
+            }
+        }
+        message
+    }
+}
+
+fn with_set(message: Message, set: Set, is_stable: bool) -> Message {
+    message
+        .with(fields::RSC_HOLD, set.as_str())
+        .with(fields::RTYPE, "full")
+        .with(fields::ISSTABLE, if is_stable { "1" } else { "0" })
+}
