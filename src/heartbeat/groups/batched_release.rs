@@ -3,6 +3,7 @@
 
 use super::cluster::Cluster;
 use super::group::Group;
+use super::hb3::Ability;
 use super::peer::{ClaimState, Peer};
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
@@ -45,9 +46,11 @@ impl BatchedRelease {
         self.waiting.is_empty()
     }
 
-    /// Releases the groups that need not wait. A 3.0.6 peer starts only after all groups have been released.
+    /// Releases the groups that need not wait. A peer that cannot read our claims starts only after the last one.
     pub fn begin(cluster: &mut Cluster, keys: Vec<ResourceName>, why: String) -> Self {
-        let in_turns = keys.len() > MIN_BATCH && !cluster.has_hb3_peer() && cluster.peers.values().any(Peer::can_serve);
+        let in_turns = keys.len() > MIN_BATCH
+            && cluster.all_can(Ability::ReadClaims)
+            && cluster.peers.values().any(Peer::can_serve);
         let is_addresses = |g: &Group| g.resources().all(|r| r.address().is_some());
         let (waiting, immediate): (Vec<_>, Vec<_>) = keys
             .into_iter()

@@ -3,13 +3,15 @@
 //! These use a separate message type, so that an older daemon cannot misread them as a request to move everything.
 
 use super::candidates;
-use super::cluster::GroupOrder;
-use super::manager::Groups;
-use super::set::Set;
+use super::cluster::{Cluster, GroupOrder};
+use super::fencing::Fencing;
+use super::group::Group;
+use super::hb3::Ability;
+use super::moves::{Progress, Request, names, refusal};
 use ha_base::ids::{NodeName, ResourceName};
-use ha_base::json::{Json, list, object};
+use ha_base::json::{Json, object};
+use ha_base::msg::Message;
 use ha_base::msg::request::field;
-use ha_base::msg::{Message, fields};
 use ha_base::sorted;
 
 /// The message type. `info` is `standby` or `takeover`.
@@ -27,132 +29,83 @@ pub(super) fn selects(request: &Message) -> impl Fn(&ResourceName) -> bool {
     move |key| keys.as_ref().is_none_or(|keys| keys.contains(key.as_str()))
 }
 
-/// The planned outcome for one group.
-struct Planned {
-    key: ResourceName,
-    from: Option<NodeName>,
-    to: Option<NodeName>,
-    /// Why the group would not move.
-    why: String,
+/// Adds the groups that a command names to its request, or refuses the command.
+pub(super) fn resolve(cluster: &mut Cluster, request: Request, message: &Message) -> Option<Request> {
+    let why = match message.get(GROUPS).map(|words| find(cluster, words)).transpose() {
+        Ok(Some(_)) if !cluster.takers_can(Ability::MoveSingleGroups) => {
+            "a heartbeat 3.0.6 node can take only whole sets; specify all, local or foreign".to_owned()
+        }
+        Ok(named) => return Some(Request { named, ..request }),
+        Err(why) => why,
+    };
+    request.report(cluster, Progress::Refused, &why, None, None);
+    None
 }
 
-impl Groups {
-    pub(super) fn move_command(&mut self, message: &Message, set: Set, id: Option<String>) {
-        let takes = message.get(fields::INFO) == Some("takeover");
-        let named = match message.get(GROUPS).map(|words| self.named(words)).transpose() {
-            Ok(named) => named,
-            Err(why) => return self.tell_phase(&id, "refused", &why, None, None, set),
+fn find(cluster: &Cluster, words: &str) -> Result<Vec<ResourceName>, String> {
+    let mut keys = Vec::new();
+    for word in words.split_ascii_whitespace() {
+        let by_key = cluster.groups.iter().map(Group::key).filter(|key| key.as_str() == word);
+        let has = |g: &&Group| g.resources().any(|r| r.is_called(word));
+        let mut found: Vec<&ResourceName> = by_key.collect();
+        if found.is_empty() {
+            found = cluster.groups.iter().filter(has).map(Group::key).collect();
+        }
+        match found[..] {
+            [one] if keys.contains(one) => {}
+            [one] => keys.push(one.clone()),
+            [] => {
+                let all = names(cluster.groups.iter().map(Group::key));
+                return Err(format!(
+                    "wrong resources({word}): no such group (configured groups: {all})"
+                ));
+            }
+            _ => {
+                let all = names(found);
+                return Err(format!(
+                    "{word} appears in several groups; specify one by its first resource ({all})"
+                ));
+            }
+        }
+    }
+    Ok(keys)
+}
+
+/// Answers a dry run of a takeover, or else of a standby.
+pub(super) fn tell_plan(cluster: &mut Cluster, fencing: &Fencing, request: &Request, takes: bool) {
+    if let Some(why) = refusal(cluster, fencing) {
+        return request.report(cluster, Progress::Refused, why, None, None);
+    }
+    let Some(id) = &request.id else { return };
+    let plan_for = |group: &Group| {
+        let is_here = group.is_wanted_here();
+        let holder = cluster.peers.values().find(|p| p.alive && p.holds(group.key()));
+        let from = is_here.then_some(&cluster.me).or(holder.map(|p| &p.name));
+        let to = match (takes, is_here) {
+            (true, true) => Err("this node already has it"),
+            (true, false) => from
+                .and(group.unready.as_ref())
+                .map_or(Ok(&cluster.me), |u| Err(u.why())),
+            (false, true) => (candidates::successor(cluster, group).map(|p| &p.name))
+                .ok_or("no other node is active and able to take it"),
+            (false, false) => Err("this node does not have it"),
         };
-        let whole_sets = self.cluster.peers.values().any(|p| p.can_serve() && p.is_hb3());
-        if named.is_some() && whole_sets {
-            let why = "a heartbeat 3.0.6 node can take only whole sets; specify all, local or foreign";
-            return self.tell_phase(&id, "refused", why, None, None, set);
-        }
-        if message.get(DRY).is_some() {
-            return self.tell_plan(takes, set, named, &id);
-        }
-        match takes {
-            true => self.takeover_command(set, named, id),
-            false => self.standby_command(set, named, id, "hb_standby"),
-        }
-    }
-
-    /// Resolves names to groups.
-    fn named(&self, words: &str) -> Result<Vec<ResourceName>, String> {
-        let mut keys = Vec::new();
-        for word in words.split_ascii_whitespace() {
-            let by_key = self.cluster.groups.iter().filter(|g| g.key().as_str() == word);
-            let has = |g: &&super::group::Group| g.resources().any(|r| r.is_called(word));
-            let mut found: Vec<&ResourceName> = by_key.map(|g| g.key()).collect();
-            if found.is_empty() {
-                found = self.cluster.groups.iter().filter(has).map(|g| g.key()).collect();
-            }
-            match found[..] {
-                [one] if keys.contains(one) => {}
-                [one] => keys.push(one.clone()),
-                [] => {
-                    let all = super::handover::names(self.cluster.groups.iter().map(|g| g.key()));
-                    return Err(format!(
-                        "wrong resources({word}): no such group (configured groups: {all})"
-                    ));
-                }
-                _ => {
-                    let all = super::handover::names(found);
-                    return Err(format!(
-                        "{word} appears in several groups; specify one by its first resource ({all})"
-                    ));
-                }
-            }
-        }
-        Ok(keys)
-    }
-
-    /// Whether a group is selected, either by name or by its set as seen from this node.
-    pub(super) fn is_meant(
-        &self,
-        set: Set,
-        named: Option<&[ResourceName]>,
-        key: &ResourceName,
-        preferred_node: &NodeName,
-    ) -> bool {
-        match named {
-            Some(keys) => keys.contains(key),
-            None => set.holds(*preferred_node == self.cluster.me),
-        }
-    }
-
-    fn tell_plan(&mut self, takes: bool, set: Set, named: Option<Vec<ResourceName>>, id: &Option<String>) {
-        if let Some(why) = self.refusal() {
-            return self.tell_phase(id, "refused", why, None, None, set);
-        }
-        let meant =
-            |key: &ResourceName, preferred_node: &NodeName| self.is_meant(set, named.as_deref(), key, preferred_node);
-        let groups = self.cluster.groups.iter().filter(|g| meant(g.key(), &g.spec.node));
-        let plan: Vec<Planned> = groups
-            .filter_map(|g| {
-                let key = g.key().clone();
-                let here = g.is_wanted_here();
-                let holder = self
-                    .cluster
-                    .peers
-                    .values()
-                    .find(|p| p.alive && p.holds(&key))
-                    .map(|p| p.name.clone());
-                let from = if here { Some(self.cluster.me.clone()) } else { holder };
-                let unready = g.unready.as_ref().filter(|_| from.is_some()).map(|u| u.why());
-                let (to, why) = match (takes, here) {
-                    (true, true) => (None, "this node already has it"),
-                    (true, false) if unready.is_some() => (None, unready.unwrap_or_default()),
-                    (true, false) => (Some(self.cluster.me.clone()), ""),
-                    (false, true) => match candidates::successor(&self.cluster, g) {
-                        Some(to) => (Some(to.name.clone()), ""),
-                        None => (None, "no other node is active and able to take it"),
-                    },
-                    (false, false) => (None, "this node does not have it"),
-                };
-                // When a whole set is requested, omit the unaffected groups.
-                (to.is_some() || named.is_some() || (!takes && here)).then_some(Planned {
-                    key,
-                    from,
-                    to,
-                    why: why.to_owned(),
-                })
-            })
-            .collect();
-        let name = |node: &Option<NodeName>| node.as_ref().map_or(Json::Null, |n| n.as_str().into());
-        let json = list(&plan, |p| {
+        let name = |node: Option<&NodeName>| node.map_or(Json::Null, |n| n.as_str().into());
+        // When a whole set is requested, omit the unaffected groups.
+        (to.is_ok() || request.named.is_some() || (!takes && is_here)).then(|| {
             object([
-                ("group", p.key.as_str().into()),
-                ("from", name(&p.from)),
-                ("to", name(&p.to)),
-                ("why", p.why.as_str().into()),
+                ("group", group.key().as_str().into()),
+                ("from", name(from)),
+                ("to", name(to.ok())),
+                ("why", to.err().unwrap_or_default().into()),
             ])
-        });
-        let Some(id) = id else { return };
-        let answer = Message::new("hb_phase")
-            .with(field::REQID, id.as_str())
-            .with(field::PHASE, PLANNED)
-            .with(field::JSON, json.to_string());
-        self.cluster.orders.push(GroupOrder::Tell(answer));
-    }
+        })
+    };
+    let selected = cluster.groups.iter().filter(|g| request.selects(&cluster.me, g));
+    let plan = Json::List(selected.filter_map(plan_for).collect());
+    let answer = Message::new("hb_phase")
+        .with(field::REQID, id.as_str())
+        .with(field::PHASE, PLANNED)
+        .with(field::JSON, plan.to_string());
+    cluster.orders.push(GroupOrder::Tell(answer));
 }

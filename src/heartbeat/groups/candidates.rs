@@ -6,9 +6,8 @@ use super::files::has_regrouped;
 use super::group::Group;
 use super::manager::Groups;
 use super::peer::Peer;
-use super::{place, readiness};
+use super::{hb3, place, readiness};
 use ha_base::ids::NodeName;
-use ha_conf::AutoFailback;
 
 /// The node that is to start an unowned group. A retry after failures on all nodes is known only to the node that makes it.
 pub(super) fn first<'a>(groups: &'a Groups, group: &Group) -> Option<&'a NodeName> {
@@ -16,7 +15,8 @@ pub(super) fn first<'a>(groups: &'a Groups, group: &Group) -> Option<&'a NodeNam
     if group.is_leftover() || group.place.is_reserved_for(&cluster.me) {
         return Some(&cluster.me);
     }
-    let is_able = |p: &Peer| cluster.will_serve(p) && !groups.leaves_orphans(p) && !has_regrouped(cluster, p, group);
+    let is_able =
+        |p: &Peer| cluster.will_serve(p) && !hb3::leaves_orphans(cluster, p) && !has_regrouped(cluster, p, group);
     let choose = |with_unready: bool, with_failed: bool| {
         let fits = |failed: bool, unready: bool| (with_unready || !unready) && (with_failed || !failed);
         let is_candidate = |node: &&NodeName| match cluster.peers.get(*node) {
@@ -50,8 +50,7 @@ pub(super) fn successor<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a P
 
 /// Whether a group currently has no failover target.
 pub(super) fn is_alone(cluster: &Cluster, fencing: &Fencing, group: &Group) -> bool {
-    // In legacy mode, a 3.0.6 node takes no groups from us.
-    let takes = |p: &Peer| p.has_reported && (!p.is_hb3() || cluster.mode != AutoFailback::Legacy);
+    let takes = |p: &Peer| p.has_reported && cluster.expects_report(p);
     let has_taker = successor(cluster, group).is_some_and(takes) && fencing.obstacle(cluster).is_none();
     // An unreachable peer gets the group through the witness if this node holds nothing else.
     let has_rival = cluster.enforced().is_some_and(|s| s.has_rival)

@@ -5,11 +5,12 @@
 
 use super::candidates;
 use super::group::Group;
+use super::hb3::Ability;
 use super::manager::Groups;
-use super::peer::Peer;
+use super::moves::whole_set;
+use super::place::HEARD_WITHIN;
 use super::place::NextOwner;
 use super::readiness::{self, Cause};
-use super::takeover::HEARD_WITHIN;
 use ha_base::flaps::Flaps;
 use ha_base::time::{Duration, Instant};
 
@@ -88,16 +89,16 @@ impl Groups {
             .cluster
             .peers
             .get(&to)
-            .is_some_and(|p| !p.is_hb3() && p.said_at < due)
+            .is_some_and(|p| p.can(Ability::SendClaims) && p.said_at < due)
         {
             self.cluster.groups[i].carrier.hand_over_at = Some(due);
             self.cluster.probe(&to);
             return;
         }
         log::warn!("group {key}: {why}; moving the group to node {to}");
-        if self.cluster.peers.get(&to).is_some_and(Peer::is_hb3) {
-            let (set, keys) = self.whole_set(i);
-            self.request(set, keys, Some(to), None, why);
+        if self.cluster.peers.get(&to).is_some_and(|p| !p.can(Ability::ReadClaims)) {
+            let keys = whole_set(&self.cluster, i);
+            self.moves.give(&mut self.cluster, keys, Some(to), why);
         } else {
             self.cluster.groups[i].release(&mut self.cluster.scripts, why);
             self.cluster.groups[i].place.next_owner = Some(NextOwner::Successor);

@@ -5,8 +5,8 @@
 //! starts nothing until it receives the full list, which every node repeats periodically.
 
 use super::cluster::{Cluster, Phase};
-use super::manager::Groups;
-use super::messages::words;
+use super::hb3::Ability;
+use super::messages::{note_claims, words};
 use super::peer::{Claim, ClaimState, Claims, read_claims, write_claims};
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::msg::{Message, Value};
@@ -43,7 +43,7 @@ pub(super) fn update(
     sent: &[(ResourceName, Claim)],
     claims: &[(ResourceName, Claim)],
 ) -> Option<Message> {
-    let all_read = (cluster.peers.values()).all(|p| !p.alive || (p.has_reported && !p.is_hb3() && p.reads_changes));
+    let all_read = (cluster.peers.values()).all(|p| !p.alive || (p.has_reported && p.can(Ability::ReadUpdates)));
     if cluster.groups.len() <= FEW || !all_read || matches!(cluster.phase, Phase::Leaving { .. }) {
         return None;
     }
@@ -66,36 +66,39 @@ pub(super) fn update(
     })
 }
 
-impl Groups {
-    pub(super) fn take_changes(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
-        let Some(peer) = self
-            .cluster
-            .peers
-            .get_mut(from)
-            .filter(|p| number > p.newest && !p.is_hb3())
-        else {
-            return;
-        };
-        peer.newest = number;
-        peer.claims_text = None;
-        let changed = message.get(CHANGED).and_then(read_claims).unwrap_or_default();
-        let replace = |(key, claim): (&ResourceName, &Claim)| {
-            Some((key.clone(), peer.claims.insert(key.clone(), claim.clone())?))
-        };
-        let before: Claims = changed.iter().filter_map(replace).collect();
-        let dropped = message.get(DROPPED).unwrap_or("").split_ascii_whitespace();
-        for key in dropped.filter_map(|key| key.parse::<ResourceName>().ok()) {
-            peer.claims.remove(&key);
-        }
-        peer.incomplete = message.hex(SUM) != Some(sum(peer.claims.iter()));
-        self.note_claims(from, &before, &changed);
-        let gives = self.moves.is_releasing() || self.cluster.phase == Phase::Stopping;
-        let is_awaited = |claim: &Claim| match &claim.state {
-            ClaimState::Moving(to) => *to == self.cluster.me,
-            state => gives && *state == ClaimState::Running,
-        };
-        if changed.values().any(is_awaited) {
-            self.cluster.hurry();
-        }
+/// Applies an update. `is_releasing` says whether this node is giving groups away.
+pub(super) fn take(
+    cluster: &mut Cluster,
+    from: &NodeName,
+    number: (Generation, Seq),
+    message: &Message,
+    is_releasing: bool,
+) {
+    let Some(peer) = cluster
+        .peers
+        .get_mut(from)
+        .filter(|p| number > p.newest && p.can(Ability::SendClaims))
+    else {
+        return;
+    };
+    peer.newest = number;
+    peer.claims_text = None;
+    let changed = message.get(CHANGED).and_then(read_claims).unwrap_or_default();
+    let replace =
+        |(key, claim): (&ResourceName, &Claim)| Some((key.clone(), peer.claims.insert(key.clone(), claim.clone())?));
+    let before: Claims = changed.iter().filter_map(replace).collect();
+    let dropped = message.get(DROPPED).unwrap_or("").split_ascii_whitespace();
+    for key in dropped.filter_map(|key| key.parse::<ResourceName>().ok()) {
+        peer.claims.remove(&key);
+    }
+    peer.incomplete = message.hex(SUM) != Some(sum(peer.claims.iter()));
+    note_claims(cluster, from, &before, &changed);
+    let gives = is_releasing || cluster.phase == Phase::Stopping;
+    let is_awaited = |claim: &Claim| match &claim.state {
+        ClaimState::Moving(to) => *to == cluster.me,
+        state => gives && *state == ClaimState::Running,
+    };
+    if changed.values().any(is_awaited) {
+        cluster.hurry();
     }
 }

@@ -3,8 +3,9 @@
 
 use super::clock::Clock;
 use super::group::Group;
+use super::hb3::Ability;
 use super::pace::Pace;
-use super::peer::{Claim, ClaimState, Peer};
+use super::peer::{ClaimState, Peer};
 use super::scripts::ScriptQueue;
 use super::set::Set;
 use super::task::Task;
@@ -54,6 +55,7 @@ pub(super) struct Cluster {
     pub me: NodeName,
     pub clock: Clock,
     pub pace: Pace,
+    pub has_crm: bool,
     pub mode: AutoFailback,
     pub deadtime: Duration,
     initdead: Duration,
@@ -71,7 +73,7 @@ pub(super) struct Cluster {
     pub digest: String,
     /// The index of each group, by key.
     index: Map<String, usize>,
-    /// The heartbeat 3.0.6 sets that contain no groups, and that we hold only nominally.
+    /// The sets that contain no groups, and that we hold only nominally.
     pub empty: Set,
     /// When our claims are next sent.
     pub tell_at: Instant,
@@ -89,6 +91,7 @@ impl Cluster {
             me,
             clock: Clock::new(now),
             pace: Pace::default(),
+            has_crm: cf.crm,
             mode: cf.auto_failback,
             deadtime: cf.deadtime,
             initdead: cf.initdead,
@@ -209,15 +212,25 @@ impl Cluster {
         self.peers.values().any(|p| p.alive)
     }
 
-    /// Whether a live peer runs 3.0.6, or has not sent any claims yet.
-    pub fn has_hb3_peer(&self) -> bool {
-        self.peers.values().any(|p| p.alive && p.is_hb3())
+    /// Whether every live peer has the ability.
+    pub fn all_can(&self, ability: Ability) -> bool {
+        self.peers.values().all(|p| !p.alive || p.can(ability))
+    }
+
+    /// Whether every peer that may be given groups has the ability.
+    pub fn takers_can(&self, ability: Ability) -> bool {
+        self.peers.values().all(|p| !p.can_serve() || p.can(ability))
+    }
+
+    /// Whether the peer ever reports its groups. In legacy mode, only claims do that.
+    pub fn expects_report(&self, peer: &Peer) -> bool {
+        self.mode != AutoFailback::Legacy || peer.can(Ability::SendClaims)
     }
 
     /// Whether the end of a move is acknowledged, and a changed set is reported at once, as heartbeat 3.0.6 does. With
     /// more than two nodes that would be quadratic, and the claims carry the same information.
     pub fn announces_sets(&self) -> bool {
-        self.order.len() <= 2 || self.has_hb3_peer()
+        self.order.len() <= 2 || !self.all_can(Ability::SendClaims)
     }
 
     /// Whether the node has reported its groups, or has had time to. Even a node that is not active yet may hold groups,
@@ -246,8 +259,7 @@ impl Cluster {
 
     /// The peer that has released the group for this node.
     pub fn giver_of(&self, group: &Group) -> Option<&NodeName> {
-        let is_for_me = |claim: &Claim| matches!(&claim.state, ClaimState::Moving(to) if *to == self.me);
-        let gives = |p: &&Peer| p.alive && p.claims.get(group.key()).is_some_and(is_for_me);
+        let gives = |p: &&Peer| p.alive && p.claims.get(group.key()).is_some_and(|c| c.is_for(&self.me));
         self.peers.values().find(gives).map(|p| &p.name)
     }
 
@@ -263,9 +275,9 @@ impl Cluster {
     }
 
     /// Waits until the nodes where a group failed have reported their groups again. They may also have cleared that
-    /// failure, and be starting the group right now. 3.0.6 nodes do not report failures.
+    /// failure, and be starting the group right now.
     pub fn ask_whether_forgotten(&mut self) {
-        self.ask_again(|p| !p.is_hb3() && p.claims.values().any(|c| c.state == ClaimState::Failed));
+        self.ask_again(|p| p.claims.values().any(|c| c.state == ClaimState::Failed));
     }
 
     /// Asks a node to repeat its claims now. Until it does, further calls send nothing.

@@ -1,16 +1,16 @@
 //! Groups that two nodes claim: one node keeps such a group, the other stops it.
 
 use super::cluster::Cluster;
-use super::hb3::Failback;
+use super::hb3::{self, Ability, Event, Stance};
 use super::peer::{ClaimState, Hears};
 use super::place;
 use ha_base::problem::IN_STATE;
 use ha_conf::AutoFailback;
 
 /// Stops each group that another node also claims and is entitled to keep.
-pub(super) fn resolve(cluster: &mut Cluster, failback: &mut Failback) {
+pub(super) fn resolve(cluster: &mut Cluster) {
     let fails_back = cluster.mode != AutoFailback::Off;
-    let mut with_ours = false;
+    let mut is_repeat_useful = false;
     let is_enforced = cluster.enforced().is_some();
     let heard_by_no_peer = cluster.peers.values().all(|p| !p.alive || p.hears != Hears::Us);
     for i in 0..cluster.groups.len() {
@@ -36,9 +36,7 @@ pub(super) fn resolve(cluster: &mut Cluster, failback: &mut Failback) {
                 continue;
             }
             contested |= !awaits_grant;
-            with_ours |= !peer.is_hb3();
-            // A 3.0.6 node either never releases a group, or releases everything and announces that.
-            let it_decides = peer.is_hb3() && cluster.mode != AutoFailback::Legacy;
+            is_repeat_useful |= peer.can(Ability::ReadClaims);
             // A node that is not receiving our heartbeats cannot yield. If it receives from no node while others
             // receive from us, it is the faulty one.
             let cannot_know = match peer.hears {
@@ -46,16 +44,16 @@ pub(super) fn resolve(cluster: &mut Cluster, failback: &mut Failback) {
                 Hears::OthersOnly => true,
                 Hears::NoNode => heard_by_no_peer,
             };
-            if cannot_know && theirs.state != ClaimState::Stopping {
-                (lost_to, unheard) = (Some(peer.name.clone()), true);
-            } else if it_decides {
-                if theirs.state != ClaimState::Stopping && !peer.gives_up() {
-                    lost_to = Some(peer.name.clone());
+            let it_keeps = match peer.dialect.stance() {
+                Stance::Keeps => true,
+                Stance::Releases => false,
+                Stance::Negotiates => {
+                    *place::keeper(preferred, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
                 }
-            } else if theirs.state != ClaimState::Stopping
-                && *place::keeper(preferred, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
-            {
+            };
+            if (cannot_know || it_keeps) && theirs.state != ClaimState::Stopping {
                 lost_to = Some(peer.name.clone());
+                unheard |= cannot_know;
             }
         }
         let group = &mut cluster.groups[i];
@@ -71,9 +69,8 @@ pub(super) fn resolve(cluster: &mut Cluster, failback: &mut Failback) {
             };
             group.release(&mut cluster.scripts, &format!("node {other} also has it and {why}"));
             group.place.wants_failback = unheard && group.spec.node == cluster.me;
-            if group.spec.node == cluster.me && cluster.peers[&other].is_hb3() {
-                // 3.0.6 attempts a failback only once, and may even claim a group that it has already returned.
-                *failback = Failback::new(false);
+            if group.spec.node == cluster.me {
+                hb3::note(cluster, &other, Event::WonConflict);
             }
         } else if group.place.contested && !contested {
             log::info!(
@@ -84,7 +81,7 @@ pub(super) fn resolve(cluster: &mut Cluster, failback: &mut Failback) {
         }
         cluster.groups[i].place.contested = contested;
     }
-    if with_ours {
+    if is_repeat_useful {
         // The peer may have missed our last message.
         cluster.tell_at = cluster.tell_at.min(cluster.clock.now() + cluster.deadtime / 4);
     }

@@ -4,6 +4,7 @@ use super::candidates;
 use super::cluster::Phase;
 use super::gate::{self, Intent};
 use super::group::{Done, Group};
+use super::hb3::Ability;
 use super::health::Trouble;
 use super::manager::{Groups, MOVING_FOR};
 use super::place::NextOwner;
@@ -49,7 +50,7 @@ impl Groups {
             Done::Released => self.released(i),
             Done::Failed { .. } => {
                 repair::note_whether_cut_off(&mut self.cluster, i);
-                self.failed_with_hb3_peer(i);
+                self.moves.offer_failed(&mut self.cluster, i);
                 self.pass_on_failed(i);
             }
             Done::Changed => self.files.unsettle(),
@@ -131,7 +132,7 @@ impl Groups {
         self.cluster.groups[i].place.moving = to.map(|to| (to.clone(), until_taken(&to)));
         if let Some(asker) = self.cluster.groups[i].place.asked_by.take() {
             self.cluster.groups[i].place.moving = Some((asker.clone(), until));
-            self.answer_ip_request(&asker, i, true);
+            self.say(super::legacy::reply(&self.cluster.groups[i], &asker, true));
         }
     }
 
@@ -141,7 +142,7 @@ impl Groups {
         let is_free = !self.cluster.peers.values().any(|p| p.holds(key));
         if self.cluster.order.len() > 2
             && is_free
-            && !self.cluster.has_hb3_peer()
+            && self.cluster.all_can(Ability::ReadClaims)
             && !candidates::is_alone(&self.cluster, &self.fencing, &self.cluster.groups[i])
         {
             let until = self.cluster.clock.now() + MOVING_FOR;

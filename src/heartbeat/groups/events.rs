@@ -3,13 +3,15 @@
 use super::announcer::Say;
 use super::cluster::Phase;
 use super::group::Group;
+use super::hb3::{Ability, Event};
 use super::lease::{Found, Leased};
 use super::manager::Groups;
-use super::messages::is_ours;
-use super::tickle;
+use super::messages::{self, is_ours};
+use super::peer::Hears;
+use super::{changes, legacy, repair, tickle};
 use crate::messaging::{ClusterEvent, NodeStatus};
-use ha_base::ids::NodeName;
-use ha_base::msg::Message;
+use ha_base::ids::{Generation, NodeName, Seq};
+use ha_base::msg::{Message, fields};
 use ha_base::quorum::Standing;
 use ha_base::time::{Duration, Now};
 use ha_conf::AutoFailback;
@@ -50,11 +52,11 @@ impl Groups {
                 if !peer.alive || peer.active != active {
                     peer.silent_since = now.mono;
                 }
-                let joins = active && !peer.active && peer.is_hb3();
+                let joins = active && !peer.active && !peer.can(Ability::ReadClaims);
                 peer.alive = true;
                 peer.active = active;
                 if joins && self.cluster.mode == AutoFailback::Legacy && self.cluster.phase == Phase::Serving {
-                    self.let_legacy_have_its_own(node);
+                    legacy::make_way_for(&mut self.cluster, node);
                 }
                 if fresh && self.cluster.phase == Phase::Waiting {
                     self.cluster.tell_at = now.mono;
@@ -66,7 +68,9 @@ impl Groups {
                     // Its claims remain valid until it sends new ones, because it may have restarted with its groups
                     // still running.
                     peer.has_reported = false;
-                    peer.forget_program();
+                    peer.dialect.note(now.mono, Event::Restarted);
+                    (peer.hears, peer.incomplete) = (Hears::Us, false);
+                    peer.leased_at.clear();
                     peer.stable = false;
                     peer.leaving = false;
                     peer.silent_since = now.mono;
@@ -75,13 +79,13 @@ impl Groups {
                     group.failures.peer_restarted(node);
                 }
                 self.fencing.heard(&self.cluster, node, true);
-                self.cancel_with(node, "it has restarted");
+                self.cancel_move(node, "it has restarted");
             }
             ClusterEvent::Returned { node } => {
                 if let Some(peer) = self.cluster.peers.get_mut(node) {
                     peer.has_reported = false;
                     peer.silent_since = now.mono;
-                    peer.hb3_returned(now.mono);
+                    peer.dialect.note(now.mono, Event::Returned);
                 }
                 self.cluster.tell_at = now.mono;
                 self.lookout.announce_all();
@@ -93,7 +97,7 @@ impl Groups {
                 }
             }
             ClusterEvent::Left { node } => {
-                self.cancel_with(node, "it was deleted");
+                self.cancel_move(node, "it was deleted");
                 self.fencing.forget(node);
                 self.cluster.order.retain(|n| n != node);
                 self.cluster.set_peers();
@@ -118,6 +122,41 @@ impl Groups {
             ClusterEvent::Overdue { node } => self.inquiries.ask_ahead(&mut self.cluster, node),
             ClusterEvent::Link { .. } => {}
         }
+    }
+
+    /// Handles a message from a peer. Our own messages also arrive here, and are ignored.
+    fn message(&mut self, from: &NodeName, number: (Generation, Seq), message: &Message) {
+        let (cluster, kind) = (&mut self.cluster, message.kind());
+        if !is_ours(kind) || !messages::take_claims(cluster, &mut self.files, from, number, message) {
+            return;
+        }
+        let mut say = None;
+        match kind {
+            "starting" => say = messages::peer_starts(cluster, from),
+            "resource" | "hb_claims" => {
+                let say = messages::peer_reports(cluster, from, message);
+                self.say(say);
+                self.moves.peer_reported(&mut self.cluster, from);
+            }
+            "ask_resources" => say = self.moves.message(cluster, &self.fencing, (from, number), message),
+            changes::KIND => changes::take(cluster, from, number, message, self.moves.is_releasing()),
+            "shutdone" => {
+                messages::peer_left(cluster, from);
+                self.cancel_move(from, "it has stopped");
+            }
+            "hb_takeover" => self.moves.peer_wants(cluster, from, message),
+            "ip-request" => say = legacy::requested(cluster, from, message),
+            "ip-request-resp" => legacy::replied(cluster, message),
+            repair::CLEAR if message.get(fields::DEST) == Some(cluster.me.as_str()) => repair::clear(cluster, message),
+            "stonith" => self.fencing.stonith_message(cluster, from, message),
+            _ => {}
+        }
+        self.say(say);
+    }
+
+    fn cancel_move(&mut self, node: &NodeName, why: &str) {
+        let say = self.moves.cancel_with(&mut self.cluster, node, why);
+        self.say(say);
     }
 
     /// Called when a heartbeat is sent. `of_clients` are the addresses that were added for clients rather than groups.
@@ -189,7 +228,7 @@ impl Groups {
         if self.cluster.mode != AutoFailback::Legacy {
             self.say(Say::Message(Message::new("starting")));
         } else {
-            self.ask_for_local_groups();
+            legacy::request_local_groups(&mut self.cluster);
         }
     }
 
@@ -211,17 +250,17 @@ impl Groups {
         }
         if !due {
             peer.forget_claims();
-            peer.hb3_has_nothing();
+            peer.dialect.note(self.cluster.clock.now(), Event::Emptied);
         }
         peer.failback_due = false;
-        peer.hb3_died();
+        peer.dialect.note(self.cluster.clock.now(), Event::Died);
         for group in &mut self.cluster.groups {
             group.place.transit.peer_died();
         }
         if !due {
             self.cluster.acquiring_from(node);
         }
-        self.cancel_with(node, "it is dead");
+        self.cancel_move(node, "it is dead");
         self.withdraw_if_unplugged();
         if could_take_over {
             self.note_lost_peer();

@@ -21,6 +21,7 @@ mod devices;
 use super::clock::Clock;
 use super::cluster::{Cluster, Phase};
 use super::gate::Obstacle;
+use super::hb3::{self, Ability};
 use super::peer::{Claim, ClaimState};
 use crate::view::FencingView;
 use ha_base::ids::{JobId, NodeName};
@@ -281,7 +282,7 @@ impl Fencing {
         };
         let node = self.nodes.get(name);
         let heard = node.is_some_and(|n| !matches!(n.state, State::Unheard));
-        let is_known = heard && peer.has_reported && !peer.may_hold_a_set();
+        let is_known = heard && peer.has_reported && !peer.dialect.may_hold_more();
         is_known && !peer.claims.values().any(Claim::holds)
     }
 
@@ -562,7 +563,13 @@ fn all_are_held(cluster: &Cluster, but: &NodeName) -> bool {
 
 /// Only the first node logs a warning that would be identical on all nodes.
 fn say_unfenced(cluster: &mut Cluster, name: &NodeName, result: &str) {
-    let speaks = |n: &&NodeName| *n != name && cluster.peers.get(*n).is_none_or(|p| p.can_serve() && !p.is_hb3());
+    let speaks = |n: &&NodeName| {
+        *n != name
+            && cluster
+                .peers
+                .get(*n)
+                .is_none_or(|p| p.can_serve() && p.can(Ability::Negotiate))
+    };
     if cluster.order.iter().find(speaks) == Some(&cluster.me) {
         say_stonith(cluster, name, result);
     }
@@ -579,7 +586,7 @@ fn say_stonith(cluster: &mut Cluster, name: &NodeName, result: &str) {
 /// while both were unreachable from here.
 fn ask_what_was_passed_on(cluster: &mut Cluster) {
     if cluster.order.len() > 2 {
-        cluster.ask_again(|p| p.active && !p.is_hb3());
+        cluster.ask_again(|p| p.active && p.can(Ability::SendClaims));
     }
 }
 
@@ -587,7 +594,7 @@ fn ask_what_was_passed_on(cluster: &mut Cluster) {
 fn free(cluster: &mut Cluster, name: &NodeName) {
     if let Some(peer) = cluster.peers.get_mut(name) {
         peer.forget_claims();
-        peer.hb3_has_nothing();
+        peer.dialect.note(cluster.clock.now(), hb3::Event::Emptied);
     }
     cluster.acquiring_from(name);
     cluster.touch();

@@ -9,6 +9,7 @@
 use super::cluster::Cluster;
 use super::gate::Obstacle;
 use super::group::Group;
+use super::hb3::Ability;
 use super::layout::{Layout, ResourceId};
 use super::peer::{Claim, Peer};
 use ha_base::ids::{NodeName, ResourceName};
@@ -90,7 +91,7 @@ impl Files {
         }
         let newest = cluster.peers.values().map(|p| p.file.rank).fold(self.rank, u64::max);
         self.rank = cluster.clock.wall().0.max(newest.saturating_add(1));
-        for peer in cluster.peers.values_mut().filter(|p| !p.is_hb3()) {
+        for peer in cluster.peers.values_mut().filter(|p| p.can(Ability::ShareState)) {
             peer.file.unconfirmed = Some(cluster.clock.now());
             // An older release sends no layout, but we know the file that it has.
             if old == peer.file.digest {
@@ -198,7 +199,7 @@ impl Files {
         if self.layout.outgoing.is_empty() && !cluster.peers.values().any(|p| has_other_file(cluster, p)) {
             return;
         }
-        let known = cluster.peers.values().filter(|p| p.alive && !p.is_hb3());
+        let known = cluster.peers.values().filter(|p| p.alive && p.can(Ability::ShareState));
         let known: String = known
             .map(|p| format!(" {}", confirmation(&p.name, &p.file.digest)))
             .collect();
@@ -334,7 +335,7 @@ impl Files {
 }
 
 pub(super) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {
-    peer.alive && !peer.is_hb3() && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
+    peer.alive && peer.can(Ability::ShareState) && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
 }
 
 /// True if a peer's file has resources of this group, but not the group. Waiting for that peer to start the group
@@ -362,7 +363,10 @@ fn is_held(cluster: &Cluster, key: &ResourceName) -> bool {
 
 /// When the wait for a peer's confirmation ends.
 fn confirmed_by(cluster: &Cluster, peer: &Peer) -> Option<Instant> {
-    let since = peer.file.unconfirmed.filter(|_| peer.alive && !peer.is_hb3())?;
+    let since = peer
+        .file
+        .unconfirmed
+        .filter(|_| peer.alive && peer.can(Ability::ShareState))?;
     Some(since.max(cluster.serving_since) + cluster.patience())
 }
 

@@ -8,11 +8,11 @@ use super::candidates;
 use super::cluster::Phase;
 use super::contact::CutOff;
 use super::group::Group;
+use super::hb3::Ability;
 use super::inquiry::Probe;
 use super::manager::Groups;
 use super::peer::{ClaimState, Peer};
 use ha_base::ids::NodeName;
-use ha_conf::AutoFailback;
 use std::fmt;
 
 /// Why something is to be started. The order is that of the columns of [`RULES`].
@@ -154,8 +154,8 @@ fn isolated(groups: &Groups, _: &Group) -> Option<Obstacle> {
 
 /// A live peer that has not reported could have any group.
 fn unreported_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
-    let never_reports = |p: &Peer| groups.cluster.mode == AutoFailback::Legacy && p.is_hb3();
-    await_report(groups, |p| !never_reports(p) && !groups.cluster.is_known(p))
+    let cluster = &groups.cluster;
+    await_report(groups, |p| cluster.expects_report(p) && !cluster.is_known(p))
 }
 
 fn missed_message(groups: &Groups, _: &Group) -> Option<Obstacle> {
@@ -196,8 +196,9 @@ fn failed_here(_: &Groups, group: &Group) -> Option<Obstacle> {
 
 /// A peer may be starting the group, and its claim has not arrived yet.
 fn in_transit(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    let is_silent_since =
-        |at| (groups.cluster.peers.values()).any(|p| p.alive && p.active && !p.is_hb3() && p.said_at <= at);
+    let is_silent_since = |at| {
+        (groups.cluster.peers.values()).any(|p| p.alive && p.active && p.can(Ability::SendClaims) && p.said_at <= at)
+    };
     (group.place.transit.is_pending(&groups.cluster.clock, is_silent_since)).then_some(Obstacle::InTransit)
 }
 

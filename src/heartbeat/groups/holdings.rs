@@ -2,7 +2,8 @@
 
 use super::cluster::{Cluster, Phase};
 use super::group::Group;
-use super::handover::Moves;
+use super::hb3::Ability;
+use super::moves::Moves;
 use super::peer::{Claim, Peer};
 use super::set::Set;
 
@@ -37,7 +38,8 @@ fn set_of(cluster: &Cluster, is_held: impl Fn(&Group) -> bool) -> Set {
 pub(super) fn is_stable(cluster: &Cluster, moves: &Moves) -> bool {
     let is_settled = |g: &Group| !g.is_busy() || g.is_running();
     // A node with many groups releases them in batches when it shuts down.
-    let still_gives = |p: &Peer| p.alive && p.leaving && p.reads_changes && p.claims.values().any(Claim::holds);
+    let still_gives =
+        |p: &Peer| p.alive && p.leaving && p.can(Ability::ReadUpdates) && p.claims.values().any(Claim::holds);
     cluster.phase == Phase::Serving
         && !moves.is_under_way()
         && cluster.groups.iter().all(is_settled)

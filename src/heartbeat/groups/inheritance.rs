@@ -119,7 +119,7 @@ impl Groups {
             }
         }
         for (node, set) in &inheritance.unreported {
-            self.released_for_hb3(node, *set);
+            super::hb3::gave(&mut self.cluster, node, *set);
         }
         self.remembered = inheritance;
     }
@@ -128,14 +128,14 @@ impl Groups {
     pub(super) fn remember(&mut self) {
         let groups = Inheritance {
             held: self.cluster.groups.iter().filter_map(Group::as_held).collect(),
-            // A failure that a 3.0.6 peer has yet to learn of is not inherited.
+            // A failure that has yet to be offered to a peer is not inherited.
             failed: (self.cluster.groups.iter())
                 .filter(|g| g.is_stopped() && !g.place.is_unoffered)
                 .filter_map(|g| g.failures.bequeath(g.key()))
                 .take(MOST_FAILURES)
                 .collect(),
             unreported: (self.cluster.peers.values())
-                .filter_map(|p| p.unreported().map(|set| (p.name.clone(), set)))
+                .filter_map(|p| p.dialect.unreported().map(|set| (p.name.clone(), set)))
                 .collect(),
         };
         if groups != self.remembered {

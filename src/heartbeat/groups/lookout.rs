@@ -18,6 +18,7 @@ use super::cluster::{Cluster, Phase};
 use super::duplicates::{Announcement, RECHECK};
 use super::gate::{self, Intent};
 use super::group::Group;
+use super::hb3::Ability;
 use super::losses::{LOSSES_WITHIN, MOST_LOSSES};
 use super::manager::Groups;
 use super::task::Task;
@@ -271,10 +272,15 @@ impl Groups {
              s; failing over. Check what else manages addresses on this node",
             LOSSES_WITHIN.as_secs()
         );
-        let (set, all) = self.whole_set(i);
-        // Heartbeat 3.0.6 takes whole sets only.
-        let hb3 = self.cluster.peers.values().any(|p| p.can_serve() && p.is_hb3());
-        let keys = if hb3 { all } else { vec![key] };
-        self.request(set, keys, None, None, "its address keeps being removed from this node");
+        let keys = match self.cluster.takers_can(Ability::MoveSingleGroups) {
+            true => vec![key],
+            false => super::moves::whole_set(&self.cluster, i),
+        };
+        self.moves.give(
+            &mut self.cluster,
+            keys,
+            None,
+            "its address keeps being removed from this node",
+        );
     }
 }

@@ -10,13 +10,13 @@ use super::duplicates::Duplicates;
 use super::fencing::Fencing;
 use super::files::{Digests, Files};
 use super::group::Group;
-use super::handover::Moves;
-use super::hb3::Failback;
+use super::hb3::{self, Ability, Event};
 use super::inheritance::{self, Inheritance};
 use super::inquiry::Inquiries;
 use super::lease::Leases;
 use super::lookout::Lookout;
 use super::losses::Losses;
+use super::moves::{Moves, Request};
 use super::quorum::{QuorumState, SELF_FENCING};
 use super::readiness;
 use super::repair;
@@ -42,7 +42,6 @@ const LINGER: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct Groups {
     pub(super) cluster: Cluster,
-    pub(super) has_crm: bool,
     pub(super) fencing: Fencing,
     pub(super) moves: Moves,
     /// The groups that a clean shutdown has yet to release.
@@ -50,7 +49,6 @@ pub struct Groups {
     pub(super) files: Files,
     pub(super) shared: SharedResources,
     pub(super) announced: Announced,
-    pub(super) failback: Failback,
     /// What the master process has last been asked to save.
     pub(super) remembered: Inheritance,
     pub(super) counts: Counts,
@@ -97,14 +95,12 @@ impl Groups {
     ) -> Self {
         let mut groups = Self {
             cluster: Cluster::new(now, me, cf),
-            has_crm: cf.crm,
             fencing: Fencing::default(),
             moves: Moves::default(),
             last_batched_release: BatchedRelease::default(),
             files: Files::default(),
             shared: SharedResources::default(),
             announced: Announced::default(),
-            failback: Failback::new(is_replacement),
             remembered: Inheritance::default(),
             counts: Counts::default(),
             idle_errors: None,
@@ -122,6 +118,9 @@ impl Groups {
             serve_by: None,
         };
         groups.configure(cf);
+        if is_replacement {
+            hb3::note_for_all(&mut groups.cluster, Event::FailbackOver);
+        }
         let digests = Digests::of(&haresources);
         groups.inherit(inheritance, haresources);
         groups.files.load(&mut groups.cluster, digests);
@@ -146,8 +145,8 @@ impl Groups {
             Phase::Waiting | Phase::Serving => {}
         }
         log::info!("node {}: stopping; releasing all groups", self.cluster.me);
-        self.let_hb3_finish();
-        self.end_all_moves("heartbeat is stopping");
+        hb3::note_for_all(&mut self.cluster, Event::WeStop);
+        self.moves.cancel_all(&mut self.cluster, "heartbeat is stopping");
         self.cluster.phase = Phase::Stopping;
         self.cluster.empty = Set::NONE;
         let held = self
@@ -227,14 +226,14 @@ impl Groups {
         self.check_cable();
         self.check_carriers();
         readiness::expire(&mut self.cluster);
-        self.fail_back_when_ready();
+        self.moves.fail_back_when_ready(&mut self.cluster, &self.fencing);
         self.release_if_isolated();
         orphans::end_reservations(&mut self.cluster);
         orphans::end_moves(&mut self.cluster);
         self.serve_when_ready();
         inheritance::stop_leftovers(&mut self.cluster);
         if self.cluster.is_self_fencing() && self.cluster.phase == Phase::Serving {
-            self.end_all_moves(SELF_FENCING);
+            self.moves.cancel_all(&mut self.cluster, SELF_FENCING);
         }
         self.quorum.obey(&mut self.cluster);
         match self.cluster.phase {
@@ -242,7 +241,7 @@ impl Groups {
                 self.fencing.proceed(&mut self.cluster);
                 // An inherited group is claimed before this node is active.
                 if !self.must_stay_withdrawn() {
-                    conflicts::resolve(&mut self.cluster, &mut self.failback);
+                    conflicts::resolve(&mut self.cluster);
                     self.serve_again();
                 }
             }
@@ -251,26 +250,21 @@ impl Groups {
             Phase::Serving => {
                 self.fencing.proceed(&mut self.cluster);
                 orphans::watch_claims(&mut self.cluster);
-                self.no_longer_wait_for_hb3_nodes();
-                conflicts::resolve(&mut self.cluster, &mut self.failback);
+                hb3::end_waits(&mut self.cluster);
+                conflicts::resolve(&mut self.cluster);
                 self.serve_again();
                 self.apply_file();
                 self.start_groups();
-                self.go_on_with_handover();
-                self.go_on_with_taking();
-                self.request_failback();
-                self.offer_earlier_failures();
-                self.begin_next_move();
-                self.ask_silent_hb3_nodes();
+                self.move_groups();
                 self.connections.share(&mut self.cluster);
                 self.strays.check(&mut self.cluster);
             }
             Phase::Stopping => {
                 self.last_batched_release.proceed_or_finish(&mut self.cluster);
-                if self.cluster.groups.iter().all(Group::is_stopped) && !self.hb3_still_releases() {
+                if self.cluster.groups.iter().all(Group::is_stopped) && !hb3::delays_shutdone(&self.cluster) {
                     log::info!("All HA resources relinquished.");
                     self.say(Say::Message(Message::new("shutdone").with("st", "dead")));
-                    self.hb3_will_take_all();
+                    hb3::note_for_all(&mut self.cluster, Event::WeLeft);
                     self.cluster.phase = Phase::Leaving {
                         since: now.mono,
                         until: now.mono + LINGER,
@@ -279,9 +273,9 @@ impl Groups {
             }
             Phase::Leaving { since, until } => {
                 let all_found = self.cluster.groups.iter().all(|g| g.place.moving.is_none());
-                let is_done = !self.cluster.has_live_peer() || (all_found && !self.cluster.has_hb3_peer());
+                let is_done = !self.cluster.has_live_peer() || (all_found && self.cluster.all_can(Ability::SendClaims));
                 let is_over = !is_done && self.cluster.clock.has_passed(until);
-                if is_over && self.hb3_still_takes(since, until) {
+                if is_over && hb3::delays_exit(&self.cluster, until - since) {
                     let until = until + LINGER / 2;
                     self.cluster.phase = Phase::Leaving { since, until };
                 } else if is_done || is_over {
@@ -302,6 +296,26 @@ impl Groups {
             self.cables.are_unplugged(),
         );
         self.remember();
+    }
+
+    fn move_groups(&mut self) {
+        let say = self.moves.go_on_giving(&mut self.cluster);
+        self.say(say);
+        let say = self.moves.go_on_taking(&mut self.cluster);
+        self.say(say);
+        if hb3::has_missed_failback(&mut self.cluster, self.moves.is_under_way()) {
+            (self.moves).takeover(&mut self.cluster, &self.fencing, Request::of_set(Set::LOCAL));
+        }
+        self.moves.offer_earlier_failures(&mut self.cluster);
+        let say = self.moves.begin_next(&mut self.cluster, self.announced.is_stable());
+        self.say(say);
+        if hb3::is_prompt_due(&mut self.cluster) {
+            self.announcer().say_stable(false);
+            // Our scripts may hang for a long time, while both nodes run the other groups.
+            if !self.moves.is_under_way() {
+                self.announcer().say_stable(true);
+            }
+        }
     }
 
     pub(super) fn announcer(&mut self) -> Announcer<'_> {

@@ -4,6 +4,7 @@ use super::cluster::{Cluster, Phase};
 use super::contact::CutOff;
 use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
+use super::hb3::Ability;
 use super::manager::{Groups, MOVING_FOR};
 
 const LEFT_RUNNING: &str = "a previous heartbeat process left it running";
@@ -48,8 +49,7 @@ pub(super) fn end_reservations(cluster: &mut Cluster) {
     {
         let cannot_start = group.unready.is_some() || group.held_back.is_some() || cluster.phase != Phase::Serving;
         let mut peers = cluster.peers.values().filter(|p| p.alive && p.has_reported);
-        // heartbeat 3.0.6 ignores reservations.
-        if peers.any(|p| cannot_start || p.is_hb3() || p.holds_or_gives(group.key())) {
+        if peers.any(|p| cannot_start || !p.can(Ability::ReadClaims) || p.holds_or_gives(group.key())) {
             group.place.moving = None;
         }
     }
@@ -112,10 +112,8 @@ impl Groups {
     fn start_orphan(&mut self, i: usize) {
         let group = &self.cluster.groups[i];
         match gate::permit(self, group, Intent::Orphan) {
-            // heartbeat 3.0.6 ignores our claims, and may be starting the group at this moment.
-            Ok(_) | Err(Obstacle::Probe(_))
-                if group.is_leftover() && self.cluster.peers.values().any(|p| p.can_serve() && p.is_hb3()) =>
-            {
+            // A peer that cannot read our claims may be starting the group at this moment.
+            Ok(_) | Err(Obstacle::Probe(_)) if group.is_leftover() && !self.cluster.takers_can(Ability::ReadClaims) => {
                 self.cluster.groups[i].release(&mut self.cluster.scripts, LEFT_RUNNING);
             }
             Ok(permit) => {

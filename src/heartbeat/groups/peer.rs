@@ -1,7 +1,7 @@
 //! This node's view of a peer's groups.
 
 use super::files::PeerFile;
-use super::hb3::Hb3;
+use super::hb3::{Ability, Dialect};
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::sorted::{Map, Set};
 use ha_base::time::Instant;
@@ -57,6 +57,10 @@ impl Claim {
         matches!(self.state, ClaimState::Moving(_))
     }
 
+    pub fn is_for(&self, node: &NodeName) -> bool {
+        matches!(&self.state, ClaimState::Moving(to) if to == node)
+    }
+
     /// The claimer has the group, or may have it.
     pub fn holds(&self) -> bool {
         match self.state {
@@ -103,21 +107,6 @@ pub fn read_claims(text: &str) -> Option<Claims> {
     Some(claims)
 }
 
-/// How a node reports its groups.
-#[derive(Debug)]
-pub enum Speaks {
-    /// By claims, as this implementation does.
-    Claims,
-    /// By sets, as heartbeat 3.0.6 does. This is assumed until a node sends claims.
-    Hb3(Hb3),
-}
-
-impl Default for Speaks {
-    fn default() -> Self {
-        Self::Hb3(Hb3::default())
-    }
-}
-
 #[derive(Debug)]
 pub struct Peer {
     pub name: NodeName,
@@ -128,7 +117,7 @@ pub struct Peer {
     pub has_reported: bool,
     /// When the wait for its report began.
     pub silent_since: Instant,
-    pub speaks: Speaks,
+    pub dialect: Dialect,
     /// The node uses fencing, and is not receiving our heartbeats.
     pub may_fence_us: bool,
     /// The quorum protocol does not allow the node to start anything.
@@ -136,7 +125,6 @@ pub struct Peer {
     pub hears: Hears,
     /// The MAC addresses with which it answers for virtual IPs, if it answers only while it sends heartbeats.
     pub leased_at: Vec<String>,
-    pub reads_changes: bool,
     /// One of its messages is missing, and may still be retransmitted.
     pub has_gap: bool,
     /// An update to its claims was missed.
@@ -173,12 +161,11 @@ impl Peer {
             active: false,
             has_reported: false,
             silent_since: Instant::default(),
-            speaks: Speaks::default(),
+            dialect: Dialect::default(),
             may_fence_us: false,
             is_barred: false,
             hears: Hears::Us,
             leased_at: Vec::new(),
-            reads_changes: false,
             has_gap: false,
             incomplete: false,
             leaving: false,
@@ -195,6 +182,10 @@ impl Peer {
             file: PeerFile::default(),
             differs: Vec::new(),
         }
+    }
+
+    pub fn can(&self, ability: Ability) -> bool {
+        self.dialect.can(ability)
     }
 
     pub fn forget_claims(&mut self) {

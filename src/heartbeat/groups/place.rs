@@ -6,6 +6,9 @@ use super::peer::{Claim, ClaimState};
 use ha_base::ids::NodeName;
 use ha_base::time::{Duration, Instant};
 
+/// How long an unowned group waits after this node has become able to start it. The peers still assume that it cannot,
+/// and may be about to start the group themselves.
+pub const HEARD_WITHIN: Duration = Duration::from_secs(2);
 /// How long a third node's claim may be in transit after a live node has dropped its own. After this time, the third
 /// node has sent another message, or a gap in its sequence numbers has been detected.
 const PASSED_ON: Duration = Duration::from_millis(2500);
@@ -39,7 +42,7 @@ pub struct Placement {
     pub wants_failback: bool,
     /// A command has moved the group away from this node.
     pub sent_away: bool,
-    /// The group failed here, and has not been offered to a 3.0.6 peer yet.
+    /// The group failed here, and has not been offered to a peer that cannot read our claims.
     pub is_unoffered: bool,
     pub transit: Transit,
 }

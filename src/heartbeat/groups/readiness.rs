@@ -8,16 +8,13 @@
 
 use super::cluster::Cluster;
 use super::group::Group;
-use super::manager::Groups;
-use super::peer::Hears;
-use super::set::Set;
-use super::takeover::HEARD_WITHIN;
+use super::hb3::Ability;
+use super::place::HEARD_WITHIN;
 use crate::transitions::Kind;
 use ha_base::ids::ResourceName;
 use ha_base::msg::{Message, fields};
 use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant, Wall};
-use ha_conf::AutoFailback;
 
 /// A message from hb_monitor about `group`. With `info`, the node is not ready for that reason and for the given
 /// duration. Without it, the node is ready.
@@ -117,7 +114,7 @@ pub(super) fn clear(cluster: &mut Cluster, i: usize, cause: Cause, pause: Durati
     // Another node may be starting it at this moment, since this one was not ready.
     group.place.transit.postpone(cluster.clock.now() + pause);
     cluster.note(false, Kind::Group, &key, "this node is ready for it again".to_owned());
-    cluster.ask_again(|p| !p.is_hb3());
+    cluster.ask_again(|p| p.can(Ability::SendClaims));
 }
 
 /// Expires the reports that hb_monitor has not repeated in time, because it may have exited or its file may have
@@ -146,42 +143,5 @@ fn unready_from(cluster: &Cluster, group: &Group) -> Instant {
         None => Instant::NEVER,
         Some(_) if group.unready.as_ref().is_some_and(lacks_only_a_link) => cluster.serving_since + FIRST_CHECK,
         Some(since) => since.max(cluster.serving_since) + FIRST_CHECK,
-    }
-}
-
-impl Groups {
-    /// Fails back the groups that this node has become ready for.
-    pub(super) fn fail_back_when_ready(&mut self) {
-        let hb3 = self.cluster.peers.values().any(|p| p.can_serve() && p.is_hb3());
-        let unheard = self.cluster.peers.values().any(|p| p.alive && p.hears != Hears::Us);
-        // The owner of a group may not know yet that it prefers this node.
-        let files_differ = self
-            .cluster
-            .peers
-            .values()
-            .any(|p| super::files::has_other_file(&self.cluster, p));
-        if self.cluster.mode != AutoFailback::On || hb3 || unheard || files_differ || self.refusal().is_some() {
-            return;
-        }
-        let elsewhere = |g: &&mut Group| {
-            g.place.wants_failback
-                && g.is_stopped()
-                && g.place.unserved.is_none()
-                && g.unready.is_none()
-                && self.cluster.clock.has_passed(g.carrier.stable_from())
-        };
-        let keys: Vec<ResourceName> = self
-            .cluster
-            .groups
-            .iter_mut()
-            .filter(elsewhere)
-            .map(|group| {
-                group.place.wants_failback = false;
-                group.key().clone()
-            })
-            .collect();
-        if !keys.is_empty() {
-            self.takeover_command(Set::ALL, Some(keys), None);
-        }
     }
 }

@@ -9,8 +9,8 @@ use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
 use super::manager::Groups;
 use super::peer::Peer;
+use super::place::HEARD_WITHIN;
 use super::readiness::{self, Cause};
-use super::takeover::HEARD_WITHIN;
 use crate::view::Notice;
 use ha_base::ids::NodeName;
 use ha_base::time::{Duration, Instant, Now};
@@ -49,7 +49,7 @@ impl Groups {
         let is_known = |p: &Peer| !p.alive || self.cluster.is_known(p);
         self.cluster.groups.is_empty()
             || (self.cluster.phase != Phase::Waiting
-                && !self.moves.involves(node)
+                && self.moves.partner() != Some(node)
                 && self.cluster.peers.get(node).is_none_or(|p| is_idle(p) && is_known(p)))
     }
 

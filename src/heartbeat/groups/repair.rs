@@ -7,6 +7,7 @@
 
 use super::candidates;
 use super::cluster::{Cluster, Phase};
+use super::hb3::Ability;
 use super::health::{CONFIRMS, Trouble};
 use super::manager::Groups;
 use crate::transitions::Kind;
@@ -179,12 +180,14 @@ impl Groups {
             return;
         }
         let to = candidates::successor(&self.cluster, &self.cluster.groups[i]);
-        let hb3 = to.filter(|p| p.is_hb3()).map(|p| p.name.clone());
+        let must_be_asked = to.filter(|p| !p.can(Ability::ReadClaims)).map(|p| p.name.clone());
         let group = &mut self.cluster.groups[i];
         group.failures.set_unrepaired(None);
         group.failures.expire_after(rule.forget);
-        match hb3 {
-            Some(to) => self.give_to_hb3(i, to, format!("{why}{tried}")),
+        match must_be_asked {
+            Some(to) => self
+                .moves
+                .give_failing(&mut self.cluster, i, to, format!("{why}{tried}")),
             None => drop(group.give_up(&mut self.cluster.scripts, format!("{why}{tried}"))),
         }
     }

@@ -4,6 +4,7 @@ use super::cables::Cables;
 use super::fencing::Fencing;
 use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
+use super::hb3::Ability;
 use super::holdings;
 use super::manager::Groups;
 use super::peer::{ClaimState, Peer};
@@ -140,8 +141,13 @@ impl Groups {
                 .as_ref()
                 .filter(|s| **s != self.cluster.me && group.place.server.as_ref() != Some(s))
             {
-                // A peer running this implementation has already reported it.
-                if self.cluster.peers.get(other).is_some_and(Peer::is_hb3) {
+                // A peer that sends claims has already reported it.
+                if self
+                    .cluster
+                    .peers
+                    .get(other)
+                    .is_some_and(|p| !p.can(Ability::SendClaims))
+                {
                     unreported.push((group.key().clone(), other.clone()));
                 }
                 elsewhere.push(group.key().clone());

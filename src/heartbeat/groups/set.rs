@@ -1,5 +1,7 @@
 //! The sets of heartbeat 3.0.6: `none`, `local` (groups that prefer this node), `foreign` (all others), `all`.
 
+use ha_base::msg::{Message, fields};
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Set {
     pub local: bool,
@@ -43,6 +45,19 @@ impl Set {
             "foreign" | "failback" => Some(Self::FOREIGN),
             "all" => Some(Self::ALL),
             _ => None,
+        }
+    }
+
+    /// The set that a request names. The default is `all`.
+    pub fn of_message(message: &Message) -> Option<Self> {
+        message.get(fields::RSC_HOLD).map_or(Some(Self::ALL), Self::parse)
+    }
+
+    /// The same for `hb_takeover`, where `failback` means the requester's own groups.
+    pub fn of_takeover(message: &Message) -> Option<Self> {
+        match message.get(fields::RSC_HOLD) {
+            Some("failback") => Some(Self::LOCAL),
+            _ => Self::of_message(message),
         }
     }
 

@@ -10,6 +10,7 @@
 
 use super::cluster::{Cluster, GroupOrder};
 use super::group::Group;
+use super::hb3::Ability;
 use super::lookout::{AddressRequest, Ends};
 use super::task::Task;
 use ha_base::ids::NodeName;
@@ -107,7 +108,7 @@ impl Connections {
 
     pub(super) fn share(&mut self, cluster: &mut Cluster) {
         let now = cluster.clock.now();
-        let heard = cluster.peers.values().any(|p| p.alive && !p.is_hb3());
+        let heard = cluster.peers.values().any(|p| p.alive && p.can(Ability::ShareState));
         let connections = &mut *self;
         if !heard || !cluster.clock.has_passed(connections.due()) {
             return;

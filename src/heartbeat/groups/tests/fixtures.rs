@@ -3,7 +3,8 @@
 use crate::groups::cluster::{Cluster, Phase};
 use crate::groups::gate::Permit;
 use crate::groups::group::Group;
-use crate::groups::peer::{Speaks, read_claims};
+use crate::groups::hb3::Dialect;
+use crate::groups::peer::read_claims;
 use ha_base::ids::NodeName;
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::{HaCf, Haresources, ResourceSpec, ha_cf, haresources};
@@ -46,7 +47,7 @@ pub fn cluster(lines: &str) -> Cluster {
     cluster.make_index();
     cluster.phase = Phase::Serving;
     let b = cluster.peers.get_mut(&node("b")).unwrap();
-    (b.alive, b.active, b.has_reported, b.speaks) = (true, true, true, Speaks::Claims);
+    (b.alive, b.active, b.has_reported, b.dialect) = (true, true, true, Dialect::CLAIMS);
     cluster
 }
 

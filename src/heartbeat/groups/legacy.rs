@@ -1,0 +1,76 @@
+//! `auto_failback legacy`: a starting node requests each group that prefers it with `ip-request`. The node that has the
+//! group releases it and replies.
+
+use super::announcer::Say;
+use super::cluster::{Cluster, GroupOrder};
+use super::group::Group;
+use ha_base::ids::NodeName;
+use ha_base::msg::{Message, fields};
+use ha_base::time::Duration;
+
+/// The timeout for the reply.
+const ASK_FOR: Duration = Duration::from_secs(5);
+
+fn request_of(group: &Group) -> GroupOrder {
+    GroupOrder::Send(Message::new("ip-request").with(fields::IPADDR, group.key().as_str()))
+}
+
+/// Called when this node becomes active.
+pub(super) fn request_local_groups(cluster: &mut Cluster) {
+    let (until, is_alone) = (cluster.clock.now() + ASK_FOR, !cluster.has_live_peer());
+    for group in (cluster.groups.iter_mut()).filter(|g| g.spec.node == cluster.me && !is_alone) {
+        // A group that was resumed here may have been taken over meanwhile, so it is asked for as well.
+        let until = (group.is_stopped() || group.is_leftover()).then_some(until);
+        group.place.transit.await_reply(until);
+        cluster.orders.push(request_of(group));
+    }
+}
+
+/// A node that cannot read our claims takes the groups that prefer it as soon as it is active. It requests them first
+/// only if it already knows that we are active. We request the groups that prefer us, because it may have started alone.
+pub(super) fn make_way_for(cluster: &mut Cluster, node: &NodeName) {
+    for group in &mut cluster.groups {
+        if group.spec.node == cluster.me {
+            cluster.orders.push(request_of(group));
+        } else if group.spec.node == *node && group.is_wanted_here() {
+            let why = format!("node {node} is reclaiming its groups in legacy mode");
+            group.release(&mut cluster.scripts, &why);
+        }
+    }
+}
+
+/// Handles `ip-request`. The reply waits until the group is stopped.
+pub(super) fn requested(cluster: &mut Cluster, from: &NodeName, message: &Message) -> Option<Say> {
+    let i = cluster.group_index(message.get(fields::IPADDR))?;
+    let group = &mut cluster.groups[i];
+    let was_here = group.is_wanted_here();
+    if was_here || group.is_leftover() {
+        group.release(&mut cluster.scripts, &format!("node {from} requested it (ip-request)"));
+    }
+    if !group.is_stopped() {
+        group.place.asked_by = Some(from.clone());
+    }
+    group.is_stopped().then(|| reply(group, from, was_here))
+}
+
+pub(super) fn reply(group: &Group, to: &NodeName, was_here: bool) -> Say {
+    Say::Message(
+        Message::new("ip-request-resp")
+            .with(fields::DEST, to.as_str())
+            .with(fields::IPADDR, group.key().as_str())
+            .with(fields::WEOWN, if was_here { "yes" } else { "no" })
+            .with(fields::OK, "OK"),
+    )
+}
+
+/// Handles `ip-request-resp`.
+pub(super) fn replied(cluster: &mut Cluster, message: &Message) {
+    // "Not mine" says nothing about a third node, which may have the group and be about to answer.
+    let is_final = message.get(fields::WEOWN) == Some("yes") || cluster.peers.values().filter(|p| p.alive).count() < 2;
+    if let Some(i) = cluster.group_index(message.get(fields::IPADDR))
+        && is_final
+        && message.get(fields::OK) == Some("OK")
+    {
+        cluster.groups[i].place.transit.await_reply(None);
+    }
+}

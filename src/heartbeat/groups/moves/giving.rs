@@ -1,0 +1,246 @@
+//! The giver's side of a planned move. It sends `me`, releases the groups after `other`, and sends `done`.
+
+use super::{MOVE_WITHIN, Move, Progress, Request, covering_set, names};
+use crate::groups::announcer::Say;
+use crate::groups::batched_release::BatchedRelease;
+use crate::groups::candidates;
+use crate::groups::cluster::Cluster;
+use crate::groups::group::Group;
+use crate::groups::hb3::{self, Ability};
+use crate::groups::peer::ClaimState;
+use crate::groups::set::Set;
+use crate::transitions::Kind;
+use ha_base::ids::{NodeName, ResourceName};
+use ha_base::time::{Duration, Instant};
+use std::ops::ControlFlow::{self, Break, Continue};
+
+/// The timeout for the taker's reply, as in heartbeat 3.0.6.
+const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+/// The delay before repeating the request, in case it was lost.
+const ASK_AGAIN: Duration = Duration::from_secs(1);
+
+#[derive(Debug)]
+enum Step {
+    Asking {
+        again: Instant,
+    },
+    /// `other` has arrived, and our scripts are running.
+    Releasing(BatchedRelease),
+    /// `done` has been sent, and the taker's scripts are running.
+    Given,
+}
+
+#[derive(Debug)]
+pub struct Giving {
+    keys: Vec<ResourceName>,
+    to: NodeName,
+    /// Its set is the one that is sent to the taker.
+    request: Request,
+    step: Step,
+    until: Instant,
+    /// The taker has sent `done`.
+    is_taker_done: bool,
+}
+
+impl Giving {
+    /// Begins a move, unless there is nothing to give or no taker. Groups for a different node are returned as a further
+    /// move, which reports the completion.
+    pub fn begin(cluster: &mut Cluster, next: Move) -> Option<(Self, Option<Move>)> {
+        let Move {
+            mut keys,
+            to,
+            mut request,
+            why,
+        } = next;
+        let (me, named) = (cluster.me.clone(), to.as_ref().and_then(|to| cluster.peers.get(to)));
+        let must_be_told = named.is_some_and(|p| !p.can(Ability::ReadClaims));
+        let is_given = |g: &Group| !g.is_stopped() || (must_be_told && g.has_failed());
+        keys.retain(|key| cluster.group(key).is_some_and(is_given));
+        let taker_of = |key: &ResourceName| match to {
+            Some(_) => named.filter(|p| p.can_serve()).map(|p| &p.name),
+            None => candidates::successor(cluster, cluster.group(key)?).map(|p| &p.name),
+        };
+        let Some(taker) = keys.iter().find_map(taker_of).cloned() else {
+            let (progress, why) = match keys.is_empty() {
+                true => (Progress::Done, "none of the groups is on this node"),
+                false => (Progress::Refused, "no other node is active and able to take it"),
+            };
+            if progress == Progress::Refused {
+                log::warn!("standby [{}] refused: {why}", request.set.as_str());
+            }
+            request.report(cluster, progress, why, Some(&me), None);
+            return None;
+        };
+        let (keys, others): (Vec<_>, Vec<_>) = keys.into_iter().partition(|key| taker_of(key) == Some(&taker));
+        let rest = (!others.is_empty()).then(|| Move {
+            keys: others,
+            to,
+            request: request.clone(),
+            why: why.clone(),
+        });
+        request.set = rest.as_ref().map_or_else(|| covering_set(cluster, &keys), |_| Set::ALL);
+        let (set, names) = (request.set.as_str(), names(&keys));
+        log::info!("standby [{set}] ({why}): asking node {taker} to take {names}");
+        cluster.note(
+            false,
+            Kind::Move,
+            &names,
+            format!("asking node {taker} to take it: {why}"),
+        );
+        request.report(cluster, Progress::Asked, "", Some(&me), Some(&taker));
+        request.id.take_if(|_| rest.is_some());
+        let now = cluster.clock.now();
+        let giving = Self {
+            keys,
+            to: taker,
+            request,
+            step: Step::Asking { again: now },
+            until: now + ANSWER_WITHIN,
+            is_taker_done: false,
+        };
+        Some((giving, rest))
+    }
+
+    pub fn taker(&self) -> &NodeName {
+        &self.to
+    }
+
+    pub fn includes(&self, key: &ResourceName) -> bool {
+        self.keys.contains(key)
+    }
+
+    pub fn is_asking(&self) -> bool {
+        matches!(self.step, Step::Asking { .. })
+    }
+
+    pub fn is_releasing(&self) -> bool {
+        matches!(self.step, Step::Releasing(_))
+    }
+
+    /// Handles `other`.
+    pub fn release(&mut self, cluster: &mut Cluster) -> Option<Say> {
+        if !self.is_asking() {
+            return None;
+        }
+        let (me, to, set) = (cluster.me.clone(), &self.to, self.request.set);
+        log::info!("standby: {to} can take our {} resources", set.as_str());
+        self.request
+            .report(cluster, Progress::Releasing, "", Some(&me), Some(to));
+        cluster.empty = cluster.empty.without(set);
+        let batches = BatchedRelease::begin(cluster, self.keys.clone(), format!("handed over to {to}"));
+        (self.step, self.until) = (Step::Releasing(batches), cluster.clock.now() + MOVE_WITHIN);
+        Some(Say::Report(Some("standby")))
+    }
+
+    /// Handles `done`.
+    pub fn taker_is_done(&mut self) {
+        self.is_taker_done = true;
+    }
+
+    /// Takes the next step. Breaks with the result when the move is over.
+    pub fn proceed(&mut self, cluster: &mut Cluster) -> ControlFlow<Result<(), String>, Option<Say>> {
+        let (to, set, is_late) = (self.to.clone(), self.request.set, cluster.clock.has_passed(self.until));
+        let (step, keys) = match &mut self.step {
+            Step::Asking { .. } if is_late => {
+                log::warn!("No reply to standby request of node {to}. Standby request cancelled.");
+                let seconds = ANSWER_WITHIN.as_secs();
+                return Break(Err(format!("node {to} did not respond within {seconds} s")));
+            }
+            Step::Asking { again } if cluster.clock.has_passed(*again) => {
+                *again = match cluster.peers.get(&to).is_some_and(|p| p.can(Ability::Negotiate)) {
+                    true => cluster.clock.now() + ASK_AGAIN,
+                    false => Instant::NEVER,
+                };
+                ("me", self.keys.clone())
+            }
+            Step::Asking { .. } => return Continue(None),
+            Step::Releasing(_) if is_late => {
+                return Break(Err("stopping the resources took longer than an hour".to_owned()));
+            }
+            Step::Releasing(batches) if !batches.has_left() => {
+                batches.proceed(cluster);
+                return Continue(None);
+            }
+            Step::Releasing(_) => {
+                let groups = || self.keys.iter().filter_map(|key| cluster.group(key));
+                let is_blocked = |g: &&Group| g.claim().is_some_and(|c| c.state == ClaimState::Blocked);
+                if let Some(stuck) = groups().find(is_blocked) {
+                    return Break(Err(format!(
+                        "group {} cannot be stopped here; see the log",
+                        stuck.key()
+                    )));
+                }
+                // A group may have failed there and been acquired here again, while others are still being stopped.
+                if !groups().all(|g| g.is_stopped() || g.is_wanted_here()) {
+                    return Continue(None);
+                }
+                self.step = Step::Given;
+                hb3::gave(cluster, &to, set);
+                ("done", Vec::new())
+            }
+            Step::Given => {
+                let timeout = || is_late.then(|| Err(format!("node {to} did not report within an hour")));
+                return self.result(cluster).or_else(timeout).map_or(Continue(None), Break);
+            }
+        };
+        Continue(Some(Say::Standby { step, set, to, keys }))
+    }
+
+    /// What the taker has done with the groups, once that is known.
+    fn result(&self, cluster: &Cluster) -> Option<Result<(), String>> {
+        let (to, keys, peer) = (&self.to, &self.keys, cluster.peers.get(&self.to));
+        let state = |key: &ResourceName| peer.and_then(|p| p.claims.get(key)).map(|c| &c.state);
+        let sends_claims = peer.is_some_and(|p| p.can(Ability::SendClaims));
+        if keys.iter().all(|k| state(k) == Some(&ClaimState::Running)) || (self.is_taker_done && !sends_claims) {
+            return Some(Ok(()));
+        }
+        let failed = names(keys.iter().filter(|k| state(k) == Some(&ClaimState::Failed)));
+        // The taker did not take it, or the group was started here again.
+        let is_settled = |key: &ResourceName| {
+            cluster.group(key).is_none_or(|g| g.place.moving.is_none())
+                && !matches!(state(key), Some(ClaimState::Starting | ClaimState::Stopping))
+        };
+        Some(Err(if !failed.is_empty() {
+            format!("node {to} could not start {failed}; see its log")
+        } else if self.is_taker_done && keys.iter().all(|k| state(k) != Some(&ClaimState::Starting)) {
+            format!("node {to} did not start everything")
+        } else if sends_claims && keys.iter().all(is_settled) {
+            format!("node {to} does not have {}", names(keys))
+        } else {
+            return None;
+        }))
+    }
+
+    pub fn end(self, cluster: &mut Cluster, result: Result<(), String>) {
+        let (me, to, names) = (cluster.me.clone(), &self.to, names(&self.keys));
+        let Err(why) = result else {
+            log::info!("Standby resource transfer completed: node {to} has {names}");
+            cluster.note(false, Kind::Move, &names, format!("done: node {to} has it"));
+            return self.request.report(cluster, Progress::Done, "", Some(&me), Some(to));
+        };
+        // hb_monitor repeats its request if the group still does not work.
+        for group in cluster.groups.iter_mut().filter(|g| self.includes(g.key())) {
+            group.failures.set_pending(None);
+        }
+        let set = self.request.set.as_str();
+        log::warn!("standby [{set}] to node {to} not completed: {why}");
+        cluster.note(true, Kind::Move, &names, format!("not completed: {why}"));
+        self.request
+            .report(cluster, Progress::Failed, &why, Some(&me), Some(to));
+    }
+
+    /// Ends the move because this node is stopping everything anyway.
+    pub fn abandon(self, cluster: &mut Cluster, why: &str) {
+        self.request
+            .report(cluster, Progress::Failed, why, None, Some(&self.to));
+    }
+
+    /// Returns the move to the queue, in favour of the taker's own.
+    pub fn postpone(self, cluster: &mut Cluster) -> Move {
+        let Self { keys, request, .. } = self;
+        let info = "the peer's standby request takes precedence";
+        request.report(cluster, Progress::Queued, info, None, None);
+        let (to, why) = (None, "hb_standby".to_owned());
+        Move { keys, to, request, why }
+    }
+}

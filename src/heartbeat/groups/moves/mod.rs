@@ -1,0 +1,393 @@
+//! Planned moves (standby, takeover and failback), using the four messages of heartbeat 3.0.6: `me` (the giver asks),
+//! `other` (the taker is ready), `done` (everything is released), `done` (everything is running).
+//!
+//! A [`Move`] names its groups. Each node takes part in one at a time, and queues the others. A takeover asks the owner to
+//! begin a move.
+
+mod failback;
+mod giving;
+mod request;
+mod takeover;
+mod taking;
+
+use super::announcer::Say;
+use super::by_name::selects;
+use super::cluster::{Cluster, Phase};
+use super::fencing::Fencing;
+use super::hb3::{self, Ability, Event};
+use super::messages::TO;
+use super::peer::Peer;
+use super::set::Set;
+use giving::Giving;
+use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
+use ha_base::msg::{Message, fields};
+use ha_base::problem::IN_STATE;
+use ha_base::time::{Duration, Instant};
+use ha_conf::AutoFailback;
+use std::collections::VecDeque;
+use std::ops::ControlFlow::{Break, Continue};
+use takeover::Takeovers;
+use taking::Taking;
+
+pub(super) use request::{Progress, Request, refusal};
+
+/// The timeout for a move, as in heartbeat 3.0.6. Scripts may be slow.
+const MOVE_WITHIN: Duration = Duration::from_secs(3600);
+/// How long a move waits for a taker that is busy with a move of its own.
+const CALM_WITHIN: Duration = Duration::from_secs(20);
+/// The delay before retrying a failed failback.
+const FAILBACK_AGAIN: Duration = Duration::from_secs(5);
+
+/// Groups that this node is to give away.
+#[derive(Debug)]
+struct Move {
+    keys: Vec<ResourceName>,
+    /// By default, each group goes to its successor.
+    to: Option<NodeName>,
+    request: Request,
+    why: String,
+}
+
+#[derive(Debug, Default)]
+enum Role {
+    #[default]
+    Idle,
+    Giving(Giving),
+    Taking(Taking),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Moves {
+    role: Role,
+    /// Each move has the time at which it begins even if its taker is busy.
+    queue: VecDeque<(Move, Instant)>,
+    takeovers: Takeovers,
+    failback_at: Instant,
+}
+
+impl Moves {
+    /// Whether this node is currently giving or taking groups.
+    pub fn is_under_way(&self) -> bool {
+        self.partner().is_some()
+    }
+
+    /// The node that this one is currently giving groups to, or taking groups from.
+    pub fn partner(&self) -> Option<&NodeName> {
+        match &self.role {
+            Role::Idle => None,
+            Role::Giving(giving) => Some(giving.taker()),
+            Role::Taking(taking) => Some(taking.giver()),
+        }
+    }
+
+    fn is_busy(&self) -> bool {
+        self.is_under_way() || !self.queue.is_empty()
+    }
+
+    /// Whether our scripts are releasing groups for a move.
+    pub fn is_releasing(&self) -> bool {
+        matches!(&self.role, Role::Giving(giving) if giving.is_releasing())
+    }
+
+    /// Whether this group is leaving, or is about to.
+    pub fn takes_away(&self, key: &ResourceName) -> bool {
+        self.taker_of(key).is_some() || self.is_queued(key)
+    }
+
+    /// Whether a move of this group is waiting to begin.
+    pub fn is_queued(&self, key: &ResourceName) -> bool {
+        self.queue.iter().any(|(queued, _)| queued.keys.contains(key))
+    }
+
+    /// The node that this group is being given to.
+    pub fn taker_of(&self, key: &ResourceName) -> Option<&NodeName> {
+        match &self.role {
+            Role::Giving(giving) if giving.includes(key) => Some(giving.taker()),
+            Role::Giving(_) | Role::Taking(_) | Role::Idle => None,
+        }
+    }
+
+    /// Handles `hb_standby`. `by` is the command or client.
+    pub fn standby(&mut self, cluster: &mut Cluster, fencing: &Fencing, request: Request, by: &str) {
+        if let Some(why) = refusal(cluster, fencing) {
+            log::warn!("standby request refused: {why}");
+            return request.report(cluster, Progress::Refused, why, None, None);
+        }
+        let mut keys = Vec::new();
+        for group in (cluster.groups.iter_mut()).filter(|g| !g.is_stopped() && request.selects(&cluster.me, g)) {
+            group.place.sent_away = true;
+            keys.push(group.key().clone());
+        }
+        log::info!("{} wants to go standby [{}]", cluster.me, request.set.as_str());
+        let (to, why) = (None, by.to_owned());
+        self.enqueue(cluster, Move { keys, to, request, why });
+    }
+
+    /// Handles `hb_takeover`.
+    pub fn takeover(&mut self, cluster: &mut Cluster, fencing: &Fencing, request: Request) {
+        if let Some(why) = refusal(cluster, fencing) {
+            log::warn!("takeover request refused: {why}");
+            return request.report(cluster, Progress::Refused, why, None, None);
+        }
+        log::info!("{} wants to take over [{}]", cluster.me, request.set.as_str());
+        self.takeovers.add(cluster, request, self.is_busy());
+    }
+
+    /// Handles `hb_takeover` from a peer.
+    pub fn peer_wants(&mut self, cluster: &mut Cluster, from: &NodeName, message: &Message) {
+        let is_possible = cluster.mode != AutoFailback::Legacy && cluster.phase == Phase::Serving;
+        let Some(set) = Set::of_takeover(message).filter(|_| is_possible) else {
+            return;
+        };
+        let is_on_its_way = |key: &ResourceName| {
+            let brings = |(queued, _): &(Move, _)| queued.to.as_ref() == Some(from) && queued.keys.contains(key);
+            self.taker_of(key) == Some(from) || self.queue.iter().any(brings)
+        };
+        // The set is named from the requester's point of view, so its local groups are those that prefer it.
+        let is_named = selects(message);
+        let keys =
+            cluster.keys_held(|g| set.holds(g.spec.node == *from) && is_named(g.key()) && !is_on_its_way(g.key()));
+        for group in cluster.groups.iter_mut().filter(|g| keys.contains(g.key())) {
+            group.place.sent_away = true;
+        }
+        if !keys.is_empty() {
+            let why = format!("node {from} requested it with hb_takeover");
+            self.give(cluster, keys, Some(from.clone()), &why);
+        }
+    }
+
+    /// Queues a move that no command waits for.
+    pub fn give(&mut self, cluster: &mut Cluster, keys: Vec<ResourceName>, to: Option<NodeName>, why: &str) {
+        let request = Request::of_set(covering_set(cluster, &keys));
+        let why = why.to_owned();
+        self.enqueue(cluster, Move { keys, to, request, why });
+    }
+
+    /// Hands over group `i`, which is running but does not work here, to a node that would not take it if it were merely
+    /// released.
+    pub fn give_failing(&mut self, cluster: &mut Cluster, i: usize, to: NodeName, why: String) {
+        let group = &mut cluster.groups[i];
+        log::error!(target: IN_STATE, "CRIT: group {}: Giving up resources due to failure: {why}", group.key());
+        group.failures.set_pending(Some(why));
+        self.give(cluster, whole_set(cluster, i), Some(to), "it has failed on this node");
+    }
+
+    /// Offers group `i`, which could not be started, to a peer that does not notice that by itself. The scripts of
+    /// heartbeat 3.0.6 do the same after 30 s.
+    pub fn offer_failed(&mut self, cluster: &mut Cluster, i: usize) {
+        let must_be_asked = |p: &&Peer| p.can_serve() && p.has_reported && !p.can(Ability::ReadClaims);
+        let to = cluster.peers.values().find(must_be_asked).map(|p| p.name.clone());
+        cluster.groups[i].place.is_unoffered = to.is_none();
+        if to.is_some() && cluster.phase == Phase::Serving && cluster.mode != AutoFailback::Legacy {
+            let mut keys = whole_set(cluster, i);
+            keys.push(cluster.groups[i].key().clone());
+            self.give(cluster, keys, to, "it cannot be started here");
+        }
+    }
+
+    /// Handles the starts that failed before such a peer had reported its groups.
+    pub fn offer_earlier_failures(&mut self, cluster: &mut Cluster) {
+        for i in 0..cluster.groups.len() {
+            let group = &mut cluster.groups[i];
+            if std::mem::take(&mut group.place.is_unoffered)
+                && group.has_failed()
+                && group.is_stopped()
+                && !cluster.peers.values().any(|p| p.holds(group.key()))
+            {
+                self.offer_failed(cluster, i);
+            }
+        }
+    }
+
+    /// Requests the groups that this node has become ready for.
+    pub fn fail_back_when_ready(&mut self, cluster: &mut Cluster, fencing: &Fencing) {
+        if let Some(request) = failback::to_this_node(cluster, fencing) {
+            self.takeover(cluster, fencing, request);
+        }
+    }
+
+    fn enqueue(&mut self, cluster: &mut Cluster, new: Move) {
+        let is_same =
+            |(old, _): &(Move, _)| old.keys == new.keys && old.to == new.to && old.request.id == new.request.id;
+        if self.queue.iter().any(is_same) {
+            return;
+        }
+        if self.is_busy() {
+            let (me, why) = (cluster.me.clone(), "another move is in progress");
+            (new.request).report(cluster, Progress::Queued, why, Some(&me), new.to.as_ref());
+        }
+        self.queue.push_back((new, cluster.clock.now() + CALM_WITHIN));
+    }
+
+    /// Begins the next queued move, or else the failback to a node that has joined.
+    pub fn begin_next(&mut self, cluster: &mut Cluster, we_said_stable: bool) -> Option<Say> {
+        while !self.is_under_way() {
+            let next = match self.queue.front() {
+                Some((_, by)) if !cluster.clock.has_passed(*by) && !hb3::accepts_standby(cluster, we_said_stable) => {
+                    None
+                }
+                Some(_) => self.queue.pop_front(),
+                None if self.takeovers.is_empty() && cluster.clock.has_passed(self.failback_at) => {
+                    let failback = failback::to_peer(cluster)?;
+                    self.failback_at = cluster.clock.now() + FAILBACK_AGAIN;
+                    Some((failback, cluster.clock.now()))
+                }
+                None => None,
+            };
+            let (next, by) = next?;
+            if let Some((giving, rest)) = Giving::begin(cluster, next) {
+                rest.into_iter().for_each(|rest| self.queue.push_front((rest, by)));
+                self.role = Role::Giving(giving);
+                return self.go_on_giving(cluster);
+            }
+        }
+        None
+    }
+
+    pub fn go_on_giving(&mut self, cluster: &mut Cluster) -> Option<Say> {
+        let Role::Giving(giving) = &mut self.role else {
+            return None;
+        };
+        match giving.proceed(cluster) {
+            Continue(say) => say,
+            Break(result) => self.end(cluster, result),
+        }
+    }
+
+    pub fn go_on_taking(&mut self, cluster: &mut Cluster) -> Option<Say> {
+        self.takeovers.proceed(cluster, self.is_busy());
+        let Role::Taking(taking) = &self.role else { return None };
+        let say = taking.proceed(cluster).break_value()?;
+        self.end(cluster, Ok(()));
+        say
+    }
+
+    /// Ends the current move. The result is reported only by the giver.
+    fn end(&mut self, cluster: &mut Cluster, result: Result<(), String>) -> Option<Say> {
+        match std::mem::take(&mut self.role) {
+            Role::Idle => None,
+            Role::Giving(giving) => {
+                giving.end(cluster, result);
+                Some(Say::Report(None))
+            }
+            Role::Taking(taking) => {
+                hb3::note(cluster, taking.giver(), Event::ReleaseOver);
+                self.takeovers.move_ended(cluster);
+                None
+            }
+        }
+    }
+
+    /// Handles `ask_resources` from a peer.
+    pub fn message(
+        &mut self,
+        cluster: &mut Cluster,
+        fencing: &Fencing,
+        (from, number): (&NodeName, (Generation, Seq)),
+        message: &Message,
+    ) -> Option<Say> {
+        let is_for_me = message.get(TO).is_none_or(|to| to == cluster.me.as_str());
+        let set = Set::of_message(message).filter(|_| is_for_me && cluster.phase == Phase::Serving)?;
+        let is_partner = self.partner() == Some(from);
+        match (message.get(fields::INFO), &mut self.role) {
+            _ if cluster.mode == AutoFailback::Legacy => {
+                log::info!("Standby mode only implemented when auto_failback is on or off");
+            }
+            (Some("me"), _) if fencing.obstacle(cluster).is_some() => log::warn!(
+                "node {from}: not answering its standby request, because a node that may also have the groups has not been fenced yet"
+            ),
+            (Some("me"), _) => {
+                if self.make_way(cluster, from) {
+                    hb3::note(cluster, from, Event::Accepted(number));
+                    let taking = Taking::accept(cluster, from, set, selects(message));
+                    self.takeovers.report_move(cluster, Progress::Releasing, from);
+                    let say = taking.say("other");
+                    self.role = Role::Taking(taking);
+                    return Some(say);
+                }
+            }
+            (Some("other"), Role::Giving(giving)) if is_partner => return giving.release(cluster),
+            (Some("done"), Role::Giving(giving)) if is_partner => giving.taker_is_done(),
+            (Some("done"), Role::Taking(taking)) if is_partner && !taking.is_acquiring() => {
+                taking.acquire(cluster);
+                self.takeovers.report_move(cluster, Progress::Acquiring, from);
+            }
+            (Some("other" | "done"), _) => {}
+            (other, _) => log::warn!("node {from}: unknown standby message {other:?}; ignored"),
+        }
+        None
+    }
+
+    /// Returns true if the peer's standby request can be accepted now. If both nodes ask simultaneously, the one with the
+    /// lower name gives first, and the other queues its move again.
+    fn make_way(&mut self, cluster: &mut Cluster, from: &NodeName) -> bool {
+        let it_waits = cluster.me < *from && cluster.peers.get(from).is_some_and(|p| p.can(Ability::Negotiate));
+        let can_accept = match &self.role {
+            Role::Idle => true,
+            Role::Giving(giving) => giving.taker() == from && giving.is_asking() && !it_waits,
+            Role::Taking(taking) => {
+                taking.giver() == from && !taking.is_acquiring() && !hb3::has_begun_release(cluster, from)
+            }
+        };
+        if !can_accept {
+            log::info!("node {from}: its standby request is queued until the current move completes");
+        } else if let Role::Giving(giving) = std::mem::take(&mut self.role) {
+            self.queue.push_front((giving.postpone(cluster), cluster.clock.now()));
+        }
+        can_accept
+    }
+
+    /// Ends a move whose giver reports that it hands nothing to us.
+    pub fn peer_reported(&mut self, cluster: &mut Cluster, from: &NodeName) {
+        if matches!(&self.role, Role::Taking(taking) if taking.giver() == from && taking.is_abandoned(cluster)) {
+            log::info!("standby: node {from} cancelled its move");
+            self.end(cluster, Ok(()));
+        }
+    }
+
+    /// Cancels the move with a node that has died or restarted.
+    pub fn cancel_with(&mut self, cluster: &mut Cluster, node: &NodeName, why: &str) -> Option<Say> {
+        match self.role {
+            _ if self.partner() != Some(node) => return None,
+            Role::Giving(_) => log::warn!("Cancelling pending standby operation with node {node}: {why}"),
+            Role::Taking(_) | Role::Idle => log::warn!("Cancelling pending standby operation of node {node}: {why}"),
+        }
+        self.end(cluster, Err(format!("node {node}: {why}")))
+    }
+
+    /// Cancels all moves, and reports the reason to the waiting commands.
+    pub fn cancel_all(&mut self, cluster: &mut Cluster, why: &str) {
+        for (queued, _) in std::mem::take(&mut self.queue) {
+            queued.request.report(cluster, Progress::Failed, why, None, None);
+        }
+        match std::mem::take(&mut self.role) {
+            Role::Idle => {}
+            Role::Giving(giving) => giving.abandon(cluster, why),
+            Role::Taking(taking) => hb3::note(cluster, taking.giver(), Event::ReleaseOver),
+        }
+        self.takeovers.cancel(cluster, why);
+    }
+}
+
+/// This node's groups in the set that contains group `i`, for a taker that cannot move single groups.
+pub(super) fn whole_set(cluster: &Cluster, i: usize) -> Vec<ResourceName> {
+    cluster.keys_held(|g| cluster.is_local(g) == cluster.is_local(&cluster.groups[i]))
+}
+
+/// The smallest set that covers the groups.
+fn covering_set(cluster: &Cluster, keys: &[ResourceName]) -> Set {
+    let groups = keys.iter().filter_map(|key| cluster.group(key));
+    let sets = groups.map(|g| if cluster.is_local(g) { Set::LOCAL } else { Set::FOREIGN });
+    sets.fold(Set::NONE, Set::with)
+}
+
+/// Formats group names for the log.
+pub(super) fn names<'a>(keys: impl IntoIterator<Item = &'a ResourceName>) -> String {
+    const MOST: usize = 20;
+    let mut keys = keys.into_iter().map(ResourceName::as_str);
+    let first = keys.by_ref().take(MOST).collect::<Vec<_>>().join(", ");
+    match keys.count() {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
+}

@@ -1,0 +1,89 @@
+//! A command's request to move groups, and the progress that is reported to the command.
+
+use crate::groups::cluster::{Cluster, GroupOrder, Phase};
+use crate::groups::fencing::Fencing;
+use crate::groups::group::Group;
+use crate::groups::set::Set;
+use ha_base::ids::{NodeName, ResourceName};
+use ha_base::msg::request::field;
+use ha_base::msg::{Message, fields};
+use ha_conf::AutoFailback;
+
+#[derive(Clone, Debug)]
+pub struct Request {
+    /// Identifies the command, if one is waiting.
+    pub id: Option<String>,
+    /// As seen from this node.
+    pub set: Set,
+    /// The groups that were selected by name, in place of the set.
+    pub named: Option<Vec<ResourceName>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Progress {
+    Refused,
+    Queued,
+    Asked,
+    Releasing,
+    Acquiring,
+    Done,
+    Failed,
+}
+
+impl Request {
+    pub fn of_set(set: Set) -> Self {
+        let (id, named) = (None, None);
+        Self { id, set, named }
+    }
+
+    pub fn selects(&self, me: &NodeName, group: &Group) -> bool {
+        match &self.named {
+            Some(keys) => keys.contains(group.key()),
+            None => self.set.holds(group.spec.node == *me),
+        }
+    }
+
+    pub fn report(
+        &self,
+        cluster: &mut Cluster,
+        progress: Progress,
+        info: &str,
+        giver: Option<&NodeName>,
+        taker: Option<&NodeName>,
+    ) {
+        let Some(id) = &self.id else { return };
+        let phase = match progress {
+            Progress::Refused => "refused",
+            Progress::Queued => "queued",
+            Progress::Asked => "asked",
+            Progress::Releasing => "releasing",
+            Progress::Acquiring => "acquiring",
+            Progress::Done => "done",
+            Progress::Failed => "failed",
+        };
+        let message = Message::new("hb_phase")
+            .with(field::REQID, id.as_str())
+            .with(field::PHASE, phase)
+            .with(fields::INFO, info)
+            .with("giver", giver.map_or("", NodeName::as_str))
+            .with("taker", taker.map_or("", NodeName::as_str))
+            .with(fields::RSC_HOLD, self.set.as_str());
+        cluster.orders.push(GroupOrder::Tell(message));
+    }
+}
+
+/// Returns the reason why a move cannot begin now, if any.
+pub fn refusal(cluster: &Cluster, fencing: &Fencing) -> Option<&'static str> {
+    Some(match cluster.phase {
+        _ if cluster.has_crm => "the crm manages the resources; use crm node standby, or crm resource move",
+        Phase::Waiting => "this node is not active yet",
+        Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped => "heartbeat is stopping",
+        Phase::Serving if cluster.mode == AutoFailback::Legacy => {
+            "standby needs \"auto_failback on\" or \"off\" in ha.cf (it is legacy, or not set)"
+        }
+        Phase::Serving if fencing.obstacle(cluster).is_some() => {
+            "a dead node has not been fenced yet; see cl_status status"
+        }
+        Phase::Serving => return None,
+    })
+}
