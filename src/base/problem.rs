@@ -12,12 +12,12 @@
 //! |---|---|
 //! | `heartbeat/messaging/layer.rs`, `links.rs`, `receive.rs`, `heartbeats.rs`, `restored.rs`, `table.rs`, `membership.rs` | dead nodes and links; restarts and packet loss; joins, generations and UUIDs; `Comm_now_up()` |
 //! | `heartbeat/messaging/quorum.rs`, `heartbeat/process/master/quorum.rs`, `witness/run.rs` | quorum leases and self-fencing; resets; hb_witness |
-//! | `heartbeat/groups/group.rs`, `manager.rs`, `repair.rs`, `readiness.rs`, `carrier.rs` | acquiring, releasing and restoring a group; releasing all groups; refused repairs; readiness |
+//! | `heartbeat/groups/group.rs`, `shutdown.rs`, `repair.rs`, `readiness.rs`, `carrier.rs` | acquiring, releasing and restoring a group; releasing all groups; refused repairs; readiness |
 //! | `heartbeat/groups/group/progress.rs`, `stopping.rs`, `change.rs` | script results; failed stops; reloaded resources |
-//! | `heartbeat/groups/commands.rs`, `takeover.rs`, `handover.rs`, `heartbeat/groups/handover/taking.rs` | administrator commands; planned moves (`standby: ...`) |
+//! | `heartbeat/groups/commands.rs`, `heartbeat/groups/moves/mod.rs`, `giving.rs`, `taking.rs` | administrator commands; planned moves (`standby: ...`) |
 //! | `heartbeat/groups/events.rs`, `orphans.rs`, `fencing.rs`, `heartbeat/groups/fencing/devices.rs` | failover; fencing and STONITH devices |
 //! | `heartbeat/groups/inquiry.rs`, `lookout.rs`, `duplicates.rs`, `lease.rs`, `heartbeat/process/lease.rs`, `address/keeper/mod.rs` | address conflicts; leases |
-//! | `heartbeat/groups/messages.rs`, `files.rs`, `hb3.rs`, `cut_off.rs`, `tickle.rs` | reports from peers; 3.0.6 peers; resuming from suspend; client connections |
+//! | `heartbeat/groups/messages.rs`, `files.rs`, `cut_off.rs`, `tickle.rs`, `heartbeat/groups/hb3/timing.rs` | reports from peers; resuming from suspend; client connections; 3.0.6 peers |
 //! | `heartbeat/process/master/begin.rs`, `reload.rs`, `orders.rs` | startup; reload; `resource ADDRESS start: ...` |
 //! | `heartbeat/supervisor/mod.rs`, `clients.rs`, `heartbeat/process/master/children.rs`, `clients.rs` | shutdown; dead and hung processes; `respawn` programs |
 //! | `heartbeat/process/core.rs`, `heartbeat/process/core/ports.rs`, `heartbeat/process/lookout/mod.rs` | `core: ...`; flooded links; `lookout: ...` |

@@ -3,7 +3,7 @@
 use super::report::counted;
 use super::transitions::Transition;
 use super::view::{ClientReport, ClientView, LinkView, MediumView, NodeView, Notice, View};
-use crate::groups::Groups;
+use crate::groups::{Groups, report};
 use crate::messaging::node::{Link, Node};
 use crate::messaging::{Messaging, NodeStatus};
 use crate::view::Loss;
@@ -43,8 +43,8 @@ impl Messaging {
                 same_uuid_as: self.node_before_with_uuid_of(n),
                 weight: n.weight,
                 site: n.site.clone(),
-                haresources_differ: groups.peer_differs(&n.name),
-                fencing: groups.fencing().view(&n.name),
+                haresources_differ: report::peer_differs(groups, &n.name),
+                fencing: report::fencing(groups).view(&n.name),
             })
             .collect();
         let media = self
@@ -55,16 +55,16 @@ impl Messaging {
                 broken: broken.map(str::to_owned),
             })
             .collect();
-        let (fencings_ok, fencings_failed) = groups.fencing().counts();
+        let (fencings_ok, fencings_failed) = report::fencing(groups).counts();
         let fencings = [("fencings_ok", fencings_ok), ("fencings_failed", fencings_failed)];
-        let counters = self.counters().list().chain(groups.counts()).chain(fencings);
+        let counters = self.counters().list().chain(report::counts(groups)).chain(fencings);
         let counters = counted::all(counters.map(|(name, n)| (name.to_owned(), n)));
         View {
             me: self.me(),
             cf: self.cf(),
             nodes,
             media,
-            groups: groups.view(time),
+            groups: report::view(groups, time),
             clients: programs
                 .iter()
                 .map(|report| ClientView {
@@ -78,12 +78,12 @@ impl Messaging {
             noticed: [
                 self.dark_media(groups, now),
                 self.evidence(now),
-                groups.notices(now),
+                report::notices(groups, now),
                 self.retiring().map(retiring).collect(),
             ]
             .concat(),
             awaited: self.awaited(now),
-            rsc_hold: groups.hold_word(),
+            rsc_hold: report::hold_word(groups),
             active: self.status() == NodeStatus::Active,
             file_faults,
             counters,

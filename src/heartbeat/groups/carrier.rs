@@ -3,11 +3,14 @@
 //! The node is not ready for such a group. If it holds the group, it hands it over once another node has been ready for
 //! deadtime and still responds. After the link has returned, the automatic failback waits longer with each flap.
 
+use super::cables::Cables;
 use super::candidates;
+use super::cluster::Cluster;
+use super::contact::Contact;
+use super::fencing::Fencing;
 use super::group::Group;
 use super::hb3::Ability;
-use super::manager::Groups;
-use super::moves::whole_set;
+use super::moves::{Moves, whole_set};
 use super::place::HEARD_WITHIN;
 use super::place::NextOwner;
 use super::readiness::{self, Cause};
@@ -38,71 +41,68 @@ impl Carrier {
     }
 }
 
-impl Groups {
-    pub(super) fn check_carriers(&mut self) {
-        let now = self.cluster.clock.now();
-        for i in 0..self.cluster.groups.len() {
-            let group = &mut self.cluster.groups[i];
-            let fault = self.cables.fault(group.addresses());
-            group.carrier.has_run |= !group.is_stopped();
-            let Some(fault) = fault else {
-                group.carrier.works_alone |= self.cables.are_known() && !group.carrier.has_run;
-                if std::mem::take(&mut group.carrier.is_lost) {
-                    group.carrier.is_proven = false;
-                    group.carrier.hand_over_at = None;
-                    group.carrier.flaps.link_returned(now, self.cluster.deadtime);
-                    readiness::clear(&mut self.cluster, i, Cause::Link, HEARD_WITHIN);
-                }
-                continue;
-            };
-            group.carrier.is_lost = true;
-            group.carrier.is_proven |= group.is_idle() || (group.is_stopped() && fault.since > group.since + SETTLE);
-            // IPaddr sets an interface up if the address names it.
-            let needs_it_up = begins_with_address(group) && !fault.is_named;
-            let is_independent = group.carrier.is_proven || group.carrier.works_alone || needs_it_up;
-            let script_may_set_it_up = fault.is_down && !is_independent;
-            if group.is_stopped() && !script_may_set_it_up {
-                readiness::set(&mut self.cluster, i, Cause::Link, &fault.to_string());
+pub(super) fn check(cluster: &mut Cluster, cables: &Cables, contact: &Contact, fencing: &Fencing, moves: &mut Moves) {
+    let now = cluster.clock.now();
+    for i in 0..cluster.groups.len() {
+        let group = &mut cluster.groups[i];
+        let fault = cables.fault(group.addresses());
+        group.carrier.has_run |= !group.is_stopped();
+        let Some(fault) = fault else {
+            group.carrier.works_alone |= cables.are_known() && !group.carrier.has_run;
+            if std::mem::take(&mut group.carrier.is_lost) {
+                group.carrier.is_proven = false;
+                group.carrier.hand_over_at = None;
+                group.carrier.flaps.link_returned(now, cluster.deadtime);
+                readiness::clear(cluster, i, Cause::Link, HEARD_WITHIN);
             }
-            self.hand_over_without_carrier(i, &fault.to_string());
+            continue;
+        };
+        group.carrier.is_lost = true;
+        group.carrier.is_proven |= group.is_idle() || (group.is_stopped() && fault.since > group.since + SETTLE);
+        // IPaddr sets an interface up if the address names it.
+        let needs_it_up = begins_with_address(group) && !fault.is_named;
+        let is_independent = group.carrier.is_proven || group.carrier.works_alone || needs_it_up;
+        let script_may_set_it_up = fault.is_down && !is_independent;
+        if group.is_stopped() && !script_may_set_it_up {
+            readiness::set(cluster, i, Cause::Link, &fault.to_string());
+        }
+        let group = &cluster.groups[i];
+        let can_move = group.is_running()
+            && !moves.takes_away(group.key())
+            && contact.withdrawal().is_none()
+            && !candidates::is_alone(cluster, fencing, group);
+        let at = &mut cluster.groups[i].carrier.hand_over_at;
+        *at = at.or(Some(now + cluster.deadtime)).filter(|_| can_move);
+        if let Some(due) = at.take_if(|at| cluster.clock.has_passed(*at)) {
+            hand_over(cluster, moves, i, due, &fault.to_string());
         }
     }
+}
 
-    fn hand_over_without_carrier(&mut self, i: usize, why: &str) {
-        let now = self.cluster.clock.now();
-        let group = &self.cluster.groups[i];
-        let key = group.key().clone();
-        let can_move = group.is_running()
-            && !self.moves.takes_away(&key)
-            && !self.is_withdrawn()
-            && !candidates::is_alone(&self.cluster, &self.fencing, &self.cluster.groups[i]);
-        let at = &mut self.cluster.groups[i].carrier.hand_over_at;
-        *at = at.or(Some(now + self.cluster.deadtime)).filter(|_| can_move);
-        let Some(due) = at.take_if(|at| self.cluster.clock.has_passed(*at)) else {
-            return;
-        };
-        let Some(to) = candidates::successor(&self.cluster, &self.cluster.groups[i]).map(|p| p.name.clone()) else {
-            return;
-        };
-        // The fault that took our link may have taken that node too, and it is not declared dead before deadtime.
-        if self
-            .cluster
-            .peers
-            .get(&to)
-            .is_some_and(|p| p.can(Ability::SendClaims) && p.said_at < due)
-        {
-            self.cluster.groups[i].carrier.hand_over_at = Some(due);
-            self.cluster.probe(&to);
-            return;
-        }
-        log::warn!("group {key}: {why}; moving the group to node {to}");
-        if self.cluster.peers.get(&to).is_some_and(|p| !p.can(Ability::ReadClaims)) {
-            let keys = whole_set(&self.cluster, i);
-            self.moves.give(&mut self.cluster, keys, Some(to), why);
-        } else {
-            self.cluster.groups[i].release(&mut self.cluster.scripts, why);
-            self.cluster.groups[i].place.next_owner = Some(NextOwner::Successor);
-        }
+fn hand_over(cluster: &mut Cluster, moves: &mut Moves, i: usize, due: Instant, why: &str) {
+    let Some(to) = candidates::successor(cluster, &cluster.groups[i]).map(|p| p.name.clone()) else {
+        return;
+    };
+    // The fault that took our link may have taken that node too, and it is not declared dead before deadtime.
+    if cluster
+        .peers
+        .get(&to)
+        .is_some_and(|p| p.can(Ability::SendClaims) && p.said_at < due)
+    {
+        cluster.groups[i].carrier.hand_over_at = Some(due);
+        cluster.probe(&to);
+        return;
+    }
+    log::warn!(
+        "group {}: {why}; moving the group to node {to}",
+        cluster.groups[i].key()
+    );
+    if cluster.peers.get(&to).is_some_and(|p| !p.can(Ability::ReadClaims)) {
+        let keys = whole_set(cluster, i);
+        moves.give(cluster, keys, Some(to), why);
+    } else {
+        cluster.groups[i].release(&mut cluster.scripts, why);
+        cluster.groups[i].place.next_owner = Some(NextOwner::Successor);
     }
 }
 

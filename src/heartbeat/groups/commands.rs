@@ -61,7 +61,7 @@ impl Groups {
                     log::warn!("meatclient: {why}; request ignored");
                 }
             }
-            (repair::REPAIR, ..) => self.repair(&message),
+            (repair::REPAIR, ..) => repair::repair(cluster, fencing, &mut self.moves, &message),
             (readiness::READY, ..) => readiness::reported(cluster, &message),
             (health::HEALTHY, ..) => health::healthy(cluster, &message),
             (repair::CLEAR, ..) if is_for_me != Some(false) => repair::clear(cluster, &message),

@@ -2,13 +2,14 @@
 
 use super::announcer::Say;
 use super::cluster::Phase;
+use super::contact::{CutOff, Isolation};
 use super::group::Group;
 use super::hb3::{Ability, Event};
 use super::lease::{Found, Leased};
 use super::manager::Groups;
 use super::messages::{self, is_ours};
 use super::peer::Hears;
-use super::{changes, legacy, repair, tickle};
+use super::{carrier, changes, cut_off, legacy, repair, tickle};
 use crate::messaging::{ClusterEvent, NodeStatus};
 use ha_base::ids::{Generation, NodeName, Seq};
 use ha_base::msg::{Message, fields};
@@ -32,7 +33,13 @@ impl Groups {
             ClusterEvent::Status { node, status } if *node == self.cluster.me => {
                 if *status == NodeStatus::Active && self.cluster.phase == Phase::Waiting {
                     self.serve_by = Some(now.mono + LOOKOUT_WITHIN);
-                    self.check_carriers();
+                    carrier::check(
+                        &mut self.cluster,
+                        &self.cables,
+                        &self.contact,
+                        &self.fencing,
+                        &mut self.moves,
+                    );
                     self.serve_when_ready();
                 }
             }
@@ -103,7 +110,7 @@ impl Groups {
                 self.cluster.set_peers();
             }
             ClusterEvent::Woke { asleep } => {
-                self.stalled(*asleep);
+                cut_off::stalled(&mut self.cluster, &mut self.contact, &mut self.leases, *asleep);
                 self.lookout.announce_all();
             }
             ClusterEvent::Message {
@@ -261,9 +268,56 @@ impl Groups {
             self.cluster.acquiring_from(node);
         }
         self.cancel_move(node, "it is dead");
-        self.withdraw_if_unplugged();
+        cut_off::withdraw_if_unplugged(
+            &mut self.cluster,
+            &mut self.contact,
+            &mut self.leases,
+            &self.cables,
+            &self.fencing,
+        );
         if could_take_over {
-            self.note_lost_peer();
+            self.contact.peer_died();
+            self.isolation.peer_died(&self.cluster);
+        }
+    }
+
+    /// Call this before [`Groups::settle`].
+    pub fn set_isolation(&mut self, now: Now, evidence: Isolation) {
+        if self
+            .contact
+            .set_isolation(now.mono, self.isolation.counted(&self.cluster, evidence))
+        {
+            self.cluster.touch();
+        }
+    }
+
+    /// Call this first in a daemon that replaces another, with the time since its predecessor's last heartbeat. Returns
+    /// true if the peers may have taken over.
+    pub fn was_silent(&mut self, now: Now, silent: Duration) -> bool {
+        if silent < self.cluster.deadtime {
+            return false;
+        }
+        self.cluster.set_time(now);
+        self.cluster.touch();
+        cut_off::stalled(&mut self.cluster, &mut self.contact, &mut self.leases, silent);
+        true
+    }
+
+    pub fn is_withdrawn(&self) -> bool {
+        self.contact.withdrawal().is_some()
+    }
+
+    pub fn must_catch_up(&self) -> bool {
+        self.contact.withdrawal() == Some(CutOff::Stalled)
+    }
+
+    /// Records that all queued messages have been read, so any further message was sent after we resumed.
+    pub fn caught_up(&mut self, now: Now) {
+        self.cluster.set_time(now);
+        self.cluster.touch();
+        if self.is_withdrawn() {
+            self.contact.caught_up();
+            self.cluster.ask_again(|_| true);
         }
     }
 }

@@ -8,9 +8,9 @@
 
 use super::cluster::Cluster;
 use super::group::Group;
-use super::manager::Groups;
 use super::set::Set;
-use super::task::Task;
+use super::shared::SharedResources;
+use super::{hb3, reload};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::record;
 use ha_base::time::{Duration, Instant};
@@ -90,57 +90,53 @@ pub(super) fn stop_leftovers(cluster: &mut Cluster) {
         }
     }
 }
-impl Groups {
-    /// Sets up the groups of a new daemon.
-    pub(super) fn inherit(&mut self, inheritance: Inheritance, haresources: Haresources) {
-        let now = self.cluster.scripts.now;
-        for held in &inheritance.held {
-            let resources = held.resources.iter().map(|name| haresources::resource(name.as_str()));
-            let resources: Vec<_> = resources.flatten().collect();
-            if !resources.is_empty() {
-                let (node, line) = (self.cluster.me.clone(), 0);
-                self.cluster
-                    .groups
-                    .push(Group::leftover(GroupSpec { node, resources, line }, now));
-            }
-        }
-        self.match_groups(haresources, Group::new);
-        for held in &inheritance.held {
-            if let Some(i) = self
-                .cluster
-                .group_index(held.resources.first().map(ResourceName::as_str))
-            {
-                self.cluster.groups[i].resume(&mut self.cluster.scripts, held);
-            }
-        }
-        for failed in &inheritance.failed {
-            if let Some(i) = self.cluster.group_index(Some(failed.key.as_str())) {
-                self.cluster.groups[i].inherit_failure(failed);
-            }
-        }
-        for (node, set) in &inheritance.unreported {
-            super::hb3::gave(&mut self.cluster, node, *set);
-        }
-        self.remembered = inheritance;
-    }
 
-    /// Has the master save the inheritance if it has changed. That must precede the scripts that are ordered now.
-    pub(super) fn remember(&mut self) {
-        let groups = Inheritance {
-            held: self.cluster.groups.iter().filter_map(Group::as_held).collect(),
-            // A failure that has yet to be offered to a peer is not inherited.
-            failed: (self.cluster.groups.iter())
-                .filter(|g| g.is_stopped() && !g.place.is_unoffered)
-                .filter_map(|g| g.failures.bequeath(g.key()))
-                .take(MOST_FAILURES)
-                .collect(),
-            unreported: (self.cluster.peers.values())
-                .filter_map(|p| p.dialect.unreported().map(|set| (p.name.clone(), set)))
-                .collect(),
-        };
-        if groups != self.remembered {
-            self.remembered.clone_from(&groups);
-            self.cluster.task(Task::Remember { groups });
+/// Sets up the groups of a new daemon.
+pub(super) fn inherit(
+    cluster: &mut Cluster,
+    shared: &mut SharedResources,
+    inheritance: &Inheritance,
+    haresources: Haresources,
+) {
+    let now = cluster.scripts.now;
+    for held in &inheritance.held {
+        let resources = held.resources.iter().map(|name| haresources::resource(name.as_str()));
+        let resources: Vec<_> = resources.flatten().collect();
+        if !resources.is_empty() {
+            let (node, line) = (cluster.me.clone(), 0);
+            cluster
+                .groups
+                .push(Group::leftover(GroupSpec { node, resources, line }, now));
         }
+    }
+    reload::match_groups(cluster, shared, haresources, Group::new);
+    for held in &inheritance.held {
+        if let Some(i) = cluster.group_index(held.resources.first().map(ResourceName::as_str)) {
+            cluster.groups[i].resume(&mut cluster.scripts, held);
+        }
+    }
+    for failed in &inheritance.failed {
+        if let Some(i) = cluster.group_index(Some(failed.key.as_str())) {
+            cluster.groups[i].inherit_failure(failed);
+        }
+    }
+    for (node, set) in &inheritance.unreported {
+        hb3::gave(cluster, node, *set);
+    }
+}
+
+/// What a successor would inherit now.
+pub(super) fn current(cluster: &Cluster) -> Inheritance {
+    Inheritance {
+        held: cluster.groups.iter().filter_map(Group::as_held).collect(),
+        // A failure that has yet to be offered to a peer is not inherited.
+        failed: (cluster.groups.iter())
+            .filter(|g| g.is_stopped() && !g.place.is_unoffered)
+            .filter_map(|g| g.failures.bequeath(g.key()))
+            .take(MOST_FAILURES)
+            .collect(),
+        unreported: (cluster.peers.values())
+            .filter_map(|p| p.dialect.unreported().map(|set| (p.name.clone(), set)))
+            .collect(),
     }
 }

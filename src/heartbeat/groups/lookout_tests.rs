@@ -218,7 +218,10 @@ impl Node {
     }
 
     fn count(&self, name: &str) -> u64 {
-        self.groups.counts().find(|(n, _)| *n == name).expect("it is one").1
+        super::report::counts(&self.groups)
+            .find(|(n, _)| *n == name)
+            .expect("it is one")
+            .1
     }
 }
 

@@ -1,42 +1,37 @@
 //! The state machine: its state, its events, and the evaluation of all groups after each event.
 
 use super::announcer::{Announced, Announcer, Say};
-use super::batched_release::BatchedRelease;
 use super::cables::Cables;
 use super::cluster::{Cluster, GroupOrder, Phase};
 use super::contact::Contact;
-use super::cut_off::IsolationPolicy;
+use super::cut_off::{self, IsolationPolicy};
 use super::duplicates::Duplicates;
 use super::fencing::Fencing;
 use super::files::{Digests, Files};
 use super::group::Group;
-use super::hb3::{self, Ability, Event};
+use super::hb3::{self, Event};
 use super::inheritance::{self, Inheritance};
 use super::inquiry::Inquiries;
 use super::lease::Leases;
 use super::lookout::Lookout;
 use super::losses::Losses;
 use super::moves::{Moves, Request};
+use super::peer::Peer;
 use super::quorum::{QuorumState, SELF_FENCING};
-use super::readiness;
-use super::repair;
+use super::report::Counts;
 use super::set::Set;
 use super::shared::SharedResources;
+use super::shutdown::Shutdown;
 use super::strays::Strays;
+use super::task::Task;
 use super::tickle::Connections;
-use super::{conflicts, orphans};
+use super::{carrier, conflicts, orphans, readiness, reload, repair};
 use crate::transitions::Transition;
 use ha_base::ids::NodeName;
-use ha_base::msg::Message;
 use ha_base::quorum::Holdings;
-use ha_base::time::{Duration, Instant, Now};
+use ha_base::time::{Instant, Now};
 use ha_conf::{HaCf, Haresources, ResourceSpec};
 use std::net::IpAddr;
-
-/// How long a released group is reserved for its target node.
-pub(super) const MOVING_FOR: Duration = Duration::from_secs(10);
-/// How long we keep running after `shutdone` for peers that need a retransmission, as in heartbeat 3.0.6.
-const LINGER: Duration = Duration::from_secs(1);
 
 /// The v1 resource manager of one node.
 #[derive(Debug)]
@@ -44,13 +39,12 @@ pub struct Groups {
     pub(super) cluster: Cluster,
     pub(super) fencing: Fencing,
     pub(super) moves: Moves,
-    /// The groups that a clean shutdown has yet to release.
-    pub(super) last_batched_release: BatchedRelease,
+    shutdown: Shutdown,
     pub(super) files: Files,
     pub(super) shared: SharedResources,
-    pub(super) announced: Announced,
+    announced: Announced,
     /// What the master process has last been asked to save.
-    pub(super) remembered: Inheritance,
+    remembered: Inheritance,
     pub(super) counts: Counts,
     /// If set, no evaluation is skipped, and those that unexpectedly find work are counted.
     idle_errors: Option<u64>,
@@ -69,21 +63,6 @@ pub struct Groups {
     pub(super) serve_by: Option<Instant>,
 }
 
-/// Counters of group events on this node.
-#[derive(Debug, Default)]
-pub(super) struct Counts {
-    pub(super) acquisitions: u64,
-    pub(super) takeovers: u64,
-    pub(super) releases: u64,
-    pub(super) failures: u64,
-    pub(super) restarts: u64,
-    pub(super) addresses_lost: u64,
-    pub(super) addresses_restored: u64,
-    pub(super) foreign_announcements: u64,
-    /// Groups that were taken over although another host answered.
-    pub(super) answered_takeovers: u64,
-}
-
 impl Groups {
     pub fn new(
         now: Now,
@@ -97,7 +76,7 @@ impl Groups {
             cluster: Cluster::new(now, me, cf),
             fencing: Fencing::default(),
             moves: Moves::default(),
-            last_batched_release: BatchedRelease::default(),
+            shutdown: Shutdown::default(),
             files: Files::default(),
             shared: SharedResources::default(),
             announced: Announced::default(),
@@ -122,12 +101,13 @@ impl Groups {
             hb3::note_for_all(&mut groups.cluster, Event::FailbackOver);
         }
         let digests = Digests::of(&haresources);
-        groups.inherit(inheritance, haresources);
+        inheritance::inherit(&mut groups.cluster, &mut groups.shared, &inheritance, haresources);
+        groups.remembered = inheritance;
         groups.files.load(&mut groups.cluster, digests);
         groups
     }
 
-    pub(super) fn configure(&mut self, cf: &HaCf) {
+    fn configure(&mut self, cf: &HaCf) {
         self.cluster.configure(cf);
         self.fencing.configure(&self.cluster, cf);
         self.leases.configure(cf.lease());
@@ -136,28 +116,20 @@ impl Groups {
         self.connections.configure(cf);
     }
 
+    /// Applies changed configuration files. Groups whose lines are unchanged are not touched.
+    pub fn reload(&mut self, now: Now, cf: &HaCf, haresources: Haresources) {
+        self.cluster.set_time(now);
+        self.cluster.touch();
+        self.configure(cf);
+        reload::begin(&mut self.cluster, &mut self.files, &mut self.shared, haresources);
+    }
+
     /// Handles SIGTERM by releasing everything. `GroupOrder::Stopped` follows.
     pub fn stop(&mut self, now: Now) {
         self.cluster.set_time(now);
         self.cluster.touch();
-        match self.cluster.phase {
-            Phase::Stopping | Phase::Leaving { .. } | Phase::Stopped => return,
-            Phase::Waiting | Phase::Serving => {}
-        }
-        log::info!("node {}: stopping; releasing all groups", self.cluster.me);
-        hb3::note_for_all(&mut self.cluster, Event::WeStop);
-        self.moves.cancel_all(&mut self.cluster, "heartbeat is stopping");
-        self.cluster.phase = Phase::Stopping;
-        self.cluster.empty = Set::NONE;
-        let held = self
-            .cluster
-            .groups
-            .iter()
-            .filter(|g| !g.is_stopped())
-            .map(|g| g.key().clone())
-            .collect();
-        self.last_batched_release = BatchedRelease::begin(&mut self.cluster, held, "heartbeat is stopping".to_owned());
-        self.say(Say::Report(Some("shutdown")));
+        let say = self.shutdown.begin(&mut self.cluster, &mut self.moves);
+        self.say(say);
     }
 
     /// Evaluates even when idle, for the simulator. [`Self::idle_errors`] counts the evaluations that turned out to be
@@ -216,6 +188,8 @@ impl Groups {
         }
     }
 
+    /// The order matters. Expired facts are dropped before anything is decided. Groups are stopped before any is started,
+    /// and started before any is moved. Scripts are ordered before the claims are sent and the inheritance is saved.
     fn evaluate(&mut self, now: Now) {
         self.cluster.set_time(now);
         for group in &mut self.cluster.groups {
@@ -223,11 +197,17 @@ impl Groups {
         }
         repair::forget_in_time(&mut self.cluster);
         repair::forget_after_cut(&mut self.cluster);
-        self.check_cable();
-        self.check_carriers();
+        cut_off::check_cable(&mut self.cluster, &mut self.contact, &mut self.leases, &self.cables);
+        carrier::check(
+            &mut self.cluster,
+            &self.cables,
+            &self.contact,
+            &self.fencing,
+            &mut self.moves,
+        );
         readiness::expire(&mut self.cluster);
         self.moves.fail_back_when_ready(&mut self.cluster, &self.fencing);
-        self.release_if_isolated();
+        self.isolation.release(&mut self.cluster, &self.contact, &self.fencing);
         orphans::end_reservations(&mut self.cluster);
         orphans::end_moves(&mut self.cluster);
         self.serve_when_ready();
@@ -240,51 +220,33 @@ impl Groups {
             Phase::Waiting => {
                 self.fencing.proceed(&mut self.cluster);
                 // An inherited group is claimed before this node is active.
-                if !self.must_stay_withdrawn() {
+                if !cut_off::must_stay_withdrawn(&self.cluster, &self.contact) {
                     conflicts::resolve(&mut self.cluster);
-                    self.serve_again();
+                    cut_off::serve_again(&mut self.cluster, &mut self.contact);
                 }
             }
             Phase::Stopped => {}
-            Phase::Serving if self.must_stay_withdrawn() => {}
+            Phase::Serving if cut_off::must_stay_withdrawn(&self.cluster, &self.contact) => {}
             Phase::Serving => {
                 self.fencing.proceed(&mut self.cluster);
                 orphans::watch_claims(&mut self.cluster);
                 hb3::end_waits(&mut self.cluster);
                 conflicts::resolve(&mut self.cluster);
-                self.serve_again();
+                cut_off::serve_again(&mut self.cluster, &mut self.contact);
                 self.apply_file();
                 self.start_groups();
                 self.move_groups();
                 self.connections.share(&mut self.cluster);
                 self.strays.check(&mut self.cluster);
             }
-            Phase::Stopping => {
-                self.last_batched_release.proceed_or_finish(&mut self.cluster);
-                if self.cluster.groups.iter().all(Group::is_stopped) && !hb3::delays_shutdone(&self.cluster) {
-                    log::info!("All HA resources relinquished.");
-                    self.say(Say::Message(Message::new("shutdone").with("st", "dead")));
-                    hb3::note_for_all(&mut self.cluster, Event::WeLeft);
-                    self.cluster.phase = Phase::Leaving {
-                        since: now.mono,
-                        until: now.mono + LINGER,
-                    };
-                }
-            }
-            Phase::Leaving { since, until } => {
-                let all_found = self.cluster.groups.iter().all(|g| g.place.moving.is_none());
-                let is_done = !self.cluster.has_live_peer() || (all_found && self.cluster.all_can(Ability::SendClaims));
-                let is_over = !is_done && self.cluster.clock.has_passed(until);
-                if is_over && hb3::delays_exit(&self.cluster, until - since) {
-                    let until = until + LINGER / 2;
-                    self.cluster.phase = Phase::Leaving { since, until };
-                } else if is_done || is_over {
-                    self.cluster.phase = Phase::Stopped;
-                    self.cluster.orders.push(GroupOrder::Stopped);
-                }
+            Phase::Stopping | Phase::Leaving { .. } => {
+                let say = self.shutdown.proceed(&mut self.cluster);
+                self.say(say);
             }
         }
-        self.note_unserved();
+        for key in orphans::note_servers(&mut self.cluster) {
+            self.strays.schedule(&self.cluster, key);
+        }
         self.check_addresses();
         (0..self.cluster.groups.len()).for_each(|i| self.run_next_script(i));
         if self.cluster.phase != Phase::Stopped && !self.must_catch_up() {
@@ -318,7 +280,16 @@ impl Groups {
         }
     }
 
-    pub(super) fn announcer(&mut self) -> Announcer<'_> {
+    /// Has the master save the inheritance if it has changed. That must precede the scripts that are ordered now.
+    fn remember(&mut self) {
+        let groups = inheritance::current(&self.cluster);
+        if groups != self.remembered {
+            self.remembered.clone_from(&groups);
+            self.cluster.task(Task::Remember { groups });
+        }
+    }
+
+    fn announcer(&mut self) -> Announcer<'_> {
         Announcer {
             cluster: &mut self.cluster,
             announced: &mut self.announced,
@@ -369,6 +340,10 @@ impl Groups {
         self.fencing.confirmed(&mut self.cluster, name)
     }
 
+    pub fn cables(&self) -> &Cables {
+        &self.cables
+    }
+
     pub fn preferred_nodes(&self) -> Vec<NodeName> {
         self.cluster.preferred_nodes()
     }
@@ -376,5 +351,15 @@ impl Groups {
     /// When `Timer` is next due.
     pub fn deadline(&self) -> Instant {
         self.cluster.pace.due().min(self.leases.answer_due())
+    }
+
+    /// Whether a peer is known to have no group, and to be neither giving nor taking one.
+    pub fn can_do_without(&self, node: &NodeName) -> bool {
+        let is_idle = |p: &Peer| !p.claims.values().any(|c| c.holds() || c.is_moving());
+        let is_known = |p: &Peer| !p.alive || self.cluster.is_known(p);
+        self.cluster.groups.is_empty()
+            || (self.cluster.phase != Phase::Waiting
+                && self.moves.partner() != Some(node)
+                && self.cluster.peers.get(node).is_none_or(|p| is_idle(p) && is_known(p)))
     }
 }

@@ -10,30 +10,30 @@
 //! * A *handover* keeps the claim as `moving=TAKER` until the taker claims the group, so the group never becomes an
 //!   orphan in transit, whichever node dies.
 //!
-//! A 3.0.6 peer knows only the sets `local` and `foreign`, so the same decisions are expressed in heartbeat 3.0.6's
-//! messages (`starting`, `resource`, `ask_resources`, `shutdone`, `hb_takeover`, `ip-request`).
+//! The messages are those of heartbeat 3.0.6 (`starting`, `resource`, `ask_resources`, `shutdone`, `hb_takeover`,
+//! `ip-request`). A peer that runs 3.0.6 itself sends no claims, so an adapter derives them.
 //!
-//! [`Groups`] (`manager`) receives the events and calls the parts in a fixed order. Each part works on the `cluster`.
-//! If it needs another part, that is a parameter.
+//! [`Groups`] receives the events and calls the parts in a fixed order. Each part works on the `cluster`. If it needs
+//! another part, that is a parameter.
 //!
+//! * `manager`, `events`, `commands`, `starts`, `lookout`: the methods of [`Groups`]
 //! * `cluster`: the groups, the peers and the orders; `pace`, `clock`: when they are evaluated
 //! * `group`: one group, with its resources and its goal; `failures`, `place`, `peer`: what is known about it elsewhere
 //! * `scripts`, `task`: the orders that the master carries out; `shared`: resources in several groups
 //! * `gate`: whether a resource may be started now; `candidates`: which node would start it
-//! * `events`, `ended`, `commands`: node events, script results and local requests
-//! * `orphans`, `conflicts`: groups with no owner or with two
-//! * `report`, `health`: external views of the groups
-//! * `messages`: sending and receiving messages; `changes`: incremental updates for many groups
-//! * `handover`: planned moves (standby, takeover, failback); `batched_release`: releasing many addresses in batches
-//! * `takeover`: a local `hb_takeover`, from request to completion; `by_name`: moves of named groups, and dry runs
-//! * `hb3`, `set`: heartbeat 3.0.6 peers and their sets
+//! * `orphans`, `conflicts`: groups with no owner or with two; `ended`: groups that have reached their goal
+//! * `report`, `health`, `holdings`: external views of the groups
+//! * `announcer`, `messages`: sending and receiving claims; `changes`: incremental updates for many groups
+//! * `moves`: standby, takeover and failback; `by_name`: named groups and dry runs; `legacy`: moves in legacy mode
+//! * `shutdown`: a clean shutdown; `batched_release`: releasing many addresses in batches
+//! * `hb3`: the adapter for heartbeat 3.0.6 peers; `set`: `local` and `foreign`
 //! * `fencing`: powering off a dead node before its groups are taken over
 //! * `quorum`: claims that need a grant, and self-fencing
 //! * `readiness`: whether this node could serve a peer's groups
 //! * `repair`: restarting a failing group in place, or failing it over
 //! * `lease`: addresses that expire unless this node sends heartbeats and its master responds
 //! * `inquiry`: probing the addresses of an unowned group
-//! * `lookout`: watching the addresses; `losses`, `duplicates`: those that have disappeared, or that another host has too
+//! * `losses`, `duplicates`: addresses that have disappeared, or that another host has too
 //! * `cables`: interfaces that are down or have no carrier; `carrier`: the groups on such interfaces
 //! * `contact`: whether this node is cut off; `cut_off`: what it then does with its groups
 //! * `reload`: applying an edited haresources; `files`, `layout`: nodes whose files differ
@@ -85,10 +85,12 @@ mod quorum;
 pub mod readiness;
 mod reload;
 pub mod repair;
-mod report;
+pub mod report;
 mod scripts;
 pub mod set;
 mod shared;
+mod shutdown;
+mod starts;
 mod strays;
 pub mod task;
 pub mod tickle;

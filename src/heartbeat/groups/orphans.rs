@@ -1,13 +1,13 @@
-//! Starting unowned and released groups. [`super::candidates`] says where, and [`super::gate`] says when.
+//! Tracks which groups have no owner: reservations, dropped claims, and the time since a group was last served.
 
 use super::cluster::{Cluster, Phase};
-use super::contact::CutOff;
-use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
 use super::hb3::Ability;
-use super::manager::{Groups, MOVING_FOR};
+use super::peer::{ClaimState, Peer};
+use super::place::MOVING_FOR;
+use ha_base::ids::ResourceName;
 
-const LEFT_RUNNING: &str = "a previous heartbeat process left it running";
+pub(super) const LEFT_RUNNING: &str = "a previous heartbeat process left it running";
 
 /// Ends a released group's reservation when its taker has it or cannot take it, or on timeout.
 pub(super) fn end_moves(cluster: &mut Cluster) {
@@ -67,7 +67,8 @@ pub(super) fn watch_claims(cluster: &mut Cluster) {
     }
 }
 
-fn why_orphan(cluster: &Cluster, group: &Group) -> String {
+/// The reason for starting an unowned group, for the log.
+pub(super) fn why_orphan(cluster: &Cluster, group: &Group) -> String {
     let failed_on = cluster.peers.values().find(|p| p.alive && p.failed(group.key()));
     match (&group.place.had_by, failed_on) {
         _ if group.is_leftover() => LEFT_RUNNING.to_owned(),
@@ -84,51 +85,40 @@ fn why_orphan(cluster: &Cluster, group: &Group) -> String {
     }
 }
 
-impl Groups {
-    /// Starts the groups that were released for this node, and the unowned groups for which it is the first candidate.
-    pub(super) fn start_groups(&mut self) {
-        if self.fencing.obstacle(&self.cluster).is_some() || self.contact.isolation().is_some() {
-            self.inquiries.forget();
+/// Records which node serves each group, and returns those that another node has begun to serve. An attempt to start an
+/// unserved group does not count as serving it.
+pub(super) fn note_servers(cluster: &mut Cluster) -> Vec<ResourceName> {
+    let now = cluster.clock.now();
+    let (mut elsewhere, mut unreported) = (Vec::new(), Vec::new());
+    for group in &mut cluster.groups {
+        let runs_there = |p: &Peer| {
+            let starts = p
+                .claims
+                .get(group.key())
+                .is_some_and(|c| c.state == ClaimState::Starting);
+            p.alive && p.holds(group.key()) && !starts
+        };
+        let server = match group.is_running() {
+            true => Some(cluster.me.clone()),
+            false => cluster.peers.values().find(|p| runs_there(p)).map(|p| p.name.clone()),
+        };
+        let is_served = group.is_running() || cluster.peers.values().any(|p| p.runs(group));
+        group.place.unserved = group.place.unserved.or(Some(now)).filter(|_| !is_served);
+        // Local events are recorded separately.
+        if let Some(other) = server
+            .as_ref()
+            .filter(|s| **s != cluster.me && group.place.server.as_ref() != Some(s))
+        {
+            // A peer that sends claims has already reported it.
+            if cluster.peers.get(other).is_some_and(|p| !p.can(Ability::SendClaims)) {
+                unreported.push((group.key().clone(), other.clone()));
+            }
+            elsewhere.push(group.key().clone());
         }
-        for i in 0..self.cluster.groups.len() {
-            let group = &self.cluster.groups[i];
-            if !(group.is_stopped() || group.is_leftover()) || group.removed {
-                continue;
-            }
-            match self.cluster.giver_of(group).cloned() {
-                None => self.start_orphan(i),
-                Some(giver) => {
-                    if let Ok(permit) = gate::permit(self, group, Intent::Handover) {
-                        let why = format!("node {giver} is handing it over");
-                        self.cluster.groups[i].place.had_by = Some(giver);
-                        self.cluster.groups[i].acquire(permit, &mut self.cluster.scripts, &why);
-                    }
-                }
-            }
-        }
-        self.inquiries.put_question(&mut self.cluster);
-    }
-
-    fn start_orphan(&mut self, i: usize) {
-        let group = &self.cluster.groups[i];
-        match gate::permit(self, group, Intent::Orphan) {
-            // A peer that cannot read our claims may be starting the group at this moment.
-            Ok(_) | Err(Obstacle::Probe(_)) if group.is_leftover() && !self.cluster.takers_can(Ability::ReadClaims) => {
-                self.cluster.groups[i].release(&mut self.cluster.scripts, LEFT_RUNNING);
-            }
-            Ok(permit) => {
-                let why = why_orphan(&self.cluster, group);
-                let in_use = self.inquiries.end(&mut self.cluster, i);
-                self.counts.answered_takeovers += u64::from(!in_use.is_empty());
-                self.duplicates.suspect(self.cluster.clock.now(), &in_use);
-                self.cluster.groups[i].failures.retry();
-                self.cluster.groups[i].acquire(permit, &mut self.cluster.scripts, &why);
-            }
-            Err(Obstacle::Probe(probe)) => self.inquiries.pursue(&mut self.cluster, &mut self.fencing, i, probe),
-            Err(cause @ Obstacle::CutOff(CutOff::NoPing | CutOff::NoCarrier)) => {
-                self.inquiries.not_taken(&mut self.cluster, i, cause);
-            }
-            Err(_) => {}
+        if server.is_some() {
+            group.place.server = server;
         }
     }
+    unreported.iter().for_each(|(key, node)| cluster.note_owner(key, node));
+    elsewhere
 }

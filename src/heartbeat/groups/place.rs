@@ -6,6 +6,8 @@ use super::peer::{Claim, ClaimState};
 use ha_base::ids::NodeName;
 use ha_base::time::{Duration, Instant};
 
+/// How long a released group is reserved for its target node.
+pub const MOVING_FOR: Duration = Duration::from_secs(10);
 /// How long an unowned group waits after this node has become able to start it. The peers still assume that it cannot,
 /// and may be about to start the group themselves.
 pub const HEARD_WITHIN: Duration = Duration::from_secs(2);

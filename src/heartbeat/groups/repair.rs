@@ -7,9 +7,10 @@
 
 use super::candidates;
 use super::cluster::{Cluster, Phase};
+use super::fencing::Fencing;
 use super::hb3::Ability;
 use super::health::{CONFIRMS, Trouble};
-use super::manager::Groups;
+use super::moves::Moves;
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
@@ -128,67 +129,63 @@ pub(super) fn forget_after_cut(cluster: &mut Cluster) {
     }
 }
 
-impl Groups {
-    /// Handles `hb_repair` from a local client.
-    pub(super) fn repair(&mut self, message: &Message) {
-        let now = self.cluster.clock.now();
-        let why = message.get(fields::INFO).unwrap_or("a check failed").to_owned();
-        let Some(i) = self.cluster.group_index(message.get(GROUP)) else {
-            let name = message.get(GROUP).unwrap_or("").escape_debug();
-            log::warn!("repair of {name}: no such group in this node's haresources; request ignored");
-            return;
-        };
-        let (group, rule) = (&self.cluster.groups[i], rule(message));
-        let key = group.key();
-        let last = group.resources().count() - 1;
-        let named = message
-            .get(FROM)
-            .map(|from| group.resources().position(|r| r.name == *from));
-        let Some(from) = named.unwrap_or(Some(last)) else {
-            log::warn!("repair of {key}: the group was not started with that resource; request ignored");
-            return;
-        };
-        if self.cluster.phase != Phase::Serving || !group.is_idle() || self.moves.takes_away(key) {
-            log::debug!("repair of {key}: the group is already being moved or started");
-            return;
+/// Handles `hb_repair` from a local client.
+pub(super) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves, message: &Message) {
+    let now = cluster.clock.now();
+    let why = message.get(fields::INFO).unwrap_or("a check failed").to_owned();
+    let Some(i) = cluster.group_index(message.get(GROUP)) else {
+        let name = message.get(GROUP).unwrap_or("").escape_debug();
+        log::warn!("repair of {name}: no such group in this node's haresources; request ignored");
+        return;
+    };
+    let (group, rule) = (&cluster.groups[i], rule(message));
+    let key = group.key();
+    let last = group.resources().count() - 1;
+    let named = message
+        .get(FROM)
+        .map(|from| group.resources().position(|r| r.name == *from));
+    let Some(from) = named.unwrap_or(Some(last)) else {
+        log::warn!("repair of {key}: the group was not started with that resource; request ignored");
+        return;
+    };
+    if cluster.phase != Phase::Serving || !group.is_idle() || moves.takes_away(key) {
+        log::debug!("repair of {key}: the group is already being moved or started");
+        return;
+    }
+    let (wall, confirms) = (cluster.clock.wall(), message.get(CONFIRMS).is_some());
+    Trouble::report(&mut cluster.groups[i].trouble, wall, &why, confirms);
+    let Err(restarted) = cluster.groups[i].failures.restart(now, &rule) else {
+        return cluster.groups[i].restart(&mut cluster.scripts, from, &why);
+    };
+    let tried = match restarted {
+        0 => String::new(),
+        1 => format!("; restarted in place once within {} s", rule.within.as_secs()),
+        n => format!("; restarted in place {n} times within {} s", rule.within.as_secs()),
+    };
+    if candidates::is_alone(cluster, fencing, &cluster.groups[i]) {
+        let group = &mut cluster.groups[i];
+        if group.failures.set_unrepaired(Some(&why)) {
+            let key = group.key().clone();
+            log::error!(
+                target: IN_STATE, "CRIT: group {key}: {why}{tried}; no failover target, so restarting it locally \
+                 as often as its repair rule allows"
+            );
+            cluster.note(
+                true,
+                Kind::Group,
+                &key,
+                format!("has failed, and there is no failover target: {why}"),
+            );
         }
-        let (wall, confirms) = (self.cluster.clock.wall(), message.get(CONFIRMS).is_some());
-        Trouble::report(&mut self.cluster.groups[i].trouble, wall, &why, confirms);
-        let Err(restarted) = self.cluster.groups[i].failures.restart(now, &rule) else {
-            return self.cluster.groups[i].restart(&mut self.cluster.scripts, from, &why);
-        };
-        let tried = match restarted {
-            0 => String::new(),
-            1 => format!("; restarted in place once within {} s", rule.within.as_secs()),
-            n => format!("; restarted in place {n} times within {} s", rule.within.as_secs()),
-        };
-        if candidates::is_alone(&self.cluster, &self.fencing, &self.cluster.groups[i]) {
-            let group = &mut self.cluster.groups[i];
-            if group.failures.set_unrepaired(Some(&why)) {
-                let key = group.key().clone();
-                log::error!(
-                    target: IN_STATE, "CRIT: group {key}: {why}{tried}; no failover target, so restarting it locally \
-                     as often as its repair rule allows"
-                );
-                self.cluster.note(
-                    true,
-                    Kind::Group,
-                    &key,
-                    format!("has failed, and there is no failover target: {why}"),
-                );
-            }
-            return;
-        }
-        let to = candidates::successor(&self.cluster, &self.cluster.groups[i]);
-        let must_be_asked = to.filter(|p| !p.can(Ability::ReadClaims)).map(|p| p.name.clone());
-        let group = &mut self.cluster.groups[i];
-        group.failures.set_unrepaired(None);
-        group.failures.expire_after(rule.forget);
-        match must_be_asked {
-            Some(to) => self
-                .moves
-                .give_failing(&mut self.cluster, i, to, format!("{why}{tried}")),
-            None => drop(group.give_up(&mut self.cluster.scripts, format!("{why}{tried}"))),
-        }
+        return;
+    }
+    let to = candidates::successor(cluster, &cluster.groups[i]);
+    let must_be_asked = to.filter(|p| !p.can(Ability::ReadClaims)).map(|p| p.name.clone());
+    let group = &mut cluster.groups[i];
+    group.failures.set_unrepaired(None);
+    group.failures.expire_after(rule.forget);
+    match must_be_asked {
+        Some(to) => moves.give_failing(cluster, i, to, format!("{why}{tried}")),
+        None => drop(group.give_up(&mut cluster.scripts, format!("{why}{tried}"))),
     }
 }

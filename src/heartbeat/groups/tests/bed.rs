@@ -155,12 +155,12 @@ impl Bed {
     }
 
     pub fn is_stable(&self) -> bool {
-        self.groups.hold_word() != "transition"
+        report::hold_word(&self.groups) != "transition"
     }
 
     /// The groups that are running on this node.
     pub fn here(&self) -> Vec<String> {
-        let views = self.groups.view(self.now);
+        let views = report::view(&self.groups, self.now);
         let running = views.iter().filter(|v| v.here == "running");
         running.map(|v| v.key.to_string()).collect()
     }

@@ -1,0 +1,64 @@
+//! A clean shutdown: release all groups, send `shutdone`, and stay briefly for the peers that need a retransmission.
+
+use super::announcer::Say;
+use super::batched_release::BatchedRelease;
+use super::cluster::{Cluster, GroupOrder, Phase};
+use super::group::Group;
+use super::hb3::{self, Ability, Event};
+use super::moves::Moves;
+use super::set::Set;
+use ha_base::msg::Message;
+use ha_base::time::Duration;
+
+/// How long we keep running after `shutdone`, as in heartbeat 3.0.6.
+const LINGER: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct Shutdown {
+    release: BatchedRelease,
+}
+
+impl Shutdown {
+    pub fn begin(&mut self, cluster: &mut Cluster, moves: &mut Moves) -> Option<Say> {
+        const WHY: &str = "heartbeat is stopping";
+        if !matches!(cluster.phase, Phase::Waiting | Phase::Serving) {
+            return None;
+        }
+        log::info!("node {}: stopping; releasing all groups", cluster.me);
+        hb3::note_for_all(cluster, Event::WeStop);
+        moves.cancel_all(cluster, WHY);
+        (cluster.phase, cluster.empty) = (Phase::Stopping, Set::NONE);
+        let held = cluster.groups.iter().filter(|g| !g.is_stopped());
+        self.release = BatchedRelease::begin(cluster, held.map(|g| g.key().clone()).collect(), WHY.to_owned());
+        Some(Say::Report(Some("shutdown")))
+    }
+
+    pub fn proceed(&mut self, cluster: &mut Cluster) -> Option<Say> {
+        let Phase::Leaving { since, until } = cluster.phase else {
+            return self.release(cluster);
+        };
+        let all_taken = cluster.all_can(Ability::SendClaims) && cluster.groups.iter().all(|g| g.place.moving.is_none());
+        let is_done = all_taken || !cluster.has_live_peer();
+        let is_over = !is_done && cluster.clock.has_passed(until);
+        if is_over && hb3::delays_exit(cluster, until - since) {
+            let until = until + LINGER / 2;
+            cluster.phase = Phase::Leaving { since, until };
+        } else if is_done || is_over {
+            cluster.phase = Phase::Stopped;
+            cluster.orders.push(GroupOrder::Stopped);
+        }
+        None
+    }
+
+    fn release(&mut self, cluster: &mut Cluster) -> Option<Say> {
+        self.release.proceed_or_finish(cluster);
+        if !cluster.groups.iter().all(Group::is_stopped) || hb3::delays_shutdone(cluster) {
+            return None;
+        }
+        log::info!("All HA resources relinquished.");
+        hb3::note_for_all(cluster, Event::WeLeft);
+        let (since, until) = (cluster.clock.now(), cluster.clock.now() + LINGER);
+        cluster.phase = Phase::Leaving { since, until };
+        Some(Say::Message(Message::new("shutdone").with("st", "dead")))
+    }
+}

@@ -1,0 +1,154 @@
+//! Starts groups, and runs their scripts. [`super::candidates`] says where, and [`super::gate`] says when.
+
+use super::cluster::Phase;
+use super::contact::CutOff;
+use super::gate::{self, Intent, Obstacle};
+use super::group::{Done, Group};
+use super::hb3::Ability;
+use super::manager::Groups;
+use super::orphans::{LEFT_RUNNING, why_orphan};
+use super::{candidates, ended, reload, repair};
+use ha_base::ids::JobId;
+use ha_base::time::Now;
+use ha_scripts::job::Outcome;
+
+impl Groups {
+    /// Takes the next steps of a reload, and holds back the groups that must not be started yet.
+    pub(super) fn apply_file(&mut self) {
+        if !self.files.is_unsettled() {
+            return;
+        }
+        self.files.update_layout(&self.cluster);
+        let confirmed = self.files.unconfirmed_peers(&self.cluster).next().is_none();
+        for i in 0..self.cluster.groups.len() {
+            let group = &self.cluster.groups[i];
+            if group.is_leftover() && group.change().outgoing().next().is_some() {
+                self.cluster.groups[i].release(&mut self.cluster.scripts, "its line has changed");
+            } else if group.is_stopped() || group.is_leftover() {
+                let obstacle = self.files.obstacle(&self.cluster, group, group.resources());
+                reload::hold_back(&mut self.cluster, i, obstacle);
+            } else if confirmed && reload::is_changeable(&mut self.cluster, &self.moves, i) {
+                let permit = gate::permit(self, &self.cluster.groups[i], Intent::Extend);
+                reload::change(&mut self.cluster, i, permit);
+            }
+            self.cluster.groups[i].edited &= !confirmed;
+        }
+        self.files.review(&self.cluster, confirmed);
+    }
+
+    /// Starts the groups that were released for this node, and the unowned groups for which it is the first candidate.
+    pub(super) fn start_groups(&mut self) {
+        if self.fencing.obstacle(&self.cluster).is_some() || self.contact.isolation().is_some() {
+            self.inquiries.forget();
+        }
+        for i in 0..self.cluster.groups.len() {
+            let group = &self.cluster.groups[i];
+            if !(group.is_stopped() || group.is_leftover()) || group.removed {
+                continue;
+            }
+            match self.cluster.giver_of(group).cloned() {
+                None => self.start_orphan(i),
+                Some(giver) => {
+                    if let Ok(permit) = gate::permit(self, group, Intent::Handover) {
+                        let why = format!("node {giver} is handing it over");
+                        self.cluster.groups[i].place.had_by = Some(giver);
+                        self.cluster.groups[i].acquire(permit, &mut self.cluster.scripts, &why);
+                    }
+                }
+            }
+        }
+        self.inquiries.put_question(&mut self.cluster);
+    }
+
+    fn start_orphan(&mut self, i: usize) {
+        let group = &self.cluster.groups[i];
+        match gate::permit(self, group, Intent::Orphan) {
+            // A peer that cannot read our claims may be starting the group at this moment.
+            Ok(_) | Err(Obstacle::Probe(_)) if group.is_leftover() && !self.cluster.takers_can(Ability::ReadClaims) => {
+                self.cluster.groups[i].release(&mut self.cluster.scripts, LEFT_RUNNING);
+            }
+            Ok(permit) => {
+                let why = why_orphan(&self.cluster, group);
+                let in_use = self.inquiries.end(&mut self.cluster, i);
+                self.counts.answered_takeovers += u64::from(!in_use.is_empty());
+                self.duplicates.suspect(self.cluster.clock.now(), &in_use);
+                self.cluster.groups[i].failures.retry();
+                self.cluster.groups[i].acquire(permit, &mut self.cluster.scripts, &why);
+            }
+            Err(Obstacle::Probe(probe)) => self.inquiries.pursue(&mut self.cluster, &mut self.fencing, i, probe),
+            Err(cause @ Obstacle::CutOff(CutOff::NoPing | CutOff::NoCarrier)) => {
+                self.inquiries.not_taken(&mut self.cluster, i, cause);
+            }
+            Err(_) => {}
+        }
+    }
+
+    pub(super) fn run_next_script(&mut self, i: usize) {
+        if self.cluster.groups[i].awaits_permit()
+            && let Ok(permit) = gate::permit(self, &self.cluster.groups[i], Intent::Script)
+        {
+            self.cluster.groups[i].run_next(permit, &mut self.cluster.scripts);
+        }
+    }
+
+    /// Handles the completion of a script.
+    pub fn job_ended(&mut self, now: Now, job: JobId, outcome: &Outcome) {
+        self.cluster.set_time(now);
+        self.cluster.touch();
+        self.shared.job_ended(job);
+        if self.strays.job_ended(&mut self.cluster, job, outcome)
+            || self.fencing.job_ended(&mut self.cluster, job, outcome)
+        {
+            return;
+        }
+        let patient = matches!(self.cluster.phase, Phase::Stopping);
+        let Some(i) = self.cluster.groups.iter().position(|g| g.waits_for(job)) else {
+            log::debug!("job {job}: its result is no longer needed");
+            return;
+        };
+        let alone = candidates::is_alone(&self.cluster, &self.fencing, &self.cluster.groups[i]);
+        let done = self.cluster.groups[i].job_ended(&mut self.cluster.scripts, outcome, patient, alone);
+        if self.is_withdrawn() {
+            // A start that was in progress may have added an address.
+            self.leases.drop_addresses(&mut self.cluster);
+        }
+        let Some(done) = done else {
+            return self.run_next_script(i);
+        };
+        if !self.cluster.groups.iter().any(Group::is_busy) {
+            self.cluster.hurry();
+        }
+        let last = self.cluster.groups[i].place.had_by.clone();
+        ended::record(&mut self.cluster, &mut self.counts, i, &done);
+        match done {
+            Done::Acquired => self.connections.tickle(&mut self.cluster, i, last.as_ref()),
+            Done::Restored => self.counts.addresses_restored += 1,
+            Done::Released => {
+                let say = ended::released(&mut self.cluster, &self.moves, i);
+                self.say(say);
+            }
+            Done::Failed { .. } => {
+                repair::note_whether_cut_off(&mut self.cluster, i);
+                self.moves.offer_failed(&mut self.cluster, i);
+                ended::pass_on_failed(&mut self.cluster, &self.fencing, i);
+            }
+            Done::Changed => self.files.unsettle(),
+            Done::Restarted | Done::Limping { .. } | Done::Blocked { .. } => {}
+        }
+        if self.cluster.groups[i].removed && self.cluster.groups[i].is_stopped() {
+            self.cluster.forget_removed_group(i);
+        }
+    }
+
+    /// Delays or skips the ordered scripts of shared resources. Returns true if it skipped one, which advances its group.
+    pub(super) fn order_shared_scripts(&mut self) -> bool {
+        let mut skipped = false;
+        for (job, command) in self.shared.intercept(&mut self.cluster) {
+            if let Some(outcome) = self.shared.admit(&mut self.cluster, job, command) {
+                self.job_ended(self.cluster.scripts.now, job, &outcome);
+                skipped = true;
+            }
+        }
+        skipped
+    }
+}
