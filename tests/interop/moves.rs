@@ -112,3 +112,26 @@ fn groups_that_the_hb3_starts_slowly_stay_there() {
         p.never_double(&watcher, 0);
     });
 }
+
+/// Heartbeat 3.0.6 starts a set only when all of it has been released. The groups that stopped early must wait for that.
+#[test]
+fn a_set_that_stops_slowly_is_not_restarted_here() {
+    both_sides("slow-stop", &Setup::failback("off"), |p, _| {
+        p.started();
+        let watcher = p.watch();
+        let (mine, other) = p.services();
+        p.good(p.ours, &["hb_takeover", "all"]);
+        p.settled(&[(p.ours, mine), (p.ours, other)], Instant::now());
+        let file = format!("resource.d/{other}");
+        let script = fs::read_to_string(p.lab.files(p.ours).ha_d().join(&file)).expect("a script");
+        let script = script.replace("stop)\n", "stop)\n\tsleep 16\n");
+        p.lab
+            .script(p.ours, &format!("ha.d/{file}"), &script)
+            .expect("a script");
+        p.forget_calls();
+        p.good(p.ours, &["hb_standby", "all"]);
+        p.settled(&[(p.theirs, mine), (p.theirs, other)], Instant::now());
+        assert_eq!(p.calls(p.ours), [format!("{mine} stop"), format!("{other} stop")]);
+        p.never_double(&watcher, 0);
+    });
+}

@@ -1,8 +1,9 @@
-//! Commands that name one group.
+//! Planned moves: commands that name one group, and takers that take whole sets.
 
 use crate::model::{Config, Fault, Sim};
 use crate::unheard::{run, settled};
 use ha_base::time::Duration;
+use ha_heartbeat::groups::Set;
 
 fn fail_starts(sim: &mut Sim, start_fails: u64) {
     let stop_fails = 0;
@@ -77,5 +78,27 @@ fn req_resource_does_not_start_a_group_that_is_being_handed_over() {
         }
         run(&mut sim, 10_000);
         assert_eq!(sim.running_on("db"), [1]);
+    }
+}
+
+/// 3.0.6 starts nothing until the last group has stopped, which takes longer than the reservation of the first.
+#[test]
+fn a_group_that_waits_for_the_rest_of_its_set_is_not_started_here_again() {
+    let config = Config {
+        auto_failback: "off",
+        groups: vec![(0, &["web"]), (0, &["disk", "fs", "db", "cache", "app"])],
+        script: (Duration::from_secs(7), Duration::from_secs(8)),
+        hb3: &[1],
+        strict: true,
+        ..Config::slow(2)
+    };
+    for command in [Fault::Standby(0, Set::LOCAL), Fault::Takeover(1, Set::FOREIGN)] {
+        let mut sim = Sim::started(1, config.clone());
+        run(&mut sim, 200_000);
+        assert_eq!((sim.running_on("app"), sim.acquisitions(0)), (vec![0], 2));
+        sim.fault(command);
+        run(&mut sim, 200_000);
+        assert_eq!((sim.running_on("web"), sim.running_on("app")), (vec![1], vec![1]));
+        assert_eq!(sim.acquisitions(0), 2);
     }
 }

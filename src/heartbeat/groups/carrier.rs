@@ -10,7 +10,7 @@ use super::contact::Contact;
 use super::fencing::Fencing;
 use super::group::Group;
 use super::hb3::Ability;
-use super::moves::{Moves, whole_set};
+use super::moves::Moves;
 use super::place::HEARD_WITHIN;
 use super::place::NextOwner;
 use super::readiness::{self, Cause};
@@ -98,8 +98,7 @@ fn hand_over(cluster: &mut Cluster, moves: &mut Moves, i: usize, due: Instant, w
         cluster.groups[i].key()
     );
     if cluster.peers.get(&to).is_some_and(|p| !p.can(Ability::ReadClaims)) {
-        let keys = whole_set(cluster, i);
-        moves.give(cluster, keys, Some(to), why);
+        moves.give(cluster, vec![cluster.groups[i].key().clone()], Some(to), why);
     } else {
         cluster.groups[i].release(&mut cluster.scripts, why);
         cluster.groups[i].place.next_owner = Some(NextOwner::Successor);

@@ -60,6 +60,8 @@ pub(super) fn released(cluster: &mut Cluster, moves: &Moves, i: usize) -> Option
             candidates::successor(cluster, &cluster.groups[i]).map(|p| p.name.clone())
         }
         (_, Some(NextOwner::ThisNode)) => Some(cluster.me.clone()),
+        // The move itself reserves a set, for as long as it takes.
+        (_, None) if moves.taker_of_set(cluster, &cluster.groups[i]).is_some() => None,
         (_, None) => moves.taker_of(cluster.groups[i].key()).cloned(),
     };
     let until_taken = |to: &NodeName| if *to == cluster.me { Instant::NEVER } else { until };

@@ -133,7 +133,9 @@ fn other_owner(groups: &Groups, group: &Group) -> Option<Obstacle> {
         _ if peer.alive => Some(Obstacle::HeldBy(peer.name.clone())),
         _ => Some(Obstacle::Unfenced(peer.name.clone())),
     };
-    (groups.cluster.peers.values().find_map(claimed)).or_else(|| reserved(&group.place.moving.as_ref()?.0))
+    let taker =
+        || (groups.moves.taker_of_set(&groups.cluster, group)).or(group.place.moving.as_ref().map(|(to, _)| to));
+    (groups.cluster.peers.values().find_map(claimed)).or_else(|| reserved(taker()?))
 }
 
 fn not_serving(groups: &Groups, _: &Group) -> Option<Obstacle> {

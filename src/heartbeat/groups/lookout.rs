@@ -18,7 +18,6 @@ use super::cluster::{Cluster, Phase};
 use super::duplicates::{Announcement, RECHECK};
 use super::gate::{self, Intent};
 use super::group::Group;
-use super::hb3::Ability;
 use super::losses::{LOSSES_WITHIN, MOST_LOSSES};
 use super::manager::Groups;
 use super::task::Task;
@@ -272,13 +271,9 @@ impl Groups {
              s; failing over. Check what else manages addresses on this node",
             LOSSES_WITHIN.as_secs()
         );
-        let keys = match self.cluster.takers_can(Ability::MoveSingleGroups) {
-            true => vec![key],
-            false => super::moves::whole_set(&self.cluster, i),
-        };
         self.moves.give(
             &mut self.cluster,
-            keys,
+            vec![key],
             None,
             "its address keeps being removed from this node",
         );

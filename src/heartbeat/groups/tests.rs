@@ -6,7 +6,7 @@ pub(super) mod fixtures;
 
 use super::GroupOrder;
 use crate::messaging::{ClusterEvent, NodeStatus};
-use bed::{Bed, name};
+use bed::{Bed, files, name};
 use ha_base::ids::{Generation, Seq};
 use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
@@ -102,6 +102,23 @@ fn a_standby_to_an_hb3_node_goes_in_four_messages() {
     assert!(bed.is_stable());
     bed.wait(Duration::from_secs(60));
     assert_eq!(bed.here(), NOTHING);
+}
+
+/// 3.0.6 starts every group of the set, whichever ones we had when the move was requested.
+#[test]
+fn a_group_that_joins_a_set_during_its_move_is_not_left_running_here() {
+    for (is_queued, wanted) in [(true, &["db start", "web stop", "db stop"][..]), (false, &["web stop"])] {
+        let mut bed = Bed::home("off");
+        bed.holds("local", !is_queued, "");
+        bed.command("ask_resources", "local");
+        let (cf, lines) = files("off", "a web\na db\nb mail\n");
+        bed.groups.reload(bed.now, &cf, lines);
+        let mut seen = bed.step();
+        seen.extend(bed.holds("local", true, ""));
+        seen.retain(|line| line != "> ask_resources local me");
+        seen.extend(bed.ask("local", "other"));
+        assert_eq!(seen, [wanted, &["> ask_resources local done"]].concat());
+    }
 }
 
 #[test]
@@ -231,6 +248,16 @@ fn what_cannot_start_here_is_given_to_an_hb3_node_with_its_set() {
         ["> ask_resources local done"],
         "nothing of it runs"
     );
+}
+
+#[test]
+fn a_set_that_was_given_to_an_hb3_node_is_not_requested_as_a_missed_failback() {
+    let mut bed = Bed::new("on");
+    bed.fails = Some("web");
+    bed.holds("local", true, "");
+    bed.ask("local", "other");
+    bed.holds("all", true, "");
+    assert_eq!(bed.wait(Duration::from_secs(60)), NOTHING);
 }
 
 #[test]

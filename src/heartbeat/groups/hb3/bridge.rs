@@ -189,6 +189,9 @@ impl Bridge {
     /// It now starts all groups of this set, including those that were not running here.
     pub fn give(&mut self, set: Set) {
         self.given = self.given.with(set);
+        if set.foreign {
+            self.failback = Failback::Over;
+        }
     }
 
     /// It now holds nothing of this set, whatever it last reported.

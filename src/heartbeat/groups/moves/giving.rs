@@ -42,6 +42,11 @@ pub struct Giving {
     is_taker_done: bool,
 }
 
+/// Such a node starts every group of the set, and only after `done`.
+fn takes_whole_sets(cluster: &Cluster, node: &NodeName) -> bool {
+    (cluster.peers.get(node)).is_some_and(|peer| !peer.can(Ability::MoveSingleGroups))
+}
+
 impl Giving {
     /// Begins a move, unless there is nothing to give or no taker. Groups for a different node are returned as a further
     /// move, which reports the completion.
@@ -52,13 +57,16 @@ impl Giving {
             mut request,
             why,
         } = next;
-        let (me, named) = (cluster.me.clone(), to.as_ref().and_then(|to| cluster.peers.get(to)));
-        let must_be_told = named.is_some_and(|p| !p.can(Ability::ReadClaims));
-        let is_given = |g: &Group| !g.is_stopped() || (must_be_told && g.has_failed());
+        let (me, chosen) = (cluster.me.clone(), to.as_ref().and_then(|to| cluster.peers.get(to)));
+        let must_be_told = |g: &Group| chosen.is_some_and(|p| !p.can(Ability::ReadClaims) && !p.holds(g.key()));
+        let is_given = |g: &Group| !g.is_stopped() || (g.has_failed() && must_be_told(g));
         keys.retain(|key| cluster.group(key).is_some_and(is_given));
-        let taker_of = |key: &ResourceName| match to {
-            Some(_) => named.filter(|p| p.can_serve()).map(|p| &p.name),
-            None => candidates::successor(cluster, cluster.group(key)?).map(|p| &p.name),
+        let taker_of = |key: &ResourceName| {
+            let peer = match to {
+                Some(_) => chosen.filter(|p| p.can_serve())?,
+                None => candidates::successor(cluster, cluster.group(key)?)?,
+            };
+            (request.named.is_none() || peer.can(Ability::MoveSingleGroups)).then_some(&peer.name)
         };
         let Some(taker) = keys.iter().find_map(taker_of).cloned() else {
             let (progress, why) = match keys.is_empty() {
@@ -71,7 +79,7 @@ impl Giving {
             request.report(cluster, progress, why, Some(&me), None);
             return None;
         };
-        let (keys, others): (Vec<_>, Vec<_>) = keys.into_iter().partition(|key| taker_of(key) == Some(&taker));
+        let (mut keys, others): (Vec<_>, Vec<_>) = keys.into_iter().partition(|key| taker_of(key) == Some(&taker));
         let rest = (!others.is_empty()).then(|| Move {
             keys: others,
             to,
@@ -79,6 +87,10 @@ impl Giving {
             why: why.clone(),
         });
         request.set = rest.as_ref().map_or_else(|| covering_set(cluster, &keys), |_| Set::ALL);
+        if takes_whole_sets(cluster, &taker) {
+            let members = cluster.groups.iter().filter(|g| request.set.holds(cluster.is_local(g)));
+            keys = members.map(|g| g.key().clone()).collect();
+        }
         let (set, names) = (request.set.as_str(), names(&keys));
         log::info!("standby [{set}] ({why}): asking node {taker} to take {names}");
         cluster.note(
@@ -107,6 +119,11 @@ impl Giving {
 
     pub fn includes(&self, key: &ResourceName) -> bool {
         self.keys.contains(key)
+    }
+
+    /// Whether the taker will start the group, whatever happens to it here in the meantime.
+    pub fn reserves(&self, cluster: &Cluster, group: &Group) -> bool {
+        takes_whole_sets(cluster, &self.to) && self.request.set.holds(cluster.is_local(group))
     }
 
     pub fn is_asking(&self) -> bool {

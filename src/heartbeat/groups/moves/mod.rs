@@ -1,8 +1,8 @@
 //! Planned moves (standby, takeover and failback), using the four messages of heartbeat 3.0.6: `me` (the giver asks),
 //! `other` (the taker is ready), `done` (everything is released), `done` (everything is running).
 //!
-//! A [`Move`] names its groups. Each node takes part in one at a time, and queues the others. A takeover asks the owner to
-//! begin a move.
+//! A [`Move`] names its groups. For a taker that cannot move single groups, it grows to whole sets when it begins. Each node
+//! takes part in one move at a time, and queues the others. A takeover asks the owner to begin a move.
 
 mod failback;
 mod giving;
@@ -14,6 +14,7 @@ use super::announcer::Say;
 use super::by_name::selects;
 use super::cluster::{Cluster, Phase};
 use super::fencing::Fencing;
+use super::group::Group;
 use super::hb3::{self, Ability, Event};
 use super::messages::TO;
 use super::peer::Peer;
@@ -107,6 +108,14 @@ impl Moves {
         }
     }
 
+    /// The node that is being given the whole set of this group.
+    pub fn taker_of_set(&self, cluster: &Cluster, group: &Group) -> Option<&NodeName> {
+        match &self.role {
+            Role::Giving(giving) if giving.reserves(cluster, group) => Some(giving.taker()),
+            Role::Giving(_) | Role::Taking(_) | Role::Idle => None,
+        }
+    }
+
     /// Handles `hb_standby`. `by` is the command or client.
     pub fn standby(&mut self, cluster: &mut Cluster, fencing: &Fencing, request: Request, by: &str) {
         if let Some(why) = refusal(cluster, fencing) {
@@ -169,7 +178,8 @@ impl Moves {
         let group = &mut cluster.groups[i];
         log::error!(target: IN_STATE, "CRIT: group {}: Giving up resources due to failure: {why}", group.key());
         group.failures.set_pending(Some(why));
-        self.give(cluster, whole_set(cluster, i), Some(to), "it has failed on this node");
+        let keys = vec![group.key().clone()];
+        self.give(cluster, keys, Some(to), "it has failed on this node");
     }
 
     /// Offers group `i`, which could not be started, to a peer that does not notice that by itself. The scripts of
@@ -179,8 +189,7 @@ impl Moves {
         let to = cluster.peers.values().find(must_be_asked).map(|p| p.name.clone());
         cluster.groups[i].place.is_unoffered = to.is_none();
         if to.is_some() && cluster.phase == Phase::Serving && cluster.mode != AutoFailback::Legacy {
-            let mut keys = whole_set(cluster, i);
-            keys.push(cluster.groups[i].key().clone());
+            let keys = vec![cluster.groups[i].key().clone()];
             self.give(cluster, keys, to, "it cannot be started here");
         }
     }
@@ -367,11 +376,6 @@ impl Moves {
         }
         self.takeovers.cancel(cluster, why);
     }
-}
-
-/// This node's groups in the set that contains group `i`, for a taker that cannot move single groups.
-pub(super) fn whole_set(cluster: &Cluster, i: usize) -> Vec<ResourceName> {
-    cluster.keys_held(|g| cluster.is_local(g) == cluster.is_local(&cluster.groups[i]))
 }
 
 /// The smallest set that covers the groups.

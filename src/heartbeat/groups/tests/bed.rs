@@ -5,7 +5,7 @@ use crate::messaging::{ClusterEvent, NodeStatus};
 use ha_base::ids::{Generation, NodeName, Seq};
 use ha_base::msg::{Message, fields};
 use ha_base::time::{Duration, Instant, Now, Wall};
-use ha_conf::{ha_cf, haresources};
+use ha_conf::{HaCf, Haresources, ha_cf, haresources};
 use ha_scripts::job::{Exit, Outcome, Verb};
 use std::path::Path;
 use std::sync::Arc;
@@ -23,29 +23,26 @@ pub fn name(text: &str) -> NodeName {
     text.parse().expect("a name")
 }
 
+pub fn files(auto_failback: &str, lines: &str) -> (HaCf, Haresources) {
+    let text = format!(
+        "keepalive 500ms\ndeadtime 2\ninitdead 10\nauto_failback {auto_failback}\nlogfacility none\nnode a b\nbcast eth0\n"
+    );
+    let cf = ha_cf::parse(Path::new("ha.cf"), &text, &name("a"));
+    let lines = haresources::parse(Path::new("haresources"), lines, &[name("a"), name("b")]);
+    (cf.value.expect("a good file"), lines.value.expect("a good file"))
+}
+
 impl Bed {
     /// Both nodes have just become active, `b` first. Node `b` runs heartbeat 3.0.6.
     pub fn new(auto_failback: &str) -> Self {
-        let me = name("a");
-        let text = format!(
-            "keepalive 500ms\ndeadtime 2\ninitdead 10\nauto_failback {auto_failback}\nlogfacility none\nnode a b\nbcast eth0\n"
-        );
-        let cf = ha_cf::parse(Path::new("ha.cf"), &text, &me).value.expect("a good file");
-        let names = [name("a"), name("b")];
-        let lines = haresources::parse(Path::new("haresources"), "a web\nb mail\n", &names);
+        let (me, names) = (name("a"), [name("a"), name("b")]);
+        let (cf, lines) = files(auto_failback, "a web\nb mail\n");
         let now = Now {
             mono: Instant::from_millis(1_000_000),
             wall: Wall(1_700_000_000),
         };
         let mut bed = Self {
-            groups: Groups::new(
-                now,
-                me,
-                &cf,
-                lines.value.expect("a good file"),
-                false,
-                Default::default(),
-            ),
+            groups: Groups::new(now, me, &cf, lines, false, Default::default()),
             now,
             seq: 0,
             fails: None,
