@@ -192,16 +192,19 @@ impl Replayed {
 
 /// Records each change in the other node's status, and in the known owner of the group.
 fn note(replayed: &Replayed, other: &str, seen: &mut Vec<String>) {
-    let view = replayed.daemon.view(replayed.now);
-    let node = view
+    let status = replayed.daemon.status(replayed.now);
+    let node = status
         .nodes
         .iter()
         .find(|n| n.name.as_str() == other)
         .expect("it is in ha.cf");
-    let has = view.groups.iter().any(|g| g.owners.iter().any(|o| o.as_str() == other));
+    let has = status
+        .groups
+        .iter()
+        .any(|g| g.owners.iter().any(|o| o.as_str() == other));
     let word = match has {
         true => format!("{} has", node.status),
-        false => node.status.to_owned(),
+        false => node.status.to_string(),
     };
     if seen.last() != Some(&word) {
         seen.push(word);
@@ -294,8 +297,8 @@ fn every_recorded_packet_is_accepted_and_each_transition_detected_without_extra_
         for warning in WARNINGS.take().into_iter().filter(|w| !known(w)) {
             wrong.push(format!("{title}: {warning}"));
         }
-        let view = replayed.daemon.view(replayed.now);
-        for (counter, count) in view.counters {
+        let status = replayed.daemon.status(replayed.now);
+        for (counter, count) in status.counters.0 {
             if counter.starts_with("bad_packets") && count > 0 {
                 wrong.push(format!("{title}: {counter} {count}"));
             }

@@ -5,12 +5,13 @@ use crate::groups::lease::{Found, Leased};
 use crate::groups::lookout::AddressEvent;
 use crate::messaging::quorum::QuorumAction;
 use crate::messaging::{Packet, Table};
-use crate::view::ClientReport;
 use ha_base::auth::Keyring;
 use ha_base::ids::{ClientId, Generation, JobId, MediumId};
 use ha_base::msg::Message;
 use ha_base::msg::request::Identity;
 use ha_base::raised::Row;
+use ha_base::record;
+use ha_base::status::ProgramState;
 use ha_conf::{HaCf, Haresources};
 use ha_scripts::job::Outcome;
 use std::sync::Arc;
@@ -157,5 +158,23 @@ pub enum Action {
 impl From<Packet> for Action {
     fn from(Packet { medium, bytes }: Packet) -> Self {
         Self::Send { medium, bytes }
+    }
+}
+
+record! {
+    /// A `respawn` or `failfast` client, as reported by the master.
+    pub struct ClientReport {
+        pub user: String,
+        /// Program and arguments as in ha.cf.
+        pub command: String,
+        pub failfast: bool,
+        pub state: ProgramState,
+        /// 0 when there is no process.
+        pub pid: u32,
+        /// When it entered this state.
+        pub since: ha_base::time::Instant,
+        pub restarts: u64,
+        /// How it exited, or why it could not be started.
+        pub last: String,
     }
 }

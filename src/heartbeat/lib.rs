@@ -2,7 +2,7 @@
 //! manager ([`crate::groups`]) and the client API ([`crate::api`]).
 //!
 //! * [`messaging`], [`groups`], [`api`]: the three parts; [`report`]: their state for display;
-//! * [`view`], [`transitions`]: the types in which these parts expose their state; [`journal`]: recent log lines;
+//! * [`transitions`]: recent events; [`journal`]: recent log lines;
 //! * [`tools`], [`ipfail`], [`monitor`]: the commands, and two clients of the daemon;
 //! * [`supervisor`]: a second state machine, which keeps the processes of the first running; [`texts`]: the files;
 //! * [`process`]: the processes that run the state machine; [`media`], [`check`]: its links and its files;
@@ -28,19 +28,19 @@ pub mod process;
 mod repeats;
 pub mod report;
 mod settings;
-mod shown;
 pub mod supervisor;
 pub mod texts;
 pub mod tools;
 pub mod transitions;
-pub mod view;
 mod voting;
 
+#[cfg(test)]
+mod sample;
 #[cfg(test)]
 mod tests;
 
 use crate::api::order::ClientEventQueue;
-use crate::api::{Answer, Class, Clients};
+use crate::api::{Answer, Class, Clients, Context};
 use crate::groups::contact::Isolation;
 use crate::groups::lease::Found;
 use crate::groups::lookout::AddressEvent;
@@ -48,8 +48,7 @@ use crate::groups::{GroupOrder, Groups, Task};
 use crate::messaging::{Messaging, NodeStatus, PacketVerdict, Table};
 use crate::report::findings::Findings;
 use crate::transitions::{Kind, Transition, Transitions};
-use crate::view::{ClientReport, View};
-pub use event::{Action, Event};
+pub use event::{Action, ClientReport, Event};
 use ha_base::ids::{ClientId, MediumId, NodeName};
 use ha_base::msg::request::{self, Identity, field};
 use ha_base::msg::{Message, fields};
@@ -384,16 +383,13 @@ impl Daemon {
     fn request(&mut self, now: Now, client: ClientId, who: Identity, message: &Message) {
         let room = self.messaging.room_for_clients(now);
         let seen = self.clients.publish_as(Class::Request, message);
-        let mut view = self.messaging.view(
-            &self.groups,
-            &self.programs,
-            &self.file_faults,
-            self.transitions.list(),
-            now,
-        );
-        (view.reported, view.crm) = (self.clients.reported(), self.clients.crm(now.mono));
-        self.findings.add_to(&mut view, now);
-        let answers = self.clients.request(now, client, who, message, &view, room);
+        let context = Context {
+            me: self.messaging.me(),
+            cf: self.messaging.cf(),
+            nodes: self.messaging.nodes(),
+            rsc_hold: groups::report::hold_word(&self.groups),
+        };
+        let answers = self.clients.request(now, client, who, message, &context, room);
         self.answer(now, seen);
         self.answer(now, answers);
         if message.get(field::REQTYPE) == Some(request::SIGNON) && message.get(fields::FROM_ID) == Some("crmd") {
@@ -405,6 +401,10 @@ impl Daemon {
         for answer in answers {
             match answer {
                 Answer::Reply { client, message } => self.out.push(Action::Reply { client, message }),
+                Answer::Status { client } => {
+                    let message = api::answers::status(&self.status(now));
+                    self.out.push(Action::Reply { client, message });
+                }
                 Answer::Drop { client } => self.out.push(Action::DropClient { client }),
                 Answer::Signal { client, pid, signal } => self.out.push(Action::Signal { client, pid, signal }),
                 Answer::Keep { permanent } => self.groups.keep(&permanent),
@@ -432,6 +432,10 @@ impl Daemon {
         self.messaging.deadline().min(self.groups.deadline())
     }
 
+    pub fn cf(&self) -> &ha_conf::HaCf {
+        self.messaging.cf()
+    }
+
     /// The node tables to save.
     pub fn table(&self) -> Table {
         self.messaging.table()
@@ -440,20 +444,6 @@ impl Daemon {
     /// Whether this node is a full member, which may be given groups.
     pub fn is_active(&self) -> bool {
         self.messaging.status() == NodeStatus::Active
-    }
-
-    /// The state for display.
-    pub fn view(&self, now: Now) -> View<'_> {
-        let mut view = self.messaging.view(
-            &self.groups,
-            &self.programs,
-            &self.file_faults,
-            self.transitions.list(),
-            now,
-        );
-        (view.reported, view.crm) = (self.clients.reported(), self.clients.crm(now.mono));
-        self.findings.add_to(&mut view, now);
-        view
     }
 
     /// A counter that changes whenever the displayed state may have changed. Heartbeats do not change it.

@@ -3,7 +3,7 @@
 use super::*;
 use ha_base::ids::Generation;
 use ha_base::msg::request;
-use ha_base::time::{Duration, Wall};
+use ha_base::time::Wall;
 use ha_conf::Haresources;
 use ha_conf::{authkeys, ha_cf};
 use std::path::Path;
@@ -93,7 +93,7 @@ fn a_client_is_notified_when_a_ping_node_dies_and_when_it_returns() {
         "status seq=1 src=10.0.0.9 st=dead info=ping",
     ];
     assert_eq!(heard, dead.map(|t| format!("t={t}")));
-    assert_eq!(daemon.view(at(700)).nodes[2].since, Duration::from_millis(100));
+    assert_eq!(daemon.status(at(700)).nodes[2].since_ms, 100);
     assert_eq!(
         events(daemon.handle(at(701), answer(&question))),
         back.map(|t| format!("t={t}"))

@@ -3,6 +3,7 @@
 use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
 use crate::unheard::{run, settled};
+use ha_base::status::GroupState;
 use ha_heartbeat::groups::Set;
 
 fn starts_fail(sim: &mut Sim, fail: bool) {
@@ -41,7 +42,7 @@ fn a_takeover_that_failed_after_a_true_death_is_remembered() {
     // A failing start may hang until its timeout.
     let has_failed = (0..60).any(|_| {
         run(&mut sim, 1_000);
-        sim.view(1).groups[0].here == "failed"
+        sim.status(1).groups[0].here == GroupState::Failed
     });
     assert!(has_failed, "{}", sim.state());
     starts_fail(&mut sim, false);

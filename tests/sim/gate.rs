@@ -133,7 +133,7 @@ fn the_status_names_the_obstacle() {
         run(&mut sim, 90_000);
         faults.into_iter().for_each(|fault| sim.fault(fault));
         run(&mut sim, millis);
-        let obstacle = sim.view(1).groups.remove(0).obstacle;
+        let obstacle = sim.status(1).groups.remove(0).obstacle;
         let is_right = want.map_or(obstacle.is_none(), |want| {
             obstacle.as_ref().is_some_and(|o| o.contains(want))
         });

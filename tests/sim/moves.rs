@@ -2,6 +2,7 @@
 
 use crate::model::{Config, Fault, Sim};
 use crate::unheard::{run, settled};
+use ha_base::status::GroupState;
 use ha_base::time::Duration;
 use ha_heartbeat::groups::Set;
 
@@ -15,8 +16,8 @@ fn fail_starts(sim: &mut Sim, start_fails: u64) {
 
 /// The keys in the taker's log of moves.
 fn moved_to(sim: &Sim, node: usize) -> Vec<String> {
-    let view = sim.view(node);
-    let moves = view
+    let status = sim.status(node);
+    let moves = status
         .transitions
         .iter()
         .filter(|t| t.text.ends_with("is handing it over to this node"));
@@ -45,11 +46,11 @@ fn moving_one_group_keeps_the_failure_records_of_the_others() {
         }
         fail_starts(&mut sim, 0);
         run(&mut sim, 40_000);
-        assert_eq!(sim.view(1).groups[1].here, "failed", "{}", sim.report("db"));
+        assert_eq!(sim.status(1).groups[1].here, GroupState::Failed, "{}", sim.report("db"));
         sim.fault(to_second_node(0, takes));
         run(&mut sim, 10_000);
         assert_eq!(sim.running_on("web"), [1]);
-        assert_eq!(sim.view(1).groups[1].here, "failed", "{}", sim.report("db"));
+        assert_eq!(sim.status(1).groups[1].here, GroupState::Failed, "{}", sim.report("db"));
         assert_eq!(moved_to(&sim, 1), ["db", "web"]);
     }
 }

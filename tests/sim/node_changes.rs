@@ -37,7 +37,7 @@ fn assert_retired(sim: &Sim) {
     assert_eq!(sim.running_on("db"), [0], "{}", sim.report("db"));
     for node in [0, 1] {
         assert_eq!(
-            sim.view(node).nodes.len(),
+            sim.status(node).nodes.len(),
             2,
             "{}",
             sim.report("the node is still a member")
@@ -65,7 +65,7 @@ fn a_removed_node_stays_a_member_while_it_has_a_group_and_is_fenced_if_it_hangs(
     remove_third_node(&mut sim);
     run(&mut sim, 60_000);
     assert_eq!(sim.running_on("db"), [2]);
-    let notices = sim.view(0).noticed;
+    let notices = sim.status(0).noticed;
     assert!(
         notices.iter().any(|n| n.text.contains("n3 is no longer in ha.cf")),
         "{notices:?}"

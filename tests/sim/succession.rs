@@ -6,6 +6,7 @@ use crate::model::plan::{ALL_KILLED, Victim};
 use crate::model::trace::Line;
 use crate::model::{Config, Fault, Sim};
 use crate::unheard::run;
+use ha_base::status::GroupState;
 use ha_base::time::Duration;
 use ha_heartbeat::groups::Set;
 use ha_scripts::job::Verb;
@@ -237,14 +238,14 @@ fn a_replacement_knows_which_groups_have_failed_and_which_cannot_be_stopped() {
         fail_starts(&mut sim, 0);
         run(&mut sim, 30_000);
         replace(&mut sim, 1, victim);
-        assert_eq!(sim.view(1).groups[0].here, "failed", "{victim:?}");
+        assert_eq!(sim.status(1).groups[0].here, GroupState::Failed, "{victim:?}");
         assert_running(&sim, 0);
 
         sim.refuse_to_stop("db");
         sim.fault(Fault::Takeover(1, Set::ALL));
         run(&mut sim, 25_000);
         replace(&mut sim, 0, victim);
-        assert_eq!(sim.view(0).groups[0].here, "blocked", "{victim:?}");
+        assert_eq!(sim.status(0).groups[0].here, GroupState::Blocked, "{victim:?}");
     }
 }
 
@@ -258,7 +259,7 @@ fn an_added_service_that_has_failed_does_not_take_its_group_down_under_a_replace
         sim.lose_resource(0, "db");
         replace(&mut sim, 0, victim);
         assert_never_stopped(&sim, &["10.0.0.1", "web"]);
-        let notices = sim.view(0).noticed;
+        let notices = sim.status(0).noticed;
         assert!(notices.iter().any(|n| n.text.contains("start of db")), "{notices:?}");
         fail_starts(&mut sim, 0);
         reload_both(&mut sim, 1);
@@ -287,7 +288,7 @@ fn a_starting_peer_leaves_alone_the_groups_of_a_core_that_is_not_active_yet() {
     run(&mut sim, 1_000);
     sim.fault(Fault::Reconnect { net, from: 1, to: 0 });
     run(&mut sim, 40_000);
-    assert!(sim.view(0).active && !sim.view(1).active, "{}", sim.state());
+    assert!(sim.status(0).active && !sim.status(1).active, "{}", sim.state());
     assert_eq!((sim.acquisitions(0), sim.running_on("web")), (0, vec![1]));
 }
 
@@ -328,8 +329,8 @@ fn a_core_that_is_not_active_yet_takes_part_in_a_conflict() {
         let back_after = Duration::from_secs(25);
         sim.fault(Fault::DaemonDies { node: 0, back_after });
         run(&mut sim, 45_000);
-        assert!(!sim.view(0).active && sim.acquisitions(1) == 1, "{}", sim.state());
+        assert!(!sim.status(0).active && sim.acquisitions(1) == 1, "{}", sim.state());
         assert_eq!(sim.running_on("10.0.0.1"), [keeper], "{}", sim.state());
-        assert_eq!(sim.view(1).groups[0].owners.len(), 1, "{}", sim.state());
+        assert_eq!(sim.status(1).groups[0].owners.len(), 1, "{}", sim.state());
     }
 }

@@ -6,7 +6,8 @@ pub mod quorum;
 pub mod vrrp;
 
 use crate::json::Counts;
-use crate::{json_structs, words};
+use crate::time::Duration;
+use crate::{json_structs, record, words};
 
 words! {
     /// Ordered with the worst first.
@@ -108,6 +109,8 @@ words! {
         Stopped = "stopped",
     }
 }
+
+record!(for enum ProgramState { Waiting, Running, Done, GivenUp, Stopped });
 
 json_structs! {
     pub struct Status {
@@ -256,6 +259,11 @@ json_structs! {
         pub bad: bool,
         pub owner: Option<String>,
     }
+}
+
+/// The value of a field whose name ends in `_ms`.
+pub fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 impl Status {

@@ -1,10 +1,14 @@
 //! Queries and their replies, with the same fields as in heartbeat 3.0.6.
 
-use crate::report::status;
-use crate::view::{NodeView, View};
+use super::Context;
+use crate::messaging::NodeStatus;
+use crate::messaging::node::Node;
+use crate::report::build::{link_state, node_kind};
+use crate::report::status::to_json;
 use ha_base::ids::NodeName;
 use ha_base::msg::request::{self, answer, field, refusal};
 use ha_base::msg::{Message, Value, fields};
+use ha_base::status::Status;
 use ha_base::time::Duration;
 use ha_conf::ha_cf::NodeKind;
 
@@ -21,15 +25,18 @@ fn done_with(reqtype: &str, name: &str, value: Value) -> Message {
 }
 
 /// The reply to an accepted sign-on.
-pub fn sign_on(view: &View<'_>) -> Message {
+pub fn sign_on(context: &Context<'_>) -> Message {
     let hex_ms = |d: Duration| format!("{:x}", d.as_millis());
     done(request::SIGNON)
-        .with(field::DEADTIME, hex_ms(view.cf.deadtime))
-        .with(field::KEEPALIVE, hex_ms(view.cf.keepalive))
-        .with(fields::NODE, view.me.as_str())
+        .with(field::DEADTIME, hex_ms(context.cf.deadtime))
+        .with(field::KEEPALIVE, hex_ms(context.cf.keepalive))
+        .with(fields::NODE, context.me.as_str())
         .with(field::HBVERSION, VERSION)
         .with(field::PACEMAKER, "false")
-        .with(field::LOGFACILITY, facility(view.cf.logfacility.as_deref()).to_string())
+        .with(
+            field::LOGFACILITY,
+            facility(context.cf.logfacility.as_deref()).to_string(),
+        )
 }
 
 /// The number of a syslog facility, shifted as syslog(3) expects, or -1 for none.
@@ -45,36 +52,36 @@ fn facility(name: Option<&str>) -> i32 {
         .map_or(-1, |(i, _)| i << 3)
 }
 
-/// Handles all read-only queries.
-pub fn question(reqtype: &str, message: &Message, view: &View<'_>) -> Vec<Message> {
+/// Handles the other read-only queries.
+pub fn question(reqtype: &str, message: &Message, context: &Context<'_>) -> Vec<Message> {
     let ok = |name: &str, value: &str| answer(reqtype).with(name, value).with(fields::RESULT, request::OK);
-    let about_node = |say: &dyn Fn(&NodeView) -> Message| match find(view, message) {
+    let about_node = |say: &dyn Fn(&Node) -> Message| match find(context, message) {
         Some(node) => say(node),
         None => refusal(reqtype, request::EINVAL),
     };
     let one = match reqtype {
-        request::NODELIST => return node_list(view),
+        request::NODELIST => return node_list(context),
         request::IFLIST => {
-            return match find(view, message) {
+            return match find(context, message) {
                 Some(node) => link_list(node),
                 None => vec![refusal(reqtype, request::EINVAL)],
             };
         }
-        request::NODESTATUS => about_node(&|n| ok(fields::STATUS, n.status)),
-        request::NODETYPE => about_node(&|n| ok(field::NODETYPE, status::node_kind(n.kind).as_str())),
+        request::NODESTATUS => about_node(&|n| ok(fields::STATUS, n.status.as_str())),
+        request::NODETYPE => about_node(&|n| ok(field::NODETYPE, node_kind(n.kind).as_str())),
         request::NODEWEIGHT => about_node(&|n| ok(field::WEIGHT, &n.weight.to_string())),
         request::NODESITE => about_node(&|n| ok(field::SITE, &n.site)),
         // If the value is unknown here, the reply is OK and omits the field.
         request::GETUUID => {
             let name = message.get(field::QUERYNAME).unwrap_or("").to_ascii_lowercase();
-            match view.nodes.iter().find(|n| n.name == *name).and_then(|n| n.uuid) {
+            match context.nodes.iter().find(|n| n.name == *name).and_then(|n| n.uuid) {
                 Some(uuid) => done_with(reqtype, field::QUERYUUID, Value::Binary(uuid.to_vec())),
                 None => done(reqtype),
             }
         }
         request::GETNODENAME => {
             let uuid = message.binary(field::QUERYUUID);
-            let found = view
+            let found = context
                 .nodes
                 .iter()
                 .find(|n| n.uuid.as_ref().map(|u| &u[..]) == uuid && uuid.is_some());
@@ -84,44 +91,48 @@ pub fn question(reqtype: &str, message: &Message, view: &View<'_>) -> Vec<Messag
             }
         }
         request::NUMNODES => {
-            let normal = view.nodes.iter().filter(|n| n.kind == NodeKind::Normal).count();
+            let normal = context.nodes.iter().filter(|n| n.kind == NodeKind::Normal).count();
             ok(field::NUMNODES, &normal.to_string())
         }
         request::IFSTATUS => {
             let link = message.get(fields::IFNAME).unwrap_or("");
-            let found = find(view, message).and_then(|n| n.links.iter().find(|l| l.name == *link));
+            let found = find(context, message).and_then(|n| n.links.iter().find(|(name, _)| **name == *link));
             match found {
-                Some(l) => ok(fields::STATUS, status::link_state(l.up).as_str()),
+                Some((_, link)) => ok(fields::STATUS, link_state(*link).as_str()),
                 None => refusal(reqtype, request::EINVAL),
             }
         }
         request::GETPARM => match message.get(field::PNAME) {
             None => refusal(reqtype, request::EINVAL),
             // If the value is unknown, the reply is OK and omits the field.
-            Some(name) => match parameter(view, name) {
+            Some(name) => match parameter(context, name) {
                 Some(value) => ok(field::PVALUE, value),
                 None => done(reqtype),
             },
         },
-        request::GETRSC => ok(fields::RSC_HOLD, view.rsc_hold),
-        request::GETSTATUS => ok(field::JSON, &status::to_json(&status::of(view, VERSION)).to_string()),
+        request::GETRSC => ok(fields::RSC_HOLD, context.rsc_hold),
         // Omitting the reason tells old clients that the request is unknown.
         _ => answer(reqtype).with(fields::RESULT, request::BADREQ),
     };
     vec![one]
 }
 
-/// The node that a query refers to. Names are compared in lower case, as in ha.cf.
-fn find<'a>(view: &'a View<'_>, message: &Message) -> Option<&'a NodeView> {
-    let name = message.get(fields::NODE)?.to_ascii_lowercase();
-    view.nodes.iter().find(|n| n.name == *name)
+/// The reply to `getstatus`.
+pub fn status(status: &Status) -> Message {
+    done_with(request::GETSTATUS, field::JSON, to_json(status).to_string().into())
 }
 
-fn parameter<'a>(view: &'a View<'_>, name: &str) -> Option<&'a str> {
+/// The node that a query refers to. Names are compared in lower case, as in ha.cf.
+fn find<'a>(context: &'a Context<'_>, message: &Message) -> Option<&'a Node> {
+    let name = message.get(fields::NODE)?.to_ascii_lowercase();
+    context.nodes.iter().find(|n| n.name == *name)
+}
+
+fn parameter<'a>(context: &'a Context<'_>, name: &str) -> Option<&'a str> {
     if name == field::HBVERSION {
         return Some(VERSION);
     }
-    let found = view.cf.parameters.iter().find(|(n, _)| n == name);
+    let found = context.cf.parameters.iter().find(|(n, _)| n == name);
     found.map(|(_, value)| value.as_str())
 }
 
@@ -136,28 +147,28 @@ fn series(messages: Vec<Message>) -> Vec<Message> {
         .collect()
 }
 
-fn node_list(view: &View<'_>) -> Vec<Message> {
-    let node = |n: &NodeView| {
+fn node_list(context: &Context<'_>) -> Vec<Message> {
+    let node = |n: &Node| {
         answer(request::NODELIST)
             .with(fields::NODE, n.name.as_str())
-            .with(field::NODETYPE, status::node_kind(n.kind).as_str())
-            .with(fields::STATUS, n.status)
+            .with(field::NODETYPE, node_kind(n.kind).as_str())
+            .with(fields::STATUS, n.status.as_str())
     };
-    match view.nodes.len() {
+    match context.nodes.len() {
         // This cannot happen with a valid ha.cf, but every query must get a reply.
         0 => vec![done(request::NODELIST)],
-        _ => series(view.nodes.iter().map(node).collect()),
+        _ => series(context.nodes.iter().map(node).collect()),
     }
 }
 
-fn link_list(node: &NodeView) -> Vec<Message> {
+fn link_list(node: &Node) -> Vec<Message> {
     if node.links.is_empty() {
         return vec![done(request::IFLIST)];
     }
-    let links = node.links.iter().map(|l| {
+    let links = node.links.iter().map(|(name, link)| {
         answer(request::IFLIST)
-            .with(fields::IFNAME, l.name.as_str())
-            .with(fields::STATUS, status::link_state(l.up).as_str())
+            .with(fields::IFNAME, name.as_str())
+            .with(fields::STATUS, link_state(*link).as_str())
     });
     series(links.collect())
 }
@@ -178,14 +189,14 @@ pub fn online(is: bool) -> &'static str {
 }
 
 /// `is_here` reports whether a client is connected on this node.
-pub fn client_status(message: &Message, view: &View<'_>, is_here: impl Fn(&str) -> bool) -> ClientStatus {
+pub fn client_status(message: &Message, context: &Context<'_>, is_here: impl Fn(&str) -> bool) -> ClientStatus {
     let reqtype = request::CLIENTSTATUS;
-    let (Some(node), Some(client)) = (find(view, message), message.get(field::CLIENT)) else {
+    let (Some(node), Some(client)) = (find(context, message), message.get(field::CLIENT)) else {
         return ClientStatus::Known(refusal(reqtype, request::EINVAL));
     };
-    let is = if node.name == *view.me {
+    let is = if node.name == *context.me {
         is_here(client)
-    } else if node.status == "dead" || node.kind == NodeKind::Ping {
+    } else if node.status == NodeStatus::Dead || node.kind == NodeKind::Ping {
         false
     } else {
         return ClientStatus::Ask {

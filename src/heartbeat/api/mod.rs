@@ -2,7 +2,7 @@
 //!
 //! * `sending`: which messages a named client may send to its peers;
 //! * [`order`]: delivers joins and leaves from other nodes in their original order;
-//! * [`answers`]: computes the reply to a query from the view;
+//! * [`answers`]: computes the reply to a query from the context;
 //!
 //! This module does no I/O. The FIFOs are in [`ha_ipc`]. Nothing that a client writes is trusted if the kernel can
 //! supply the same fact. Every request except `signoff` and `set_sendqlen` is answered.
@@ -13,8 +13,9 @@ mod sending;
 
 use crate::groups::messages::OF_NODES;
 use crate::messaging::counters::Counters;
-use crate::view::View;
+use crate::messaging::node::Node;
 use ha_base::ids::ClientId;
+use ha_base::ids::NodeName;
 use ha_base::json::Json;
 use ha_base::json::Typed;
 use ha_base::msg::request::{Identity, Kind, field};
@@ -25,11 +26,22 @@ use ha_base::sorted::Map;
 use ha_base::status::Reported;
 use ha_base::status::crm::{Crm, REPORT_EVERY};
 use ha_base::time::{Duration, Instant, Now};
+use ha_conf::HaCf;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 /// The maximum number of problems that one client can report.
 const MOST_PROBLEMS: usize = 16;
+
+/// What a request may depend on.
+#[derive(Clone, Copy, Debug)]
+pub struct Context<'a> {
+    pub me: &'a NodeName,
+    pub cf: &'a HaCf,
+    pub nodes: &'a [Node],
+    /// The word for `cl_status rscstatus`.
+    pub rsc_hold: &'static str,
+}
 
 /// The result of a request or an event.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,6 +51,10 @@ pub enum Answer {
         message: Message,
     },
     Drop {
+        client: ClientId,
+    },
+    /// Reply with [`answers::status`]. The status is built only for this request.
+    Status {
         client: ClientId,
     },
     /// Send to all nodes. `client` is notified if the message cannot be sent.
@@ -133,7 +149,7 @@ impl Clients {
         client: ClientId,
         who: Identity,
         message: &Message,
-        view: &View<'_>,
+        context: &Context<'_>,
         room: usize,
     ) -> Vec<Answer> {
         let reqtype = message.get(field::REQTYPE).unwrap_or("");
@@ -146,9 +162,9 @@ impl Clients {
                     "duplicate add request: the client is already signed on",
                 ));
             }
-            return match self.sign_on(now, client, who, message, view) {
+            return match self.sign_on(now, client, who, message, context) {
                 Ok(joined) => {
-                    let mut answers = one(answers::sign_on(view));
+                    let mut answers = one(answers::sign_on(context));
                     answers.extend(joined);
                     answers
                 }
@@ -163,7 +179,7 @@ impl Clients {
             return last(ha_base::msg::request::refusal(reqtype, ha_base::msg::request::EPERM));
         };
         if message.kind() != ha_base::msg::request::REQUEST {
-            return self.message(now, client, message, view);
+            return self.message(now, client, message, context);
         }
         // The FIFOs identify the client. A message that claims another identity is an error or an attack.
         if message.get(fields::FROM_ID).is_some_and(|id| id != signed.name) || signed.who != who {
@@ -181,7 +197,7 @@ impl Clients {
                 answers.extend(self.gone(client, "signoff"));
                 answers
             }
-            ha_base::msg::request::SETFILTER => one(done(signed.set_filter(message, view))),
+            ha_base::msg::request::SETFILTER => one(done(signed.set_filter(message, context))),
             ha_base::msg::request::SETSIGNAL => match signed.wants_signal(message) {
                 Ok((pid, signal)) => vec![
                     Answer::Signal { client, pid, signal },
@@ -192,9 +208,9 @@ impl Clients {
                 ],
                 Err(why) => one(ha_base::msg::request::refusal(reqtype, why)),
             },
-            ha_base::msg::request::LOG => one(done(signed.log(now.mono, message, view))),
-            ha_base::msg::request::PROBLEM => one(done(signed.report(now.mono, message, view))),
-            ha_base::msg::request::ADDRESSES => match signed.has_addresses(message, view) {
+            ha_base::msg::request::LOG => one(done(signed.log(now.mono, message, context))),
+            ha_base::msg::request::PROBLEM => one(done(signed.report(now.mono, message, context))),
+            ha_base::msg::request::ADDRESSES => match signed.has_addresses(message, context) {
                 Ok(permanent) => vec![
                     Answer::Keep { permanent },
                     Answer::Reply {
@@ -204,7 +220,7 @@ impl Clients {
                 ],
                 Err(why) => one(ha_base::msg::request::refusal(reqtype, why)),
             },
-            ha_base::msg::request::HOLDINGS => match signed.holdings(message, view) {
+            ha_base::msg::request::HOLDINGS => match signed.holdings(message, context) {
                 Ok(holdings) => {
                     let mut answers = one(answers::done(reqtype));
                     answers.push(Answer::Hold { holdings });
@@ -212,11 +228,12 @@ impl Clients {
                 }
                 Err(why) => one(ha_base::msg::request::refusal(reqtype, why)),
             },
+            ha_base::msg::request::GETSTATUS => vec![Answer::Status { client }],
             // This belongs to heartbeat 3.0.6's socket protocol, where it has no reply.
             ha_base::msg::request::SET_SENDQLEN => Vec::new(),
             ha_base::msg::request::CLIENTSTATUS => {
                 let from = signed.name.clone();
-                match answers::client_status(message, view, |name| self.is_here(name)) {
+                match answers::client_status(message, context, |name| self.is_here(name)) {
                     answers::ClientStatus::Known(message) => one(message),
                     answers::ClientStatus::Ask { .. } if room == 0 => {
                         one(ha_base::msg::request::refusal(reqtype, ha_base::msg::request::EAGAIN))
@@ -231,7 +248,7 @@ impl Clients {
                     }],
                 }
             }
-            _ => answers::question(reqtype, message, view)
+            _ => answers::question(reqtype, message, context)
                 .into_iter()
                 .map(|message| Answer::Reply { client, message })
                 .collect(),
@@ -313,7 +330,7 @@ impl Clients {
         client: ClientId,
         who: Identity,
         message: &Message,
-        view: &View<'_>,
+        context: &Context<'_>,
     ) -> Result<Option<Answer>, String> {
         let name = message
             .get(fields::FROM_ID)
@@ -332,7 +349,7 @@ impl Clients {
         if kind == Kind::Named && self.is_here(name) {
             return Err("duplicate add request: a client with this name is already signed on".to_owned());
         }
-        let cf = view.cf;
+        let cf = context.cf;
         cf.accounts
             .check(&cf.apiauth, name, kind == Kind::Casual, who.uid, who.gid)?;
         let (generation, filter) = match kind {
@@ -369,20 +386,20 @@ impl Clients {
 }
 
 impl Client {
-    fn set_filter(&mut self, message: &Message, view: &View<'_>) -> Result<(), &'static str> {
+    fn set_filter(&mut self, message: &Message, context: &Context<'_>) -> Result<(), &'static str> {
         let mask = message.hex(field::FMASK).ok_or(ha_base::msg::request::EINVAL)?;
         if mask & ALL_CLASSES == 0 {
             return Err(ha_base::msg::request::EINVAL);
         }
-        if mask & DEBUG_CLASSES != 0 && !view.cf.accounts.is_trusted(self.who.uid) {
+        if mask & DEBUG_CLASSES != 0 && !context.cf.accounts.is_trusted(self.who.uid) {
             return Err(ha_base::msg::request::EPERM);
         }
         self.filter = mask & ALL_CLASSES;
         Ok(())
     }
 
-    fn report(&mut self, now: Instant, message: &Message, view: &View<'_>) -> Result<(), &'static str> {
-        if self.kind == Kind::Casual || !view.cf.accounts.is_trusted(self.who.uid) {
+    fn report(&mut self, now: Instant, message: &Message, context: &Context<'_>) -> Result<(), &'static str> {
+        if self.kind == Kind::Casual || !context.cf.accounts.is_trusted(self.who.uid) {
             return Err(ha_base::msg::request::EPERM);
         }
         let json = |name| message.get(name).map(Json::parse).transpose();
@@ -415,8 +432,8 @@ impl Client {
         Ok(())
     }
 
-    fn holdings(&self, message: &Message, view: &View<'_>) -> Result<Holdings, &'static str> {
-        if self.name != "crmd" || !view.cf.crm || !view.cf.accounts.is_trusted(self.who.uid) {
+    fn holdings(&self, message: &Message, context: &Context<'_>) -> Result<Holdings, &'static str> {
+        if self.name != "crmd" || !context.cf.crm || !context.cf.accounts.is_trusted(self.who.uid) {
             return Err(ha_base::msg::request::EPERM);
         }
         let json = message.get(field::JSON).and_then(|text| Json::parse(text).ok());
@@ -425,8 +442,8 @@ impl Client {
     }
 
     /// Records the addresses that need a lease. Returns those that do not.
-    fn has_addresses(&mut self, message: &Message, view: &View<'_>) -> Result<Vec<IpAddr>, &'static str> {
-        if self.kind == Kind::Casual || !view.cf.accounts.is_trusted(self.who.uid) {
+    fn has_addresses(&mut self, message: &Message, context: &Context<'_>) -> Result<Vec<IpAddr>, &'static str> {
+        if self.kind == Kind::Casual || !context.cf.accounts.is_trusted(self.who.uid) {
             return Err(ha_base::msg::request::EPERM);
         }
         let list = |name: &str| {
@@ -441,8 +458,8 @@ impl Client {
 
     /// Logs a client's text, with a rate limit. This is permitted for named clients, and for those running as root or
     /// hacluster.
-    fn log(&mut self, now: Instant, message: &Message, view: &View<'_>) -> Result<(), &'static str> {
-        if self.kind == Kind::Casual && !view.cf.accounts.is_trusted(self.who.uid) {
+    fn log(&mut self, now: Instant, message: &Message, context: &Context<'_>) -> Result<(), &'static str> {
+        if self.kind == Kind::Casual && !context.cf.accounts.is_trusted(self.who.uid) {
             return Err(ha_base::msg::request::EPERM);
         }
         let (Some(text), Some(level)) = (
@@ -454,7 +471,7 @@ impl Client {
         let target = message.get(field::PROBLEM).filter(|target| problem::is_target(target));
         let target = target.unwrap_or_default();
         if let Some(Effect::Clear(condition, object)) = Effect::of(level, target) {
-            if view.cf.accounts.is_trusted(self.who.uid) {
+            if context.cf.accounts.is_trusted(self.who.uid) {
                 condition.clear(object);
             }
             return Ok(());

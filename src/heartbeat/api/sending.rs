@@ -1,9 +1,9 @@
 //! Decides which messages a client may send to the cluster. A refusal is answered with its reason.
 
+use super::Context;
 use super::{Answer, Clients};
 use crate::groups::health;
 use crate::groups::{readiness, repair};
-use crate::view::View;
 use ha_base::ids::ClientId;
 use ha_base::msg::request::{self, Kind, field};
 use ha_base::msg::{Message, fields};
@@ -55,7 +55,13 @@ const OURS: [&str; 8] = [
 
 impl Clients {
     /// Handles a signed-on client's message that is not a request.
-    pub(super) fn message(&mut self, now: Now, client: ClientId, message: &Message, view: &View<'_>) -> Vec<Answer> {
+    pub(super) fn message(
+        &mut self,
+        now: Now,
+        client: ClientId,
+        message: &Message,
+        context: &Context<'_>,
+    ) -> Vec<Answer> {
         let Some(sender) = self.signed.get(&client) else {
             return Vec::new();
         };
@@ -74,8 +80,8 @@ impl Clients {
             return answers;
         }
         let (uid, generation) = (sender.who.uid, sender.generation);
-        let trusted = view.cf.accounts.is_trusted(uid);
-        match judge(message, trusted, view) {
+        let trusted = context.cf.accounts.is_trusted(uid);
+        match judge(message, trusted, context) {
             Ok(Way::ClientEventQueue) => {
                 // The other type is requested repeatedly.
                 if ![repair::REPAIR, readiness::READY, health::HEALTHY].contains(&kind) {
@@ -116,7 +122,7 @@ enum Way {
     Cluster,
 }
 
-fn judge(message: &Message, trusted: bool, view: &View<'_>) -> Result<Way, String> {
+fn judge(message: &Message, trusted: bool, context: &Context<'_>) -> Result<Way, String> {
     let kind = message.kind();
     if kind.is_empty() || kind.len() > MAX_TYPE {
         return Err(format!(
@@ -149,8 +155,8 @@ fn judge(message: &Message, trusted: bool, view: &View<'_>) -> Result<Way, Strin
         None => Ok(Way::Cluster),
         Some(_) => {
             let dest = message.get(fields::DEST).unwrap_or("").to_ascii_lowercase();
-            let normal = |n: &&crate::view::NodeView| n.kind == NodeKind::Normal && n.name == *dest;
-            match view.nodes.iter().find(normal) {
+            let normal = |n: &&crate::messaging::node::Node| n.kind == NodeKind::Normal && n.name == *dest;
+            match context.nodes.iter().find(normal) {
                 Some(_) => Ok(Way::Cluster),
                 None => Err(format!("{}: unknown node \"{}\"", request::EINVAL, dest.escape_debug())),
             }

@@ -1,7 +1,7 @@
 //! Interfaces that are down or have no carrier, as reported by the lookout process.
 
-use crate::view::Notice;
 use ha_base::sorted::Map;
+use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
 use std::fmt;
@@ -117,7 +117,7 @@ impl Cables {
             Notice {
                 text: format!("interface {interface} {state}: clients cannot reach {which}; {remedy}"),
                 bad: true,
-                since: Some(now - since),
+                since_ms: Some(millis(now - since)),
             }
         };
         found.into_iter().map(notice).collect()

@@ -4,9 +4,9 @@ use super::cluster::Cluster;
 use super::lookout::AddressRequest;
 use super::task::Task;
 use crate::transitions::Kind;
-use crate::view::Notice;
 use ha_base::problem::IN_STATE;
 use ha_base::sorted::Map;
+use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
 
@@ -194,7 +194,7 @@ impl Duplicates {
                     "address {address} is also in use on another host, with MAC address {}{}; remove it from that host",
                     s.mac, s.place
                 ),
-                since: Some(now - s.first),
+                since_ms: Some(millis(now - s.first)),
             })
             .collect()
     }

@@ -23,11 +23,11 @@ use super::cluster::{Cluster, Phase};
 use super::gate::Obstacle;
 use super::hb3::{self, Ability};
 use super::peer::{Claim, ClaimState};
-use crate::view::FencingView;
 use ha_base::ids::{JobId, NodeName};
 use ha_base::msg::{Message, fields};
 use ha_base::problem::IN_STATE;
 use ha_base::sorted::Map;
+use ha_base::status::{self, FencingState};
 use ha_base::time::{Duration, Instant};
 use ha_conf::{FenceDevice, FenceKind, HaCf};
 use ha_scripts::job::{Exit, FenceVerb, Outcome};
@@ -481,8 +481,8 @@ impl Fencing {
         true
     }
 
-    /// The view for `cl_status`. `None` for a node that no device can reset.
-    pub fn view(&self, name: &NodeName) -> Option<FencingView> {
+    /// `None` for a node that no device can reset.
+    pub fn status(&self, name: &NodeName) -> Option<status::Fencing> {
         let node = self.nodes.get(name)?;
         // The status of the quorum protocol covers a node that no real device can reset.
         let has_device = self.devices.iter().any(|d| d.covers(name) != Some(false));
@@ -494,20 +494,20 @@ impl Fencing {
             faults.find_map(|d| Some(format!("{}: {}", d.spec.title(), d.fault.as_ref()?)))
         };
         let (state, last) = match &node.state {
-            State::Unheard | State::Unreported | State::Alive => ("ready", fault().unwrap_or_default()),
-            State::Due(_) if node.failures > 0 => ("failed", node.last.clone()),
+            State::Unheard | State::Unreported | State::Alive => (FencingState::Ready, fault().unwrap_or_default()),
+            State::Due(_) if node.failures > 0 => (FencingState::Failed, node.last.clone()),
             State::Due(Due {
                 step: Step::Running { .. },
                 ..
-            }) => ("running", String::new()),
-            State::Due(_) => ("needed", fault().unwrap_or_default()),
-            State::Free(Free::Fenced) => ("done", node.last.clone()),
-            State::Idle | State::Free(Free::Unneeded | Free::NoDevice) => ("unneeded", String::new()),
+            }) => (FencingState::Running, String::new()),
+            State::Due(_) => (FencingState::Needed, fault().unwrap_or_default()),
+            State::Free(Free::Fenced) => (FencingState::Done, node.last.clone()),
+            State::Idle | State::Free(Free::Unneeded | Free::NoDevice) => (FencingState::Unneeded, String::new()),
         };
         let people = matches!(node.state, State::Due(_)) && self.asks_people(name);
-        Some(FencingView {
+        Some(status::Fencing {
             state,
-            failures: node.failures,
+            failures: node.failures.into(),
             last,
             todo: people.then(|| format!("power off {name}, then run: meatclient -c {name}")),
         })

@@ -408,7 +408,7 @@ mod tests {
         }
 
         fn claim(&self, i: usize) -> String {
-            self.groups.cluster.groups[i].word().to_owned()
+            crate::groups::tests::fixtures::word(&self.groups.cluster.groups[i]).to_owned()
         }
     }
 

@@ -151,7 +151,7 @@ mod tests {
             cluster.set_time(at(ms));
             QuorumState::default().obey(&mut cluster);
             let group = &cluster.groups[0];
-            assert_eq!((group.word(), group.may_be_running()), want, "row {row}");
+            assert_eq!((word(group), group.may_be_running()), want, "row {row}");
         }
     }
 }

@@ -11,7 +11,7 @@ use super::moves::Moves;
 use super::place::HEARD_WITHIN;
 use super::readiness::{self, Cause};
 use super::shared::SharedResources;
-use crate::view::Notice;
+use ha_base::status::Notice;
 use ha_base::time::{Duration, Instant};
 use ha_conf::{GroupSpec, Haresources};
 
@@ -136,7 +136,7 @@ pub(super) fn unapplied_lines(cluster: &Cluster, files: &Files) -> Vec<Notice> {
         Some(Notice {
             text: format!("group {}: its new line is not fully applied: {why}", group.key()),
             bad: true,
-            since: None,
+            since_ms: None,
         })
     };
     cluster.groups.iter().filter_map(notice).collect()

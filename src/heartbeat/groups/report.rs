@@ -1,15 +1,13 @@
-//! External views of the groups: in heartbeat 3.0.6's terms, and for `cl_status`.
+//! The groups' part of the status.
 
-use super::fencing::Fencing;
 use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
 use super::manager::Groups;
-use super::peer::ClaimState;
+use super::peer::{Claim, ClaimState};
 use super::{holdings, reload};
-use crate::view::{FailedView, GroupView, Notice};
 use ha_base::ids::NodeName;
-use ha_base::status::GroupState;
-use ha_base::time::{Instant, Now, Wall};
+use ha_base::status::{self, Failure, GroupState, Notice, millis};
+use ha_base::time::{Instant, Now};
 
 /// Counters of group events on this node.
 #[derive(Debug, Default)]
@@ -32,6 +30,7 @@ pub fn hold_word(groups: &Groups) -> &'static str {
 }
 
 pub fn counts(groups: &Groups) -> impl Iterator<Item = (&'static str, u64)> {
+    let (fencings_ok, fencings_failed) = groups.fencing.counts();
     [
         ("acquisitions", groups.counts.acquisitions),
         ("takeovers", groups.counts.takeovers),
@@ -42,12 +41,14 @@ pub fn counts(groups: &Groups) -> impl Iterator<Item = (&'static str, u64)> {
         ("addresses_restored", groups.counts.addresses_restored),
         ("foreign_announcements", groups.counts.foreign_announcements),
         ("answered_takeovers", groups.counts.answered_takeovers),
+        ("fencings_ok", fencings_ok),
+        ("fencings_failed", fencings_failed),
     ]
     .into_iter()
 }
 
-pub fn fencing(groups: &Groups) -> &Fencing {
-    &groups.fencing
+pub fn fencing(groups: &Groups, node: &NodeName) -> Option<status::Fencing> {
+    groups.fencing.status(node)
 }
 
 pub fn notices(groups: &Groups, now: Instant) -> Vec<Notice> {
@@ -69,45 +70,40 @@ pub fn peer_differs(groups: &Groups, node: &NodeName) -> Vec<String> {
         .unwrap_or_default()
 }
 
-pub fn view(groups: &Groups, now: Now) -> Vec<GroupView> {
-    groups
-        .cluster
-        .groups
-        .iter()
-        .map(|g| {
-            let mut owners: Vec<NodeName> = groups
-                .cluster
-                .peers
-                .values()
-                .filter(|p| p.alive && p.holds(g.key()))
-                .map(|p| p.name.clone())
-                .collect();
-            if g.claim().is_some_and(|c| c.holds()) {
-                owners.insert(0, groups.cluster.me.clone());
-            }
-            GroupView {
-                key: g.key().clone(),
-                resources: g.resources().map(|r| r.name.clone()).collect(),
-                preferred: g.spec.node.clone(),
-                here: g.word(),
-                owned_since: owned_since(groups, g, owners.first(), now),
-                failed: failed(groups, g),
-                owner_state: owners.first().map(|owner| state_on(groups, g, owner)),
-                trouble: trouble(groups, g),
-                lease: groups.leases.of(g),
-                lease_filter: groups
-                    .leases
-                    .of(g)
-                    .filter(|l| !l.is_zero())
-                    .and_then(|_| groups.leases.length()?.lease_filter),
-                obstacle: obstacle(groups, g).map(|obstacle| obstacle.to_string()),
-                owners,
-                since: now.mono - g.since,
-                unserved: g.place.unserved.map(|since| now.mono - since),
-                last: g.last_event().clone(),
-            }
-        })
-        .collect()
+pub fn groups(groups: &Groups, now: Now) -> Vec<status::Group> {
+    groups.cluster.groups.iter().map(|g| group(groups, g, now)).collect()
+}
+
+fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
+    let (cluster, here, lease) = (&groups.cluster, group.claim(), groups.leases.of(group));
+    let live = || cluster.peers.values().filter(|p| p.alive);
+    let theirs = live().filter_map(|p| Some((&p.name, p.claims.get(group.key())?)));
+    let claims = here.iter().map(|claim| (&cluster.me, claim)).chain(theirs);
+    let owners: Vec<(&NodeName, &Claim)> = claims.filter(|(_, claim)| claim.holds()).collect();
+    let trouble_here = (group.trouble.as_ref()).map(|t| failure(&cluster.me, t.since.0, Some(&t.why), false));
+    let trouble_there = live().filter(|p| p.holds(group.key())).find_map(|p| {
+        let reason = p.reason(group)?;
+        Some(failure(&p.name, reason.failing?, Some(&reason.why), false))
+    });
+    status::Group {
+        key: group.key().to_string(),
+        resources: group.resources().map(|r| r.name.to_string()).collect(),
+        preferred: group.spec.node.to_string(),
+        here: here.as_ref().map_or(GroupState::Stopped, state),
+        owners: owners.iter().map(|(node, _)| node.to_string()).collect(),
+        // A peer whose clock is ahead must not put the time in the future.
+        owner_since: owners.first().map(|(_, claim)| claim.stamp.min(now.wall.0)),
+        owner_state: owners.first().map(|(_, claim)| state(claim)),
+        since_ms: millis(now.mono - group.since),
+        unserved_ms: group.place.unserved.map(|since| millis(now.mono - since)),
+        last: group.last_event().clone(),
+        lease_s: lease.map(|lease| lease.as_secs()),
+        gate_ms: (lease.filter(|lease| !lease.is_zero()))
+            .and_then(|_| groups.leases.length()?.lease_filter.map(millis)),
+        failed: failures(groups, group),
+        trouble: trouble_here.or(trouble_there),
+        obstacle: obstacle(groups, group).map(|obstacle| obstacle.to_string()),
+    }
 }
 
 /// Why this node is not starting a group that no live node runs, or is not continuing to start its own.
@@ -123,80 +119,41 @@ fn obstacle(groups: &Groups, group: &Group) -> Option<Obstacle> {
     Some(groups.inquiries.shown(group.key(), obstacle))
 }
 
-fn state_on(groups: &Groups, group: &Group, owner: &NodeName) -> GroupState {
-    let claim = match groups.cluster.peers.get(owner) {
-        None => group.claim(),
-        Some(peer) => peer.claims.get(group.key()).cloned(),
-    };
-    match claim.map(|claim| claim.state) {
-        Some(ClaimState::Starting) => GroupState::Starting,
-        Some(ClaimState::Running) => GroupState::Running,
-        Some(ClaimState::Stopping) => GroupState::Stopping,
-        Some(ClaimState::Blocked) => GroupState::Blocked,
-        Some(ClaimState::Failed) => GroupState::Failed,
-        Some(ClaimState::Moving(_)) | None => GroupState::Stopped,
+pub(super) fn state(claim: &Claim) -> GroupState {
+    match claim.state {
+        ClaimState::Starting => GroupState::Starting,
+        ClaimState::Running => GroupState::Running,
+        ClaimState::Stopping => GroupState::Stopping,
+        ClaimState::Blocked => GroupState::Blocked,
+        ClaimState::Failed => GroupState::Failed,
+        ClaimState::Moving(_) => GroupState::Stopped,
     }
 }
 
-fn trouble(groups: &Groups, group: &Group) -> Option<FailedView> {
-    let view = |node: &NodeName, at, why: &String| FailedView {
-        node: node.clone(),
-        at,
-        why: Some(why.clone()),
-        unready: false,
-    };
-    let here = group
-        .trouble
-        .as_ref()
-        .map(|t| view(&groups.cluster.me, t.since, &t.why));
-    let mut owners = groups
-        .cluster
-        .peers
-        .values()
-        .filter(|p| p.alive && p.holds(group.key()));
-    here.or_else(|| {
-        owners.find_map(|p| {
-            let reason = p.reason(group)?;
-            Some(view(&p.name, Wall(reason.failing?), &reason.why))
-        })
-    })
+fn failure(node: &NodeName, time: u64, why: Option<&str>, unready: bool) -> Failure {
+    let (node, why) = (node.to_string(), why.map(str::to_owned));
+    Failure {
+        node,
+        time,
+        why,
+        unready,
+    }
 }
 
-fn owned_since(groups: &Groups, group: &Group, owner: Option<&NodeName>, now: Now) -> Option<Wall> {
-    let owner = owner?;
-    let claim = match groups.cluster.peers.get(owner) {
-        None => group.claim(),
-        Some(peer) => peer.claims.get(group.key()).cloned(),
+/// The nodes that could not start the group or are not ready for it, this node first.
+fn failures(groups: &Groups, group: &Group) -> Vec<Failure> {
+    let (me, key) = (&groups.cluster.me, group.key());
+    let here = match (group.failures.current(), &group.unready) {
+        (Some(failed), _) => Some(failure(me, failed.at.wall.0, Some(&failed.why), false)),
+        (None, Some(unready)) if group.is_stopped() => Some(failure(me, unready.since.0, Some(unready.why()), true)),
+        (None, _) => None,
     };
-    // A peer whose clock is ahead must not put the time in the future.
-    claim.map(|c| Wall(c.stamp.min(now.wall.0)))
-}
-
-/// The nodes that could not start the group, this node first.
-fn failed(groups: &Groups, group: &Group) -> Vec<FailedView> {
-    let here = group.failures.current().map(|failure| FailedView {
-        node: groups.cluster.me.clone(),
-        at: failure.at.wall,
-        why: Some(failure.why.clone()),
-        unready: false,
+    let there = (groups.cluster.peers.values().filter(|p| p.alive && p.failed(key))).map(|p| {
+        let (time, why) = (
+            p.claims.get(key).map_or(0, |c| c.stamp),
+            p.reason(group).map(|r| r.why.as_str()),
+        );
+        failure(&p.name, time, why, p.unready.contains(key))
     });
-    let unready = group.unready.as_ref().filter(|_| here.is_none() && group.is_stopped());
-    let unready = unready.map(|u| FailedView {
-        node: groups.cluster.me.clone(),
-        at: u.since,
-        why: Some(u.why().to_owned()),
-        unready: true,
-    });
-    let there = groups
-        .cluster
-        .peers
-        .values()
-        .filter(|p| p.alive && p.failed(group.key()));
-    let there = there.map(|p| FailedView {
-        node: p.name.clone(),
-        at: Wall(p.claims.get(group.key()).map_or(0, |c| c.stamp)),
-        why: p.reason(group).map(|reason| reason.why.clone()),
-        unready: p.unready.contains(group.key()),
-    });
-    here.into_iter().chain(unready).chain(there).collect()
+    here.into_iter().chain(there).collect()
 }

@@ -7,9 +7,9 @@
 
 use super::cluster::Cluster;
 use super::group::{ADDRESS_SCRIPTS, Group};
-use crate::view::Notice;
 use ha_base::ids::{JobId, ResourceName};
 use ha_base::sorted::{Map, Set};
+use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
 use ha_conf::ResourceSpec;
 use ha_scripts::job::{Exit, Outcome, Verb};
@@ -131,7 +131,7 @@ impl Strays {
                     text: format!(
                         "{resource} is running both on this node and on {server}, which has its group; {REMEDY}"
                     ),
-                    since: Some(now - *since),
+                    since_ms: Some(millis(now - *since)),
                 }
             })
             .collect()

@@ -2,8 +2,8 @@
 
 use super::layer::Messaging;
 use super::node::{Link, Node};
-use crate::view::Notice;
 use ha_base::ids::LinkName;
+use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
 use ha_conf::MediumKind;
 use log::Level;
@@ -31,7 +31,7 @@ impl Messaging {
             .map(|c| Notice {
                 bad: c.level == Level::Error,
                 text: c.text.to_owned(),
-                since: Some(now - c.since),
+                since_ms: Some(millis(now - c.since)),
             })
             .collect();
         found.extend(self.silent_media(now));
@@ -74,7 +74,7 @@ impl Messaging {
                         "link {}: {what}; is UDP port {} open on this machine (iptables, nft)?",
                         medium.link, spec.port
                     ),
-                    since: Some(silent),
+                    since_ms: Some(millis(silent)),
                 });
             }
         }
@@ -96,7 +96,7 @@ impl Messaging {
                     "link {}: its ucast line names this machine; use the peer's address",
                     spec.link()
                 ),
-                since: None,
+                since_ms: None,
             })
             .collect()
     }
@@ -118,7 +118,7 @@ impl Messaging {
                  ha.cf names this network. If it is rejecting the packets, its own status shows why",
                 n.name, port
             ),
-            since: n.probed.map(|(first, _)| now - first),
+            since_ms: n.probed.map(|(first, _)| millis(now - first)),
         })
         .collect()
     }

@@ -4,8 +4,8 @@
 use super::layer::Messaging;
 use super::node::{Node, NodeStatus};
 use super::table::JOINED;
-use crate::view::Awaited;
 use ha_base::msg::{Message, fields};
+use ha_base::status::{Awaited, millis};
 use ha_base::time::{Duration, Instant, Now};
 use ha_conf::Autojoin;
 
@@ -69,8 +69,8 @@ impl Messaging {
         }
         let unheard = |n: &&Node| n.name != self.me && !n.is_ping() && n.heard.is_none() && !n.is_dead();
         Some(Awaited {
-            nodes: self.nodes.iter().filter(unheard).map(|n| n.name.clone()).collect(),
-            at_most: self.started + self.cf.initdead.max(self.cf.deadtime) - now,
+            nodes: self.nodes.iter().filter(unheard).map(|n| n.name.to_string()).collect(),
+            at_most_ms: millis(self.started + self.cf.initdead.max(self.cf.deadtime) - now),
         })
     }
 

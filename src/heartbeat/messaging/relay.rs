@@ -7,11 +7,11 @@
 
 use super::layer::{Messaging, PacketVerdict};
 use super::node::{Link, Node};
-use crate::view::Notice;
 use ha_base::auth;
 use ha_base::ids::{MediumId, NodeName};
 use ha_base::msg::{Message, Value, fields};
 use ha_base::sorted;
+use ha_base::status::Notice;
 use ha_base::time::{Duration, Instant, Now};
 use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -200,7 +200,7 @@ impl Messaging {
                 text: format!(
                     "node {name} is reachable only through {via}; check the network between it and this node"
                 ),
-                since: None,
+                since_ms: None,
             })
         })
     }

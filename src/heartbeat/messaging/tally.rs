@@ -1,13 +1,19 @@
 //! Counts the packets received from a sender against those that it sent, for the loss figures in the status.
 
 use super::window::MAX_GAP;
-use crate::view::Loss;
 use ha_base::ids::Seq;
 use ha_base::time::{Duration, Instant};
 
 /// The figures cover the current and the previous minute: recent enough to judge a cable, and long enough for a
 /// keepalive of several seconds.
 const SPAN: Duration = Duration::from_secs(60);
+
+/// How many packets a sender sent, and how many of them did not arrive.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Loss {
+    pub expected: u64,
+    pub missed: u64,
+}
 
 /// Counts first arrivals. A retransmission does not improve the figure, because the original was still lost.
 #[derive(Clone, Debug, Default)]

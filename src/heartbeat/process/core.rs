@@ -213,17 +213,17 @@ impl Driver {
     }
 
     fn report_ready(&mut self) {
-        let view = self
+        let status = self
             .daemon
             .as_ref()
             .expect("the node was initialized earlier")
-            .view(ha_sys::clock());
-        let broken: Vec<String> = view
+            .status(ha_sys::clock());
+        let broken: Vec<String> = status
             .media
             .iter()
             .filter_map(|m| m.broken.as_ref().map(|why| format!("{} {}: {why}", m.kind, m.link)))
             .collect();
-        let works = |medium: &MediumId| view.media[medium.0].broken.is_none();
+        let works = |medium: &MediumId| status.media[medium.0].broken.is_none();
         let working = self.ports.of_nodes().filter(works).count();
         say::to_master(&mut self.master, &ToMaster::Ready { working, broken });
     }

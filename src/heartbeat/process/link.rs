@@ -1,12 +1,12 @@
 //! The messages between the master and the core, the heir and the client launcher. Each message is one packet on a
 //! socket pair. [`record!`] generates the type, writer and reader from one definition.
 
+use crate::ClientReport;
 use crate::groups::lease::{Found, Leased};
 use crate::groups::lookout::AddressEvent;
 use crate::groups::task::Task;
 use crate::messaging::Table;
 use crate::supervisor::{Checkpoint, Circumstances, Configuration};
-use crate::view::ClientReport;
 use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
 use ha_base::raised::Row;
 use ha_base::record;
@@ -116,7 +116,6 @@ record! {
 }
 
 // Parts of the messages that are defined elsewhere.
-record!(for struct ClientReport { user, command, failfast, state, pid, since, restarts, last });
 record!(for enum Found { Renewed, Gone, Permanent });
 
 #[cfg(test)]

@@ -2,12 +2,10 @@
 
 use crate::groups::lookout::AddressRequest;
 use crate::report::problems::problems;
-use crate::view::{NodeView, View};
 use ha_base::problem::are_alike;
-use ha_base::status::{ProblemKind, Status};
+use ha_base::status::{Node, NodeState, ProblemKind, Status, millis};
 use ha_base::time::Duration;
-use ha_conf::MediumKind;
-use ha_conf::ha_cf::NodeKind;
+use ha_conf::{HaCf, MediumKind};
 use ha_ipc::log_pipe::JOURNAL_ONLY;
 
 /// A node that was alive before is searched for only well after the failover.
@@ -43,17 +41,20 @@ impl Noted {
 }
 
 /// A request for the lookout process, if a node may be sending to another port.
-pub fn search(view: &View<'_>) -> Option<AddressRequest> {
-    let is_missed = |n: &&NodeView| {
-        let is_due = match n.ever_heard {
-            true => n.status == "dead" && n.since >= SEARCH_AFTER,
-            false => n.status == "dead" || n.since >= view.cf.deadtime,
+pub fn search(status: &Status, cf: &HaCf) -> Option<AddressRequest> {
+    let is_missed = |n: &&Node| {
+        let is_due = match n.ever_heard == Some(true) {
+            true => n.status == NodeState::Dead && n.since_ms >= millis(SEARCH_AFTER),
+            false => n.status == NodeState::Dead || n.since_ms >= status.deadtime_ms,
         };
-        is_due && n.kind == NodeKind::Normal && n.name != *view.me
+        is_due && n.name != status.node
     };
-    let nodes: Vec<_> = view.nodes.iter().filter(is_missed).map(|n| n.name.clone()).collect();
-    let udp = view
-        .cf
+    let nodes: Vec<_> = status
+        .members()
+        .filter(is_missed)
+        .filter_map(|n| n.name.parse().ok())
+        .collect();
+    let udp = cf
         .media
         .iter()
         .filter(|m| !matches!(m.kind, MediumKind::Serial { .. } | MediumKind::Ping { .. }));

@@ -4,9 +4,8 @@ use super::link::ToMaster;
 use super::say;
 use super::status_causes::{self, Noted};
 use crate::Daemon;
-use crate::api::answers::VERSION;
 use crate::groups::Task;
-use crate::report::status::{self, lasting, to_json};
+use crate::report::status::{lasting, to_json};
 use ha_base::json::Json;
 use ha_base::time::{Duration, Instant};
 use ha_sys::pair::End;
@@ -56,8 +55,8 @@ impl StatusReport {
         // The master has the same priority, and may be waiting for this CPU to add an address.
         std::thread::yield_now();
         self.news = daemon.news();
-        let view = daemon.view(ha_sys::clock());
-        let status = status::of(&view, VERSION);
+        let status = daemon.status(ha_sys::clock());
+        let search = status_causes::search(&status, daemon.cf());
         self.has_problems = !status.problems.is_empty();
         let json = to_json(&status);
         self.noted.follow(status);
@@ -75,7 +74,7 @@ impl StatusReport {
             return;
         }
         say::to_master(master, &ToMaster::Status { text });
-        if let Some(ask) = status_causes::search(&view) {
+        if let Some(ask) = search {
             let task = Task::Lookout { ask };
             say::to_master(master, &ToMaster::Do { task });
         }

@@ -2,12 +2,10 @@
 //! manager.
 
 use crate::messaging::ClusterEvent;
-use crate::view::{NodeView, Notice, View};
-use ha_base::ids::NodeName;
 use ha_base::problem::Condition;
 use ha_base::raised::{Row, Subject};
 use ha_base::sorted::Map;
-use ha_base::status::{ProblemKind, Reported};
+use ha_base::status::{Node, NodeState, Notice, ProblemKind, Reported, Status, millis};
 use ha_base::time::Now;
 
 /// The prefix of a log entry.
@@ -19,7 +17,7 @@ pub struct Findings {
     /// The configuration files that have been edited since they were loaded.
     pub edited: Vec<String>,
     /// Whether each node uses haresources, according to its last message.
-    has_groups: Map<NodeName, bool>,
+    has_groups: Map<String, bool>,
 }
 
 impl Findings {
@@ -28,13 +26,13 @@ impl Findings {
             && message.kind() != "status"
             && let Some(lines) = message.get("hb_lines")
         {
-            self.has_groups.insert(from.clone(), !lines.trim().is_empty());
+            self.has_groups.insert(from.to_string(), !lines.trim().is_empty());
         }
     }
 
-    pub fn add_to(&self, view: &mut View<'_>, now: Now) {
-        self.other_managers(view);
-        view.reported.extend(self.edited.iter().map(|file| Reported {
+    pub fn add_to(&self, status: &mut Status, now: Now) {
+        self.other_managers(status);
+        status.reported.extend(self.edited.iter().map(|file| Reported {
             client: "heartbeat".to_owned(),
             text: format!("{file} has been edited but not reloaded; run heartbeat -r to apply it"),
             bad: false,
@@ -44,7 +42,7 @@ impl Findings {
         for row in self.logged.iter().filter(|row| now.mono < row.until) {
             let (text, since) = (row.text.clone(), now.mono - row.since);
             let Some(Subject(Condition::OtherPort, name)) = &row.subject else {
-                view.reported.push(Reported {
+                status.reported.push(Reported {
                     client: LOG.to_owned(),
                     text,
                     bad: false,
@@ -54,27 +52,31 @@ impl Findings {
                 continue;
             };
             // This explains why the node is silent, and ends when it responds.
-            let is_heard = |n: &NodeView| n.name.as_str() == name && n.ever_heard && n.status != "dead";
-            if !view.nodes.iter().any(is_heard) {
-                let (bad, since) = (false, Some(since));
-                view.noticed.insert(0, Notice { text, bad, since });
+            let is_heard = |n: &Node| n.name == *name && n.ever_heard == Some(true) && n.status != NodeState::Dead;
+            if !status.nodes.iter().any(is_heard) {
+                let (bad, since_ms) = (false, Some(millis(since)));
+                status.noticed.insert(0, Notice { text, bad, since_ms });
             }
         }
     }
 
-    fn other_managers(&self, view: &mut View<'_>) {
-        for node in view.nodes.iter().filter(|n| n.status != "dead" && n.name != *view.me) {
+    fn other_managers(&self, status: &mut Status) {
+        for node in status
+            .nodes
+            .iter()
+            .filter(|n| n.status != NodeState::Dead && n.name != status.node)
+        {
             let what = match self.has_groups.get(&node.name) {
-                Some(true) if view.cf.crm => "uses haresources, but this node has `crm on`",
-                Some(false) if !view.groups.is_empty() => {
+                Some(true) if status.crm.is_some() => "uses haresources, but this node has `crm on`",
+                Some(false) if !status.groups.is_empty() => {
                     "has `crm on` or an empty haresources, but this node has groups"
                 }
                 Some(_) | None => continue,
             };
-            view.noticed.push(Notice {
+            status.noticed.push(Notice {
                 text: format!("node {}: {what}; use the same files on all nodes", node.name),
                 bad: true,
-                since: None,
+                since_ms: None,
             });
         }
     }

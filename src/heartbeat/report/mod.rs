@@ -2,8 +2,9 @@
 //!
 //! * [`counted`]: the counters;
 //! * [`findings`]: problems that no decision depends on;
-//! * [`status`]: the conversion to a typed status; [`problems`]: what is wrong in a status.
+//! * [`build`]: the typed status; [`problems`]: what is wrong in it; [`status`]: its JSON.
 
+pub mod build;
 pub mod counted;
 pub mod findings;
 pub mod problems;

@@ -285,105 +285,94 @@ fn media(status: &Status, found: &mut Found) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::status::of;
     use super::*;
-    use crate::api::tests::with_view;
-    use crate::view::{FailedView, Notice, View};
-    use ha_base::time::Duration;
+    use crate::sample::sample;
+    use ha_base::status::Notice;
 
-    fn texts(change: impl FnOnce(&mut View<'_>)) -> Vec<String> {
-        let mut texts = Vec::new();
-        with_view(|view| {
-            let mut view = crate::api::tests::copy(view);
-            change(&mut view);
-            let found = of(&view, "9.9").problems;
-            texts = found
-                .iter()
-                .map(|p| format!("{}: {}", p.severity.as_str(), p.text))
-                .collect();
-        });
-        texts
+    fn texts(change: impl FnOnce(&mut Status)) -> Vec<String> {
+        let found = sample(change).problems.into_iter();
+        found.map(|p| format!("{}: {}", p.severity.as_str(), p.text)).collect()
     }
 
-    fn calm(view: &mut View<'_>) {
-        view.nodes[1].status = "active";
-        view.nodes[1].links.pop();
-        view.nodes[1].links[0].loss.missed = 4;
-        view.nodes[1].haresources_differ.clear();
-        view.media[1].broken = None;
-        view.groups[0].failed.clear();
+    fn calm(status: &mut Status) {
+        status.nodes[1].status = NodeState::Active;
+        status.nodes[1].links.pop();
+        status.nodes[1].links[0].packets_missed = 4;
+        status.nodes[1].haresources_differ.clear();
+        status.media[1].broken = None;
+        status.groups[0].failed.clear();
     }
 
-    fn trouble(view: &mut View<'_>, node: &str, why: &str) {
-        view.groups[0].trouble = Some(FailedView {
-            node: node.parse().unwrap(),
-            at: view.time,
+    fn trouble(status: &mut Status, node: &str, why: &str) {
+        status.groups[0].trouble = Some(Failure {
+            node: node.into(),
+            time: status.time,
             why: Some(why.to_owned()),
             unready: false,
         });
     }
 
-    fn on_peer(view: &mut View<'_>, state: GroupState, seconds: u64) {
-        let group = &mut view.groups[0];
-        (group.owners, group.owner_state) = (vec!["n2".parse().unwrap()], Some(state));
-        group.unserved = Some(Duration::from_secs(seconds));
+    fn on_peer(status: &mut Status, state: GroupState, seconds: u64) {
+        let group = &mut status.groups[0];
+        (group.owners, group.owner_state) = (vec!["n2".into()], Some(state));
+        group.unserved_ms = Some(seconds * 1000);
     }
 
     #[test]
     fn each_problem_is_reported_once() {
-        type Change = fn(&mut View<'_>);
+        type Change = fn(&mut Status);
         #[rustfmt::skip]
         let table: &[(Change, &[&str])] = &[
             (|_| {}, &[]),
-            (|v| v.nodes[1].status = "dead", &["bad: node n2 is DEAD"]),
-            (|v| { v.nodes[1].status = "dead"; v.nodes[1].ever_heard = false; },
+            (|v| v.nodes[1].status = NodeState::Dead, &["bad: node n2 is DEAD"]),
+            (|v| { v.nodes[1].status = NodeState::Dead; v.nodes[1].ever_heard = Some(false); },
                 &["bad: node n2 is DEAD: no heartbeat received since startup; check that heartbeat is running there, \
                    and that the UDP ports match and are open"]),
-            (|v| v.nodes[1].status = "up", &["warning: node n2 is starting (up)"]),
-            (|v| { v.nodes[1].status = "up"; v.nodes[1].since = Duration::from_secs(19); }, &[]),
-            (|v| { v.nodes[1].status = "init"; v.nodes[1].ever_heard = false; v.active = false; }, &[]),
-            (|v| v.noticed.push(Notice { text: "link eth0: no carrier".into(), bad: true, since: None }),
+            (|v| v.nodes[1].status = NodeState::Up, &["warning: node n2 is starting (up)"]),
+            (|v| { v.nodes[1].status = NodeState::Up; v.nodes[1].since_ms = 19_000; }, &[]),
+            (|v| { v.nodes[1].status = NodeState::Init; v.nodes[1].ever_heard = Some(false); v.active = false; }, &[]),
+            (|v| v.noticed.push(Notice { text: "link eth0: no carrier".into(), bad: true, since_ms: None }),
                 &["bad: link eth0: no carrier"]),
-            (|v| v.nodes[2].status = "dead", &["bad: ping node 10.0.0.254 is not responding"]),
-            (|v| v.nodes[1].links[0].up = false, &["bad: link eth0 to node n2 is DEAD"]),
-            (|v| v.nodes[0].links[0].up = false, &[]),
-            (|v| { v.nodes[1].status = "dead"; v.nodes[1].links[0].up = false; }, &["bad: node n2 is DEAD"]),
-            (|v| { v.media[0].broken = Some("gone".into()); v.nodes[1].links[0].up = false; },
+            (|v| v.nodes[2].status = NodeState::Dead, &["bad: ping node 10.0.0.254 is not responding"]),
+            (|v| v.nodes[1].links[0].status = LinkState::Dead, &["bad: link eth0 to node n2 is DEAD"]),
+            (|v| v.nodes[0].links[0].status = LinkState::Dead, &[]),
+            (|v| { v.nodes[1].status = NodeState::Dead; v.nodes[1].links[0].status = LinkState::Dead; }, &["bad: node n2 is DEAD"]),
+            (|v| { v.media[0].broken = Some("gone".into()); v.nodes[1].links[0].status = LinkState::Dead; },
                 &["bad: medium bcast eth0 is BROKEN: gone"]),
-            (|v| v.nodes[1].links[0].loss.missed = 5,
+            (|v| v.nodes[1].links[0].packets_missed = 5,
                 &["warning: link eth0 from node n2 is losing packets: 5 of the last 100"]),
             (|v| v.groups[0].owners.clear(), &["bad: resource IPaddr::10.0.0.1 is NOT RUNNING on any node"]),
             (|v| { v.groups[0].owners.clear(); v.groups[0].obstacle = Some("heartbeat is stopping".into()); },
              &["bad: resource IPaddr::10.0.0.1 is NOT RUNNING on any node: heartbeat is stopping"]),
             (|v| { v.groups[0].owners.clear(); v.active = false; }, &[]),
-            (|v| v.groups[0].owners.push("n2".parse().unwrap()),
+            (|v| v.groups[0].owners.push("n2".into()),
                 &["bad: resource IPaddr::10.0.0.1 is running on SEVERAL nodes: n1, n2"]),
             (|v| v.reported.push(Reported { client: "crmd".into(), text: "the disk is full".into(), bad: true, ..Reported::default() }),
                 &["bad: crmd: the disk is full"]),
-            (|v| { v.groups[0].here = "blocked"; trouble(v, "n1", "web cannot be stopped"); },
+            (|v| { v.groups[0].here = GroupState::Blocked; trouble(v, "n1", "web cannot be stopped"); },
                 &["bad: resource IPaddr::10.0.0.1 is stuck on n1: web cannot be stopped"]),
-            (|v| v.groups[0].here = "starting", &["warning: resource IPaddr::10.0.0.1 is starting on n1"]),
+            (|v| v.groups[0].here = GroupState::Starting, &["warning: resource IPaddr::10.0.0.1 is starting on n1"]),
             (|v| { on_peer(v, GroupState::Running, 0); trouble(v, "n2", "status: exit code 3"); },
                 &["bad: resource IPaddr::10.0.0.1 is NOT WORKING on n2: status: exit code 3"]),
             (|v| on_peer(v, GroupState::Blocked, 0), &["bad: resource IPaddr::10.0.0.1 is stuck on n2"]),
             (|v| on_peer(v, GroupState::Stopping, 4), &[]),
             (|v| on_peer(v, GroupState::Stopping, 5),
                 &["bad: resource IPaddr::10.0.0.1 is NOT AVAILABLE: it is still stopping on n2"]),
-            (|v| v.clients[0].report.state = "waiting".into(), &[]),
-            (|v| { v.clients[0].report.state = "waiting".into(); v.clients[0].report.last = "exited with return code 1".into(); },
+            (|v| v.clients[0].state = ProgramState::Waiting, &[]),
+            (|v| { v.clients[0].state = ProgramState::Waiting; v.clients[0].last = "exited with return code 1".into(); },
                 &["warning: program /usr/lib/heartbeat/ipfail keeps exiting: exited with return code 1; restarting \
                    it, see the log for the cause"]),
-            (|v| v.nodes[1].same_uuid_as = Some("n1".parse().unwrap()),
+            (|v| v.nodes[1].same_uuid_as = Some("n1".into()),
                 &["bad: node n2 has the uuid of node n1: one of them is a COPY of the other machine; stop heartbeat on the \
                    copy, remove its hb_uuid, and start it again"]),
-            (|v| v.file_faults = Box::leak(Box::new(["/run is on a disk that is full".to_owned()])), &["bad: /run is on a disk that is full"]),
+            (|v| v.file_faults = vec!["/run is on a disk that is full".to_owned()], &["bad: /run is on a disk that is full"]),
             (|v| v.nodes[1].haresources_differ.push("haresources:3: node n2 does not have \"x\"".into()),
                 &["warning: haresources:3: node n2 does not have \"x\""]),
         ];
         for (i, (change, want)) in table.iter().enumerate() {
-            let got = texts(|view| {
-                calm(view);
-                change(view);
+            let got = texts(|status| {
+                calm(status);
+                change(status);
             });
             assert_eq!(got, *want, "row {i}");
         }
@@ -391,10 +380,10 @@ mod tests {
 
     #[test]
     fn a_failure_of_one_node_is_no_outage_and_the_owner_is_named_first() {
-        let got = texts(|view| {
-            let failed = view.groups[0].failed.clone();
-            calm(view);
-            view.groups[0].failed = failed;
+        let got = texts(|status| {
+            let failed = status.groups[0].failed.clone();
+            calm(status);
+            status.groups[0].failed = failed;
         });
         assert_eq!(
             got,
@@ -412,11 +401,11 @@ mod tests {
             (GroupState::Starting, "is starting on n2, but failed"),
             (GroupState::Blocked, "failed"),
         ] {
-            let got = texts(|view| {
-                let failed = view.groups[0].failed.clone();
-                calm(view);
-                on_peer(view, state, 0);
-                view.groups[0].failed = failed;
+            let got = texts(|status| {
+                let failed = status.groups[0].failed.clone();
+                calm(status);
+                on_peer(status, state, 0);
+                status.groups[0].failed = failed;
             });
             let start = format!("warning: IPaddr::10.0.0.1 {start} on ");
             assert!(got.iter().any(|text| text.starts_with(&start)), "{got:?}");
@@ -425,7 +414,7 @@ mod tests {
 
     #[test]
     fn the_worst_comes_first() {
-        let got = texts(|view| view.nodes[1].status = "up");
+        let got = texts(|status| status.nodes[1].status = NodeState::Up);
         assert!(
             got[0].starts_with("bad: medium") || got[0].starts_with("bad: link"),
             "{got:?}"

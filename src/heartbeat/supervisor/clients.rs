@@ -5,9 +5,10 @@
 //! children. Having the kernel kill them with the master would stop ipfail or the resource manager just when the
 //! cluster is in trouble.
 
-use crate::view::ClientReport;
+use crate::ClientReport;
 use ha_base::problem::IN_STATE;
 use ha_base::record;
+use ha_base::status::ProgramState;
 use ha_base::time::{Duration, Instant};
 use ha_conf::ha_cf::ClientLine;
 use ha_scripts::status::is_starved;
@@ -309,13 +310,12 @@ impl Clients {
             command: c.line.to_string().splitn(3, ' ').nth(2).unwrap_or_default().to_owned(),
             failfast: c.line.failfast,
             state: match &c.state {
-                State::Waiting { .. } | State::Starting => "waiting",
-                State::Running { .. } => "running",
-                State::Done if self.phase == Phase::Stopping => "stopped",
-                State::Done => "done",
-                State::GivenUp => "given up",
-            }
-            .to_owned(),
+                State::Waiting { .. } | State::Starting => ProgramState::Waiting,
+                State::Running { .. } => ProgramState::Running,
+                State::Done if self.phase == Phase::Stopping => ProgramState::Stopped,
+                State::Done => ProgramState::Done,
+                State::GivenUp => ProgramState::GivenUp,
+            },
             pid: c.process().map_or(0, |process| process.pid),
             since: c.since,
             restarts: c.restarts,

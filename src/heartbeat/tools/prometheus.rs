@@ -386,8 +386,7 @@ fn router(page: &mut Page, instances: &[vrrp::Instance], daemon: &vrrp::Daemon) 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::tests::{copy, with_view};
-    use crate::report::status::of;
+    use crate::sample::sample;
     use std::collections::{BTreeMap, BTreeSet};
 
     /// Parses the format strictly: `# HELP`, `# TYPE`, then only the samples of that metric. Returns the type of each
@@ -452,29 +451,28 @@ mod tests {
 
     #[test]
     fn the_page_is_well_formed_and_has_every_counter() {
-        with_view(|view| {
-            let mut view = copy(view);
-            view.groups[0].key = "web::\"quoted\"\\back".parse().unwrap();
-            view.media.push(view.media[0].clone());
-            let status = of(&view, "9.9");
-            let page = text(&status, true);
-            let (types, samples) = read(&page);
-            for (name, kind) in &types {
-                assert!(name.starts_with("heartbeat_"), "{name}");
-                assert_eq!(name.ends_with("_total"), kind == "counter", "{name}");
-                for word in ["_ms", "_sec", "_count", "_sum", "_bucket", "gauge", "counter"] {
-                    let bad = name.ends_with(word) || name.contains(&format!("{word}_"));
-                    assert!(!bad, "{name}: {word}");
-                }
+        let status = sample(|status| {
+            status.groups[0].key = "web::\"quoted\"\\back".into();
+            status.media.push(status.media[0].clone());
+        });
+        let page = text(&status, true);
+        let (types, samples) = read(&page);
+        for (name, kind) in &types {
+            assert!(name.starts_with("heartbeat_"), "{name}");
+            assert_eq!(name.ends_with("_total"), kind == "counter", "{name}");
+            for word in ["_ms", "_sec", "_count", "_sum", "_bucket", "gauge", "counter"] {
+                let bad = name.ends_with(word) || name.contains(&format!("{word}_"));
+                assert!(!bad, "{name}: {word}");
             }
-            for (name, _) in &status.counters.0 {
-                let sample = match name.strip_prefix("bad_packets_") {
-                    Some(cause) => format!("heartbeat_bad_packets_total{{cause=\"{cause}\"}}"),
-                    None => format!("heartbeat_{name}_total"),
-                };
-                assert!(samples.contains_key(&sample), "{sample}\n{page}");
-            }
-            #[rustfmt::skip]
+        }
+        for (name, _) in &status.counters.0 {
+            let sample = match name.strip_prefix("bad_packets_") {
+                Some(cause) => format!("heartbeat_bad_packets_total{{cause=\"{cause}\"}}"),
+                None => format!("heartbeat_{name}_total"),
+            };
+            assert!(samples.contains_key(&sample), "{sample}\n{page}");
+        }
+        #[rustfmt::skip]
             let table = [
                 ("heartbeat_up", 1.0),
                 ("heartbeat_takeovers_total", 2.0),
@@ -488,10 +486,9 @@ mod tests {
                 ("heartbeat_group_owned{group=\"web::\\\"quoted\\\"\\\\back\",node=\"n1\"}", 1.0),
                 ("heartbeat_group_failed{group=\"web::\\\"quoted\\\"\\\\back\",node=\"n2\"}", 1.0),
             ];
-            for (sample, value) in table {
-                assert_eq!(samples.get(sample), Some(&value), "{sample}\n{page}");
-            }
-        });
+        for (sample, value) in table {
+            assert_eq!(samples.get(sample), Some(&value), "{sample}\n{page}");
+        }
         let (_, samples) = read(&text(&Status::default(), false));
         assert_eq!(samples.get("heartbeat_up"), Some(&0.0));
     }

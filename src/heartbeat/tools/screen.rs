@@ -241,73 +241,66 @@ pub fn span(ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::tests::{copy, with_view};
-    use crate::report::status::of;
-    use crate::view::View;
+    use crate::sample::sample;
+    use ha_base::status::{Failure, GroupState, NodeState};
 
     fn clock(seconds: u64) -> String {
         let day = seconds % 86_400;
         format!("Nov 21 {:02}:{:02}:{:02}", day / 3600, day / 60 % 60, day % 60)
     }
 
-    fn shown(width: usize, height: usize, change: impl FnOnce(&mut View<'_>)) -> Vec<Line> {
-        let mut shown = Vec::new();
-        with_view(|view| {
-            let mut view = copy(view);
-            change(&mut view);
-            let face = Face {
-                width,
-                height,
-                clock,
-                notice: None,
-                transitions: 64,
-            };
-            shown = frame(&of(&view, "9.9"), &face);
-        });
-        shown
+    fn shown(width: usize, height: usize, change: impl FnOnce(&mut Status)) -> Vec<Line> {
+        let face = Face {
+            width,
+            height,
+            clock,
+            notice: None,
+            transitions: 64,
+        };
+        frame(&sample(change), &face)
     }
 
-    fn well(view: &mut View<'_>) {
-        view.nodes[1].status = "active";
-        view.nodes[1].links.pop();
-        view.nodes[1].links[0].loss.missed = 0;
-        view.nodes[1].haresources_differ.clear();
-        view.media.pop();
-        view.groups[0].failed.clear();
+    fn well(status: &mut Status) {
+        status.nodes[1].status = NodeState::Active;
+        status.nodes[1].links.pop();
+        status.nodes[1].links[0].packets_missed = 0;
+        status.nodes[1].haresources_differ.clear();
+        status.media.pop();
+        status.groups[0].failed.clear();
     }
 
     /// Enough of everything to fill any screen.
-    fn many(view: &mut View<'_>) {
+    fn many(status: &mut Status) {
         for n in 0..40 {
-            let mut group = view.groups[0].clone();
-            group.key = format!("IPaddr::10.0.{n}.1/24/eth0:with-a-long-name").parse().unwrap();
+            let mut group = status.groups[0].clone();
+            group.key = format!("IPaddr::10.0.{n}.1/24/eth0:with-a-long-name");
             group.last = "acquired: a reason that is much longer than what a small terminal has room for".repeat(3);
             if n == 39 {
                 group.owners.clear();
             }
-            view.groups.push(group);
-            let mut node = view.nodes[1].clone();
-            node.name = format!("node{n}").parse().unwrap();
-            node.status = if n == 38 { "dead" } else { "active" };
-            view.nodes.push(node);
-            let transition = view.transitions[1].clone();
-            view.transitions.push(transition);
+            status.groups.push(group);
+            let mut node = status.nodes[1].clone();
+            node.name = format!("node{n}");
+            node.status = if n == 38 { NodeState::Dead } else { NodeState::Active };
+            status.nodes.push(node);
+            let transition = status.transitions[1].clone();
+            status.transitions.push(transition);
         }
     }
 
     #[test]
     fn every_state_fits_every_screen_and_the_first_line_says_how_it_is() {
-        type Change = fn(&mut View<'_>);
+        type Change = fn(&mut Status);
         #[rustfmt::skip]
         let table: &[(&str, Change, &str, &str)] = &[
             ("well",     well, "ALL IS WELL", "RESOURCES"),
             ("medium",   |v| { well(v); v.media[0].broken = Some("no such device".into()); },
                          "1 PROBLEM", "! medium bcast eth0 is BROKEN: no such device"),
-            ("node",     |v| { well(v); v.nodes[1].status = "dead"; },
+            ("node",     |v| { well(v); v.nodes[1].status = NodeState::Dead; },
                          "1 PROBLEM", "! node n2 is DEAD (1m05s, since 06:42:15)"),
-            ("ping",     |v| { well(v); v.nodes[2].status = "dead"; },
+            ("ping",     |v| { well(v); v.nodes[2].status = NodeState::Dead; },
                          "1 PROBLEM", "! ping node 10.0.0.254 is not responding"),
-            ("resource", |v| { well(v); v.groups[0].owners.clear(); v.groups[0].here = "failed"; },
+            ("resource", |v| { well(v); v.groups[0].owners.clear(); v.groups[0].here = GroupState::Failed; },
                          "1 PROBLEM", "! resource IPaddr::10.0.0.1 is NOT RUNNING on any node (2h04m, since 04:39:20)"),
             ("all",      |_| {}, "4 PROBLEMS", "! "),
             ("many",     many, "89 PROBLEMS", "! resource IPaddr::10.0.39.1/24"),
@@ -370,11 +363,11 @@ mod tests {
     fn a_group_that_is_served_elsewhere_names_its_owner_first() {
         let text: Vec<String> = shown(300, 50, |v| {
             well(v);
-            v.groups[0].owners = vec!["n2".parse().unwrap()];
-            v.groups[0].here = "failed";
-            v.groups[0].failed = vec![crate::view::FailedView {
-                node: "n1".parse().unwrap(),
-                at: ha_base::time::Wall(60),
+            v.groups[0].owners = vec!["n2".into()];
+            v.groups[0].here = GroupState::Failed;
+            v.groups[0].failed = vec![Failure {
+                node: "n1".into(),
+                time: 60,
                 why: Some("start of httpd failed with exit code 1".into()),
                 unready: false,
             }];

@@ -75,16 +75,4 @@ impl Group {
     pub fn last_event(&self) -> &String {
         self.job().and_then(Job::hindrance).unwrap_or(&self.last)
     }
-
-    /// The state name for `cl_status`.
-    pub fn word(&self) -> &'static str {
-        match self.claim().map(|c| c.state) {
-            None | Some(ClaimState::Moving(_)) => "stopped",
-            Some(ClaimState::Starting) => "starting",
-            Some(ClaimState::Running) => "running",
-            Some(ClaimState::Stopping) => "stopping",
-            Some(ClaimState::Blocked) => "blocked",
-            Some(ClaimState::Failed) => "failed",
-        }
-    }
 }

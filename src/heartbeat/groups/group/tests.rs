@@ -376,7 +376,10 @@ fn a_failed_stop_is_over_when_status_says_so_and_else_tried_ten_times() {
             want_blocked,
             "{exit:?} {output}: {done:?}"
         );
-        assert_eq!(g.word(), if want_blocked { "blocked" } else { "stopped" });
+        assert_eq!(
+            crate::groups::tests::fixtures::word(&g),
+            if want_blocked { "blocked" } else { "stopped" }
+        );
     }
 }
 

@@ -4,6 +4,7 @@ use crate::groups::*;
 use crate::messaging::{ClusterEvent, NodeStatus};
 use ha_base::ids::{Generation, NodeName, Seq};
 use ha_base::msg::{Message, fields};
+use ha_base::status::GroupState;
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::{HaCf, Haresources, ha_cf, haresources};
 use ha_scripts::job::{Exit, Outcome, Verb};
@@ -157,9 +158,9 @@ impl Bed {
 
     /// The groups that are running on this node.
     pub fn here(&self) -> Vec<String> {
-        let views = report::view(&self.groups, self.now);
-        let running = views.iter().filter(|v| v.here == "running");
-        running.map(|v| v.key.to_string()).collect()
+        let groups = report::groups(&self.groups, self.now);
+        let running = groups.iter().filter(|v| v.here == GroupState::Running);
+        running.map(|v| v.key.clone()).collect()
     }
 
     /// Both nodes are stable, and each group is on its preferred node.

@@ -5,6 +5,7 @@ use crate::groups::gate::Permit;
 use crate::groups::group::Group;
 use crate::groups::hb3::Dialect;
 use crate::groups::peer::read_claims;
+use crate::groups::report;
 use ha_base::ids::NodeName;
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::{HaCf, Haresources, ResourceSpec, ha_cf, haresources};
@@ -49,6 +50,11 @@ pub fn cluster(lines: &str) -> Cluster {
     let b = cluster.peers.get_mut(&node("b")).unwrap();
     (b.alive, b.active, b.has_reported, b.dialect) = (true, true, true, Dialect::CLAIMS);
     cluster
+}
+
+/// The state of the group on this node, as the status shows it.
+pub fn word(group: &Group) -> &'static str {
+    group.claim().as_ref().map(report::state).unwrap_or_default().as_str()
 }
 
 /// Sets the claims of node b, such as `web running 1`.

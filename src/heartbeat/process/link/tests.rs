@@ -109,7 +109,7 @@ fn every_message_round_trips() {
                 user: "hacluster".into(),
                 command: "/usr/lib/heartbeat/ipfail -x".into(),
                 failfast: true,
-                state: "given up".into(),
+                state: ha_base::status::ProgramState::GivenUp,
                 pid: 0,
                 since: Instant::from_millis(5),
                 restarts: 11,

@@ -77,7 +77,7 @@ fn exits_and_what_follows() {
         let order = clients.exited(now, 1, exit.clone());
         let next = match (order, clients.deadline()) {
             (Some(order), _) => text(order),
-            (None, Instant::NEVER) => clients.report().remove(0).state,
+            (None, Instant::NEVER) => clients.report().remove(0).state.to_string(),
             (None, at) => if at == now { "at once" } else { "pause" }.to_owned(),
         };
         assert_eq!(
@@ -125,7 +125,11 @@ fn a_client_that_was_given_up_stays_so_under_the_next_master_until_a_reload() {
     clients.exited(ZERO, 1, Exit::Code(1));
     clients.exited(ZERO, 2, Exit::Code(NOT_AGAIN));
     let mut clients = Clients::decode(&clients.encode()).unwrap();
-    let states: Vec<String> = clients.report().into_iter().map(|client| client.state).collect();
+    let states: Vec<String> = clients
+        .report()
+        .into_iter()
+        .map(|client| client.state.to_string())
+        .collect();
     assert_eq!(states, ["given up", "done"]);
     assert_eq!(clients.deadline(), Instant::NEVER);
     clients.reload(ZERO, &lines.map(line));

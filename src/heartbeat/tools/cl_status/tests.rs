@@ -1,8 +1,9 @@
 //! Runs every query in all its forms against the real modules, over real FIFOs.
 
 use super::*;
-use crate::api::tests::{copy, with_view};
-use crate::api::{Answer, Clients};
+use crate::api::{Answer, Clients, answers};
+use crate::messaging::NodeStatus;
+use crate::sample::{sample, with_nodes};
 use ha_ipc::{Server, ServerEvent};
 use ha_sys::poll::wait;
 use std::path::PathBuf;
@@ -14,7 +15,7 @@ fn ask(state: &Path, line: &str) -> Outcome {
     run(&args, state)
 }
 
-/// The real modules, server and clients, on real FIFOs. Only the view is a mock.
+/// The real modules, server and clients, on real FIFOs. Only the daemon's state is a mock.
 fn with_daemon(name: &str, active: bool, test: impl FnOnce(&Path)) {
     let state: PathBuf = std::env::temp_dir().join(format!("ha-cl_status-{}-{name}", std::process::id()));
     let _ = std::fs::remove_dir_all(&state);
@@ -24,19 +25,20 @@ fn with_daemon(name: &str, active: bool, test: impl FnOnce(&Path)) {
     let served = std::thread::spawn({
         let stop = Arc::clone(&stop);
         move || {
-            with_view(|view| {
-                let mut view = copy(view);
-                if !active {
-                    view.active = false;
-                    view.nodes[0].status = "up";
-                }
+            let n1 = if active { NodeStatus::Active } else { NodeStatus::Up };
+            with_nodes([n1, NodeStatus::Dead], |context| {
+                let status = sample(|status| {
+                    if !active {
+                        (status.active, status.nodes[0].status) = (false, ha_base::status::NodeState::Up);
+                    }
+                });
                 let mut clients = Clients::default();
                 while !stop.load(Ordering::SeqCst) {
                     let ready = wait(&server.wants(), ha_sys::now() + Duration::from_millis(10)).unwrap();
                     for event in server.pump(&ready, 250) {
                         let answers = match event {
                             ServerEvent::Request { client, who, message } => {
-                                clients.request(ha_sys::clock(), client, who, &message, &view, 250)
+                                clients.request(ha_sys::clock(), client, who, &message, context, 250)
                             }
                             ServerEvent::Gone { client, why } => {
                                 let _ = clients.gone(client, why);
@@ -46,6 +48,7 @@ fn with_daemon(name: &str, active: bool, test: impl FnOnce(&Path)) {
                         for answer in answers {
                             match answer {
                                 Answer::Reply { client, message } => server.reply(client, &message),
+                                Answer::Status { client } => server.reply(client, &answers::status(&status)),
                                 Answer::Drop { client } => server.drop_client(client),
                                 Answer::Send { .. } | Answer::Order { .. } => {}
                                 Answer::Signal { .. } | Answer::Keep { .. } | Answer::Hold { .. } => {}
@@ -66,7 +69,7 @@ fn with_daemon(name: &str, active: bool, test: impl FnOnce(&Path)) {
 fn every_query_in_short_and_long_form() {
     let version = env!("CARGO_PKG_VERSION");
     let verbose = "\n10.0.0.254\tping\t(nodetype: ping)\n\t10.0.0.254\tup\n\
-                   \nn2\tdead\t(nodetype: normal)\n\teth0\tup\n\t/dev/ttyS0\tdead\n\
+                   \nn2\tdead\t(nodetype: normal)\n\t/dev/ttyS0\tdead\n\teth0\tup\n\
                    \nn1\tactive\t(nodetype: normal)\n\teth0\tup\n";
     let hbstatus = format!("version:\t{version}\nmanaged by:\t\"haresources\"\n{verbose}");
     #[rustfmt::skip]
@@ -94,8 +97,8 @@ fn every_query_in_short_and_long_form() {
         ("nodeweight -m n2",            0, "The weight of the cluster node n2 is 100\n"),
         ("nodesite n2",                 0, "\n"),
         ("nodesite -m n2",              0, "The site of the cluster node n2 is \n"),
-        ("listhblinks n2",              0, "\teth0\n\t/dev/ttyS0\n"),
-        ("listhblinks -v n2",           0, "\teth0\tup\n\t/dev/ttyS0\tdead\n"),
+        ("listhblinks n2",              0, "\t/dev/ttyS0\n\teth0\n"),
+        ("listhblinks -v n2",           0, "\t/dev/ttyS0\tdead\n\teth0\tup\n"),
         ("listhblinks -m n1",           0, "\tthis node has the following heartbeat links:\n\teth0\n"),
         ("listhblinks n9",             13, ""),
         ("hblinkstatus n2 eth0",        0, "up\n"),

@@ -4,6 +4,7 @@ use super::{SICK_FOR, Sim};
 use crate::model::plan::{ALL_KILLED, Fault};
 use ha_base::ids::{MediumId, ResourceName};
 use ha_base::msg::{Message, fields};
+use ha_base::status::GroupState;
 use ha_base::time::Duration;
 use ha_conf::Repair;
 use ha_heartbeat::Event;
@@ -193,9 +194,12 @@ impl Sim {
             for net in 0..self.net.nets() {
                 self.handle(node, Event::MediumRestored { medium: MediumId(net) });
             }
-            let blocked = self.machines[node]
-                .ours()
-                .is_some_and(|d| d.view(self.clock(node)).groups.iter().any(|g| g.here == "blocked"));
+            let blocked = self.machines[node].ours().is_some_and(|d| {
+                d.status(self.clock(node))
+                    .groups
+                    .iter()
+                    .any(|g| g.here == GroupState::Blocked)
+            });
             if blocked {
                 self.trace
                     .note(self.now, Some(node), "power cycle: it cannot stop a group".to_owned());

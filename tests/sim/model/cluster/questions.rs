@@ -3,8 +3,8 @@
 use super::Sim;
 use crate::model::program::Program;
 use ha_base::ids::ResourceName;
+use ha_base::status::Status;
 use ha_heartbeat::Daemon;
-use ha_heartbeat::view::View;
 
 impl Sim {
     /// How often the nodes have written their state files.
@@ -29,15 +29,19 @@ impl Sim {
                 text += &format!("\n    {}: {hb3}", hb3.rscstatus());
             }
             if let Some(d) = m.ours() {
-                let view = d.view(self.clock(i));
-                let nodes: Vec<String> = view.nodes.iter().map(|n| format!("{} {}", n.name, n.status)).collect();
+                let status = d.status(self.clock(i));
+                let nodes: Vec<String> = status
+                    .nodes
+                    .iter()
+                    .map(|n| format!("{} {}", n.name, n.status))
+                    .collect();
                 text += &format!(
                     "\n    {}; hold {}; wake {}",
                     nodes.join(", "),
-                    view.rsc_hold,
+                    status.rsc_hold,
                     m.wake.as_millis()
                 );
-                for g in view.groups {
+                for g in status.groups {
                     text += &format!(
                         "\n    {} prefers {}: {} owners {:?} ({})",
                         g.key, g.preferred, g.here, g.owners, g.last
@@ -62,8 +66,8 @@ impl Sim {
     }
 
     /// The status of a node whose daemon is running.
-    pub fn view(&self, node: usize) -> View<'_> {
-        self.daemon(node).expect("it is running").view(self.clock(node))
+    pub fn status(&self, node: usize) -> Status {
+        self.daemon(node).expect("it is running").status(self.clock(node))
     }
 
     /// The output of `cl_status rscstatus` on a 3.0.6 node.
@@ -78,8 +82,8 @@ impl Sim {
 
     /// The value of a daemon's counter, or 0 if the daemon is not running.
     pub fn counter(&self, node: usize, name: &str) -> u64 {
-        let view = self.machines[node].ours().map(|d| d.view(self.clock(node)));
-        let counters = view.map(|v| v.counters).unwrap_or_default();
+        let status = self.machines[node].ours().map(|d| d.status(self.clock(node)));
+        let counters = status.map(|v| v.counters.0).unwrap_or_default();
         counters.iter().find(|(n, _)| n == name).map_or(0, |(_, n)| *n)
     }
 
@@ -136,14 +140,14 @@ impl Sim {
                 let Some(daemon) = self.machines[i].ours() else {
                     continue;
                 };
-                let view = daemon.view(self.clock(i));
-                if view.rsc_hold == "transition" {
+                let status = daemon.status(self.clock(i));
+                if status.rsc_hold == "transition" {
                     return Err(self.report(&format!("{} is still in transition", self.names[i])));
                 }
-                let seen = view.groups.iter().find(|v| v.key == *key).map(|v| v.owners.clone());
+                let seen = status.groups.iter().find(|v| v.key == *key).map(|v| v.owners.clone());
                 // In legacy mode a 3.0.6 node never announces that it holds a group.
                 let silent = self.config.auto_failback == "legacy" && self.machines[owner].hb3;
-                if !silent && seen.as_deref() != Some(&[self.names[owner].clone()]) {
+                if !silent && seen.as_deref() != Some(&[self.names[owner].to_string()]) {
                     let why = format!(
                         "{} says that {key} is at {seen:?}, but it is at {}",
                         self.names[i], self.names[owner]
