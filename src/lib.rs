@@ -21,15 +21,11 @@
 //! | `checks::dialogue` | yes | what each protocol sends and expects |
 //! | `checks::failure` | yes | the reasons why a check fails |
 //! | `checks::http` | yes | the HTTP request, and the evaluation of its response |
-//! | `heartbeat` | yes | the daemon as one state machine: membership, resource groups, client API and status |
-//! | `heartbeat::media` | no | bcast, ucast, mcast, serial and ping |
-//! | `heartbeat::check` | no | the checks of `heartbeat -t` that examine the machine |
-//! | `heartbeat::journal` | no | recent log lines, for hb_report |
-//! | `heartbeat::process` | no | the master, core, heir and lookout processes |
+//! | `heartbeat_model` | yes | the daemon's state machines: membership, resource groups, client API, status and supervision |
+//! | `heartbeat` | no | the daemon's processes and media, its commands, ipfail and hb_monitor |
+//! | `heartbeat::ipfail` | yes | when to move the groups to a better connected node |
 //! | `heartbeat::ipfail::run` | no | the program ipfail |
-//! | `heartbeat::monitor` | no | the program hb_monitor |
 //! | `heartbeat::monitor::checks` | yes | when to check a service, and when to request a restart |
-//! | `heartbeat::tools` | no | cl_status, hb_standby, hb_report and the other commands |
 //! | `heartbeat::tools::prometheus` | yes | the status as metrics |
 //! | `heartbeat::tools::screen` | yes | the status on a full screen |
 //! | `heartbeat::tools::table` | yes | the status as a table |
@@ -63,7 +59,7 @@
 //! | the journal; what waits for it; rows of the log in the list of problems | 2 MiB; 128 KiB; 16 | the older half is forgotten; lost, counted; the oldest is forgotten |
 //! | state files to be written, where to log to | one of each | the newest takes the place |
 //! | what waits for a medium (`heartbeat::media`) | 16 KiB | the oldest is dropped |
-//! | messages kept for repetition (`heartbeat::messaging`) | 500, 4 MiB | the oldest is forgotten |
+//! | messages kept for repetition (`heartbeat_model::messaging`) | 500, 4 MiB | the oldest is forgotten |
 //! | numbers missing of a peer | 500 | given up |
 //! | messages of clients that a peer has not acknowledged | 250, 512 KiB | clients wait |
 //! | nodes, deleted nodes | 100 each | refused |

@@ -3,7 +3,7 @@
 use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
 use crate::unheard::{run, settled};
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 
 /// One group on n1. The heartbeats use the service network and `nets - 1` others. Deadtime is 10 s.
 fn config(nodes: usize, nets: usize, auto_failback: &'static str) -> Config {

@@ -9,8 +9,8 @@ use crate::model::plan::{Config, Victim};
 use crate::model::{Fault, Sim};
 use crate::relay::cut_links;
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
-use ha_heartbeat::messaging::random::Random;
+use ha_heartbeat_model::groups::Set;
+use ha_heartbeat_model::messaging::random::Random;
 
 const ADDRESSES: [&str; 4] = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"];
 const SERVICES: [&str; 4] = ["disk", "db", "web", "mail"];

@@ -4,7 +4,7 @@ use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
 use crate::unheard::{run, settled};
 use ha_base::status::GroupState;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 
 fn starts_fail(sim: &mut Sim, fail: bool) {
     sim.fault(Fault::Scripts {

@@ -4,7 +4,7 @@ use crate::model::trace::Line;
 use crate::model::{Config, Fault, Sim};
 use crate::unheard::{loss, run, settled};
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 use ha_scripts::job::Verb;
 
 const SECOND: Duration = Duration::from_secs(1);

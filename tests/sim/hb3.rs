@@ -4,7 +4,7 @@
 use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 
 /// The configuration used for the measurements: a keepalive of one second, and one group on each node.
 fn config(hb3: &'static [usize], auto_failback: &'static str) -> Config {

@@ -4,7 +4,7 @@
 //! `SIM_ENOUGH` limits the number of failures. A failing schedule is shrunk and printed as one line. The following
 //! command reruns it, with the daemons' logs if `SIM_LOG` is set:
 //!
-//! `SIM_SCHEDULE='17 3 fenced: 4 7/2' cargo test --release -p ha-heartbeat --test sim -- --ignored --nocapture one_schedule`
+//! `SIM_SCHEDULE='17 3 fenced: 4 7/2' cargo test --release -p ha-heartbeat-model --test sim -- --ignored --nocapture one_schedule`
 //!
 //! A number stands for other faults after any change to the generator. To keep a failure as a test, write its faults
 //! down in `regressions`.

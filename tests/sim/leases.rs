@@ -3,7 +3,7 @@
 use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 
 /// The interval at which the owners of the address are sampled.
 const CHECK: Duration = Duration::from_millis(10);

@@ -4,7 +4,7 @@ use crate::model::{Config, Fault, Sim};
 use crate::unheard::{run, settled};
 use ha_base::status::GroupState;
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 
 fn fail_starts(sim: &mut Sim, start_fails: u64) {
     let stop_fails = 0;

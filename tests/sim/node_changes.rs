@@ -5,8 +5,8 @@ use crate::model::{Config, Fault, Sim};
 use crate::unheard::run;
 use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
-use ha_heartbeat::Event;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::Event;
+use ha_heartbeat_model::groups::Set;
 
 /// `db` is running on the third node, and each of its scripts takes three seconds.
 fn three_nodes(fencing: &'static str) -> Sim {

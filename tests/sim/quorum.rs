@@ -2,7 +2,7 @@
 
 use crate::model::{Config, Fault, Sim};
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 
 const T: Duration = Duration::from_secs(2);
 const D: Duration = Duration::from_secs(9);

@@ -4,8 +4,8 @@ use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
 use crate::unheard::{has, run, settled};
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
-use ha_heartbeat::messaging::random::Random;
+use ha_heartbeat_model::groups::Set;
+use ha_heartbeat_model::messaging::random::Random;
 
 /// Replaces the cuts with a random set of one-way cuts. A random tree of two-way links keeps the nodes connected.
 pub fn cut_links(sim: &mut Sim, random: &mut Random) {

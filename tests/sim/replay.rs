@@ -8,8 +8,8 @@ use ha_base::ids::{ClientId, MediumId};
 use ha_base::msg::request::{self, Identity, field};
 use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
-use ha_heartbeat::Event;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::Event;
+use ha_heartbeat_model::groups::Set;
 use std::sync::Arc;
 
 /// A keepalive of 100 ms, two networks, a ping node, and scripts with a fixed duration.

@@ -53,7 +53,7 @@ fn after_a_restart_within_deadtime_the_services_never_run_twice() {
         };
         let mut sim = Sim::started(seed, config);
         run(&mut sim, Duration::from_secs(60));
-        sim.fault(Fault::Standby(1, ha_heartbeat::groups::Set::ALL));
+        sim.fault(Fault::Standby(1, ha_heartbeat_model::groups::Set::ALL));
         run(&mut sim, Duration::from_secs(10));
         sim.fault(Fault::DaemonDies {
             node: 0,

@@ -3,7 +3,7 @@
 use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
 use crate::unheard::{has, loss, run, settled};
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 
 fn with_addresses(seed: u64, nodes: usize, groups: usize) -> Sim {
     let line = |n| (0, &*vec![&*format!("10.1.{}.{}", n / 200, 1 + n % 200).leak()].leak());

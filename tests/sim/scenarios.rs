@@ -3,7 +3,7 @@
 use crate::model::plan::{Config, PING};
 use crate::model::{Fault, Plan, Sim};
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 
 fn ms(n: u64) -> Duration {
     Duration::from_millis(n)

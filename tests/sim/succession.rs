@@ -8,7 +8,7 @@ use crate::model::{Config, Fault, Sim};
 use crate::unheard::run;
 use ha_base::status::GroupState;
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 use ha_scripts::job::Verb;
 
 /// The time within which every change here is complete, in milliseconds.

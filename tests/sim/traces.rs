@@ -8,10 +8,10 @@ use crate::model::trace::Trace;
 use crate::model::{Schedule, Sim};
 use ha_base::ids::MediumId;
 use ha_base::time::Instant;
-use ha_heartbeat::Action;
-use ha_heartbeat::groups::Task;
-use ha_heartbeat::groups::lease::Leased;
-use ha_heartbeat::groups::lookout::AddressRequest;
+use ha_heartbeat_model::Action;
+use ha_heartbeat_model::groups::Task;
+use ha_heartbeat_model::groups::lease::Leased;
+use ha_heartbeat_model::groups::lookout::AddressRequest;
 use std::collections::BTreeSet;
 
 /// Runs case `n`, and returns its name. The first 1,300 cases are the random schedules and edits of `tests/run`.

@@ -3,7 +3,7 @@
 use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 
 pub fn run(sim: &mut Sim, millis: u64) {
     sim.run_for(Duration::from_millis(millis))

@@ -289,8 +289,18 @@ fn crates() -> Vec<String> {
 
 #[test]
 fn products_do_not_depend_on_each_other() {
-    let products = ["heartbeat", "crm_model", "crm", "drbd", "vrrp", "lab", "gui"];
+    let products = [
+        "heartbeat_model",
+        "heartbeat",
+        "crm_model",
+        "crm",
+        "drbd",
+        "vrrp",
+        "lab",
+        "gui",
+    ];
     let allowed = [
+        ("heartbeat", "heartbeat_model"),
         ("crm", "crm_model"),
         ("lab", "vrrp"),
         ("gui", "heartbeat"),

@@ -10,17 +10,17 @@ use std::path::{Path, PathBuf};
 /// without headings pass on text from `heartbeat -t`, a script or a client.
 #[rustfmt::skip]
 const COMPUTED: &[(&str, &str, &[&str])] = &[
-    ("src/heartbeat/api/mod.rs",              "",                 &["client ...: its request names another client", "only named clients may send messages", "client ...: refused message"]),
-    ("src/heartbeat/api/mod.rs",              "{name}: {text}",   &[]),
-    ("src/heartbeat/api/mod.rs",              "{text}",           &[]),
+    ("src/heartbeat_model/api/mod.rs",              "",                 &["client ...: its request names another client", "only named clients may send messages", "client ...: refused message"]),
+    ("src/heartbeat_model/api/mod.rs",              "{name}: {text}",   &[]),
+    ("src/heartbeat_model/api/mod.rs",              "{text}",           &[]),
     ("src/heartbeat/process/lease.rs",        "{late}",           &["the leases of virtual IPs expired ... ms before their renewal"]),
     ("src/vrrp/run/addresses.rs",             "{late}",           &["the leases of virtual IPs expired ... ms before their renewal"]),
-    ("src/heartbeat/api/sending.rs",          "",                 &["only named clients may send messages", "client ...: refused message"]),
-    ("src/heartbeat/messaging/counters.rs",   "{what}",           &[]),
-    ("src/heartbeat/messaging/counters.rs",   "{what} ({n} similar messages suppressed)", &[]),
-    ("src/heartbeat/messaging/receive.rs",    "",                 &["two machines are using this name"]),
-    ("src/heartbeat/lib.rs",                  "{}: refused: {why}", &["was not applied on this node:"]),
-    ("src/heartbeat/groups/files.rs",         "{line}",           &["haresources: differs from the copy on node"]),
+    ("src/heartbeat_model/api/sending.rs",          "",                 &["only named clients may send messages", "client ...: refused message"]),
+    ("src/heartbeat_model/messaging/counters.rs",   "{what}",           &[]),
+    ("src/heartbeat_model/messaging/counters.rs",   "{what} ({n} similar messages suppressed)", &[]),
+    ("src/heartbeat_model/messaging/receive.rs",    "",                 &["two machines are using this name"]),
+    ("src/heartbeat_model/lib.rs",                  "{}: refused: {why}", &["was not applied on this node:"]),
+    ("src/heartbeat_model/groups/files.rs",         "{line}",           &["haresources: differs from the copy on node"]),
     ("src/ipc/server.rs",                     "{why}",            &["register: ignoring input that"]),
     ("src/ipc/server.rs",                     "{why} (and {} more)", &["register: ignoring input that"]),
     ("src/scripts/output.rs",                 "{}: {text}",       &[]),
@@ -131,7 +131,7 @@ fn calls(file: &str, text: &str) -> Vec<Line> {
             let (words, call) = literals(&code[at + begin.len() - 1..]);
             // A program's own function of that name writes to its terminal, or forwards to the function that takes a
             // level.
-            if begin == ".complain(" && !call.contains("Level::") && !file.starts_with("src/heartbeat/api/") {
+            if begin == ".complain(" && !call.contains("Level::") && !file.starts_with("src/heartbeat_model/api/") {
                 continue;
             }
             // A counter name is a single word. An empty literal is the object of a condition in the record's target.

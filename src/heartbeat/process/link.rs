@@ -115,8 +115,5 @@ record! {
     }
 }
 
-// Parts of the messages that are defined elsewhere.
-record!(for enum Found { Renewed, Gone, Permanent });
-
 #[cfg(test)]
 mod tests;

@@ -10,9 +10,9 @@ use ha_base::ids::{JobId, MediumId, NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::time::{Duration, Instant, Now};
 use ha_conf::{AutoFailback, GroupSpec};
-use ha_heartbeat::groups::{Set, Task};
-use ha_heartbeat::messaging::{ClusterEvent, Messaging, NodeStatus};
-use ha_heartbeat::{Action, Event, Settings};
+use ha_heartbeat_model::groups::{Set, Task};
+use ha_heartbeat_model::messaging::{ClusterEvent, Messaging, NodeStatus};
+use ha_heartbeat_model::{Action, Event, Settings};
 use ha_scripts::job::{Command, Verb};
 use std::collections::VecDeque;
 

@@ -2,8 +2,8 @@
 
 use super::plan::{ALL_KILLED, Config, Fault, Kind, Victim};
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat::groups::Set;
-use ha_heartbeat::messaging::random::Random;
+use ha_heartbeat_model::groups::Set;
+use ha_heartbeat_model::messaging::random::Random;
 
 /// The number of incident kinds that the plans of old seeds use.
 pub const OLD_KINDS: u64 = 13;

@@ -1,4 +1,4 @@
-//! A cluster of [`ha_heartbeat::Daemon`]s on a virtual clock, with seeded networks, machines, scripts and faults, and
+//! A cluster of [`ha_heartbeat_model::Daemon`]s on a virtual clock, with seeded networks, machines, scripts and faults, and
 //! the invariants that must hold after every step.
 //!
 //! The simulation is deterministic: the same seed gives the same trace. It serves for tests, and for trying out a

@@ -1,7 +1,7 @@
 //! The networks: what happens to a packet on each network, for each pair of nodes and each direction.
 
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat::messaging::random::Random;
+use ha_heartbeat_model::messaging::random::Random;
 
 /// The path from one node to another on one network.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -2,8 +2,8 @@
 
 use super::incident::{self, CALM, Incident};
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat::groups::Set;
-use ha_heartbeat::messaging::random::Random;
+use ha_heartbeat_model::groups::Set;
+use ha_heartbeat_model::messaging::random::Random;
 use std::fmt::Write;
 
 /// The preferred node and the resources of a group.

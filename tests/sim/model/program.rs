@@ -3,7 +3,7 @@
 use super::hb3::Hb3;
 use ha_base::ids::MediumId;
 use ha_base::time::{Instant, Now};
-use ha_heartbeat::{Action, Daemon, Event};
+use ha_heartbeat_model::{Action, Daemon, Event};
 
 #[derive(Debug)]
 pub enum Program {

@@ -21,7 +21,7 @@ use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 
-/// Nodes announce their groups at least this often (`heartbeat::groups::cluster::TELL_EVERY`).
+/// Nodes announce their groups at least this often (`heartbeat_model::groups::cluster::TELL_EVERY`).
 const TELL_EVERY: Duration = Duration::from_secs(2);
 /// The limit on messages (heartbeats, claims and retransmissions) per node, medium and window. More is a storm.
 const WINDOW: Duration = Duration::from_secs(10);

@@ -5,7 +5,7 @@ use super::{DB, DEADTIME, Faults, SECOND, WEB, check, fenced, strict, with_slow_
 use crate::model::plan::ALL_KILLED;
 use crate::model::{Config, Fault};
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 use ha_scripts::job::Verb;
 
 /// Each node forgot its own failure, still believed in that of its peer, and started the group.

@@ -6,7 +6,7 @@ use crate::model::plan::Victim;
 use crate::model::{Config, Fault};
 use ha_base::msg::fields;
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 use ha_scripts::job::Verb;
 use std::ops::Range;
 

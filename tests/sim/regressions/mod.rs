@@ -11,7 +11,7 @@ mod third_node;
 use self::history::History;
 use crate::model::{Config, Fault, Plan, Sim};
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat::messaging::random::Random;
+use ha_heartbeat_model::messaging::random::Random;
 use std::ops::Range;
 
 /// The keys of the groups in [`Config::slow`]. The second prefers node 1, and the others node 0.

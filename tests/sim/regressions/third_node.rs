@@ -5,7 +5,7 @@ use super::{DB, SECOND, WEB, check, fenced, strict};
 use crate::model::{Config, Fault};
 use ha_base::msg::fields;
 use ha_base::time::Duration;
-use ha_heartbeat::groups::Set;
+use ha_heartbeat_model::groups::Set;
 use ha_scripts::job::Verb;
 
 /// Whether node 0 learned that node 1 had dropped its claim to node 0's group before it learned that node 2 had taken it.

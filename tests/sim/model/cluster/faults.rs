@@ -7,10 +7,10 @@ use ha_base::msg::{Message, fields};
 use ha_base::status::GroupState;
 use ha_base::time::Duration;
 use ha_conf::Repair;
-use ha_heartbeat::Event;
-use ha_heartbeat::groups::lookout::AddressEvent;
-use ha_heartbeat::groups::{Set, by_name, repair};
-use ha_heartbeat::supervisor::Input;
+use ha_heartbeat_model::Event;
+use ha_heartbeat_model::groups::lookout::AddressEvent;
+use ha_heartbeat_model::groups::{Set, by_name, repair};
+use ha_heartbeat_model::supervisor::Input;
 
 impl Sim {
     pub(super) fn nets(&self, net: Option<usize>) -> Vec<usize> {

@@ -6,9 +6,9 @@ use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
 use ha_conf::lease::Lease;
-use ha_heartbeat::Event;
-use ha_heartbeat::groups::lease::{Found, Leased};
-use ha_heartbeat::groups::lookout::{AddressEvent, AddressRequest};
+use ha_heartbeat_model::Event;
+use ha_heartbeat_model::groups::lease::{Found, Leased};
+use ha_heartbeat_model::groups::lookout::{AddressEvent, AddressRequest};
 use std::net::IpAddr;
 
 impl Sim {

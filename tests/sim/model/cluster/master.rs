@@ -10,10 +10,12 @@ use crate::model::trace::Line;
 use ha_base::ids::{Generation, MediumId};
 use ha_base::record::Record;
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat::groups::inheritance::{HeldGroup, Inheritance};
-use ha_heartbeat::supervisor::{Checkpoint, Child, Circumstances, Configuration, FromCore, Input, Order, Supervisor};
-use ha_heartbeat::texts::Texts;
-use ha_heartbeat::{Daemon, Event};
+use ha_heartbeat_model::groups::inheritance::{HeldGroup, Inheritance};
+use ha_heartbeat_model::supervisor::{
+    Checkpoint, Child, Circumstances, Configuration, FromCore, Input, Order, Supervisor,
+};
+use ha_heartbeat_model::texts::Texts;
+use ha_heartbeat_model::{Daemon, Event};
 use std::ops::Range;
 
 /// The time that the replacement of a killed process takes to load.

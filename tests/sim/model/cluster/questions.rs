@@ -4,7 +4,7 @@ use super::Sim;
 use crate::model::program::Program;
 use ha_base::ids::ResourceName;
 use ha_base::status::Status;
-use ha_heartbeat::Daemon;
+use ha_heartbeat_model::Daemon;
 
 impl Sim {
     /// How often the nodes have written their state files.

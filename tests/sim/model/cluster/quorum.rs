@@ -5,8 +5,8 @@ use crate::model::machine::Machine;
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::witness::{Key, SIZE};
 use ha_conf::ha_cf::Quorum;
-use ha_heartbeat::Event;
-use ha_heartbeat::messaging::quorum::{QuorumAction, checksum};
+use ha_heartbeat_model::Event;
+use ha_heartbeat_model::messaging::quorum::{QuorumAction, checksum};
 use ha_witness::Witness;
 
 pub const KEY: [u8; 32] = [7; 32];

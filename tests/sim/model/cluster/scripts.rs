@@ -4,7 +4,7 @@ use super::{Sim, What};
 use crate::model::trace::Line;
 use ha_base::ids::JobId;
 use ha_base::time::Duration;
-use ha_heartbeat::Event;
+use ha_heartbeat_model::Event;
 use ha_scripts::job::{Command, Exit, Verb};
 
 /// The time that an aborted script takes to end.

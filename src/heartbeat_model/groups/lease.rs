@@ -61,6 +61,8 @@ pub enum Found {
     Permanent,
 }
 
+ha_base::record!(for enum Found { Renewed, Gone, Permanent });
+
 #[derive(Debug, Default)]
 pub(super) struct Leases {
     /// `None` when `vip_lease` is off.

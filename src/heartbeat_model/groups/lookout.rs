@@ -22,6 +22,7 @@ use super::losses::{LOSSES_WITHIN, MOST_LOSSES};
 use super::manager::Groups;
 use super::task::Task;
 use ha_base::ids::NodeName;
+use ha_base::record;
 use ha_base::time::Now;
 use ha_base::wire::Mac;
 use std::net::{IpAddr, SocketAddr};
@@ -29,68 +30,70 @@ use std::net::{IpAddr, SocketAddr};
 /// The two endpoints of a TCP connection, ours first.
 pub type Ends = (SocketAddr, SocketAddr);
 
-/// A request to the lookout process. Addresses are written as in haresources.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum AddressRequest {
-    /// Watch these addresses. `held` are on this node, and `all` are in haresources. With `connections`, also report
-    /// the connections to the held addresses.
-    Watch {
-        held: Vec<String>,
-        all: Vec<String>,
-        connections: bool,
-    },
-    /// Probe whether another host answers for these addresses. The reply is an [`AddressEvent::Answered`].
-    Whether {
-        number: u64,
-        addresses: Vec<String>,
-    },
-    Announce {
-        addresses: Vec<String>,
-    },
-    /// Log it when one of these nodes sends to a UDP port that is not among `ports`.
-    Search {
-        nodes: Vec<NodeName>,
-        ports: Vec<u32>,
-    },
-    /// Send tickle ACKs, so that the clients notice that these connections are gone.
-    Tickle {
-        connections: Vec<Ends>,
-    },
+record! {
+    /// A request to the lookout process. Addresses are written as in haresources.
+    pub enum AddressRequest {
+        /// Watch these addresses. `held` are on this node, and `all` are in haresources. With `connections`, also report
+        /// the connections to the held addresses.
+        Watch {
+            held: Vec<String>,
+            all: Vec<String>,
+            connections: bool,
+        },
+        /// Probe whether another host answers for these addresses. The reply is an [`AddressEvent::Answered`].
+        Whether {
+            number: u64,
+            addresses: Vec<String>,
+        },
+        Announce {
+            addresses: Vec<String>,
+        },
+        /// Log it when one of these nodes sends to a UDP port that is not among `ports`.
+        Search {
+            nodes: Vec<NodeName>,
+            ports: Vec<u32>,
+        },
+        /// Send tickle ACKs, so that the clients notice that these connections are gone.
+        Tickle {
+            connections: Vec<Ends>,
+        },
+    }
 }
 
-/// A report from the lookout process.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum AddressEvent {
-    /// The lookout process has just started, and is not watching anything yet.
-    Began,
-    /// The host that answered for each address. Unanswered addresses are omitted.
-    Answered { number: u64, answers: Vec<(String, Mac)> },
-    /// A held address has disappeared from this node.
-    Lost { address: String },
-    /// Another host claims a held address. `times` counts its announcements since the last such event.
-    Foreign {
-        address: String,
-        mac: Mac,
-        interface: String,
-        times: u64,
-    },
-    /// An interface with a held address is up again.
-    LinkUp { interface: String },
-    /// The interface's MAC address has changed, as can happen when a bridge or bond gains a port.
-    NewMac { interface: String },
-    /// The interfaces that are up but have no carrier. Sent when the list changes.
-    Dark { interfaces: Vec<String> },
-    /// The haresources addresses whose interface is down or has no carrier, each with its interface. Sent when the list
-    /// changes. `down` lists the interfaces that are administratively down.
-    Stranded {
-        addresses: Vec<(String, String)>,
-        down: Vec<String>,
-    },
-    /// The interfaces of the haresources addresses. Sent when the list changes. `unplugged` means that none has a
-    /// carrier.
-    Cards { macs: Vec<Mac>, unplugged: bool },
-    /// The established connections to the held addresses. Sent when the list changes.
-    Connections { connections: Vec<Ends> },
+record! {
+    /// A report from the lookout process.
+    pub enum AddressEvent {
+        /// The lookout process has just started, and is not watching anything yet.
+        Began,
+        /// The host that answered for each address. Unanswered addresses are omitted.
+        Answered { number: u64, answers: Vec<(String, Mac)> },
+        /// A held address has disappeared from this node.
+        Lost { address: String },
+        /// Another host claims a held address. `times` counts its announcements since the last such event.
+        Foreign {
+            address: String,
+            mac: Mac,
+            interface: String,
+            times: u64,
+        },
+        /// An interface with a held address is up again.
+        LinkUp { interface: String },
+        /// The interface's MAC address has changed, as can happen when a bridge or bond gains a port.
+        NewMac { interface: String },
+        /// The interfaces that are up but have no carrier. Sent when the list changes.
+        Dark { interfaces: Vec<String> },
+        /// The haresources addresses whose interface is down or has no carrier, each with its interface. Sent when the list
+        /// changes. `down` lists the interfaces that are administratively down.
+        Stranded {
+            addresses: Vec<(String, String)>,
+            down: Vec<String>,
+        },
+        /// The interfaces of the haresources addresses. Sent when the list changes. `unplugged` means that none has a
+        /// carrier.
+        Cards { macs: Vec<Mac>, unplugged: bool },
+        /// The established connections to the held addresses. Sent when the list changes.
+        Connections { connections: Vec<Ends> },
+    }
 }
 
 /// What the lookout process has been asked to watch and to announce.
