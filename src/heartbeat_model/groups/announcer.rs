@@ -243,3 +243,46 @@ fn with_set(message: Message, set: Set, is_stable: bool) -> Message {
         .with(fields::RTYPE, "full")
         .with(fields::ISSTABLE, if is_stable { "1" } else { "0" })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::cluster::GroupOrder;
+    use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn a_report_is_sent_when_something_has_changed_or_it_is_due() {
+        type Change = fn(&mut Cluster);
+        #[rustfmt::skip]
+        let table: [(Change, &str); 7] = [
+            // after a report at time 0                 the next message
+            (|_| {},                                    ""),
+            (|c| c.set_time(at(1999)),                  ""),
+            (|c| c.set_time(at(2000)),                  "resource none 1"),
+            (|c| run(c, 0),                             "resource local 1"),
+            (|c| c.ask_again(|_| true),                 "resource none 1 b"),
+            (|c| c.phase = Phase::Stopping,             "resource none 0 shutdown"),
+            (|c| { c.mode = AutoFailback::Legacy; run(c, 1) }, "hb_claims foreign 1"),
+        ];
+        for (row, (change, wanted)) in table.into_iter().enumerate() {
+            let mut announcer = Announcer {
+                cluster: &mut cluster("a web\nb mail\n"),
+                announced: &mut Announced::default(),
+                files: &Files::default(),
+                fencing: &Fencing::default(),
+                moves: &Moves::default(),
+                leased_at: None,
+            };
+            announcer.say(Say::Report(None));
+            announcer.cluster.orders.clear();
+            change(announcer.cluster);
+            announcer.report_if_due();
+            let names = ["t", fields::RSC_HOLD, fields::ISSTABLE, fields::INFO, AWAITS];
+            let sent = match &announcer.cluster.orders[..] {
+                [GroupOrder::Send(message)] => words(names.iter().filter_map(|name| message.get(name))),
+                orders => orders.iter().map(|order| format!("{order:?}")).collect(),
+            };
+            assert_eq!(sent, wanted, "row {row}");
+        }
+    }
+}

@@ -62,3 +62,36 @@ impl Shutdown {
         Some(Say::Message(Message::new("shutdone").with("st", "dead")))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+    use ha_base::time::Instant;
+    use ha_scripts::job::Exit;
+
+    #[test]
+    fn the_daemon_exits_when_its_groups_are_taken_or_a_second_after_shutdone() {
+        #[rustfmt::skip]
+        let table = [
+            // b is alive, b has taken web, time, exits
+            (true,  false, 999,  false),
+            (true,  false, 1000, true),
+            (true,  true,  0,    true),
+            (false, false, 0,    true),
+        ];
+        for (row, (is_alive, is_taken, ms, exits)) in table.into_iter().enumerate() {
+            let (cluster, mut shutdown) = (&mut cluster("a web\n"), Shutdown::default());
+            run(cluster, 0);
+            assert!(shutdown.begin(cluster, &mut Moves::default()).is_some());
+            assert_eq!(shutdown.proceed(cluster), None, "web is still stopping");
+            cluster.groups[0].job_ended(&mut cluster.scripts, &outcome(Exit::Code(0), ""), true, false);
+            assert!(matches!(shutdown.proceed(cluster), Some(Say::Message(m)) if m.kind() == "shutdone"));
+            cluster.peers.get_mut(&node("b")).unwrap().alive = is_alive;
+            cluster.groups[0].place.moving = (!is_taken).then(|| (node("b"), Instant::NEVER));
+            cluster.set_time(at(ms));
+            shutdown.proceed(cluster);
+            assert_eq!(cluster.orders.contains(&GroupOrder::Stopped), exits, "row {row}");
+        }
+    }
+}

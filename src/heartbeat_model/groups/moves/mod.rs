@@ -9,6 +9,8 @@ mod giving;
 mod request;
 mod takeover;
 mod taking;
+#[cfg(test)]
+mod tests;
 
 use super::announcer::Say;
 use super::by_name::selects;
