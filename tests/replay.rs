@@ -173,7 +173,7 @@ impl Replayed {
                 },
                 Action::Do(Task::Lookout {
                     ask: AddressRequest::Whether { number, .. },
-                }) => Event::Sighted {
+                }) => Event::Observed {
                     seen: AddressEvent::Answered {
                         number,
                         answers: Vec::new(),

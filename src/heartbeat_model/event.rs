@@ -45,7 +45,7 @@ pub enum Event {
         found: Vec<(Leased, Found)>,
     },
     /// A report from the lookout process.
-    Sighted {
+    Observed {
         seen: AddressEvent,
     },
     /// A client's message, including its sign-on.

@@ -189,7 +189,7 @@ impl Daemon {
             }
             Event::JobEnded { job, outcome } => self.groups.job_ended(now, job, &outcome),
             Event::Renewed { number, found } => self.groups.renewed(now, number, found),
-            Event::Sighted { seen } => self.groups.sighted(now, seen),
+            Event::Observed { seen } => self.groups.observed(now, seen),
             Event::Request { client, who, message } => self.request(now, client, who, &message),
             Event::ClientGone { client, why } => {
                 let left = self.clients.gone(client, why);
@@ -458,7 +458,7 @@ fn is_news(event: &Event) -> bool {
         // A client that has reported problems is a `respawn` client, whose exit is a change in itself.
         Event::ClientGone { .. } => false,
         Event::Renewed { found, .. } => found.iter().any(|(_, found)| *found != Found::Renewed),
-        Event::Sighted { seen } => !matches!(seen, AddressEvent::Connections { .. }),
+        Event::Observed { seen } => !matches!(seen, AddressEvent::Connections { .. }),
         Event::MediumBroken { .. }
         | Event::MediumRestored { .. }
         | Event::Local { .. }

@@ -73,7 +73,7 @@ struct Driver {
     fed: u64,
     watchdog_fails: bool,
     /// The master knows that this node is active.
-    active_told: bool,
+    has_reported_active: bool,
     /// The master's messages that arrived while the media were being opened.
     early: Vec<(ToCore, Option<OwnedFd>)>,
     /// A stop request arrived while the media were being opened.
@@ -118,7 +118,7 @@ pub fn run() -> io::Result<()> {
         last_heartbeat: Mark::of(last_heartbeat),
         fed: 0,
         watchdog_fails: false,
-        active_told: false,
+        has_reported_active: false,
         early: Vec::new(),
         stop_early: false,
         is_leaving: false,
@@ -383,9 +383,9 @@ impl Driver {
     fn read_port(&mut self, medium: MediumId, began: Instant) {
         for _ in 0..READS_A_TURN {
             match self.ports.receive(medium, began) {
-                Ok(Some(heap)) => {
-                    self.take(medium, heap.packets);
-                    if heap.last {
+                Ok(Some(batch)) => {
+                    self.take(medium, batch.packets);
+                    if batch.last {
                         return;
                     }
                 }
@@ -460,8 +460,8 @@ impl Driver {
             }
             self.feed_watchdog();
         }
-        if active && !self.active_told {
-            self.active_told = true;
+        if active && !self.has_reported_active {
+            self.has_reported_active = true;
             say::to_master(&mut self.master, &ToMaster::Active);
         }
     }

@@ -43,7 +43,7 @@ record! {
         /// The message types that have a script in rc.d.
         Scripts { types: Vec<String> },
         /// The groups whose standby checks have not run yet.
-        Doubted { groups: Vec<ResourceName> },
+        Unchecked { groups: Vec<ResourceName> },
         /// The device accompanies the message. A message without a descriptor releases the watchdog.
         Watchdog,
         /// Why the watchdog is unfit for self-fencing, or `None` if it is fit.
@@ -57,7 +57,7 @@ record! {
         /// The answer to [`ToMaster::NeedGeneration`].
         Generation { generation: Generation },
         /// A report from the lookout process.
-        Sighted { seen: AddressEvent },
+        Observed { seen: AddressEvent },
         /// Tells the core to exit, after [`ToMaster::Released`].
         End,
     }

@@ -89,7 +89,7 @@ struct Master {
     status_file: Option<StatusFile>,
     file_faults: Arc<FileFaults>,
     /// The faults last reported to the core.
-    faults_told: Vec<String>,
+    sent_faults: Vec<String>,
     /// When to check the disks.
     disks_at: Instant,
     edits: EditWatch,
@@ -201,10 +201,10 @@ impl Master {
             self.feed(Input::Logged(rows));
         }
         if let Some(faults) = self.file_faults.list()
-            && faults != self.faults_told
+            && faults != self.sent_faults
         {
             self.children.tell_core(&ToCore::FileFaults { faults: faults.clone() });
-            self.faults_told = faults;
+            self.sent_faults = faults;
         }
         let loaded = &self.supervisor.checkpoint().configuration.texts;
         if let Some(files) = self.edits.check(&self.state_writer, loaded, self.cf.crm) {

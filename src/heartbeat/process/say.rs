@@ -25,7 +25,7 @@ fn for_core(said: &ToCore) -> Waits {
         // The current state of the clients, scripts and files.
         ToCore::Clients { .. } => Waits::Newest("clients"),
         ToCore::Scripts { .. } => Waits::Newest("scripts"),
-        ToCore::Doubted { .. } => Waits::Newest("doubted"),
+        ToCore::Unchecked { .. } => Waits::Newest("unchecked"),
         ToCore::FileFaults { .. } => Waits::Newest("file faults"),
         ToCore::Logged { .. } => Waits::Newest("logged"),
         ToCore::Edited { .. } => Waits::Newest("edited"),
@@ -39,7 +39,7 @@ fn for_core(said: &ToCore) -> Waits {
         ToCore::Stop | ToCore::End | ToCore::Marked => Waits::Once,
         // These are bounded by the core's requests.
         ToCore::Begin { .. } | ToCore::Opened { .. } | ToCore::NotOpened { .. } | ToCore::Ended { .. } => Waits::Each,
-        ToCore::Sighted { seen } => from_lookout(seen),
+        ToCore::Observed { seen } => from_lookout(seen),
     }
 }
 
@@ -83,7 +83,7 @@ pub fn for_lookout(ask: &AddressRequest) -> Waits {
 /// Most reports are sent only on a change, so the newest must arrive.
 pub fn from_lookout(seen: &AddressEvent) -> Waits {
     match seen {
-        AddressEvent::Dark { .. } => Waits::Newest("dark"),
+        AddressEvent::NoCarrier { .. } => Waits::Newest("no carrier"),
         AddressEvent::Stranded { .. } => Waits::Newest("stranded"),
         AddressEvent::Cards { .. } => Waits::Newest("cards"),
         AddressEvent::Connections { .. } => Waits::Newest("connections"),

@@ -19,7 +19,7 @@ const MAX: usize = ha_sys::pair::MAX - 1024;
 
 #[derive(Debug, Default)]
 pub struct StatusReport {
-    told: Option<Json>,
+    sent: Option<Json>,
     /// The time of the last check, and the change and heartbeat counts at that time.
     checked: Instant,
     news: u64,
@@ -61,7 +61,7 @@ impl StatusReport {
         let json = to_json(&status);
         self.noted.follow(status);
         let state = lasting(&json);
-        if self.told.as_ref() == Some(&state) && now < self.again {
+        if self.sent.as_ref() == Some(&state) && now < self.again {
             return;
         }
         let text = json.to_string();
@@ -78,7 +78,7 @@ impl StatusReport {
             let task = Task::Lookout { ask };
             say::to_master(master, &ToMaster::Do { task });
         }
-        self.told = Some(state);
+        self.sent = Some(state);
         self.again = now + TELL_EVERY;
     }
 }

@@ -20,15 +20,30 @@ use ha_base::time::{Duration, Instant};
 /// A link that fails within this time after a group has stopped may have been taken down by the group's scripts.
 const SETTLE: Duration = Duration::from_secs(2);
 
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+enum Link {
+    #[default]
+    Working,
+    /// The group's scripts may have taken it down.
+    Lost,
+    /// It failed while no script of the group was running, so starting the group would not bring it back.
+    Broken,
+}
+
+/// Whether the link was working before the group was first started here.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum FirstSeen {
+    #[default]
+    NotYet,
+    WithoutGroup,
+    WithGroup,
+}
+
 /// The state of a group's service interfaces.
 #[derive(Debug, Default)]
 pub struct Carrier {
-    is_lost: bool,
-    /// The link failed while no script of the group was running, so starting the group would not bring it back.
-    is_proven: bool,
-    /// The link was working before the group was first started here.
-    works_alone: bool,
-    has_run: bool,
+    link: Link,
+    first_seen: FirstSeen,
     /// The group is handed over at this time, unless the link returns or no other node is ready.
     hand_over_at: Option<Instant>,
     flaps: Flaps,
@@ -46,22 +61,27 @@ pub(super) fn check(cluster: &mut Cluster, cables: &Cables, contact: &Contact, f
     for i in 0..cluster.groups.len() {
         let group = &mut cluster.groups[i];
         let fault = cables.fault(group.addresses());
-        group.carrier.has_run |= !group.is_stopped();
+        match group.carrier.first_seen {
+            FirstSeen::NotYet if !group.is_stopped() => group.carrier.first_seen = FirstSeen::WithGroup,
+            FirstSeen::NotYet if fault.is_none() && cables.are_known() => {
+                group.carrier.first_seen = FirstSeen::WithoutGroup
+            }
+            FirstSeen::NotYet | FirstSeen::WithoutGroup | FirstSeen::WithGroup => {}
+        }
         let Some(fault) = fault else {
-            group.carrier.works_alone |= cables.are_known() && !group.carrier.has_run;
-            if std::mem::take(&mut group.carrier.is_lost) {
-                group.carrier.is_proven = false;
+            if std::mem::take(&mut group.carrier.link) != Link::Working {
                 group.carrier.hand_over_at = None;
                 group.carrier.flaps.link_returned(now, cluster.deadtime);
                 readiness::clear(cluster, i, Cause::Link, HEARD_WITHIN);
             }
             continue;
         };
-        group.carrier.is_lost = true;
-        group.carrier.is_proven |= group.is_idle() || (group.is_stopped() && fault.since > group.since + SETTLE);
+        let is_broken = group.is_idle() || (group.is_stopped() && fault.since > group.since + SETTLE);
+        group.carrier.link = (group.carrier.link).max(if is_broken { Link::Broken } else { Link::Lost });
         // IPaddr sets an interface up if the address names it.
         let needs_it_up = begins_with_address(group) && !fault.is_named;
-        let is_independent = group.carrier.is_proven || group.carrier.works_alone || needs_it_up;
+        let is_independent =
+            group.carrier.link == Link::Broken || group.carrier.first_seen == FirstSeen::WithoutGroup || needs_it_up;
         let script_may_set_it_up = fault.is_down && !is_independent;
         if group.is_stopped() && !script_may_set_it_up {
             readiness::set(cluster, i, Cause::Link, &fault.to_string());

@@ -326,7 +326,7 @@ mod tests {
                 now: at(0),
             };
             let (addresses, down) = (Vec::new(), Vec::new());
-            node.groups.sighted(at(0), AddressEvent::Stranded { addresses, down });
+            node.groups.observed(at(0), AddressEvent::Stranded { addresses, down });
             let active = ClusterEvent::Status {
                 node: me,
                 status: NodeStatus::Active,
@@ -377,7 +377,7 @@ mod tests {
                         }) => {
                             let answers = Vec::new();
                             self.groups
-                                .sighted(self.now, AddressEvent::Answered { number, answers });
+                                .observed(self.now, AddressEvent::Answered { number, answers });
                         }
                         GroupOrder::Send(_)
                         | GroupOrder::SendAside(_)

@@ -81,7 +81,7 @@ record! {
         /// The interface's MAC address has changed, as can happen when a bridge or bond gains a port.
         NewMac { interface: String },
         /// The interfaces that are up but have no carrier. Sent when the list changes.
-        Dark { interfaces: Vec<String> },
+        NoCarrier { interfaces: Vec<String> },
         /// The haresources addresses whose interface is down or has no carrier, each with its interface. Sent when the list
         /// changes. `down` lists the interfaces that are administratively down.
         Stranded {
@@ -153,7 +153,7 @@ impl Lookout {
 
 impl Groups {
     /// Handles an event from the lookout process.
-    pub fn sighted(&mut self, now: Now, seen: AddressEvent) {
+    pub fn observed(&mut self, now: Now, seen: AddressEvent) {
         self.cluster.set_time(now);
         self.cluster.touch();
         match seen {
@@ -201,7 +201,7 @@ impl Groups {
                 log::info!("interface {interface}: its MAC address has changed; announcing the virtual IPs");
                 self.lookout.announce_all();
             }
-            AddressEvent::Dark { interfaces } => self.cables.set_without_carrier(now.mono, interfaces),
+            AddressEvent::NoCarrier { interfaces } => self.cables.set_without_carrier(now.mono, interfaces),
             AddressEvent::Stranded { addresses, down } => self.cables.set_stranded(now.mono, addresses, down),
             AddressEvent::Cards { macs, unplugged } => self.cables.set_cards(&macs, unplugged),
             AddressEvent::Connections { connections } => self.connections.seen(connections),

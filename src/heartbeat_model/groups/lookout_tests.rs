@@ -67,7 +67,7 @@ impl Node {
         };
         let (addresses, down) = (Vec::new(), Vec::new());
         node.groups
-            .sighted(node.now, AddressEvent::Stranded { addresses, down });
+            .observed(node.now, AddressEvent::Stranded { addresses, down });
         node.status("b", NodeStatus::Active);
         node.b_has("10.0.0.1 running f4240");
         node.status("a", NodeStatus::Active);
@@ -119,7 +119,7 @@ impl Node {
                 if number == 1 {
                     let answers = Vec::new();
                     self.groups
-                        .sighted(self.now, AddressEvent::Answered { number, answers });
+                        .observed(self.now, AddressEvent::Answered { number, answers });
                 }
                 Some(format!("ask {number} {}", addresses.join(" ")))
             }
@@ -187,7 +187,7 @@ impl Node {
     }
 
     fn sees(&mut self, seen: AddressEvent) -> Vec<String> {
-        self.groups.sighted(self.now, seen);
+        self.groups.observed(self.now, seen);
         self.settle()
     }
 
@@ -403,7 +403,7 @@ fn without_a_peer_an_address_conflict_is_answered_once_a_second() {
 fn a_lost_address_is_restored_although_a_message_of_the_peer_is_missing() {
     let mut a = Node::with_peer_b("");
     let address = "10.0.0.2".to_owned();
-    a.groups.sighted(a.now, AddressEvent::Lost { address });
+    a.groups.observed(a.now, AddressEvent::Lost { address });
     a.groups.settle(a.now, &|_| false);
     let is_script = |order: &GroupOrder| matches!(order, GroupOrder::Do(Task::Run { .. }));
     assert!(a.groups.take_orders().iter().any(is_script));

@@ -13,7 +13,7 @@ const HEARTBEATS: u32 = 5;
 const LEAST: Duration = Duration::from_secs(10);
 /// Causes that are reported elsewhere: lost packets and late heartbeats in the node's statistics, a duplicate uuid with
 /// its node.
-const TOLD_OTHERWISE: [&str; 5] = [
+const SHOWN_ELSEWHERE: [&str; 5] = [
     "gaps",
     "late_heartbeats",
     "lost_for_good",
@@ -27,7 +27,7 @@ impl Messaging {
         let mut found: Vec<Notice> = self
             .counters
             .going_on(now, window)
-            .filter(|c| c.level <= Level::Warn && !TOLD_OTHERWISE.contains(&c.cause))
+            .filter(|c| c.level <= Level::Warn && !SHOWN_ELSEWHERE.contains(&c.cause))
             .map(|c| Notice {
                 bad: c.level == Level::Error,
                 text: c.text.to_owned(),
@@ -36,7 +36,7 @@ impl Messaging {
             .collect();
         found.extend(self.silent_media(now));
         found.extend(self.own_ucast_only());
-        found.extend(self.deaf_nodes(now));
+        found.extend(self.nodes_that_miss_us(now));
         found.extend(self.relayed_nodes());
         found
     }
@@ -102,16 +102,16 @@ impl Messaging {
     }
 
     /// Finds nodes that do not receive our packets. Such a node probes us or, if it runs 3.0.6, stops acknowledging.
-    fn deaf_nodes(&self, now: Instant) -> Vec<Notice> {
+    fn nodes_that_miss_us(&self, now: Instant) -> Vec<Notice> {
         // It probes several times per keepalive interval, and stops as soon as it receives from us.
         let window = self.cf.keepalive.max(Duration::from_millis(500));
-        let is_deaf = |n: &&Node| {
+        let misses_us = |n: &&Node| {
             let asked = n.probed.is_some_and(|(_, last)| now - last < window);
             n.name != self.me && !n.is_ping() && !n.is_dead() && (asked || self.hears_nothing(n, now))
         };
         let port = self.cf.media.first().map_or(0, |m| m.port);
-        let deaf = self.nodes.iter().filter(is_deaf);
-        deaf.map(|n| Notice {
+        let nodes = self.nodes.iter().filter(misses_us);
+        nodes.map(|n| Notice {
             bad: true,
             text: format!(
                 "node {} is not receiving this node's heartbeats; check that UDP port {} is open there and that its \

@@ -67,7 +67,7 @@ enum What {
         job: JobId,
         outcome: Outcome,
     },
-    Sighted {
+    Observed {
         node: usize,
         life: u64,
         seen: AddressEvent,
@@ -628,9 +628,9 @@ impl Sim {
                     self.receive(to, medium, &bytes);
                 }
             }
-            What::Sighted { node, life, seen } => {
+            What::Observed { node, life, seen } => {
                 let m = &mut self.machines[node];
-                let event = Event::Sighted { seen };
+                let event = Event::Observed { seen };
                 match m.frozen {
                     _ if m.life != life => {}
                     true => m.waiting.push(event),

@@ -160,7 +160,7 @@ impl Hb3 {
             Event::Timer => self.timer(now),
             // Client programs, devices, leases and configuration changes are not modelled.
             Event::Renewed { .. }
-            | Event::Sighted { .. }
+            | Event::Observed { .. }
             | Event::Request { .. }
             | Event::ClientGone { .. }
             | Event::Load { .. }

@@ -15,7 +15,7 @@ use std::os::fd::{AsFd, OwnedFd};
 
 /// hb_monitor starts when the node becomes active, and runs its checks immediately. If it does not report, the node
 /// counts as ready after this time.
-const DOUBTED_FOR: Duration = Duration::from_secs(30);
+const UNCHECKED_FOR: Duration = Duration::from_secs(30);
 
 impl Driver {
     pub(super) fn read_renewals(&mut self) -> io::Result<()> {
@@ -71,9 +71,9 @@ impl Driver {
             ToCore::FileFaults { faults } => self.feed(Event::FileFaults { faults }),
             ToCore::Edited { files } => self.feed(Event::Edited { files }),
             ToCore::Logged { rows } => self.feed(Event::Logged { rows }),
-            ToCore::Doubted { groups } => {
+            ToCore::Unchecked { groups } => {
                 for key in groups {
-                    let why = Some(("the standby checks have not run yet", DOUBTED_FOR));
+                    let why = Some(("the standby checks have not run yet", UNCHECKED_FOR));
                     let message = readiness::message(&key, why);
                     self.feed(Event::Local { message });
                 }
@@ -90,7 +90,7 @@ impl Driver {
                 self.awaited.take_if(|newest| *newest == number);
                 self.feed(Event::Renewed { number, found });
             }
-            ToCore::Sighted { seen } => self.feed(Event::Sighted { seen }),
+            ToCore::Observed { seen } => self.feed(Event::Observed { seen }),
             ToCore::Generation { generation } => self.feed(Event::Generation { generation }),
             ToCore::WatchdogFault { fault } => self.feed(Event::WatchdogFault { fault }),
             ToCore::WitnessAt { host, address } => self.witness.resolved(&host, address),

@@ -62,7 +62,7 @@ pub(super) struct Ports {
 
 /// One batch of packets from a medium.
 #[derive(Debug)]
-pub(super) struct Heap {
+pub(super) struct Batch {
     pub packets: Vec<Packet>,
     /// Everything that arrived before the given time has been read.
     pub last: bool,
@@ -202,14 +202,14 @@ impl Ports {
 
     /// Reads one batch of the packets that arrived on this medium before `began`, and possibly later ones. Returns
     /// `None` if the medium is not open.
-    pub fn receive(&mut self, medium: MediumId, began: Instant) -> io::Result<Option<Heap>> {
+    pub fn receive(&mut self, medium: MediumId, began: Instant) -> io::Result<Option<Batch>> {
         let Some(Slot::Open(port)) = self.media.get_mut(medium.0).map(|m| &mut m.slot) else {
             return Ok(None);
         };
         let packets = port.receive(&mut self.room, PACKETS_PER_TURN)?;
         let newest = packets.last().map_or(began, |p| p.at);
         let last = port.is_read_up_to(began) || newest > began;
-        Ok(Some(Heap { packets, last }))
+        Ok(Some(Batch { packets, last }))
     }
 
     /// Records the verdict on a packet from `from`. A reload may have removed the medium in the meantime.

@@ -94,7 +94,7 @@ fn every_message_round_trips() {
                 (Leased::group("2001:db8::9/64"), Found::Permanent),
             ],
         },
-        ToCore::Sighted {
+        ToCore::Observed {
             seen: AddressEvent::Foreign {
                 address: "10.0.0.1".into(),
                 mac: Mac([2, 0, 0, 0, 0, 9]),

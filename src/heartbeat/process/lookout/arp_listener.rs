@@ -217,11 +217,11 @@ impl ArpListener {
 
     /// Returns the reports that are due.
     pub fn tick(&mut self, now: Instant, interfaces: &Interfaces) -> Vec<AddressEvent> {
-        let mut told = Vec::new();
+        let mut events = Vec::new();
         for mut question in std::mem::take(&mut self.questions) {
             if now >= question.until || question.answers.len() == question.asked.len() {
                 let Question { number, answers, .. } = question;
-                told.push(AddressEvent::Answered { number, answers });
+                events.push(AddressEvent::Answered { number, answers });
                 continue;
             }
             if now >= question.again {
@@ -232,7 +232,7 @@ impl ArpListener {
         }
         for (word, claim) in &mut self.claims {
             if claim.times > 0 && now >= claim.tell_at {
-                told.push(AddressEvent::Foreign {
+                events.push(AddressEvent::Foreign {
                     address: word.clone(),
                     mac: claim.mac,
                     interface: claim.interface.clone(),
@@ -241,6 +241,6 @@ impl ArpListener {
                 claim.tell_at = now + TELL_EVERY;
             }
         }
-        told
+        events
     }
 }

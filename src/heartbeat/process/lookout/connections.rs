@@ -17,7 +17,7 @@ pub(super) struct Watch {
     wanted: bool,
     at: Instant,
     seen: Set<Ends>,
-    told: Vec<Ends>,
+    sent: Vec<Ends>,
     fails: bool,
 }
 
@@ -31,7 +31,7 @@ impl Watch {
 
     /// There is no deadline while there is nothing to watch.
     pub fn deadline(&self, interfaces: &Interfaces) -> Instant {
-        let anything = interfaces.held().next().is_some() || !self.told.is_empty();
+        let anything = interfaces.held().next().is_some() || !self.sent.is_empty();
         if self.wanted && anything {
             self.at
         } else {
@@ -59,10 +59,10 @@ impl Watch {
         let mut lasting: Vec<Ends> = seen.iter().copied().filter(|ends| self.seen.contains(ends)).collect();
         lasting.truncate(MOST);
         self.seen = seen;
-        if lasting == self.told {
+        if lasting == self.sent {
             return None;
         }
-        self.told.clone_from(&lasting);
+        self.sent.clone_from(&lasting);
         Some(lasting)
     }
 }

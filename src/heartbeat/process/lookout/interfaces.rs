@@ -23,7 +23,7 @@ enum HeldAt {
 }
 
 /// A machine has few physical links.
-const MOST_DARK: usize = 64;
+const MOST_INTERFACES: usize = 64;
 
 #[derive(Debug)]
 struct Held {
@@ -40,7 +40,7 @@ pub(super) struct Interfaces {
     /// The interface that each address in `all` is on or belongs to.
     placements: Map<String, u32>,
     /// The last report about the interfaces, if the recipient has had one.
-    told: Vec<AddressEvent>,
+    sent: Vec<AddressEvent>,
     /// The addresses are known. An earlier report would wrongly say that none of them is stranded.
     is_set: bool,
 }
@@ -53,7 +53,7 @@ impl Interfaces {
             held: Map::new(),
             all: Map::new(),
             placements: Map::new(),
-            told: Vec::new(),
+            sent: Vec::new(),
             is_set: false,
         })
     }
@@ -61,7 +61,7 @@ impl Interfaces {
     /// Sets the addresses to watch. Anything that is not an address cannot have been added by us.
     pub fn set(&mut self, held: &[String], all: &[String]) {
         let spec = |word: &String| Some((word.clone(), word.parse::<Spec>().ok()?));
-        self.told.clear();
+        self.sent.clear();
         self.is_set = true;
         self.all = all.iter().filter_map(spec).collect();
         let mut before = std::mem::take(&mut self.held);
@@ -154,9 +154,9 @@ impl Interfaces {
         if !self.is_set {
             return Ok(events);
         }
-        let state = vec![self.dark(), self.stranded(), self.cards()];
-        events.extend(state.iter().filter(|event| !self.told.contains(event)).cloned());
-        self.told = state;
+        let state = vec![self.without_carrier(), self.stranded(), self.cards()];
+        events.extend(state.iter().filter(|event| !self.sent.contains(event)).cloned());
+        self.sent = state;
         Ok(events)
     }
 
@@ -173,11 +173,11 @@ impl Interfaces {
         is_ours.then_some(news)
     }
 
-    fn dark(&self) -> AddressEvent {
-        let is_dark = |l: &&Link| l.is_up() && !l.is_running() && !l.is_loopback();
-        let dark = self.links.iter().filter(is_dark).take(MOST_DARK);
-        let interfaces = dark.map(|l| l.name.clone()).collect();
-        AddressEvent::Dark { interfaces }
+    fn without_carrier(&self) -> AddressEvent {
+        let lacks_carrier = |l: &&Link| l.is_up() && !l.is_running() && !l.is_loopback();
+        let links = self.links.iter().filter(lacks_carrier).take(MOST_INTERFACES);
+        let interfaces = links.map(|l| l.name.clone()).collect();
+        AddressEvent::NoCarrier { interfaces }
     }
 
     fn stranded(&self) -> AddressEvent {
@@ -211,7 +211,7 @@ impl Interfaces {
         let mut macs: Vec<Mac> = placements().filter_map(|l| l.mac).collect();
         // A VLAN shares the MAC address of its parent.
         macs.dedup();
-        macs.truncate(MOST_DARK);
+        macs.truncate(MOST_INTERFACES);
         let unplugged = !self.placements.is_empty() && placements().all(|l| l.is_dead(&self.links));
         AddressEvent::Cards { macs, unplugged }
     }

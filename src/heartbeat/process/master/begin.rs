@@ -153,7 +153,7 @@ impl Beginning {
                 .ok(),
             state_writer,
             file_faults,
-            faults_told: Vec::new(),
+            sent_faults: Vec::new(),
             disks_at: ha_sys::now(),
             edits: EditWatch::new(),
             ready: None,

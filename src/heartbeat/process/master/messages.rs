@@ -54,7 +54,7 @@ impl Master {
         {
             self.orders.be_silent(spec.ip);
         }
-        self.children.tell_core(&ToCore::Sighted { seen });
+        self.children.tell_core(&ToCore::Observed { seen });
     }
 
     fn core_said(&mut self, said: ToMaster) {

@@ -125,7 +125,7 @@ impl Master {
         });
         if !is_replacement {
             let groups = check::monitors::for_standby(&checkpoint.configuration.texts, &checkpoint.me);
-            self.children.tell_core(&ToCore::Doubted { groups });
+            self.children.tell_core(&ToCore::Unchecked { groups });
         }
         let (types, rows) = (checkpoint.configuration.rc_scripts.clone(), checkpoint.problems.clone());
         self.children.tell_core(&ToCore::Scripts { types });
@@ -133,7 +133,7 @@ impl Master {
         if let (Some(pid), Some(generation)) = (self.children.pid(Child::Core), checkpoint.generation) {
             log::info!("core process {pid} started, generation {generation}");
         }
-        self.faults_told = Vec::new();
+        self.sent_faults = Vec::new();
         self.share_watchdog(Child::Core);
     }
 

@@ -154,7 +154,7 @@ impl Sim {
         self.drop_now(node, std::slice::from_ref(&address));
         if seen {
             let seen = AddressEvent::Lost { address };
-            self.handle(node, Event::Sighted { seen });
+            self.handle(node, Event::Observed { seen });
         }
     }
 

@@ -33,7 +33,7 @@ impl Sim {
         });
         let answers = answers.collect();
         let seen = AddressEvent::Answered { number, answers };
-        self.push(self.now + ASKED, What::Sighted { node, life, seen });
+        self.push(self.now + ASKED, What::Observed { node, life, seen });
     }
 
     pub(super) fn set_carrier(&mut self, node: usize, carrier: bool) {
@@ -54,14 +54,14 @@ impl Sim {
         let addresses = interfaces.iter().flat_map(on_it).collect();
         let macs = vec![Mac([2, 0, 0, 0, 0, node as u8])];
         for seen in [
-            AddressEvent::Dark { interfaces },
+            AddressEvent::NoCarrier { interfaces },
             AddressEvent::Stranded {
                 addresses,
                 down: Vec::new(),
             },
             AddressEvent::Cards { macs, unplugged },
         ] {
-            self.push(self.now, What::Sighted { node, life, seen });
+            self.push(self.now, What::Observed { node, life, seen });
         }
     }
 
