@@ -277,7 +277,7 @@ impl Cluster {
     /// Waits until the nodes where a group failed have reported their groups again. They may also have cleared that
     /// failure, and be starting the group right now.
     pub fn ask_whether_forgotten(&mut self) {
-        self.ask_again(|p| p.claims.values().any(|c| c.state == ClaimState::Failed));
+        self.ask_again(|p| p.can(Ability::SendClaims) && p.claims.values().any(|c| c.state == ClaimState::Failed));
     }
 
     /// Asks a node to repeat its claims now. Until it does, further calls send nothing.

@@ -8,7 +8,7 @@
 //! * If two nodes claim a group (after a partition or a stall), [`place::keeper`] decides which keeps it, and the other
 //!   stops it. Nothing else moves.
 //! * A *handover* keeps the claim as `moving=TAKER` until the taker claims the group, so the group never becomes an
-//!   orphan in transit, whichever node dies.
+//!   orphan in transit, whichever node dies. For a taker that cannot read claims, the move itself reserves the group.
 //!
 //! The messages are those of heartbeat 3.0.6 (`starting`, `resource`, `ask_resources`, `shutdone`, `hb_takeover`,
 //! `ip-request`). A peer that runs 3.0.6 itself sends no claims, so an adapter derives them.

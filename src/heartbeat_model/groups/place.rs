@@ -64,7 +64,8 @@ impl Placement {
 /// The reasons to believe that a peer is starting an unowned group, although its claim has not arrived.
 #[derive(Debug, Default)]
 pub struct Transit {
-    /// Until this time, another node may still assume that the group is for it to start.
+    /// Until this time, another node may still assume that the group is for it to start. This follows an expired
+    /// reservation, a cleared failure, and the end of this node's unreadiness.
     not_before: Instant,
     /// Legacy mode: the deadline for the reply from the node that has the group.
     reply_by: Option<Instant>,

@@ -107,7 +107,7 @@ fn a_standby_to_an_hb3_node_goes_in_four_messages() {
 /// 3.0.6 starts every group of the set, whichever ones we had when the move was requested.
 #[test]
 fn a_group_that_joins_a_set_during_its_move_is_not_left_running_here() {
-    for (is_queued, wanted) in [(true, &["db start", "web stop", "db stop"][..]), (false, &["web stop"])] {
+    for is_queued in [true, false] {
         let mut bed = Bed::home("off");
         bed.holds("local", !is_queued, "");
         bed.command("ask_resources", "local");
@@ -117,8 +117,49 @@ fn a_group_that_joins_a_set_during_its_move_is_not_left_running_here() {
         seen.extend(bed.holds("local", true, ""));
         seen.retain(|line| line != "> ask_resources local me");
         seen.extend(bed.ask("local", "other"));
-        assert_eq!(seen, [wanted, &["> ask_resources local done"]].concat());
+        assert_eq!(seen, ["db start", "web stop", "db stop", "> ask_resources local done"]);
     }
+}
+
+/// Until it has reported, the peer may as well be able to take a single group.
+#[test]
+fn a_move_waits_for_the_first_report_of_its_taker() {
+    let mut bed = Bed::new("off");
+    bed.wait(Duration::from_secs(5));
+    assert_eq!(bed.command("ask_resources", "local"), NOTHING);
+    assert_eq!(bed.holds("local", true, ""), ["> ask_resources local me"]);
+}
+
+#[test]
+fn a_set_is_offered_once_however_many_of_its_groups_ask_for_it() {
+    let mut bed = Bed::home("off");
+    let (cf, lines) = files("off", "a web\na db\nb mail\n");
+    bed.groups.reload(bed.now, &cf, lines);
+    bed.holds("local", false, "");
+    for key in ["web", "db"] {
+        let keys = vec![key.parse().unwrap()];
+        (bed.groups.moves).give(&mut bed.groups.cluster, keys, Some(name("b")), "no carrier");
+    }
+    assert_eq!(bed.holds("local", true, ""), ["> ask_resources local me"]);
+    assert_eq!(bed.wait(Duration::from_secs(60)), NOTHING);
+}
+
+/// The other groups would be stopped in vain, and 3.0.6 would wait for the end of the move for an hour.
+#[test]
+fn a_set_with_a_blocked_group_moves_only_on_a_command() {
+    let mut bed = Bed::home("off");
+    let (cf, lines) = files("off", "a web\na db\nb mail\n");
+    bed.groups.reload(bed.now, &cf, lines);
+    bed.step();
+    bed.cannot_stop = Some("db");
+    let cluster = &mut bed.groups.cluster;
+    cluster.groups[1].release(&mut cluster.scripts, "test");
+    cluster.touch();
+    bed.wait(Duration::from_secs(120));
+    assert_eq!(fixtures::word(&bed.groups.cluster.groups[1]), "blocked");
+    let wanted = Message::new("hb_takeover").with(fields::RSC_HOLD, "foreign");
+    assert_eq!(bed.hear(wanted), NOTHING);
+    assert_eq!(bed.command("ask_resources", "local"), ["> ask_resources local me"]);
 }
 
 #[test]

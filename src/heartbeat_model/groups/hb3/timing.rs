@@ -27,9 +27,13 @@ pub fn accepts_takeover(cluster: &Cluster) -> bool {
     !serving(cluster).any(|(_, bridge)| bridge.is_acquiring(&cluster.clock))
 }
 
-/// Whether a standby can be requested now. A node ignores it unless it is stable and has been told that we are.
+/// Whether a standby can be requested now. A node ignores it unless it is stable and has been told that we are. Before
+/// its first report, it may also turn out to have more abilities.
 pub fn accepts_standby(cluster: &Cluster, we_said_stable: bool) -> bool {
-    serving(cluster).all(|(peer, _)| peer.stable && we_said_stable) && accepts_takeover(cluster)
+    let is_unknown = |p: &Peer| p.can_serve() && !p.has_reported && p.dialect.bridge().is_some();
+    !cluster.peers.values().any(is_unknown)
+        && serving(cluster).all(|(peer, _)| peer.stable && we_said_stable)
+        && accepts_takeover(cluster)
 }
 
 pub fn accepts_failback(peer: &Peer) -> bool {

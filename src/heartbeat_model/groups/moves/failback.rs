@@ -1,6 +1,7 @@
 //! The moves of `auto_failback on`. The owner returns the groups of a node that has joined. A node that has become ready
 //! for a group later requests it.
 
+use super::giving::is_blocked_for;
 use super::{Move, Request, refusal};
 use crate::groups::cluster::Cluster;
 use crate::groups::fencing::Fencing;
@@ -14,7 +15,10 @@ pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
     loop {
         let is_due = |p: &&Peer| p.failback_due && p.can_serve() && p.has_reported && !p.has_gap;
         let peer = cluster.peers.values().find(is_due)?;
-        if cluster.mode != AutoFailback::On || !hb3::accepts_failback(peer) {
+        if cluster.mode != AutoFailback::On
+            || !hb3::accepts_failback(peer)
+            || is_blocked_for(cluster, &peer.name, Set::FOREIGN)
+        {
             return None;
         }
         let to = peer.name.clone();

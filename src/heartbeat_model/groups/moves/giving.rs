@@ -11,6 +11,7 @@ use crate::groups::peer::ClaimState;
 use crate::groups::set::Set;
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
+use ha_base::sorted;
 use ha_base::time::{Duration, Instant};
 use std::ops::ControlFlow::{self, Break, Continue};
 
@@ -45,6 +46,24 @@ pub struct Giving {
 /// Such a node starts every group of the set, and only after `done`.
 fn takes_whole_sets(cluster: &Cluster, node: &NodeName) -> bool {
     (cluster.peers.get(node)).is_some_and(|peer| !peer.can(Ability::MoveSingleGroups))
+}
+
+/// Adds the other groups that the taker will start along with these.
+fn add_members(cluster: &Cluster, taker: &NodeName, set: Set, keys: &mut Vec<ResourceName>) {
+    if takes_whole_sets(cluster, taker) {
+        let known: sorted::Set<ResourceName> = keys.iter().cloned().collect();
+        let members = cluster.groups.iter().filter(|g| set.holds(cluster.is_local(g)));
+        keys.extend(members.map(Group::key).filter(|key| !known.contains(*key)).cloned());
+    }
+}
+
+fn is_blocked(group: &Group) -> bool {
+    group.claim().is_some_and(|claim| claim.state == ClaimState::Blocked)
+}
+
+/// Whether a blocked group keeps the whole set from moving. Only a command then tries to stop it again.
+pub fn is_blocked_for(cluster: &Cluster, taker: &NodeName, set: Set) -> bool {
+    takes_whole_sets(cluster, taker) && (cluster.groups.iter()).any(|g| set.holds(cluster.is_local(g)) && is_blocked(g))
 }
 
 impl Giving {
@@ -87,10 +106,12 @@ impl Giving {
             why: why.clone(),
         });
         request.set = rest.as_ref().map_or_else(|| covering_set(cluster, &keys), |_| Set::ALL);
-        if takes_whole_sets(cluster, &taker) {
-            let members = cluster.groups.iter().filter(|g| request.set.holds(cluster.is_local(g)));
-            keys = members.map(|g| g.key().clone()).collect();
+        if request.id.is_none() && is_blocked_for(cluster, &taker, request.set) {
+            let why = "a group of that set cannot be stopped here";
+            log::warn!("standby [{}] refused: {why}", request.set.as_str());
+            return None;
         }
+        add_members(cluster, &taker, request.set, &mut keys);
         let (set, names) = (request.set.as_str(), names(&keys));
         log::info!("standby [{set}] ({why}): asking node {taker} to take {names}");
         cluster.note(
@@ -123,7 +144,8 @@ impl Giving {
 
     /// Whether the taker will start the group, whatever happens to it here in the meantime.
     pub fn reserves(&self, cluster: &Cluster, group: &Group) -> bool {
-        takes_whole_sets(cluster, &self.to) && self.request.set.holds(cluster.is_local(group))
+        let is_member = || self.request.set.holds(cluster.is_local(group)) || self.includes(group.key());
+        !self.is_asking() && takes_whole_sets(cluster, &self.to) && is_member()
     }
 
     pub fn is_asking(&self) -> bool {
@@ -144,6 +166,7 @@ impl Giving {
         self.request
             .report(cluster, Progress::Releasing, "", Some(&me), Some(to));
         cluster.empty = cluster.empty.without(set);
+        add_members(cluster, to, set, &mut self.keys);
         let batches = BatchedRelease::begin(cluster, self.keys.clone(), format!("handed over to {to}"));
         (self.step, self.until) = (Step::Releasing(batches), cluster.clock.now() + MOVE_WITHIN);
         Some(Say::Report(Some("standby")))
@@ -180,8 +203,7 @@ impl Giving {
             }
             Step::Releasing(_) => {
                 let groups = || self.keys.iter().filter_map(|key| cluster.group(key));
-                let is_blocked = |g: &&Group| g.claim().is_some_and(|c| c.state == ClaimState::Blocked);
-                if let Some(stuck) = groups().find(is_blocked) {
+                if let Some(stuck) = groups().find(|g| is_blocked(g)) {
                     return Break(Err(format!(
                         "group {} cannot be stopped here; see the log",
                         stuck.key()

@@ -247,6 +247,10 @@ impl Moves {
             };
             let (next, by) = next?;
             if let Some((giving, rest)) = Giving::begin(cluster, next) {
+                let is_covered = |other: &Move| {
+                    other.to.as_ref() == Some(giving.taker()) && other.keys.iter().all(|key| giving.includes(key))
+                };
+                (self.queue).retain(|(other, _)| other.request.id.is_some() || !is_covered(other));
                 rest.into_iter().for_each(|rest| self.queue.push_front((rest, by)));
                 self.role = Role::Giving(giving);
                 return self.go_on_giving(cluster);

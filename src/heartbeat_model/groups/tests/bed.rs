@@ -17,6 +17,7 @@ pub struct Bed {
     pub seq: u64,
     /// The resource whose start script fails.
     pub fails: Option<&'static str>,
+    pub cannot_stop: Option<&'static str>,
     pub stopped: bool,
 }
 
@@ -47,6 +48,7 @@ impl Bed {
             now,
             seq: 0,
             fails: None,
+            cannot_stop: None,
             stopped: false,
         };
         for status in [NodeStatus::Up, NodeStatus::Active] {
@@ -76,13 +78,16 @@ impl Bed {
                     GroupOrder::Send(message) => seen.extend(said(&message)),
                     GroupOrder::Do(Task::Run { job, command }) => {
                         let script = format!("{} {}", command.resource.name, command.verb.as_str());
-                        let failed = command.verb == Verb::Start && self.fails == Some(command.resource.name.as_str());
+                        let resource = Some(command.resource.name.as_str());
+                        let is_stuck = self.cannot_stop == resource;
+                        let failed = (command.verb == Verb::Start && self.fails == resource)
+                            || (command.verb == Verb::Stop && is_stuck);
                         if command.verb != Verb::Status {
                             seen.push(script);
                         }
                         let outcome = Outcome {
                             exit: Exit::Code(i32::from(failed)),
-                            output: "stopped".into(),
+                            output: if is_stuck { "running" } else { "stopped" }.into(),
                             took: Duration::ZERO,
                         };
                         self.groups.job_ended(self.now, job, &outcome);
@@ -142,7 +147,10 @@ impl Bed {
 
     /// A command entered on this node.
     pub fn command(&mut self, kind: &str, set: &str) -> Vec<String> {
-        let message = Message::new(kind).with(fields::RSC_HOLD, set).with(fields::INFO, "me");
+        let message = Message::new(kind)
+            .with(fields::RSC_HOLD, set)
+            .with(fields::INFO, "me")
+            .with("reqid", "1");
         assert!(self.groups.local(self.now, message).is_none());
         self.step()
     }
