@@ -4,6 +4,9 @@ use crate::bed::{PRIMARY, Pair, Rows, SECONDARY, Setup, both_sides};
 use std::fs;
 use std::time::Instant;
 
+/// A node sees only its own processes.
+const KILL_CORE: &str = "kill -9 $(grep -la '^heartbeat: core' /proc/[0-9]*/cmdline 2>/dev/null | cut -d/ -f3)";
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Place {
     web: &'static str,
@@ -92,6 +95,14 @@ fn hb_takeover_with_each_set_on_each_node() {
     });
 }
 
+/// Inserts a line at the beginning of a verb in the node's script for the service.
+fn prepend(p: &Pair, node: &str, service: &str, verb: &str, line: &str) {
+    let file = format!("resource.d/{service}");
+    let script = fs::read_to_string(p.lab.files(node).ha_d().join(&file)).expect("a script");
+    let script = script.replace(&format!("{verb})\n"), &format!("{verb})\n\t{line}\n"));
+    p.lab.script(node, &format!("ha.d/{file}"), &script).expect("a script");
+}
+
 /// Heartbeat 3.0.6 reports the groups that it takes only when it has started them. Our node must not take them back.
 #[test]
 fn groups_that_the_hb3_starts_slowly_stay_there() {
@@ -99,12 +110,7 @@ fn groups_that_the_hb3_starts_slowly_stay_there() {
         p.started();
         let watcher = p.watch();
         let (mine, other) = p.services();
-        let file = format!("resource.d/{mine}");
-        let script = fs::read_to_string(p.lab.files(p.theirs).ha_d().join(&file)).expect("a script");
-        let script = script.replace("start)\n", "start)\n\tsleep 15\n");
-        p.lab
-            .script(p.theirs, &format!("ha.d/{file}"), &script)
-            .expect("a script");
+        prepend(p, p.theirs, mine, "start", "sleep 15");
         p.forget_calls();
         p.good(p.ours, &["hb_standby", "all"]);
         p.settled(&[(p.theirs, mine), (p.theirs, other)], Instant::now());
@@ -122,16 +128,56 @@ fn a_set_that_stops_slowly_is_not_restarted_here() {
         let (mine, other) = p.services();
         p.good(p.ours, &["hb_takeover", "all"]);
         p.settled(&[(p.ours, mine), (p.ours, other)], Instant::now());
-        let file = format!("resource.d/{other}");
-        let script = fs::read_to_string(p.lab.files(p.ours).ha_d().join(&file)).expect("a script");
-        let script = script.replace("stop)\n", "stop)\n\tsleep 16\n");
-        p.lab
-            .script(p.ours, &format!("ha.d/{file}"), &script)
-            .expect("a script");
+        prepend(p, p.ours, other, "stop", "sleep 16");
         p.forget_calls();
         p.good(p.ours, &["hb_standby", "all"]);
         p.settled(&[(p.theirs, mine), (p.theirs, other)], Instant::now());
         assert_eq!(p.calls(p.ours), [format!("{mine} stop"), format!("{other} stop")]);
+        p.never_double(&watcher, 0);
+    });
+}
+
+/// Heartbeat 3.0.6 would otherwise wait for the end of the first move for an hour.
+#[test]
+fn a_move_that_a_failed_stop_has_ended_can_be_repeated() {
+    let setup = Setup {
+        known: &["no resources to acquire"],
+        ..Setup::failback("off")
+    };
+    both_sides("stuck", &setup, |p, _| {
+        p.started();
+        let (mine, other) = p.services();
+        prepend(p, p.ours, mine, "stop", "[ -e /run/repaired ] || exit 1");
+        assert!(p.run(p.ours, &["hb_standby", "all"]).err.contains("cannot be stopped"));
+        p.wait("the peer is stable", || p.rscstatus(p.theirs) == "local");
+        assert!(!p.runs(p.theirs, mine));
+        p.shell(p.ours, ": >/run/repaired");
+        p.good(p.ours, &["hb_standby", "all"]);
+        p.settled(&[(p.theirs, mine), (p.theirs, other)], Instant::now());
+    });
+}
+
+#[test]
+fn a_move_in_either_direction_survives_the_death_of_the_core() {
+    both_sides("killed", &Setup::failback("off"), |p, _| {
+        p.started();
+        let watcher = p.watch();
+        let (mine, other) = p.services();
+        for (giver, taker) in [(p.theirs, p.ours), (p.ours, p.theirs)] {
+            prepend(p, giver, other, "stop", "touch /run/stopping; sleep 6");
+            p.forget_calls();
+            let _command = p.in_background(giver, "hb_standby all", "standby");
+            p.wait("the stop has begun", || {
+                p.lab.files(giver).run().join("stopping").exists()
+            });
+            p.shell(p.ours, KILL_CORE);
+            p.wait("the stop has ended", || {
+                let is_taken = p.runs(taker, other);
+                assert!(!(is_taken && p.runs(giver, other)), "{other} runs twice");
+                is_taken
+            });
+            p.settled(&[(taker, mine), (taker, other)], Instant::now());
+        }
         p.never_double(&watcher, 0);
     });
 }

@@ -34,6 +34,8 @@ pub(super) enum Say {
         to: NodeName,
         keys: Vec<ResourceName>,
     },
+    /// Ends a move whose taker is waiting for `done`, and then reports what this node holds.
+    Cancel(NodeName),
     Message(Message),
 }
 
@@ -83,6 +85,13 @@ impl Announcer<'_> {
         let message = match say {
             Say::Report(info) => return self.report(info),
             Say::Standby { step, set, to, keys } => self.standby(step, set, &to, &keys),
+            // The protocol has no message for this. The first `done` gives nothing, and the second ends that move.
+            Say::Cancel(to) => {
+                for _ in 0..2 {
+                    self.cluster.send(self.standby("done", Set::NONE, &to, &[]));
+                }
+                return self.report(None);
+            }
             Say::Message(message) => self.with_claims(message),
         };
         self.cluster.send(message);

@@ -55,12 +55,32 @@ record! {
 }
 
 record! {
+    /// What this node is doing in a move.
+    pub enum Stage {
+        Releasing,
+        Awaiting,
+        Acquiring,
+    }
+}
+
+record! {
+    /// An accepted move with a peer that sends no claims. Nothing but its `done` messages can end such a move.
+    pub struct OpenMove {
+        pub peer: NodeName,
+        /// As seen from the giver.
+        pub set: Set,
+        pub stage: Stage,
+    }
+}
+
+record! {
     #[derive(Default)]
     pub struct Inheritance {
         pub held: Vec<HeldGroup>,
         pub failed: Vec<FailedGroup>,
         /// The sets that were released for a peer that is still starting them, and cannot tell a new core.
         pub unreported: Vec<(NodeName, Set)>,
+        pub open_move: Option<OpenMove>,
     }
 }
 
@@ -126,7 +146,7 @@ pub(super) fn inherit(
 }
 
 /// What a successor would inherit now.
-pub(super) fn current(cluster: &Cluster) -> Inheritance {
+pub(super) fn current(cluster: &Cluster, open_move: Option<OpenMove>) -> Inheritance {
     Inheritance {
         held: cluster.groups.iter().filter_map(Group::as_held).collect(),
         // A failure that has yet to be offered to a peer is not inherited.
@@ -138,5 +158,6 @@ pub(super) fn current(cluster: &Cluster) -> Inheritance {
         unreported: (cluster.peers.values())
             .filter_map(|p| p.dialect.unreported().map(|set| (p.name.clone(), set)))
             .collect(),
+        open_move,
     }
 }

@@ -102,6 +102,9 @@ impl Groups {
         }
         let digests = Digests::of(&haresources);
         inheritance::inherit(&mut groups.cluster, &mut groups.shared, &inheritance, haresources);
+        if let Some(open) = &inheritance.open_move {
+            groups.moves.resume(&mut groups.cluster, open);
+        }
         groups.remembered = inheritance;
         groups.files.load(&mut groups.cluster, digests);
         groups
@@ -282,7 +285,7 @@ impl Groups {
 
     /// Has the master save the inheritance if it has changed. That must precede the scripts that are ordered now.
     fn remember(&mut self) {
-        let groups = inheritance::current(&self.cluster);
+        let groups = inheritance::current(&self.cluster, self.moves.open_move(&self.cluster));
         if groups != self.remembered {
             self.remembered.clone_from(&groups);
             self.cluster.task(Task::Remember { groups });

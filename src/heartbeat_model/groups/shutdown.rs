@@ -12,24 +12,25 @@ use ha_base::time::Duration;
 
 /// How long we keep running after `shutdone`, as in heartbeat 3.0.6.
 const LINGER: Duration = Duration::from_secs(1);
+const WHY: &str = "heartbeat is stopping";
 
 #[derive(Debug, Default)]
 pub(super) struct Shutdown {
-    release: BatchedRelease,
+    /// `None` while a peer delays the shutdown. The groups keep running until then.
+    release: Option<BatchedRelease>,
 }
 
 impl Shutdown {
     pub fn begin(&mut self, cluster: &mut Cluster, moves: &mut Moves) -> Option<Say> {
-        const WHY: &str = "heartbeat is stopping";
         if !matches!(cluster.phase, Phase::Waiting | Phase::Serving) {
             return None;
         }
         log::info!("node {}: stopping; releasing all groups", cluster.me);
-        hb3::note_for_all(cluster, Event::WeStop);
         moves.cancel_all(cluster, WHY);
         (cluster.phase, cluster.empty) = (Phase::Stopping, Set::NONE);
-        let held = cluster.groups.iter().filter(|g| !g.is_stopped());
-        self.release = BatchedRelease::begin(cluster, held.map(|g| g.key().clone()).collect(), WHY.to_owned());
+        if self.begin_release(cluster).is_none() {
+            log::info!("Shutdown delayed until current resource activity finishes.");
+        }
         Some(Say::Report(Some("shutdown")))
     }
 
@@ -50,9 +51,18 @@ impl Shutdown {
         None
     }
 
+    fn begin_release(&mut self, cluster: &mut Cluster) -> Option<&mut BatchedRelease> {
+        if self.release.is_none() && !hb3::delays_shutdown(cluster) {
+            let held = cluster.groups.iter().filter(|g| !g.is_stopped());
+            let keys = held.map(|g| g.key().clone()).collect();
+            self.release = Some(BatchedRelease::begin(cluster, keys, WHY.to_owned()));
+        }
+        self.release.as_mut()
+    }
+
     fn release(&mut self, cluster: &mut Cluster) -> Option<Say> {
-        self.release.proceed_or_finish(cluster);
-        if !cluster.groups.iter().all(Group::is_stopped) || hb3::delays_shutdone(cluster) {
+        self.begin_release(cluster)?.proceed_or_finish(cluster);
+        if !cluster.groups.iter().all(Group::is_stopped) {
             return None;
         }
         log::info!("All HA resources relinquished.");

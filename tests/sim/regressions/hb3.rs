@@ -427,3 +427,56 @@ fn groups_are_not_started_while_the_peer_stops_them() {
         },
     );
 }
+
+/// The new core started the groups that the peer was still stopping, and the peer refused further moves for an hour.
+#[test]
+fn a_replacement_core_completes_a_move_with_the_peer() {
+    for (victim, giver) in [
+        (Victim::Core, HB3),
+        (Victim::Master, HB3),
+        (Victim::Core, OURS),
+        (Victim::Master, OURS),
+    ] {
+        let (node, steps) = (OURS, 0);
+        let kill = Fault::Kill { node, victim, steps };
+        check(
+            with_long_acquisition(mixed()),
+            |f| {
+                f.at(60_000, Fault::Standby(giver, Set::ALL));
+                f.some_time(61_000..100_000, kill.clone());
+            },
+            |h| {
+                let ended = first(h.sent(1 - giver), 60_000, |p| p.is_move("done"));
+                assert!(
+                    ended.is_some() && h.has(1 - giver, DB, u64::MAX),
+                    "the move never ended"
+                );
+                first(h.sent(giver), 0, |p| p.is_move("done")) > Some(h.time_of(&kill))
+            },
+        );
+    }
+}
+
+/// We left after 20 s. It then took over the groups that it was stopping, and they stayed down.
+#[test]
+fn our_groups_keep_running_while_our_shutdown_waits_for_a_long_release() {
+    check(
+        with_long_acquisition(mixed()),
+        |f| {
+            f.at(0, Fault::Takeover(HB3, Set::ALL));
+            f.at(200_000, Fault::Takeover(OURS, Set::FOREIGN));
+            f.at(300_000, Fault::Takeover(OURS, Set::LOCAL));
+            f.some_time(302_000..304_000, Fault::Stop(OURS));
+        },
+        |h| {
+            let stop = h.time_of(&Fault::Stop(OURS));
+            let done = first(h.sent(HB3), stop, |p| p.is_move("done")).expect("the release ends");
+            assert!(h.has(OURS, SECOND, done), "we stopped our group early");
+            assert!(
+                first(h.sent(OURS), 0, |p| p.is("shutdone")) > Some(done),
+                "we left early"
+            );
+            done > stop + 20_000
+        },
+    );
+}

@@ -162,6 +162,7 @@ fn every_message_round_trips() {
                 held: vec![HeldGroup::leftover(vec![key])],
                 failed: Vec::new(),
                 unreported: vec![("node2".parse().unwrap(), crate::groups::Set::LOCAL)],
+                open_move: None,
             },
         },
         Task::Renew {

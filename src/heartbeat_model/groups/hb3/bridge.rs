@@ -11,9 +11,6 @@ const TAKES_WITHIN: Duration = Duration::from_secs(3);
 const GIVES_WITHIN: Duration = Duration::from_secs(5);
 /// A node that returns after a partition releases everything after 2 s, or later if its scripts are running then.
 const GIVES_UP_WITHIN: Duration = Duration::from_secs(6);
-/// How long a shutdown waits for a node that is releasing groups for us. If it learns of our exit in the meantime, it
-/// takes over the groups that it is stopping and claims them permanently.
-const RELEASES_WITHIN: Duration = Duration::from_secs(20);
 /// A node that has not reported the end of its initial acquisition after this long is no longer waited for. After a
 /// reload, it never reports that.
 const ACQUIRES_WITHIN: Duration = Duration::from_secs(20);
@@ -37,9 +34,9 @@ pub enum Event {
     Starts,
     /// We have accepted its standby request, which had this sequence number.
     Accepted(Number),
-    /// It has sent the `done` of a move.
-    Done,
-    /// We no longer wait for it to release groups.
+    /// The same happened in the previous core, for this set of the node.
+    Inherited(Set),
+    /// It has sent `done`, or we no longer wait for that.
     ReleaseOver,
     /// It attempts a failback only once, so a cancelled one is requested again.
     CancelledFailback,
@@ -47,8 +44,6 @@ pub enum Event {
     WonConflict,
     /// The failback has been requested, or is not needed.
     FailbackOver,
-    /// Our shutdown has begun.
-    WeStop,
     /// We have sent `shutdone`.
     WeLeft,
 }
@@ -89,7 +84,11 @@ enum Release {
         request: Number,
         begins_by: Instant,
     },
+    /// Its next report shows whether it has begun to release this set.
+    Inherited(Set),
     Begun,
+    /// It began under the previous core, so its `done` may have been missed.
+    BegunEarlier,
 }
 
 /// With `auto_failback on`, the groups that prefer this node are requested once after startup, and after each conflict.
@@ -118,8 +117,6 @@ pub struct Bridge {
     prompted_at: Instant,
     startup: Startup,
     release: Option<Release>,
-    /// Our shutdown waits for its `done` until this time.
-    releases_until: Instant,
     failback: Failback,
     cancelled_failbacks: u32,
 }
@@ -127,16 +124,16 @@ pub struct Bridge {
 impl Bridge {
     pub fn note(&mut self, now: Instant, event: Event) {
         match event {
-            Event::Restarted => (self.gives_up, self.given) = (None, Set::NONE),
+            Event::Restarted => (self.gives_up, self.given, self.release) = (None, Set::NONE, None),
             Event::Returned => self.gives_up = Some(now + GIVES_UP_WITHIN),
-            Event::Died => self.gives_up = None,
+            Event::Died => (self.gives_up, self.release) = (None, None),
             Event::Emptied => (self.set, self.given, self.gives_up) = (Set::NONE, Set::NONE, None),
             Event::Starts => (self.gives_up, self.calm_since, self.startup) = (None, now, Startup::Announced),
             Event::Accepted(request) => {
                 let begins_by = now + BEGINS_WITHIN;
                 self.release = Some(Release::Accepted { request, begins_by });
             }
-            Event::Done => self.releases_until = Instant::default(),
+            Event::Inherited(set) => self.release = Some(Release::Inherited(set)),
             Event::ReleaseOver => self.release = None,
             Event::CancelledFailback => {
                 self.cancelled_failbacks += 1;
@@ -146,8 +143,6 @@ impl Bridge {
             }
             Event::WonConflict => (self.failback, self.cancelled_failbacks) = (Failback::Due, 0),
             Event::FailbackOver => self.failback = Failback::Over,
-            Event::WeStop if self.release.is_some() => self.releases_until = now + RELEASES_WITHIN,
-            Event::WeStop => {}
             Event::WeLeft => self.has_all = false,
         }
     }
@@ -175,6 +170,13 @@ impl Bridge {
         }
         self.set.foreign |= report.number < self.took_over;
         self.given = self.given.without(self.set);
+        match self.release {
+            Some(Release::Inherited(set)) if self.set.without(set) == self.set => {
+                self.release = Some(Release::BegunEarlier);
+            }
+            Some(Release::Inherited(_)) => self.note(now, Event::Accepted(report.number)),
+            Some(Release::Accepted { .. } | Release::Begun | Release::BegunEarlier) | None => {}
+        }
         if stable[1] && self.startup == Startup::Announced {
             self.startup = match self.set.local {
                 true => Startup::Acquiring(now + ACQUIRES_WITHIN),
@@ -235,15 +237,16 @@ impl Bridge {
     }
 
     pub fn has_begun_release(&self) -> bool {
-        matches!(self.release, Some(Release::Begun))
+        matches!(self.release, Some(Release::Begun | Release::BegunEarlier))
     }
 
     pub fn has_cancelled_release(&self, clock: &Clock) -> bool {
         matches!(self.release, Some(Release::Accepted { begins_by, .. }) if clock.has_passed(begins_by))
     }
 
-    pub fn delays_our_shutdown(&self, clock: &Clock) -> bool {
-        !clock.has_passed(self.releases_until)
+    /// Whether a `done` is certain to come, unless the node dies or turns out to have cancelled its move.
+    pub fn will_be_done(&self, clock: &Clock) -> bool {
+        matches!(self.release, Some(Release::Accepted { .. } | Release::Begun)) && !self.has_cancelled_release(clock)
     }
 
     /// Whether it may still start the groups that prefer it, even if it gives them up now.
@@ -289,12 +292,11 @@ mod tests {
                 ["takeover", name, seq] => bridge.read(now, report(Scope::Takeover, name, seq), [true; 2]),
                 ["give", name] => bridge.give(set(name)),
                 ["take", name] => bridge.take(set(name)),
+                ["inherited", name] => bridge.note(now, Event::Inherited(set(name))),
                 ["accepted", seq] => bridge.note(now, Event::Accepted(number(seq.parse().unwrap()))),
                 [info, seq] => bridge.note_info(number(seq.parse().unwrap()), Some(info)),
                 ["starts"] => bridge.note(now, Event::Starts),
                 ["restarted"] => bridge.note(now, Event::Restarted),
-                ["done"] => bridge.note(now, Event::Done),
-                ["stop"] => bridge.note(now, Event::WeStop),
                 ["asked"] => bridge.note(now, Event::FailbackOver),
                 ["cancelled"] => bridge.note(now, Event::CancelledFailback),
                 ["conflict"] => bridge.note(now, Event::WonConflict),
@@ -332,7 +334,7 @@ mod tests {
         type Question = fn(&Bridge, &Clock) -> bool;
         let is_failback_due: Question = |bridge, _| bridge.is_failback_due();
         #[rustfmt::skip]
-        let table: [(&str, Question, u64, bool); 15] = [
+        let table: [(&str, Question, u64, bool); 18] = [
             ("starts full:local:1",                       Bridge::is_acquiring,          19_999, true),
             ("starts full:local:1",                       Bridge::is_acquiring,          20_000, false),
             ("starts full:none:1 full:local:2",           Bridge::is_acquiring,          0,      false),
@@ -341,9 +343,12 @@ mod tests {
             ("accepted:2",                                Bridge::has_cancelled_release, 15_000, true),
             ("accepted:2 standby:3",                      Bridge::has_cancelled_release, 15_000, false),
             ("accepted:2 standby:1",                      Bridge::has_cancelled_release, 15_000, true),
-            ("accepted:2 stop",                           Bridge::delays_our_shutdown,   19_999, true),
-            ("accepted:2 stop done",                      Bridge::delays_our_shutdown,   0,      false),
-            ("stop",                                      Bridge::delays_our_shutdown,   0,      false),
+            ("inherited:local",                           Bridge::has_cancelled_release, 15_000, false),
+            ("inherited:local full:foreign:1",            Bridge::has_cancelled_release, 15_000, false),
+            ("inherited:local full:all:1",                Bridge::has_cancelled_release, 15_000, true),
+            ("accepted:2 standby:3",                      Bridge::will_be_done,          99_000, true),
+            ("accepted:2",                                Bridge::will_be_done,          15_000, false),
+            ("inherited:local full:foreign:1",            Bridge::will_be_done,          0,      false),
             ("asked",                                     is_failback_due,               0,      false),
             ("cancelled asked cancelled",                 is_failback_due,               0,      true),
             ("cancelled cancelled asked cancelled",       is_failback_due,               0,      false),

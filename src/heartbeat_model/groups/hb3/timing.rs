@@ -55,10 +55,11 @@ pub fn has_cancelled_release(cluster: &Cluster, giver: &NodeName) -> bool {
     bridge_of(cluster, giver).is_some_and(|bridge| bridge.has_cancelled_release(&cluster.clock))
 }
 
-/// Whether our `shutdone` must wait for a node that is releasing groups for us.
-pub fn delays_shutdone(cluster: &Cluster) -> bool {
+/// Whether our shutdown must wait for a node that is releasing groups for us. If it learnt of our exit in the meantime, it
+/// would take over the groups that it is stopping, and leave them down.
+pub fn delays_shutdown(cluster: &Cluster) -> bool {
     let mut bridges = (cluster.peers.values().filter(|p| p.can_serve())).filter_map(|p| p.dialect.bridge());
-    bridges.any(|bridge| bridge.delays_our_shutdown(&cluster.clock))
+    bridges.any(|bridge| bridge.will_be_done(&cluster.clock))
 }
 
 /// Whether our exit must wait longer for a node that is still taking over.

@@ -27,7 +27,7 @@ pub fn hear(cluster: &mut Cluster, from: &NodeName, number: (Generation, Seq), m
             peer.forget_claims();
             peer.has_reported = true;
         }
-        ("ask_resources", Some("done")) => bridge.note(now, Event::Done),
+        ("ask_resources", Some("done")) => bridge.note(now, Event::ReleaseOver),
         ("resource", info) => {
             bridge.note_info(number, info);
             let scope = match (info, message.get(fields::RTYPE)) {
@@ -91,6 +91,18 @@ pub fn gave(cluster: &mut Cluster, to: &NodeName, set: Set) {
     }
 }
 
+/// The previous core has told the node to release its `set`, so it may be stopping those groups.
+pub fn inherit_release(cluster: &mut Cluster, from: &NodeName, set: Set) {
+    let Some(peer) = cluster.peers.get_mut(from) else {
+        return;
+    };
+    peer.dialect.note(cluster.clock.now(), Event::Inherited(set));
+    for group in cluster.groups.iter().filter(|g| set.holds(g.spec.node == *from)) {
+        let (state, stamp) = (ClaimState::Stopping, cluster.clock.wall().0);
+        peer.claims.insert(group.key().clone(), Claim { state, stamp });
+    }
+}
+
 /// The node has released its `set` for us. It regards all groups of that set as ours from now on.
 pub fn took(cluster: &mut Cluster, from: &NodeName, set: Set) {
     let Some(peer) = cluster.peers.get_mut(from) else {
@@ -99,7 +111,6 @@ pub fn took(cluster: &mut Cluster, from: &NodeName, set: Set) {
     let Some(bridge) = peer.dialect.bridge_mut() else {
         return;
     };
-    bridge.note(cluster.clock.now(), Event::ReleaseOver);
     bridge.take(set);
     for group in &mut cluster.groups {
         if set.mirrored().holds(group.spec.node == cluster.me) {

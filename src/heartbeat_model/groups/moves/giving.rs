@@ -134,6 +134,24 @@ impl Giving {
         Some((giving, rest))
     }
 
+    /// Continues the move of a previous core, whose groups are already stopping.
+    pub fn resume(cluster: &Cluster, to: &NodeName, set: Set) -> Self {
+        let mut keys = Vec::new();
+        add_members(cluster, to, set, &mut keys);
+        Self {
+            keys,
+            to: to.clone(),
+            request: Request::of_set(set),
+            step: Step::Releasing(BatchedRelease::default()),
+            until: cluster.clock.now() + MOVE_WITHIN,
+            is_taker_done: false,
+        }
+    }
+
+    pub fn set(&self) -> Set {
+        self.request.set
+    }
+
     pub fn taker(&self) -> &NodeName {
         &self.to
     }
@@ -248,6 +266,11 @@ impl Giving {
         } else {
             return None;
         }))
+    }
+
+    /// What a taker that is waiting for the whole set must be sent if the move ends now.
+    pub fn cancellation(&self, cluster: &Cluster) -> Option<Say> {
+        (self.is_releasing() && takes_whole_sets(cluster, &self.to)).then(|| Say::Cancel(self.to.clone()))
     }
 
     pub fn end(self, cluster: &mut Cluster, result: Result<(), String>) {

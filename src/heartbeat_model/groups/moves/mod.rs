@@ -18,6 +18,7 @@ use super::cluster::{Cluster, Phase};
 use super::fencing::Fencing;
 use super::group::Group;
 use super::hb3::{self, Ability, Event};
+use super::inheritance::{OpenMove, Stage};
 use super::messages::TO;
 use super::peer::Peer;
 use super::set::Set;
@@ -116,6 +117,31 @@ impl Moves {
             Role::Giving(giving) if giving.reserves(cluster, group) => Some(giving.taker()),
             Role::Giving(_) | Role::Taking(_) | Role::Idle => None,
         }
+    }
+
+    /// The move that a new core must complete. Any other is abandoned, and the claims then show what remains to be done.
+    pub fn open_move(&self, cluster: &Cluster) -> Option<OpenMove> {
+        let (set, stage) = match &self.role {
+            Role::Giving(giving) if giving.is_releasing() => (giving.set(), Stage::Releasing),
+            Role::Taking(taking) if taking.is_acquiring() => (taking.set(), Stage::Acquiring),
+            Role::Taking(taking) => (taking.set(), Stage::Awaiting),
+            Role::Giving(_) | Role::Idle => return None,
+        };
+        let peer = cluster.peers.get(self.partner()?)?;
+        let (sends_claims, peer) = (peer.can(Ability::SendClaims), peer.name.clone());
+        (!sends_claims).then_some(OpenMove { peer, set, stage })
+    }
+
+    pub fn resume(&mut self, cluster: &mut Cluster, OpenMove { peer, set, stage }: &OpenMove) {
+        if *stage == Stage::Awaiting {
+            hb3::inherit_release(cluster, peer, *set);
+        }
+        self.role = match stage {
+            Stage::Releasing => Role::Giving(Giving::resume(cluster, peer, *set)),
+            Stage::Awaiting | Stage::Acquiring => {
+                Role::Taking(Taking::resume(cluster, peer, *set, *stage == Stage::Acquiring))
+            }
+        };
     }
 
     /// Handles `hb_standby`. `by` is the command or client.
@@ -265,7 +291,11 @@ impl Moves {
         };
         match giving.proceed(cluster) {
             Continue(say) => say,
-            Break(result) => self.end(cluster, result),
+            Break(result) => {
+                let cancellation = giving.cancellation(cluster);
+                let report = self.end(cluster, result);
+                cancellation.or(report)
+            }
         }
     }
 
@@ -302,8 +332,8 @@ impl Moves {
         message: &Message,
     ) -> Option<Say> {
         let is_for_me = message.get(TO).is_none_or(|to| to == cluster.me.as_str());
-        let set = Set::of_message(message).filter(|_| is_for_me && cluster.phase == Phase::Serving)?;
         let is_partner = self.partner() == Some(from);
+        let set = Set::of_message(message).filter(|_| is_for_me && (is_partner || cluster.phase == Phase::Serving))?;
         match (message.get(fields::INFO), &mut self.role) {
             _ if cluster.mode == AutoFailback::Legacy => {
                 log::info!("Standby mode only implemented when auto_failback is on or off");
@@ -375,10 +405,8 @@ impl Moves {
         for (queued, _) in std::mem::take(&mut self.queue) {
             queued.request.report(cluster, Progress::Failed, why, None, None);
         }
-        match std::mem::take(&mut self.role) {
-            Role::Idle => {}
-            Role::Giving(giving) => giving.abandon(cluster, why),
-            Role::Taking(taking) => hb3::note(cluster, taking.giver(), Event::ReleaseOver),
+        if let Role::Giving(giving) = std::mem::take(&mut self.role) {
+            giving.abandon(cluster, why);
         }
         self.takeovers.cancel(cluster, why);
     }

@@ -54,6 +54,22 @@ impl Taking {
         }
     }
 
+    /// Continues the move of a previous core.
+    pub fn resume(cluster: &Cluster, from: &NodeName, set: Set, is_acquiring: bool) -> Self {
+        let members = cluster.groups.iter().filter(|g| set.holds(g.spec.node == *from));
+        Self {
+            from: from.clone(),
+            set,
+            keys: members.map(|g| g.key().clone()).collect(),
+            is_acquiring,
+            until: cluster.clock.now() + MOVE_WITHIN,
+        }
+    }
+
+    pub fn set(&self) -> Set {
+        self.set
+    }
+
     pub fn giver(&self) -> &NodeName {
         &self.from
     }
