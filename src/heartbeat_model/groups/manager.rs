@@ -131,7 +131,8 @@ impl Groups {
     pub fn stop(&mut self, now: Now) {
         self.cluster.set_time(now);
         self.cluster.touch();
-        let say = self.shutdown.begin(&mut self.cluster, &mut self.moves);
+        self.shutdown.request(&self.cluster);
+        let say = self.shutdown.begin_if_due(&mut self.cluster, &mut self.moves);
         self.say(say);
     }
 
@@ -198,6 +199,8 @@ impl Groups {
         for group in &mut self.cluster.groups {
             group.timer(&mut self.cluster.scripts, &self.cluster.clock);
         }
+        let say = self.shutdown.begin_if_due(&mut self.cluster, &mut self.moves);
+        self.say(say);
         repair::forget_in_time(&mut self.cluster);
         repair::forget_after_cut(&mut self.cluster);
         cut_off::check_cable(&mut self.cluster, &mut self.contact, &mut self.leases, &self.cables);

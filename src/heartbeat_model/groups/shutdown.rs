@@ -16,21 +16,28 @@ const WHY: &str = "heartbeat is stopping";
 
 #[derive(Debug, Default)]
 pub(super) struct Shutdown {
-    /// `None` while a peer delays the shutdown. The groups keep running until then.
-    release: Option<BatchedRelease>,
+    is_requested: bool,
+    release: BatchedRelease,
 }
 
 impl Shutdown {
-    pub fn begin(&mut self, cluster: &mut Cluster, moves: &mut Moves) -> Option<Say> {
-        if !matches!(cluster.phase, Phase::Waiting | Phase::Serving) {
+    pub fn request(&mut self, cluster: &Cluster) {
+        if !std::mem::replace(&mut self.is_requested, true) && hb3::delays_shutdown(cluster) {
+            log::info!("Shutdown delayed until current resource activity finishes.");
+        }
+    }
+
+    /// While a peer delays the shutdown, this node serves as usual.
+    pub fn begin_if_due(&mut self, cluster: &mut Cluster, moves: &mut Moves) -> Option<Say> {
+        let is_running = matches!(cluster.phase, Phase::Waiting | Phase::Serving);
+        if !self.is_requested || !is_running || hb3::delays_shutdown(cluster) {
             return None;
         }
         log::info!("node {}: stopping; releasing all groups", cluster.me);
         moves.cancel_all(cluster, WHY);
         (cluster.phase, cluster.empty) = (Phase::Stopping, Set::NONE);
-        if self.begin_release(cluster).is_none() {
-            log::info!("Shutdown delayed until current resource activity finishes.");
-        }
+        let held = cluster.groups.iter().filter(|g| !g.is_stopped());
+        self.release = BatchedRelease::begin(cluster, held.map(|g| g.key().clone()).collect(), WHY.to_owned());
         Some(Say::Report(Some("shutdown")))
     }
 
@@ -51,17 +58,8 @@ impl Shutdown {
         None
     }
 
-    fn begin_release(&mut self, cluster: &mut Cluster) -> Option<&mut BatchedRelease> {
-        if self.release.is_none() && !hb3::delays_shutdown(cluster) {
-            let held = cluster.groups.iter().filter(|g| !g.is_stopped());
-            let keys = held.map(|g| g.key().clone()).collect();
-            self.release = Some(BatchedRelease::begin(cluster, keys, WHY.to_owned()));
-        }
-        self.release.as_mut()
-    }
-
     fn release(&mut self, cluster: &mut Cluster) -> Option<Say> {
-        self.begin_release(cluster)?.proceed_or_finish(cluster);
+        self.release.proceed_or_finish(cluster);
         if !cluster.groups.iter().all(Group::is_stopped) {
             return None;
         }
@@ -93,7 +91,8 @@ mod tests {
         for (row, (is_alive, is_taken, ms, exits)) in table.into_iter().enumerate() {
             let (cluster, mut shutdown) = (&mut cluster("a web\n"), Shutdown::default());
             run(cluster, 0);
-            assert!(shutdown.begin(cluster, &mut Moves::default()).is_some());
+            shutdown.request(cluster);
+            assert!(shutdown.begin_if_due(cluster, &mut Moves::default()).is_some());
             assert_eq!(shutdown.proceed(cluster), None, "web is still stopping");
             cluster.groups[0].job_ended(&mut cluster.scripts, &outcome(Exit::Code(0), ""), true, false);
             assert!(matches!(shutdown.proceed(cluster), Some(Say::Message(m)) if m.kind() == "shutdone"));

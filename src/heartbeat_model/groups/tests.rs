@@ -163,6 +163,25 @@ fn a_set_with_a_blocked_group_moves_only_on_a_command() {
 }
 
 #[test]
+fn a_shutdown_waits_for_a_release_by_an_hb3_node_for_an_hour_at_most() {
+    let mut bed = Bed::home("off");
+    bed.ask("local", "me");
+    bed.holds("none", false, "standby");
+    bed.groups.stop(bed.now);
+    assert_eq!(bed.wait(Duration::from_secs(3599)), NOTHING);
+    assert_eq!(bed.wait(Duration::from_secs(2)), ["web stop", "> shutdone"]);
+}
+
+#[test]
+fn an_inherited_release_does_not_contest_a_group_that_runs_here() {
+    let cluster = &mut fixtures::cluster("a web\nb mail\n");
+    fixtures::run(cluster, 0);
+    super::hb3::inherit_release(cluster, &name("b"), super::Set::ALL);
+    let holds = |key: &str| cluster.peers[&name("b")].holds(&key.parse().unwrap());
+    assert_eq!((holds("web"), holds("mail")), (false, true));
+}
+
+#[test]
 fn a_command_waits_until_a_starting_hb3_node_has_acquired_its_own_groups() {
     let mut bed = Bed::new("off");
     bed.hear(Message::new("starting"));

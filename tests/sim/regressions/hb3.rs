@@ -476,6 +476,8 @@ fn our_groups_keep_running_while_our_shutdown_waits_for_a_long_release() {
                 first(h.sent(OURS), 0, |p| p.is("shutdone")) > Some(done),
                 "we left early"
             );
+            let gave_up = first(h.sent(OURS), stop, |p| p.reports("shutdown"));
+            assert!(gave_up > Some(done), "the peer would not have fenced us");
             done > stop + 20_000
         },
     );

@@ -237,7 +237,7 @@ impl Bridge {
     }
 
     pub fn has_begun_release(&self) -> bool {
-        matches!(self.release, Some(Release::Begun | Release::BegunEarlier))
+        !matches!(self.release, None | Some(Release::Accepted { .. }))
     }
 
     pub fn has_cancelled_release(&self, clock: &Clock) -> bool {

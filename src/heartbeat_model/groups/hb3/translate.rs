@@ -97,7 +97,11 @@ pub fn inherit_release(cluster: &mut Cluster, from: &NodeName, set: Set) {
         return;
     };
     peer.dialect.note(cluster.clock.now(), Event::Inherited(set));
-    for group in cluster.groups.iter().filter(|g| set.holds(g.spec.node == *from)) {
+    for group in cluster
+        .groups
+        .iter()
+        .filter(|g| g.is_stopped() && set.holds(g.spec.node == *from))
+    {
         let (state, stamp) = (ClaimState::Stopping, cluster.clock.wall().0);
         peer.claims.insert(group.key().clone(), Claim { state, stamp });
     }

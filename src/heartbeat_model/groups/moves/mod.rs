@@ -133,6 +133,9 @@ impl Moves {
     }
 
     pub fn resume(&mut self, cluster: &mut Cluster, OpenMove { peer, set, stage }: &OpenMove) {
+        if !cluster.peers.contains_key(peer) {
+            return;
+        }
         if *stage == Stage::Awaiting {
             hb3::inherit_release(cluster, peer, *set);
         }
