@@ -6,7 +6,7 @@ use ha_base::ids::NodeName;
 use ha_base::json::{Json, object};
 use ha_base::secret;
 use ha_conf::{GroupSpec, Haresources, Severity, haresources, saved};
-use ha_heartbeat::groups::place;
+use ha_heartbeat_model::groups::place;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 

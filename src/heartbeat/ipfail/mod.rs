@@ -13,8 +13,8 @@
 
 pub mod run;
 
-use crate::groups::Set;
 use ha_base::time::{Duration, Instant};
+use ha_heartbeat_model::groups::Set;
 use std::cmp::Ordering;
 
 /// The number of keepalives for which one node must have had the lower count. Both nodes detect a dead ping node within

@@ -1,10 +1,10 @@
 //! The status as Prometheus reads it: the text exposition format, version 0.0.4. Names follow its conventions: base
 //! units, `_total` for what only grows, no unit abbreviated; `promtool check metrics` has nothing to say about them.
 
-use crate::report::counted::COUNTED;
 use ha_base::status::crm::{Crm, Resource, Role};
 use ha_base::status::quorum::Quorum;
 use ha_base::status::{Group, GroupState, Link, LinkState, Node, NodeState, Severity, Status, vrrp};
+use ha_heartbeat_model::report::counted::COUNTED;
 use std::fmt::Write;
 
 type Labels<'a> = Vec<(&'static str, &'a str)>;
