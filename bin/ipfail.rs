@@ -2,7 +2,7 @@
 
 use clap::Command;
 use ha::ipc::relay;
-use ha::ipfail::run::{self as ipfail, End};
+use ha::ipfail::{self, End};
 use std::process::ExitCode;
 
 /// heartbeat does not restart ipfail after this status.

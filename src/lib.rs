@@ -21,11 +21,8 @@
 //! | `checks::dialogue` | yes | what each protocol sends and expects |
 //! | `checks::failure` | yes | the reasons why a check fails |
 //! | `checks::http` | yes | the HTTP request, and the evaluation of its response |
-//! | `heartbeat_model` | yes | the daemon's state machines: membership, resource groups, client API, status and supervision |
+//! | `heartbeat_model` | yes | the daemon's state machines: membership, resource groups, client API, status and supervision; those of ipfail and hb_monitor |
 //! | `heartbeat` | no | the daemon's processes and media, its commands, ipfail and hb_monitor |
-//! | `heartbeat::ipfail` | yes | when to move the groups to a better connected node |
-//! | `heartbeat::ipfail::run` | no | the program ipfail |
-//! | `heartbeat::monitor::checks` | yes | when to check a service, and when to request a restart |
 //! | `heartbeat::tools::prometheus` | yes | the status as metrics |
 //! | `heartbeat::tools::screen` | yes | the status on a full screen |
 //! | `heartbeat::tools::table` | yes | the status as a table |

@@ -23,7 +23,7 @@
 //! | `heartbeat/process/core.rs`, `heartbeat/process/core/ports.rs`, `heartbeat/process/lookout/mod.rs` | `core: ...`; flooded links; `lookout: ...` |
 //! | `heartbeat/process/watchdog.rs`, `state.rs`, `node_files.rs` | the watchdog; corrupt state files |
 //! | `heartbeat_model/api/mod.rs`, `ipc/server.rs`, `command.rs`, `place.rs` | rejected client requests; FIFOs |
-//! | `heartbeat/monitor/mod.rs`, `heartbeat/monitor/checks/machine.rs`, `heartbeat/ipfail/mod.rs`, `heartbeat/tools/manager.rs` | hb_monitor; ipfail; ResourceManager |
+//! | `heartbeat/monitor/mod.rs`, `heartbeat_model/checks.rs`, `heartbeat_model/ipfail/mod.rs`, `heartbeat/tools/manager.rs` | hb_monitor; ipfail; ResourceManager |
 //! | `scripts/runner.rs`, `time_limit.rs`, `left.rs` | `resource NAME start: ...`; timeouts; scripts inherited from a previous process |
 //! | `crm/crmd/local_executor.rs`, `perform.rs`, `dc.rs`, `fence.rs`, `disk.rs`, `stop.rs`, `links.rs` | crmd: agent results; elections; transitions; fencing; CIB files; shutdown; dead interfaces |
 //! | `crm_model/fencing/operations.rs`, `attempt.rs`, `requests.rs` | fencing by the crm; device results; delegation to other members |

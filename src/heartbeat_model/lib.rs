@@ -4,6 +4,7 @@
 //! * [`messaging`], [`groups`], [`api`]: the three parts; [`report`]: their state for display;
 //! * [`transitions`]: recent events;
 //! * [`supervisor`]: a second state machine, which keeps the processes of the first running; [`texts`]: the files;
+//! * [`ipfail`], [`checks`]: the decisions of two client programs, ipfail and hb_monitor;
 //! * `news`: events for clients and the transition list; `notices`: events for the rc.d scripts.
 //!
 //! It does no I/O. Every input is an [`Event`], and every output is an [`Action`]. The same code runs in the daemon
@@ -12,8 +13,10 @@
 #![forbid(unsafe_code)]
 
 pub mod api;
+pub mod checks;
 mod event;
 pub mod groups;
+pub mod ipfail;
 pub mod messaging;
 mod news;
 mod notices;

@@ -1,23 +1,18 @@
-//! The hb_monitor program, which connects [`crate::monitor::checks`] to the client API, the `monitors` file and the
-//! probes.
-//!
-//! * [`checks`]: scheduling checks, evaluating results and requesting repairs
-//! * `clear`: the command `hb_monitor --clear`
+//! The hb_monitor program, which connects [`Checks`] to the client API, the `monitors` file and the probes. `clear` is
+//! the command `hb_monitor --clear`.
 //!
 //! It runs the checks and requests repairs. The daemon counts the repairs, so hb_monitor may die at any time without
 //! losing state.
 
-pub mod checks;
 mod clear;
 
 pub use clear::{Cleared, clear};
 
 use crate::check;
+use crate::checks::{Action, Checks, Event};
 use crate::groups::health::HEALTHY;
 use crate::groups::messages::CLAIMS;
 use crate::groups::peer::{ClaimState, read_claims};
-use crate::groups::{readiness, repair};
-use crate::monitor::checks::{Action, Checks, Event};
 use crate::tools::host_status;
 use ha_base::ids::ResourceName;
 use ha_base::msg::request::{self, field};
@@ -199,21 +194,12 @@ impl Monitor {
                     self.probes.begin(now, check, run, spec);
                 }
                 Action::Drop { check } => self.probes.drop_one(check),
-                Action::Ready { key, why } => {
-                    relay::flush(&mut self.client)?;
-                    let why = why.as_ref().map(|(why, holds)| (why.as_str(), *holds));
-                    self.client.send_to_cluster(&readiness::message(&key, why))?;
-                }
-                Action::Healthy { key } => {
-                    let message = Message::new(HEALTHY).with(repair::GROUP, key.as_str());
-                    self.client.send_to_cluster(&message)?;
-                }
-                Action::Repair { key, from, rule, why } => {
-                    // Log the cause before its effects.
-                    relay::flush(&mut self.client)?;
-                    self.client
-                        .send_to_cluster(&repair::request(&key, &from, &rule, &why))?;
-                }
+                Action::Ready { .. } | Action::Healthy { .. } | Action::Repair { .. } => {}
+            }
+            if let Some(message) = action.message() {
+                // Log the cause before its effects.
+                relay::flush(&mut self.client)?;
+                self.client.send_to_cluster(&message)?;
             }
         }
         Ok(())

@@ -9,12 +9,14 @@
 //! * Otherwise, nothing moves.
 //!
 //! A ping node that both nodes lose therefore moves nothing, even though they notice at different times, and a flapping
-//! one moves the groups less and less often. This module does no I/O. `ipfail::run` is its driver.
+//! one moves the groups less and less often. [`Dialogue`] has the messages.
 
-pub mod run;
+mod dialogue;
 
+pub use dialogue::{Dialogue, NAME, Nodes};
+
+use crate::groups::Set;
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat_model::groups::Set;
 use std::cmp::Ordering;
 
 /// The number of keepalives for which one node must have had the lower count. Both nodes detect a dead ping node within

@@ -1,10 +1,13 @@
-//! The checks of all groups. Each runs periodically while its group is running here, and is idle otherwise.
+//! The decisions of hb_monitor. Each check runs periodically while its group is running here, and is idle otherwise.
 //!
 //! A failed attempt is repeated `retries` times, and the check fails if all attempts fail. After `fall` failed checks
 //! the resource has failed, and `rise` consecutive passes reset that count. A repair is then requested, and again after
 //! each further failed check. The daemon decides when to repair.
 
+use crate::groups::health::HEALTHY;
+use crate::groups::{readiness, repair};
 use ha_base::ids::ResourceName;
+use ha_base::msg::Message;
 use ha_base::problem::EVENT;
 use ha_base::time::{Duration, Instant};
 use ha_conf::monitors::{CheckSpec, Monitors, Repair};
@@ -57,6 +60,21 @@ pub enum Action {
         key: ResourceName,
         why: Option<(String, Duration)>,
     },
+}
+
+impl Action {
+    /// The message to the daemon, unless the action concerns a run.
+    pub fn message(&self) -> Option<Message> {
+        match self {
+            Self::Begin { .. } | Self::Drop { .. } => None,
+            Self::Repair { key, from, rule, why } => Some(repair::request(key, from, rule, why)),
+            Self::Healthy { key } => Some(Message::new(HEALTHY).with(repair::GROUP, key.as_str())),
+            Self::Ready { key, why } => {
+                let why = why.as_ref().map(|(why, holds)| (why.as_str(), *holds));
+                Some(readiness::message(key, why))
+            }
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
