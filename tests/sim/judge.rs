@@ -76,6 +76,12 @@ fn invariants_hold_when_processes_are_killed_at_any_step() {
     assert!(bad.is_empty(), "{}", bad.join("\n\n"));
 }
 
+#[test]
+fn groups_are_served_during_lasting_faults() {
+    let bad = run_schedules(0..100, Some(Kind::Lasting), 1);
+    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+}
+
 /// Most events do not affect the groups, so the daemon skips their evaluation. Forcing it must produce no actions.
 #[test]
 fn skipped_group_evaluations_are_not_needed() {
@@ -114,7 +120,8 @@ fn a_hundred_thousand_schedules() {
     let count = number("SIM_COUNT", 100_000);
     let only = std::env::var("SIM_KIND").ok();
     let only = only.map(|word| {
-        Kind::parse(&word).expect("SIM_KIND is anything, planned, fenced, classic, fast, links, quorum or processes")
+        Kind::parse(&word)
+            .expect("SIM_KIND is anything, planned, fenced, classic, fast, links, quorum, processes or lasting")
     });
     let bad = run_schedules(first..first + count, only, number("SIM_ENOUGH", 20) as usize);
     assert!(bad.is_empty(), "{}", bad.join("\n\n"));

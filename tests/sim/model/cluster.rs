@@ -1,5 +1,6 @@
 //! The clock and the event queue. Events are processed one at a time, and the invariants are checked after each.
 
+pub(super) mod clients;
 mod faults;
 mod leases;
 mod master;
@@ -14,6 +15,7 @@ use super::plan::{Config, Fault, Plan, Victim};
 use super::program::Program;
 use super::trace::{Line, Trace};
 use super::watch::Watch;
+use super::world::World;
 use ha_base::ids::{JobId, MediumId, NodeName, ResourceName};
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::{HaCf, Haresources, ha_cf, haresources};
@@ -71,6 +73,11 @@ enum What {
         node: usize,
         life: u64,
         seen: AddressEvent,
+    },
+    Client {
+        node: usize,
+        life: u64,
+        input: clients::Input,
     },
     Fault(Fault),
     /// A packet between a node and the witness.
@@ -222,7 +229,7 @@ impl Sim {
         for (machine, drift) in sim.machines.iter_mut().zip(&sim.config.drift) {
             machine.drift = *drift;
         }
-        sim.watch.fencing_delay = sim.quorum().map(|quorum| quorum.delay);
+        sim.watch.progress.fencing_delay = sim.quorum().map(|quorum| quorum.delay);
         sim.start_witness();
         for (at, fault) in plan.faults {
             sim.at(at, fault);
@@ -298,6 +305,9 @@ impl Sim {
 
     /// Delivers an event from a local program or from the network to a node.
     pub fn event(&mut self, node: usize, event: Event) {
+        if matches!(event, Event::Local { .. }) {
+            self.watch.harm.command(self.now);
+        }
         self.handle(node, event);
         self.check();
     }
@@ -456,6 +466,7 @@ impl Sim {
             if active != self.machines[node].active {
                 self.machines[node].active = active;
                 self.watch.changed();
+                self.tell_clients(node, clients::Input::Begin);
                 answers.extend(self.tell_master(node, FromCore::Active));
             }
             if mistaken {
@@ -484,11 +495,8 @@ impl Sim {
                     };
                     answers.extend(self.tell_master(node, message));
                 }
-                Action::Reply { .. }
-                | Action::Signal { .. }
-                | Action::DropClient { .. }
-                | Action::MediaChanged
-                | Action::Notice { .. } => {}
+                Action::Reply { client, message } => self.tell_clients(node, clients::Input::Message(client, message)),
+                Action::Signal { .. } | Action::DropClient { .. } | Action::MediaChanged | Action::Notice { .. } => {}
                 Action::NeedGeneration { above } => {
                     answers.extend(self.tell_master(node, FromCore::NeedGeneration(above)));
                 }
@@ -512,7 +520,7 @@ impl Sim {
             Task::Fence { job, command } => self.fence(node, job, &command),
             Task::Remember { groups } => return self.tell_master(node, FromCore::Remember(groups)),
             Task::Renew { number, addresses, .. } => return vec![self.renew(node, number, addresses)],
-            Task::Keep { .. } => unreachable!("the simulator has no client programs"),
+            Task::Keep { .. } => unreachable!("no client of the simulator has addresses"),
             Task::Drop { addresses } => self.drop_now(node, &addresses),
             Task::Lookout { ask } => self.lookout(node, ask),
         }
@@ -553,10 +561,36 @@ impl Sim {
 
     /// The medium after the last network belongs to the ping node, which echoes every packet.
     fn echo(&mut self, to: usize, medium: MediumId, bytes: Arc<[u8]>) {
-        if !self.net.is_broken(0, to) {
-            let at = self.now + ECHO;
-            self.push(at, What::Packet { to, medium, bytes });
+        let loss = u64::from(self.net.ping_loss[to]);
+        if self.net.is_broken(0, to) || (loss > 0 && self.random.below(100) < loss) {
+            return;
         }
+        if self.now - self.machines[to].echoed_at >= self.config.deadtime / 2 {
+            // The daemon finds that the silence has lasted until the reply arrives.
+            self.observe(|watch, world| {
+                watch.harm.note_causes(&World {
+                    now: world.now + ECHO,
+                    ..*world
+                })
+            });
+            self.watch.changed();
+        }
+        self.machines[to].echoed_at = self.now;
+        self.push(self.now + ECHO, What::Packet { to, medium, bytes });
+    }
+
+    /// Shows the invariants the true state of the cluster.
+    fn observe<T>(&mut self, look: impl FnOnce(&mut Watch, &World) -> T) -> T {
+        let (now, config, machines, net) = (self.now, &self.config, &self.machines[..], &self.net);
+        look(
+            &mut self.watch,
+            &World {
+                now,
+                config,
+                machines,
+                net,
+            },
+        )
     }
 
     /// Simulates a device that is sometimes slow and sometimes fails. After a failure, it may or may not have acted.
@@ -598,7 +632,7 @@ impl Sim {
                 self.trace.add(self.now, Some(node), Line::Fenced);
                 self.machines[node].power_off();
                 self.watch.changed();
-                self.watch.fault();
+                self.watch.progress.restart();
                 let life = self.machines[node].life;
                 let boot = Duration::from_millis(10_000 + self.random.below(60_000));
                 self.push(self.now + boot, What::Boots { node, life });
@@ -637,6 +671,11 @@ impl Sim {
                     false => self.answer(node, event),
                 }
             }
+            What::Client { node, life, input } => {
+                if self.machines[node].life == life {
+                    self.run_clients(node, input);
+                }
+            }
             What::ScriptEnds { node, number } => self.end_script(node, number),
             What::Witness {
                 node,
@@ -654,8 +693,7 @@ impl Sim {
             What::MasterTimer { node } => self.signal_master(node, Input::Timer),
             What::Fault(fault) => {
                 self.trace.add(self.now, None, Line::Fault(fault.clone()));
-                self.watch.changed();
-                self.watch.fault();
+                self.observe(|watch, world| watch.fault(world, &fault));
                 self.suffer(fault);
             }
         }

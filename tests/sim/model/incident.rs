@@ -74,7 +74,11 @@ impl Incident {
         let other = (node + 1 + r.below(n - 1) as usize) % config.nodes;
         let net = (config.nets > 1 && r.below(2) == 0).then(|| r.below(config.nets as u64) as usize);
         let planned = [8, 9, 9, 10, 10, 11, 12];
+        let has_options = config.groups[0].1.len() > 2 || config.ping || !config.monitors.is_empty();
+        let lasting_kinds = [2, 6, 6, 8, 9, 10, 19, 21, 28, 28, 29, 29, 30, 30, 31, 31, 32, 33];
         let what = match kind {
+            Kind::Lasting => lasting_kinds[r.below(lasting_kinds.len() as u64) as usize],
+            _ if has_options && kind != Kind::Planned && r.below(5) == 0 => 28 + r.below(6),
             Kind::Processes if r.below(3) == 0 => ALL_KINDS + 8,
             Kind::Processes if r.below(2) == 0 => planned[r.below(planned.len() as u64) as usize],
             Kind::Anything | Kind::Fenced | Kind::Hb3 | Kind::Fast | Kind::Processes => r.below(kinds),
@@ -209,6 +213,37 @@ impl Incident {
                 let (group, takes) = (r.below(config.groups.len() as u64) as usize, r.below(2) == 0);
                 it.then(Fault::Move { node, group, takes });
             }
+            // A service cannot be started on one node, or on all.
+            28 | 29 => {
+                let group = [0, 2][r.below(2) as usize];
+                for node in (0..config.nodes).filter(|i| (what == 29 || *i == node) && !config.hb3.contains(i)) {
+                    let fault = |fails| Fault::Unstartable { node, group, fails };
+                    it.until(fault(true), fault(false));
+                }
+                it.then(match config.monitors.is_empty() || !config.hb3.is_empty() {
+                    true => Fault::Standby(other, Set::ALL),
+                    false => Fault::Crash { group },
+                });
+            }
+            // A side link fails on one node, or on all.
+            30 => {
+                let is_switch = r.below(3) == 0;
+                for node in (0..config.nodes).filter(|i| is_switch || *i == node) {
+                    let fault = |is_dark| Fault::SideLink { node, is_dark };
+                    it.until(fault(true), fault(false));
+                }
+            }
+            31 => {
+                let fault = |loss| Fault::PingLoss { node, loss };
+                it.until(fault([40, 100][r.below(2) as usize]), fault(0));
+            }
+            // A node dies while the ping node is dropping requests.
+            32 => {
+                let fault = |loss| Fault::PingLoss { node, loss };
+                it.until(fault(50), fault(0));
+                it.until(Fault::PowerOff(other), Fault::Start(other));
+            }
+            33 if !config.monitors.is_empty() && config.hb3.is_empty() => it.then(Fault::Crash { group: 0 }),
             // Scripts fail or hang for a while.
             _ => {
                 let usual = Fault::Scripts {

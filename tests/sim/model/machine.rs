@@ -1,5 +1,6 @@
 //! One machine: its daemon, its running scripts and its resources.
 
+use super::cluster::clients::Clients;
 use super::plan::{Config, Victim};
 use super::program::Program;
 use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
@@ -69,6 +70,7 @@ pub struct Machine {
     pub doomed: Option<(Victim, u64)>,
     /// The core's state machine.
     pub daemon: Option<Program>,
+    pub clients: Clients,
     /// When the daemon's timer is due.
     pub wake: Instant,
     /// The number of daemons that have run here. Replies to an earlier one are dropped.
@@ -92,6 +94,12 @@ pub struct Machine {
     pub watched: Vec<String>,
     /// Every `stop` of this resource fails and has no effect.
     pub unstoppable: Option<ResourceName>,
+    /// Every `start` of these resources fails and has no effect.
+    pub unstartable: Vec<ResourceName>,
+    /// When one of its service interfaces lost its carrier while the others had one.
+    pub dark_since: Instant,
+    /// When the ping node last replied to it.
+    pub echoed_at: Instant,
     /// The `generation` stored on disk, or `None` before the first start.
     pub written: Option<Generation>,
     pub disk_fails: bool,
@@ -126,6 +134,7 @@ impl Machine {
             heir: None,
             doomed: None,
             daemon: None,
+            clients: Clients::default(),
             wake: Instant::NEVER,
             life: 0,
             variant: 0,
@@ -139,6 +148,9 @@ impl Machine {
             held: Vec::new(),
             watched: Vec::new(),
             unstoppable: None,
+            unstartable: Vec::new(),
+            dark_since: Instant::default(),
+            echoed_at: Instant::default(),
             written: None,
             disk_fails: false,
             nodes: Table::default(),
@@ -175,6 +187,24 @@ impl Machine {
         self.resources.get(resource).is_some_and(|r| r.occupied)
     }
 
+    /// Whether a client would find the resource working.
+    pub fn runs(&self, resource: &ResourceName) -> bool {
+        self.resources.get(resource).is_some_and(|r| r.occupied && r.runs)
+    }
+
+    pub fn cannot_start(&self, resource: &ResourceName) -> bool {
+        self.unstartable.contains(resource)
+    }
+
+    pub fn is_at_work_on(&self, resources: &[ResourceName]) -> bool {
+        (self.scripts.values()).any(|script| resources.contains(&script.command.resource.name))
+    }
+
+    /// Whether the daemon has been told to shut down.
+    pub fn is_stopping(&self) -> bool {
+        (self.master.as_ref()).is_some_and(|master| master.supervisor.checkpoint().stopping.is_some())
+    }
+
     /// The resources that may be active.
     pub fn occupied(&self) -> impl Iterator<Item = &ResourceName> {
         self.resources.iter().filter(|(_, r)| r.occupied).map(|(name, _)| name)
@@ -209,7 +239,7 @@ impl Machine {
         self.silent = at.map(|at| self.silent.filter(|_| self.frozen).unwrap_or(at));
         self.excused_at = at;
         self.is_leaving = false;
-        self.daemon = None;
+        (self.daemon, self.clients) = (None, Clients::default());
         self.active = false;
         self.frozen = false;
         self.wake = Instant::NEVER;
@@ -279,8 +309,12 @@ impl Machine {
     pub fn end(&mut self, number: u64, now: Instant, random: &mut Random) -> Option<(Script, Outcome)> {
         let mut script = self.scripts.remove(&number)?;
         self.script_ended_at = now;
-        let refuses =
-            script.command.verb == Verb::Stop && self.unstoppable.as_ref() == Some(&script.command.resource.name);
+        let name = &script.command.resource.name;
+        let refuses = match script.command.verb {
+            Verb::Stop => self.unstoppable.as_ref() == Some(name),
+            Verb::Start => self.cannot_start(name),
+            Verb::Status => false,
+        };
         if refuses {
             script.exit = Exit::Code(1);
         }

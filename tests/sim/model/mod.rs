@@ -10,8 +10,8 @@
 //! * `net`: connectivity, with loss, delay, reordering, duplication and cuts
 //! * `machine`: one machine with its daemon, scripts and resources
 //! * `program`, `hb3`: the daemon on a machine, either ours or a model of heartbeat 3.0.6
-//! * `cluster`: the clock and the event queue, with submodules for faults, scripts, leases, quorum and queries
-//! * `watch`: the invariants, whose violation stops the run
+//! * `cluster`: the clock and the event queue, with submodules for faults, scripts, clients, leases, quorum and queries
+//! * `watch`, `progress`, `harm`: the invariants, whose violation stops the run; `world`: the facts that they share
 //! * `trace`: what happened, and its hash
 
 #![allow(
@@ -21,15 +21,18 @@
 )]
 
 pub mod cluster;
+mod harm;
 mod hb3;
 pub mod incident;
 mod machine;
 mod net;
 pub mod plan;
 mod program;
+mod progress;
 pub mod schedule;
 pub mod trace;
 mod watch;
+mod world;
 
 pub use cluster::Sim;
 pub use plan::{Config, Fault, Plan};

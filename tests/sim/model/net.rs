@@ -32,6 +32,10 @@ pub struct Net {
     broken: Vec<bool>,
     /// Per node: the interface of the first network, which has the virtual IPs, has no carrier.
     pub unplugged: Vec<bool>,
+    /// The same for the side link, which has further virtual IPs and carries no heartbeats.
+    pub side_unplugged: Vec<bool>,
+    /// Per node: the percentage of its pings that the ping node does not answer.
+    pub ping_loss: Vec<u8>,
     pub witness_is_up: bool,
     /// Per node: the path of replies from the witness, and that of requests to it. The witness is on the first network.
     pub witness: Vec<[Path; 2]>,
@@ -44,6 +48,8 @@ impl Net {
             paths: vec![CLEAR; nets * nodes * nodes],
             broken: vec![false; nets * nodes],
             unplugged: vec![false; nodes],
+            side_unplugged: vec![false; nodes],
+            ping_loss: vec![0; nodes],
             witness_is_up: false,
             witness: vec![[CLEAR; 2]; nodes],
         }
@@ -82,6 +88,7 @@ impl Net {
     /// Repairs all paths and interfaces.
     pub fn heal(&mut self) {
         self.paths.fill(CLEAR);
+        self.ping_loss.fill(0);
         self.broken.fill(false);
         self.witness.fill([CLEAR; 2]);
     }

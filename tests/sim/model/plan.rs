@@ -41,6 +41,10 @@ pub struct Config {
     pub strict: bool,
     /// There is a ping node on the first network. It replies to every node that has a working interface there.
     pub ping: bool,
+    /// Both nodes run ipfail.
+    pub ipfail: bool,
+    /// The `monitors` file, if hb_monitor runs.
+    pub monitors: &'static str,
     /// The nodes that run heartbeat 3.0.6.
     pub hb3: &'static [usize],
     /// Every node evaluates all its groups after each event, to verify that the evaluations it would skip do nothing.
@@ -63,6 +67,14 @@ pub const ALL_KILLED: Duration = Duration::from_secs(100_000);
 
 /// The address of the ping node.
 pub const PING: &str = "10.0.0.254";
+
+/// The `monitors` file of random plans.
+pub const MONITORS: &str = "* status every=5s\n* repair restarts=1 within=100s\n";
+
+/// Whether a virtual IP is on the side link rather than the first network.
+pub fn is_on_side_link(address: &str) -> bool {
+    address.starts_with("10.9.")
+}
 
 impl Config {
     /// A keepalive of 100 ms, for short scenarios.
@@ -90,6 +102,8 @@ impl Config {
             fence_fails: 0,
             strict: false,
             ping: false,
+            ipfail: false,
+            monitors: "",
             hb3: &[],
             doubtful: false,
             early_timers: true,
@@ -145,6 +159,18 @@ impl Config {
         }
     }
 
+    /// Adds some of these: hb_monitor, a side link, a ping node, and ipfail.
+    fn add_options(&mut self, r: &mut Random) {
+        if r.below(2) == 0 {
+            self.monitors = MONITORS;
+        }
+        if r.below(2) == 0 {
+            self.groups[0].1 = &["10.0.0.1", "10.9.0.1", "web"];
+        }
+        self.ping |= r.below(2) == 0;
+        self.ipfail = self.ping && self.nodes == 2 && self.auto_failback != "legacy" && r.below(3) > 0;
+    }
+
     pub fn node_name(i: usize) -> String {
         format!("n{}", i + 1)
     }
@@ -188,6 +214,9 @@ impl Config {
         }
         if self.ping {
             let _ = writeln!(text, "ping {PING}");
+        }
+        if self.ipfail || !self.monitors.is_empty() {
+            text += "apiauth ipfail uid=0\napiauth hb_monitor uid=0\n";
         }
         text
     }
@@ -255,6 +284,16 @@ pub enum Fault {
     /// A node is unplugged from the first network, which has the virtual IPs.
     Unplug(usize),
     Plug(usize),
+    /// A node's side link loses or regains its carrier.
+    SideLink {
+        node: usize,
+        is_dark: bool,
+    },
+    /// Sets the percentage of a node's pings that are not answered.
+    PingLoss {
+        node: usize,
+        loss: u8,
+    },
     WitnessOff,
     WitnessOn,
     /// Cuts or restores the path of a node's requests to the witness, or that of the replies.
@@ -291,6 +330,16 @@ pub enum Fault {
         group: usize,
         /// The number of local restarts allowed.
         restarts: u32,
+    },
+    /// The last resource of a group ends by itself, wherever it is running.
+    Crash {
+        group: usize,
+    },
+    /// From now on, every start of a group's last resource fails on a node, or no longer does.
+    Unstartable {
+        node: usize,
+        group: usize,
+        fails: bool,
     },
     Takeover(usize, Set),
     /// `hb_takeover` or `hb_standby` with the name of one group.
@@ -371,10 +420,12 @@ pub enum Kind {
     /// Any fault, and moves of named groups. Half of them kill one process at a random step. Two seeds in
     /// three have fencing or quorum.
     Processes,
+    /// Few and long faults of services, links and machines, so that the cluster has to cope with each of them.
+    Lasting,
 }
 
 impl Kind {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::Anything,
         Self::Planned,
         Self::Fenced,
@@ -383,6 +434,7 @@ impl Kind {
         Self::Links,
         Self::Quorum,
         Self::Processes,
+        Self::Lasting,
     ];
 
     pub fn as_str(self) -> &'static str {
@@ -395,6 +447,7 @@ impl Kind {
             Self::Links => "links",
             Self::Quorum => "quorum",
             Self::Processes => "processes",
+            Self::Lasting => "lasting",
         }
     }
 
@@ -474,6 +527,7 @@ impl Draft {
         let is_fenced = match kind {
             Kind::Fast => seed % 2 == 1,
             Kind::Processes => seed % 3 == 1,
+            Kind::Lasting => seed % 7 == 1,
             _ => kind == Kind::Fenced || matches!(variety, Some(1 | 2)),
         };
         if is_fenced {
@@ -481,7 +535,10 @@ impl Draft {
             config.fencing = "external/sim";
             config.fence_fails = [0, 300][r.below(2) as usize];
         }
-        if kind == Kind::Quorum || (kind == Kind::Processes && seed % 3 == 2) {
+        if kind == Kind::Quorum
+            || (kind == Kind::Processes && seed % 3 == 2)
+            || (kind == Kind::Lasting && seed % 7 == 2)
+        {
             (config.quorum, config.strict) = (true, true);
             config.drift = (0..=nodes).map(|_| [-10, 0, 10][r.below(3) as usize]).collect();
             config.fencing = ["external/sim", "", "", ""][r.below(4) as usize];
@@ -498,6 +555,9 @@ impl Draft {
         if r.below(3) == 0 {
             config.start_fails = 20;
             config.stop_fails = 10;
+        }
+        if kinds == incident::ALL_KINDS && (kind == Kind::Lasting || r.below(2) == 0) {
+            config.add_options(&mut r);
         }
         let mut incidents = Vec::new();
         let mut t = Instant::from_millis(20_000);
@@ -516,6 +576,7 @@ impl Draft {
                     r.below(20 * long),
                 ][r.below(5) as usize],
             );
+            let lasting = lasting * if kind == Kind::Lasting { 8 } else { 1 };
             let incident = Incident::random(&mut r, &config, kind, kinds, t, lasting);
             incidents.push(incident.beside(config.hb3));
         }

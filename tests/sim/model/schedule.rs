@@ -11,6 +11,8 @@ use std::str::FromStr;
 /// Faults are frequent, because long idle periods find no bugs.
 const EVERY: Duration = Duration::from_secs(20);
 const UNTIL: Instant = Instant::from_millis(240_000);
+/// The faults of [`Kind::Lasting`] are this many times further apart.
+const SPARSE: u32 = 10;
 /// The cluster sizes of twenty schedules. Large clusters are rare, because they cost as much as all others together.
 const NODES: [usize; 20] = [2, 2, 2, 2, 2, 2, 2, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 6, 7, 8];
 /// The maximum number of runs spent on shrinking a failing schedule.
@@ -34,13 +36,14 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// A schedule for two to eight nodes. Of every ten, four have no fencing, four have fencing, one has a heartbeat
-    /// 3.0.6 peer, and one has only administrator actions.
+    /// A schedule for two to eight nodes. Of every ten, four have no fencing, three have fencing, one has a heartbeat
+    /// 3.0.6 peer, one has lasting faults, and one has only administrator actions.
     pub fn number(n: u64) -> Self {
         let kind = match n % 10 {
             0..4 => Kind::Anything,
             4 => Kind::Hb3,
-            5..9 => Kind::Fenced,
+            5..8 => Kind::Fenced,
+            8 => Kind::Lasting,
             _ => Kind::Planned,
         };
         Self::of_kind(n, kind)
@@ -51,6 +54,7 @@ impl Schedule {
             Kind::Hb3 => 2,
             Kind::Links => 2 + (n % 4) as usize,
             Kind::Quorum => [2, 2, 2, 3, 2, 3, 2, 4, 2, 5][(n % 10) as usize],
+            Kind::Lasting => [2, 2, 3][(n % 3) as usize],
             Kind::Fast | Kind::Processes => 2 + (n / 2 % 2) as usize,
             Kind::Anything | Kind::Planned | Kind::Fenced => NODES[(n / 10 % 20) as usize],
         };
@@ -63,7 +67,16 @@ impl Schedule {
     }
 
     fn draft(&self) -> Draft {
-        Draft::random(self.seed, self.nodes, self.kind, EVERY, UNTIL, incident::ALL_KINDS)
+        let factor = if self.kind == Kind::Lasting { SPARSE } else { 1 };
+        let until = Instant::from_millis(UNTIL.as_millis() * u64::from(factor));
+        Draft::random(
+            self.seed,
+            self.nodes,
+            self.kind,
+            EVERY * factor,
+            until,
+            incident::ALL_KINDS,
+        )
     }
 
     fn kept_draft(&self) -> Draft {
@@ -83,7 +96,7 @@ impl Schedule {
     /// Lists the faults, one per line.
     pub fn describe(&self) -> String {
         let draft = self.kept_draft();
-        let mut lines = format!("{self}\n");
+        let mut lines = format!("{self}\n{:?}\n", draft.config);
         for (at, fault) in draft.plan().faults {
             lines += &format!("{:>12.3} {fault:?}\n", at.as_millis() as f64 / 1000.0);
         }

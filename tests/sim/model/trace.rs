@@ -150,7 +150,7 @@ fn line_of_action(action: &Action) -> Option<Line> {
         Action::Notice { message } => Line::Routine(format!("notifies rc.d: {}", all_fields(message))),
         Action::MediaChanged => Line::Note("media changed".to_owned()),
         Action::Stopped => Line::Note("stopped".to_owned()),
-        // The simulator has no client programs.
+        // What a client does shows in the daemon's next actions.
         Action::Reply { .. } | Action::Signal { .. } | Action::DropClient { .. } => return None,
     })
 }

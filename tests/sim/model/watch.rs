@@ -3,8 +3,7 @@
 //! 1. *No resource runs twice* on connected nodes for longer than they need to detect it, which takes one successful
 //!    message from the peer ([`patience`]). Time during which a script of the group is running does not count, because
 //!    a release takes as long as the stop script.
-//! 2. *No group is without an owner* for longer than it takes to detect a dead node and agree on a new owner, provided
-//!    that some node can start it.
+//! 2. A group that can be served is served ([`super::progress`]), and is not stopped without a cause ([`super::harm`]).
 //! 3. The message rate stays below a limit, and a machine never runs two scripts of one group at the same time.
 //! 4. A machine whose daemon is dead or frozen keeps an address for at most one lease, plus one second of kernel delay.
 //! 5. With a 3.0.6 node, the first two limits are extended by the time it needs to release its resources and restart
@@ -14,12 +13,15 @@
 //! 6. In a `strict` plan no resource is up on two nodes, even for a moment.
 //! 7. With the quorum protocol, a connected majority runs every group within the fencing delay and two deadtimes.
 
+use super::harm::Harm;
 use super::machine::Machine;
 use super::net::Net;
-use super::plan::Config;
+use super::plan::{Config, Fault};
+use super::progress::Progress;
+use super::world::World;
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
-use ha_scripts::job::{Command, Exit, Outcome, Verb};
+use ha_scripts::job::Command;
 
 /// Nodes announce their groups at least this often (`heartbeat_model::groups::cluster::TELL_EVERY`).
 const TELL_EVERY: Duration = Duration::from_secs(2);
@@ -62,9 +64,6 @@ struct Group {
     /// For each pair of nodes: since when both have held the group while connected and running none of its scripts, and
     /// the loss between them.
     double: Vec<Option<(Instant, u8)>>,
-    none: Option<Instant>,
-    /// One of the group's scripts has failed since it was last up.
-    failed: bool,
 }
 
 #[derive(Debug)]
@@ -74,8 +73,8 @@ pub struct Watch {
     /// When an invariant will be violated unless something changes.
     due: Instant,
     window_ends: Instant,
-    /// Set with the quorum protocol.
-    pub fencing_delay: Option<Duration>,
+    pub progress: Progress,
+    pub harm: Harm,
 }
 
 impl Watch {
@@ -86,8 +85,6 @@ impl Watch {
                 .map(|r| r.parse().expect("a resource of ours"))
                 .collect(),
             double: vec![None; config.nodes * config.nodes],
-            none: None,
-            failed: false,
         };
         let mut groups: Vec<Group> = config.groups.iter().map(|(_, r)| group(r)).collect();
         if let Some(last) = groups.last_mut() {
@@ -99,7 +96,8 @@ impl Watch {
             dirty: true,
             due: Instant::default(),
             window_ends: Instant::default(),
-            fencing_delay: None,
+            progress: Progress::new(config),
+            harm: Harm::new(config),
         }
     }
 
@@ -108,11 +106,12 @@ impl Watch {
         self.dirty = true;
     }
 
-    pub fn fault(&mut self) {
-        // Restart the time limit for finding an owner.
-        for group in &mut self.groups {
-            group.none = None;
-        }
+    /// Call this before the fault takes effect.
+    pub fn fault(&mut self, world: &World, fault: &Fault) {
+        self.changed();
+        self.progress.fault(world, fault);
+        self.harm.note_causes(world);
+        self.harm.fault(world.now, fault);
     }
 
     fn group_of(&self, resource: &ResourceName) -> Option<usize> {
@@ -134,12 +133,6 @@ impl Watch {
             busy.command.resource.name,
             busy.command.verb.as_str()
         ))
-    }
-
-    pub fn script_ended(&mut self, command: &Command, outcome: &Outcome) {
-        if let Some(g) = self.group_of(&command.resource.name) {
-            self.groups[g].failed |= outcome.exit != Exit::Code(0) && command.verb != Verb::Status;
-        }
     }
 
     pub fn check(&mut self, now: Instant, config: &Config, machines: &mut [Machine], net: &Net) -> Option<String> {
@@ -165,15 +158,20 @@ impl Watch {
         if !config.files.is_empty() {
             return resource_twice(machines);
         }
-        for g in 0..self.groups.len() {
-            let broken = self
-                .two_owners(g, now, config, machines, net)
-                .or_else(|| self.no_owner(g, now, config, machines, net));
-            if broken.is_some() {
-                return broken;
-            }
+        if let Some(why) = (0..self.groups.len()).find_map(|g| self.two_owners(g, now, config, machines, net)) {
+            return Some(why);
         }
-        None
+        let world = World {
+            now,
+            config,
+            machines,
+            net,
+        };
+        self.harm.note_causes(&world);
+        self.progress
+            .check(&world)
+            .map(|due| self.due = self.due.min(due))
+            .err()
     }
 
     fn lease_outlived(&mut self, i: usize, now: Instant, config: &Config, m: &Machine) -> Option<String> {
@@ -202,11 +200,7 @@ impl Watch {
     ) -> Option<String> {
         let group = &mut self.groups[g];
         let key = &group.resources[0];
-        let at_work = |m: &Machine| {
-            m.scripts
-                .values()
-                .any(|s| group.resources.contains(&s.command.resource.name))
-        };
+        let at_work = |m: &Machine| m.is_at_work_on(&group.resources);
         for a in 0..machines.len() {
             for b in a + 1..machines.len() {
                 let pair = a * machines.len() + b;
@@ -243,61 +237,6 @@ impl Watch {
         }
         None
     }
-
-    fn no_owner(&mut self, g: usize, now: Instant, config: &Config, machines: &[Machine], net: &Net) -> Option<String> {
-        let group = &mut self.groups[g];
-        let key = &group.resources[0];
-        let removed = g + 1 == config.groups.len() && machines.iter().any(|m| m.variant % 3 == 1);
-        let is_cut_off = |i: usize| net.unplugged[i] || (config.ping && net.is_broken(0, i));
-        let able = (0..machines.len()).any(|i| machines[i].listens() && machines[i].active && !is_cut_off(i));
-        let able = able && (!config.quorum || has_clear_majority(machines, net));
-        let owned = machines.iter().any(|m| m.occupies(key));
-        let at_work = |m: &Machine| {
-            m.scripts
-                .values()
-                .any(|s| group.resources.contains(&s.command.resource.name))
-        };
-        if owned && !machines.iter().any(at_work) {
-            group.failed = false;
-        }
-        let untrue = machines.iter().any(|m| m.is_stuck_with(key));
-        if owned || removed || !able || group.failed || untrue {
-            group.none = None;
-            return None;
-        }
-        let since = *group.none.get_or_insert(now);
-        // Allow for a dead node, a start that waits for a joining node, and a cancelled handover.
-        let mut bound = config.deadtime * 2 + config.initdead + Duration::from_secs(15) + config.script.1 * 3;
-        bound += config.hb3_restarts_within();
-        if let Some(delay) = self.fencing_delay {
-            bound = delay + config.deadtime * 2 + config.script.1 * 3;
-        }
-        if !config.fencing.is_empty() {
-            // Devices take up to a minute and can fail. Two nodes may also have fenced each other and be rebooting.
-            bound += Duration::from_secs(900);
-        }
-        if now >= since + bound {
-            return Some(format!("group {key} has had no owner since {} ms", since.as_millis()));
-        }
-        self.due = self.due.min(since + bound);
-        None
-    }
-}
-
-/// Whether a majority of the voters is fully connected without loss, and no other node can get a vote.
-fn has_clear_majority(machines: &[Machine], net: &Net) -> bool {
-    let heard: Vec<usize> = (0..machines.len())
-        .filter(|i| machines[*i].listens() && !net.is_mute(*i))
-        .collect();
-    let is_connected = |a: &usize| heard.iter().all(|b| a == b || net.best_loss(*a, *b) == Some(0));
-    let has_votes = match heard[..] {
-        [only] => net.witness_loss(only) == Some(0) && !machines[only].quorum.is_marked,
-        _ => heard.len() * 2 > machines.len(),
-    };
-    has_votes
-        && heard
-            .iter()
-            .all(|i| is_connected(i) && machines[*i].active && !net.unplugged[*i])
 }
 
 fn resource_twice(machines: &[Machine]) -> Option<String> {

@@ -61,8 +61,20 @@ impl Sim {
             Fault::WitnessOff => (self.witness, self.net.witness_is_up) = (None, false),
             Fault::WitnessOn => self.start_witness(),
             Fault::WitnessCut { node, requests, is_cut } => self.net.witness[node][usize::from(requests)].cut = is_cut,
-            Fault::Unplug(node) => self.set_carrier(node, false),
-            Fault::Plug(node) => self.set_carrier(node, true),
+            Fault::Unplug(node) => self.set_carrier(node, Some(false), None),
+            Fault::Plug(node) => self.set_carrier(node, Some(true), None),
+            Fault::SideLink { node, is_dark } => self.set_carrier(node, None, Some(!is_dark)),
+            Fault::PingLoss { node, loss } => self.net.ping_loss[node] = loss,
+            Fault::Crash { group } => {
+                let name = self.last_resource(group);
+                let copies = self.machines.iter_mut().filter_map(|m| m.resources.get_mut(&name));
+                copies.for_each(|resource| resource.runs = false);
+            }
+            Fault::Unstartable { node, group, fails } => {
+                let name = self.last_resource(group);
+                self.machines[node].unstartable.retain(|other| *other != name);
+                self.machines[node].unstartable.extend(fails.then_some(name));
+            }
             Fault::Freeze(node) => {
                 let m = &mut self.machines[node];
                 if m.daemon.is_some() && !m.frozen {
@@ -128,6 +140,11 @@ impl Sim {
         }
     }
 
+    fn last_resource(&self, group: usize) -> ResourceName {
+        let last = self.config.groups[group].1.last();
+        last.and_then(|name| name.parse().ok()).expect("a resource of ours")
+    }
+
     /// Requests a repair as hb_monitor does, but only on a node where the group is running.
     pub(super) fn sick(&mut self, node: usize, group: usize, restarts: u32) {
         let resources = &self.config.groups[group].1;
@@ -190,7 +207,8 @@ impl Sim {
         for node in 0..self.machines.len() {
             (self.machines[node].disk_fails, self.machines[node].doomed) = (false, None);
             self.thaw(node);
-            self.set_carrier(node, true);
+            self.set_carrier(node, Some(true), Some(true));
+            self.machines[node].unstartable.clear();
             for net in 0..self.net.nets() {
                 self.handle(node, Event::MediumRestored { medium: MediumId(net) });
             }

@@ -2,6 +2,7 @@
 
 use super::{ASKED, Sim, What};
 use crate::model::machine::Machine;
+use crate::model::plan::is_on_side_link;
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
@@ -36,22 +37,38 @@ impl Sim {
         self.push(self.now + ASKED, What::Observed { node, life, seen });
     }
 
-    pub(super) fn set_carrier(&mut self, node: usize, carrier: bool) {
-        if std::mem::replace(&mut self.net.unplugged[node], !carrier) == carrier {
+    /// Sets the carrier of the first network's interface, and that of the side link.
+    pub(super) fn set_carrier(&mut self, node: usize, main: Option<bool>, side: Option<bool>) {
+        let (net, m) = (&mut self.net, &mut self.machines[node]);
+        let before = (net.unplugged[node], net.side_unplugged[node]);
+        let after = (
+            main.map_or(before.0, |is_up| !is_up),
+            side.map_or(before.1, |is_up| !is_up),
+        );
+        (net.unplugged[node], net.side_unplugged[node]) = after;
+        if before == (false, false) {
+            m.dark_since = self.now;
+        }
+        if before != after {
             self.report_interface(node);
         }
     }
 
     fn report_interface(&mut self, node: usize) {
-        let (life, unplugged) = (self.machines[node].life, self.net.unplugged[node]);
-        let interfaces: Vec<String> = unplugged.then(|| "eth0".to_owned()).into_iter().collect();
-        let on_it = |name: &String| {
-            let watched = self.machines[node].watched.iter();
-            watched
-                .map(|address| (address.clone(), name.clone()))
-                .collect::<Vec<_>>()
+        let (life, watched) = (self.machines[node].life, &self.machines[node].watched);
+        let links = [
+            ("eth0", self.net.unplugged[node]),
+            ("eth9", self.net.side_unplugged[node]),
+        ];
+        let interfaces: Vec<String> = (links.iter().filter(|(_, is_dark)| *is_dark))
+            .map(|(name, _)| (*name).to_owned())
+            .collect();
+        let stranded = |address: &String| {
+            let (name, is_dark) = links[usize::from(is_on_side_link(address))];
+            is_dark.then(|| (address.clone(), name.to_owned()))
         };
-        let addresses = interfaces.iter().flat_map(on_it).collect();
+        let addresses: Vec<_> = watched.iter().filter_map(stranded).collect();
+        let unplugged = self.net.unplugged[node] && addresses.len() == watched.len();
         let macs = vec![Mac([2, 0, 0, 0, 0, node as u8])];
         for seen in [
             AddressEvent::NoCarrier { interfaces },

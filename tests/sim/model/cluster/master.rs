@@ -57,6 +57,7 @@ impl Sim {
         self.reloads += 1;
         let (configuration, clients) = (self.read_files(node), Vec::new());
         self.signal_master(node, Input::Reload { configuration, clients });
+        self.tell_clients(node, super::clients::Input::Reload);
     }
 
     fn read_files(&self, node: usize) -> Configuration {
@@ -176,7 +177,7 @@ impl Sim {
             // Without the quorum protocol, the core exits immediately.
             Order::EndCore => return self.tell_master(node, FromCore::Stopped),
             Order::Run(job, command) => self.begin_script(node, job, command),
-            Order::Client(_) => unreachable!("the simulator has no client programs"),
+            Order::Client(_) => unreachable!("the simulator has no respawn lines"),
             Order::ReportClients => {}
             Order::Exit => self.exit(node),
         }
@@ -284,7 +285,7 @@ impl Sim {
             return false;
         }
         self.trace.note(self.now, Some(node), format!("{process:?} is killed"));
-        self.watch.fault();
+        self.watch.progress.restart();
         self.kills += 1;
         match process {
             Victim::Core => self.kill_core(node, LOAD_TIME),

@@ -131,7 +131,7 @@ impl Sim {
         self.resets += 1;
         self.machines[node].power_off();
         self.watch.changed();
-        self.watch.fault();
+        self.watch.progress.restart();
         let life = self.machines[node].life;
         let boot = Duration::from_millis(5_000 + self.random.below(30_000));
         self.push(self.now + boot, What::Boots { node, life });

@@ -23,6 +23,12 @@ impl Sim {
         {
             self.broken(why);
         }
+        if command.verb == Verb::Stop
+            && self.config.files.is_empty()
+            && let Some(why) = self.observe(|watch, world| watch.harm.stop(world, node, &command.resource.name))
+        {
+            self.broken(why);
+        }
         self.starts += u64::from(command.verb == Verb::Start);
         self.stops += u64::from(command.verb == Verb::Stop);
         self.numbers += 1;
@@ -47,7 +53,7 @@ impl Sim {
         if verb == Verb::Start && outcome.exit == Exit::Code(0) {
             self.set_lease(node, name);
         }
-        self.watch.script_ended(&script.command, &outcome);
+        self.watch.progress.script_ended(node, &script.command, &outcome);
         self.watch.changed();
         match script.job {
             Some(job) => self.handle(node, Event::JobEnded { job, outcome }),

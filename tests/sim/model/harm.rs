@@ -1,0 +1,115 @@
+//! The *no harm* invariant: a resource of a healthy group is stopped only for a [`Cause`].
+
+use super::plan::{Config, Fault};
+use super::world::{self, World};
+use ha_base::ids::ResourceName;
+use ha_base::time::{Duration, Instant};
+
+/// A command may have to wait for other moves, and a repair request for a script that hangs.
+const COMMAND_WITHIN: Duration = Duration::from_secs(120);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Cause {
+    /// The administrator has asked for a move, a shutdown or a repair.
+    Command,
+    /// The group is not on its preferred node, which is running, and `auto_failback` is not off.
+    Failback,
+    /// Another node has the group too.
+    Conflict,
+    /// A resource of the group is down, or has been removed from haresources.
+    Unhealthy,
+    /// An interface of the group has had no carrier for half a deadtime.
+    Link,
+    /// The ping node has been silent for `deadping`.
+    Ping,
+    /// The node is not sure of a majority, or has been unable to stop a resource.
+    Quorum,
+}
+
+const CAUSES: [Cause; 7] = [
+    Cause::Command,
+    Cause::Failback,
+    Cause::Conflict,
+    Cause::Unhealthy,
+    Cause::Link,
+    Cause::Ping,
+    Cause::Quorum,
+];
+
+#[derive(Debug)]
+pub struct Harm {
+    groups: Vec<Vec<ResourceName>>,
+    /// Per group and node: whether a cause applied at the last check, and when one last did.
+    causes: Vec<Vec<(bool, Instant)>>,
+    commanded_at: Option<Instant>,
+}
+
+impl Harm {
+    pub fn new(config: &Config) -> Self {
+        Self {
+            groups: world::groups(config).collect(),
+            causes: vec![vec![(true, Instant::default()); config.nodes]; config.groups.len()],
+            commanded_at: None,
+        }
+    }
+
+    pub fn command(&mut self, now: Instant) {
+        self.commanded_at = Some(now);
+    }
+
+    pub fn fault(&mut self, now: Instant, fault: &Fault) {
+        use Fault::{Move, Sick, Standby, Stop, Takeover};
+        if matches!(fault, Standby(..) | Takeover(..) | Move { .. } | Stop(_) | Sick { .. }) {
+            self.command(now);
+        }
+    }
+
+    fn applies(&self, world: &World, cause: Cause, g: usize, node: usize) -> bool {
+        let (config, m, resources) = (world.config, &world.machines[node], &self.groups[g]);
+        let mut others = world.nodes().filter(|i| *i != node).map(|i| &world.machines[i]);
+        match cause {
+            Cause::Command => m.is_stopping() || self.commanded_at.is_some_and(|at| world.now < at + COMMAND_WITHIN),
+            Cause::Failback => {
+                let preferred = config.groups[g].0;
+                config.auto_failback != "off" && preferred != node && world.machines[preferred].daemon.is_some()
+            }
+            Cause::Conflict => others.any(|o| resources.iter().any(|r| o.occupies(r)) || o.is_at_work_on(resources)),
+            Cause::Unhealthy => {
+                !resources.iter().all(|r| m.runs(r)) || (g + 1 == self.groups.len() && m.variant % 3 == 1)
+            }
+            Cause::Link => {
+                world.dark_addresses(node, resources).0 > 0 && world.now - m.dark_since >= config.deadtime / 2
+            }
+            Cause::Ping => config.ping && world.now - m.echoed_at >= config.deadtime,
+            Cause::Quorum => {
+                let is_member = m.listens() && !world.net.is_mute(node) && world.has_clear_majority();
+                config.quorum && (!is_member || m.excused_at.is_some_and(|at| world.now < at + COMMAND_WITHIN))
+            }
+        }
+    }
+
+    /// Call this after every change, and before the ping node's reply ends a silence.
+    pub fn note_causes(&mut self, world: &World) {
+        for g in 0..self.groups.len() {
+            for node in world.nodes() {
+                let applies = CAUSES.iter().any(|cause| self.applies(world, *cause, g, node));
+                let (applied, at) = &mut self.causes[g][node];
+                if std::mem::replace(applied, applies) || applies {
+                    *at = world.now;
+                }
+            }
+        }
+    }
+
+    /// Checks a stop script that is about to begin.
+    pub fn stop(&mut self, world: &World, node: usize, resource: &ResourceName) -> Option<String> {
+        let g = self.groups.iter().position(|group| group.contains(resource))?;
+        self.note_causes(world);
+        let config = world.config;
+        // A node may act on old news, and its current script may hang. A move to 3.0.6 waits, and takes whole sets.
+        let delay = config.deadtime * 2 + config.resource_timeout + config.hb3_restarts_within();
+        let mut related = (0..self.groups.len()).filter(|other| *other == g || !config.hb3.is_empty());
+        let has_cause = related.any(|g| world.now <= self.causes[g][node].1 + delay);
+        (!has_cause && !world.machines[node].hb3).then(|| format!("n{} stops {resource} without a cause", node + 1))
+    }
+}

@@ -1,0 +1,181 @@
+//! The *progress* invariant: if a live node could serve a group, and safety does not forbid it, the group is served.
+//!
+//! A group is *served* if all its resources run on one node, and no node in contact with it has better links for it. It
+//! must have an *owner*, a node that has begun to start it, within [`Progress::patience`] of the last fault, unless its
+//! scripts fail. It must be served within that time and the duration of the scripts. After a script has failed, the longest
+//! pause between retries is added, unless a node has been lost since.
+//!
+//! Safety forbids a start on an isolated node, without a majority under the quorum protocol, and while a stop has failed.
+
+use super::plan::{Config, Fault};
+use super::world::{self, World};
+use ha_base::ids::ResourceName;
+use ha_base::time::{Duration, Instant};
+use ha_scripts::job::{Command, Exit, Outcome, Verb};
+
+/// The longest pause between the attempts of one node, according to heartbeat(8).
+const LONGEST_PAUSE: Duration = Duration::from_secs(300);
+/// The time that hb_monitor needs to notice a failure and to use up its restarts, with [`super::plan::MONITORS`].
+const REPAIRED_WITHIN: Duration = Duration::from_secs(30);
+
+#[derive(Debug)]
+struct Group {
+    resources: Vec<ResourceName>,
+    unowned_since: Option<Instant>,
+    unserved_since: Option<Instant>,
+    /// One of the group's scripts has failed since it was last up.
+    has_failed: bool,
+    has_ever_failed: bool,
+    /// A retry may have to wait for its pause.
+    may_pause: bool,
+    /// The nodes on which a stop has failed, and which may still have the group.
+    stuck_on: Vec<usize>,
+}
+
+#[derive(Debug)]
+pub struct Progress {
+    groups: Vec<Group>,
+    /// Set with the quorum protocol.
+    pub fencing_delay: Option<Duration>,
+}
+
+impl Progress {
+    pub fn new(config: &Config) -> Self {
+        let group = |resources| Group {
+            resources,
+            unowned_since: None,
+            unserved_since: None,
+            has_failed: false,
+            has_ever_failed: false,
+            may_pause: false,
+            stuck_on: Vec::new(),
+        };
+        Self {
+            groups: world::groups(config).map(group).collect(),
+            fencing_delay: None,
+        }
+    }
+
+    /// Restarts the time limits.
+    pub fn restart(&mut self) {
+        for group in &mut self.groups {
+            (group.unowned_since, group.unserved_since) = (None, None);
+        }
+    }
+
+    /// Call this before the fault takes effect.
+    pub fn fault(&mut self, world: &World, fault: &Fault) {
+        self.restart();
+        if let Fault::Sick { group, .. } | Fault::Crash { group, .. } = *fault {
+            let group = &mut self.groups[group];
+            (group.has_ever_failed, group.may_pause) = (true, true);
+        }
+        // The survivors of a loss make an immediate attempt, if they notice it.
+        if let Fault::PowerOff(lost) | Fault::Stop(lost) = *fault
+            && world
+                .nodes()
+                .all(|i| world.is_able(i) && (i == lost || world.net.best_loss(i, lost) == Some(0)))
+        {
+            self.groups.iter_mut().for_each(|group| group.may_pause = false);
+        }
+    }
+
+    pub fn script_ended(&mut self, node: usize, command: &Command, outcome: &Outcome) {
+        if outcome.exit == Exit::Code(0) || command.verb == Verb::Status {
+            return;
+        }
+        let name = &command.resource.name;
+        // A reload adds this resource to the last group.
+        let group = match name.as_str() {
+            "extra" => self.groups.last_mut(),
+            _ => self.groups.iter_mut().find(|g| g.resources.contains(name)),
+        };
+        if let Some(group) = group {
+            (group.has_failed, group.has_ever_failed, group.may_pause) = (true, true, true);
+            group.stuck_on.extend((command.verb == Verb::Stop).then_some(node));
+        }
+    }
+
+    /// Allows for a dead node, a start that waits for a joining node, and a cancelled handover.
+    fn patience(&self, config: &Config) -> Duration {
+        let usual = config.deadtime * 2 + config.initdead + Duration::from_secs(15) + config.hb3_restarts_within();
+        let agreed = (self.fencing_delay).map_or(usual, |delay| delay + config.deadtime * 2);
+        // Devices take up to a minute and can fail. Two nodes may also have fenced each other and be rebooting.
+        let fenced = Duration::from_secs(if config.fencing.is_empty() { 0 } else { 900 });
+        agreed + config.script.1 * 3 + fenced
+    }
+
+    /// Returns the time of the next check, or the violation.
+    pub fn check(&mut self, world: &World) -> Result<Instant, String> {
+        let (config, mut due) = (world.config, Instant::NEVER);
+        let patience = self.patience(config);
+        let is_allowed = !config.quorum || world.has_clear_majority();
+        for (g, group) in self.groups.iter_mut().enumerate() {
+            let key = group.resources[0].clone();
+            let is_removed = g + 1 == config.groups.len() && world.machines.iter().any(|m| m.variant % 3 == 1);
+            // Our daemon trusts the claim of a 3.0.6 node.
+            let is_untrue = world.machines.iter().any(|m| m.is_stuck_with(&key));
+            let is_wanted = is_allowed && !is_removed && !is_untrue;
+            let (unowned, unserved) = (group.lacks_owner(world), group.lacks_service(world));
+            let pause = if group.may_pause { LONGEST_PAUSE } else { Duration::ZERO };
+            let scripts = config.script.1 * 12 * config.nodes as u32 + REPAIRED_WITHIN;
+            for (since, applies, limit, what) in [
+                (&mut group.unowned_since, unowned, patience, "has had no owner"),
+                (
+                    &mut group.unserved_since,
+                    unserved,
+                    patience + scripts + pause,
+                    "has not been served",
+                ),
+            ] {
+                *since = since.or(Some(world.now)).filter(|_| is_wanted && applies);
+                match *since {
+                    Some(since) if world.now >= since + limit => {
+                        return Err(format!("group {key} {what} since {} ms", since.as_millis()));
+                    }
+                    Some(since) => due = due.min(since + limit),
+                    None => {}
+                }
+            }
+        }
+        Ok(due)
+    }
+}
+
+impl Group {
+    fn lacks_owner(&mut self, world: &World) -> bool {
+        let is_owned = world.machines.iter().any(|m| m.occupies(&self.resources[0]));
+        self.has_failed &= !is_owned || world.machines.iter().any(|m| m.is_at_work_on(&self.resources));
+        !is_owned && !self.has_failed && world.nodes().any(|i| world.is_able(i))
+    }
+
+    fn lacks_service(&mut self, world: &World) -> bool {
+        let (config, resources) = (world.config, &self.resources);
+        let may_have = |i: usize| resources.iter().any(|r| world.machines[i].occupies(r));
+        self.stuck_on.retain(|i| may_have(*i));
+        // Without hb_monitor, a failed restart is not noticed again. Beside 3.0.6, that also holds for the peer.
+        let is_limping = (config.monitors.is_empty() || !config.hb3.is_empty()) && world.nodes().any(may_have);
+        let can_start = |i: &usize| world.is_able(*i) && !resources.iter().any(|r| world.machines[*i].cannot_start(r));
+        let mut candidates = world.nodes().filter(can_start).filter(|_| config.start_fails <= 20);
+        let servers = || (world.nodes()).filter(|i| resources.iter().all(|r| world.machines[*i].runs(r)));
+        let is_needed = |i| match servers().next() {
+            None => !(is_limping && self.may_pause),
+            Some(_) => servers().all(|server| self.is_better(world, i, server)),
+        };
+        self.stuck_on.is_empty() && candidates.any(is_needed)
+    }
+
+    /// Whether the group has to move from `server` to `node`.
+    fn is_better(&self, world: &World, node: usize, server: usize) -> bool {
+        let (net, owner) = (world.net, &world.machines[server]);
+        if node == server || !owner.listens() || owner.hb3 || net.best_loss(node, server) != Some(0) {
+            return false;
+        }
+        let (ours, all) = world.dark_addresses(server, &self.resources);
+        let (theirs, _) = world.dark_addresses(node, &self.resources);
+        let has_ipfail = world.config.ipfail && !world.machines[node].hb3;
+        // A group that is served in part is not put at risk, and stays where ipfail has put it.
+        let is_worth_it = ours == all || !(self.has_ever_failed || has_ipfail);
+        (theirs < ours && is_worth_it) || (has_ipfail && net.ping_loss[server] == 100 && (theirs < all || all == 0))
+    }
+}
