@@ -136,7 +136,7 @@ impl Agent<'_> {
         let (ip, prefix) = ip.split_once('/').unwrap_or((&ip, ""));
         let mask = get("cidr_netmask").unwrap_or_else(|| prefix.to_owned());
         let mut spec = Spec::from_parts(ip, &mask, &part("nic"), &part("broadcast")).map_err(|e| bad(&e))?;
-        spec.label = get("iflabel");
+        spec.label = get("iflabel").or(spec.label);
         Ok(spec)
     }
 

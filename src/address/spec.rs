@@ -1,8 +1,9 @@
 //! The address syntax of haresources: `IP[/MASK[/INTERFACE[/BROADCAST]]]`, `IP/MASK/BROADCAST`, and for IPv6,
 //! `ADDRESS[/PREFIX[/INTERFACE]]`. This module is pure.
 
+use ha_conf::haresources::AddressFields;
 use std::fmt;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr};
 use std::str::FromStr;
 
 /// An address as configured. [`super::place`] derives the omitted parts.
@@ -44,9 +45,6 @@ pub enum BadSpec {
         ip: IpAddr,
         broadcast: String,
     },
-    TooMany {
-        ip: IpAddr,
-    },
 }
 
 impl fmt::Display for BadSpec {
@@ -68,11 +66,6 @@ impl fmt::Display for BadSpec {
                 )
             }
             Self::Broadcast { ip, broadcast } => write!(f, "{ip}: \"{broadcast}\" is not a broadcast address"),
-            Self::TooMany { ip } if ip.is_ipv4() => write!(
-                f,
-                "{ip}: too many fields (expected at most IP/MASK/INTERFACE/BROADCAST)"
-            ),
-            Self::TooMany { ip } => write!(f, "{ip}: too many fields (expected at most ADDRESS/PREFIX/INTERFACE)"),
         }
     }
 }
@@ -114,43 +107,41 @@ impl Spec {
             ip,
             broadcast: broadcast.to_owned(),
         };
-        let broadcast = if given(broadcast) {
-            let address: Ipv4Addr = broadcast.parse().map_err(|_| bad_broadcast())?;
-            Some(address).filter(|_| ip.is_ipv4()).ok_or_else(bad_broadcast)?.into()
-        } else {
-            None
+        // As in ip(8), `+` is the last address of the subnet, which is the default, and `-` is the first.
+        let broadcast = match (broadcast, ip, prefix) {
+            ("" | "+", ..) => None,
+            ("-", IpAddr::V4(ip), Some(prefix)) => Some(Ipv4Addr::from(u32::from(ip) & (u32::MAX << (32 - prefix)))),
+            (_, IpAddr::V4(_), _) => Some(broadcast.parse().map_err(|_| bad_broadcast())?),
+            (_, IpAddr::V6(_), _) => return Err(bad_broadcast()),
         };
-        let interface = if given(interface) {
-            Some(interface_name(interface).ok_or_else(|| BadSpec::Interface {
-                ip,
-                interface: interface.to_owned(),
-            })?)
-        } else {
-            None
+        let bad_interface = || BadSpec::Interface {
+            ip,
+            interface: interface.to_owned(),
+        };
+        let (name, alias) = interface.split_once(':').unwrap_or((interface, ""));
+        // As in heartbeat 3.0.6, an alias number as in `eth0:5` is ignored, and a free one is chosen later.
+        let is_label = !alias.bytes().all(|b| b.is_ascii_digit()) && is_interface_name(interface);
+        let label = is_label.then(|| alias.to_owned());
+        let interface = match given(interface) {
+            true if is_interface_name(name) => Some(name.to_owned()),
+            true => return Err(bad_interface()),
+            false => None,
         };
         Ok(Self {
             ip,
             prefix,
             interface,
             broadcast,
-            label: None,
+            label,
             style: Style::Derived,
         })
     }
 }
 
-/// Parses an interface name. As in heartbeat 3.0.6, an alias number as in `eth0:5` is ignored, and a free one is chosen
-/// later.
-fn interface_name(text: &str) -> Option<String> {
-    let name = match text.split_once(':') {
-        Some((name, alias)) if alias.bytes().all(|b| b.is_ascii_digit()) => name,
-        Some(_) => return None,
-        None => text,
-    };
-    let fits = (1..=NAME_MAX).contains(&name.len())
+fn is_interface_name(name: &str) -> bool {
+    (1..=NAME_MAX).contains(&name.len())
         && name.bytes().all(|b| b.is_ascii_graphic() && b != b'/')
-        && !matches!(name, "." | "..");
-    fits.then(|| name.to_owned())
+        && !matches!(name, "." | "..")
 }
 
 fn prefix(ip: IpAddr, text: &str) -> Option<u8> {
@@ -169,23 +160,14 @@ fn prefix(ip: IpAddr, text: &str) -> Option<u8> {
 impl FromStr for Spec {
     type Err = BadSpec;
     fn from_str(text: &str) -> Result<Self, BadSpec> {
-        let parts: Vec<&str> = text.split('/').collect();
-        let starts_with_digit = |part: &str| part.starts_with(|c: char| c.is_ascii_digit());
-        match parts.as_slice() {
-            [ip] => Self::from_parts(ip, "", "", ""),
-            [ip, mask] => Self::from_parts(ip, mask, "", ""),
-            [ip, mask, broadcast] if starts_with_digit(broadcast) && ip.parse::<Ipv6Addr>().is_err() => {
-                Self::from_parts(ip, mask, "", broadcast)
-            }
-            [ip, mask, interface] => Self::from_parts(ip, mask, interface, ""),
-            [ip, mask, interface, broadcast] if ip.parse::<Ipv6Addr>().is_err() => {
-                Self::from_parts(ip, mask, interface, broadcast)
-            }
-            [ip, ..] => Err(BadSpec::TooMany {
-                ip: Self::from_parts(ip, "", "", "")?.ip,
-            }),
-            [] => Err(BadSpec::Address(String::new())),
-        }
+        let AddressFields {
+            ip,
+            mask,
+            interface,
+            broadcast,
+            ..
+        } = AddressFields::of(text);
+        Self::from_parts(ip, mask, interface, broadcast)
     }
 }
 
@@ -227,6 +209,22 @@ mod tests {
             ("2001:db8::9/64",                            Some((Some(64),  "",     ""))),
             ("2001:db8::9/128/eth0",                      Some((Some(128), "eth0", ""))),
             ("2001:db8::9/64/0weird",                     Some((Some(64),  "0weird", ""))),
+            // These were run with the scripts of heartbeat 3.0.6.
+            ("10.66.0.240/",                              Some((None,      "",     ""))),
+            ("10.66.0.240//24",                           Some((Some(24),  "",     ""))),
+            ("10.66.0.240/24//",                          Some((Some(24),  "",     ""))),
+            ("10.66.0.240/24/eth0/",                      Some((Some(24),  "eth0", ""))),
+            ("10.66.0.240/24//eth0",                      Some((Some(24),  "eth0", ""))),
+            ("10.66.0.240/24/eth0:",                      Some((Some(24),  "eth0", ""))),
+            ("10.66.0.240/24/eth0:web",                   Some((Some(24),  "eth0", ""))),
+            ("10.66.0.240/24/eth0/+",                     Some((Some(24),  "eth0", ""))),
+            ("10.66.0.240/24/eth0/-",                     Some((Some(24),  "eth0", "10.66.0.0"))),
+            ("10.66.0.240/24/eth0//10.66.0.255",          Some((Some(24),  "eth0", "10.66.0.255"))),
+            ("10.66.0.240/24/eth0/10.66.0.255/more",      Some((Some(24),  "eth0", "10.66.0.255"))),
+            ("10.66.0.240/24/10.66.0.255/eth0",           Some((Some(24),  "",     "10.66.0.255"))),
+            ("2001:db8::9/64//eth0",                      Some((Some(64),  "eth0", ""))),
+            ("2001:db8::9//eth0",                         Some((None,      "eth0", ""))),
+            ("2001:db8::9/64/eth0/x",                     Some((Some(64),  "eth0", ""))),
             ("",                                          None),
             ("10.66.0",                                   None),
             ("10.66.0.256",                               None),
@@ -240,14 +238,10 @@ mod tests {
             ("10.66.0.240/255.0.255.0",                   None),
             ("10.66.0.240/0.0.0.0",                       None),
             ("10.66.0.240/eth0",                          None),
-            ("10.66.0.240/24/eth0:web",                   None),
             ("10.66.0.240/24/sixteen-letters-",           None),
-            ("10.66.0.240/24/10.66.0.255/eth0",           None),
             ("10.66.0.240/24/eth0/nonsense",              None),
-            ("10.66.0.240/24/eth0/10.66.0.255/more",      None),
             ("2001:db8::9/129",                           None),
             ("2001:db8::9/255.255.255.0",                 None),
-            ("2001:db8::9/64/eth0/10.0.0.255",            None),
         ];
         for (text, expected) in table {
             let got = text.parse::<Spec>();
@@ -268,10 +262,6 @@ mod tests {
                 "10.0.0.9: \"99\" is not a mask (expected 1 to 32, or e.g. 255.255.255.0)",
             ),
             ("web", "\"web\" is not an IP address"),
-            (
-                "::1:2/64/eth0/x",
-                "::1:2: too many fields (expected at most ADDRESS/PREFIX/INTERFACE)",
-            ),
         ];
         for (text, sentence) in table {
             assert_eq!(text.parse::<Spec>().expect_err(text).to_string(), sentence);
@@ -284,7 +274,7 @@ mod tests {
             1u8..224,
             any::<[u8; 3]>(),
             proptest::option::of(1u8..=32),
-            any::<Option<Ipv4Addr>>(),
+            proptest::option::of((0..0xff00_0000u32).prop_map(Ipv4Addr::from)),
         )
             .prop_map(|(a, [b, c, d], prefix, broadcast)| (IpAddr::from([a, b, c, d]), prefix, broadcast));
         let six = (any::<[u8; 15]>(), proptest::option::of(1u8..=128)).prop_map(|(rest, prefix)| {

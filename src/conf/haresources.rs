@@ -2,6 +2,10 @@
 //!
 //! The file must be the same on all nodes. The nodes verify this by exchanging [`digest`] and [`line_digests`].
 
+mod address_fields;
+
+pub use address_fields::AddressFields;
+
 use super::call::{self, Call, With};
 use super::{Complaints, Parsed, lines, saved};
 use ha_base::ids::{BadName, NodeName, ResourceName};
@@ -357,21 +361,22 @@ pub fn resource(word: &str) -> Result<ResourceSpec, String> {
     })
 }
 
-/// `IP[/MASK[/INTERFACE[:N]][/BROADCAST]]`
+/// `IP[/MASK[/INTERFACE[:LABEL]][/BROADCAST]]`
 fn address(word: &str) -> Result<(), String> {
     let wrong = |why: String| Err(format!("address \"{}\": {why}", word.escape_debug()));
-    let mut parts = word.split('/');
-    let ip = parts.next().unwrap_or("");
+    let AddressFields {
+        ip, mask, broadcast, ..
+    } = AddressFields::of(word);
     if ip.parse::<Ipv4Addr>().is_err() {
         return wrong(format!(
             "\"{}\" is not an IPv4 address (expected e.g. 192.168.1.10, optionally followed by /24 or /24/eth0/192.168.1.255)",
             ip.escape_debug()
         ));
     }
-    if let Some(mask) = parts.next() {
+    if !mask.is_empty() {
         let bits = mask.bytes().all(|b| b.is_ascii_digit()) && mask.parse::<u8>().is_ok_and(|n| n <= 32);
         let dotted = mask.parse::<Ipv4Addr>().map(u32::from);
-        if !mask.is_empty() && mask.starts_with(|c: char| c.is_ascii_alphabetic()) {
+        if mask.starts_with(|c: char| c.is_ascii_alphabetic()) {
             return wrong(format!(
                 "the interface must be the third field, as in {}/24/{}",
                 ip.escape_debug(),
@@ -385,22 +390,13 @@ fn address(word: &str) -> Result<(), String> {
             ));
         }
     }
-    let is_address = |w: &str| w.starts_with(|c: char| c.is_ascii_digit());
-    let rest: Vec<&str> = parts.collect();
-    let broadcast = match rest[..] {
-        [] => None,
-        [one] if is_address(one) => Some(one),
-        ["", ..] => return wrong("the interface after the second / is empty".to_owned()),
-        [_] => None,
-        [_, broadcast] => Some(broadcast),
-        _ => return wrong("too many fields (expected ADDRESS/MASK/INTERFACE/BROADCAST)".to_owned()),
-    };
     match broadcast {
-        Some(b) if b.parse::<Ipv4Addr>().is_err() => wrong(format!(
+        "" | "+" | "-" => Ok(()),
+        _ if broadcast.parse::<Ipv4Addr>().is_ok() => Ok(()),
+        _ => wrong(format!(
             "\"{}\" is not a broadcast address (expected an IPv4 address)",
-            b.escape_debug()
+            broadcast.escape_debug()
         )),
-        _ => Ok(()),
     }
 }
 
@@ -422,6 +418,14 @@ fn compare(all: &Haresources, bad: &mut Complaints) {
         }
         for (i, resource) in group.resources.iter().enumerate() {
             let name = &resource.name;
+            let address = resource.args.first().filter(|_| resource.address().is_some());
+            if let Some(extra) = address.and_then(|word| AddressFields::of(word).ignored) {
+                let text = format!(
+                    "{name}: \"{}\" is ignored, as in heartbeat 3.0.6; remove it",
+                    extra.escape_debug()
+                );
+                bad.warn(group.line, text);
+            }
             if let Some(line) = keys.get(name).filter(|l| i > 0 && **l != group.line) {
                 bad.error(
                     group.line,
