@@ -5,6 +5,7 @@ use ha_base::ids::ResourceName;
 use ha_base::sorted::Map;
 use ha_base::{paths, secret};
 use ha_conf::{GroupSpec, Haresources, haresources};
+use ha_ipc::pid_file;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -114,6 +115,16 @@ fn parse(file: &Path) -> Option<Haresources> {
 /// The haresources of the running daemon. Only root can read the copy, and earlier releases do not write one.
 pub fn loaded_haresources() -> Option<Haresources> {
     parse(&paths::loaded_haresources())
+}
+
+/// The copy of the haresources that the running daemon has loaded, if there is one.
+pub fn loaded_copy() -> Option<PathBuf> {
+    Some(paths::loaded_haresources()).filter(|copy| copy.exists() && pid_file::running().is_some())
+}
+
+/// The file that has the groups in effect. That is haresources itself if the caller cannot read the daemon's copy.
+pub fn haresources_in_effect() -> PathBuf {
+    (loaded_copy().filter(|copy| std::fs::File::open(copy).is_ok())).unwrap_or_else(paths::haresources)
 }
 
 /// Whether haresources has been edited in a way that a reload would act on.

@@ -29,17 +29,17 @@ pub fn complaints(cf: Option<&HaCf>, groups: Option<&Haresources>) -> Vec<Compla
     found
 }
 
-/// Loads the checks for hb_monitor from both installed files. Returns `None` with the reasons if either has an error. A
-/// missing file means no checks.
-pub fn load() -> (Option<Monitors>, Vec<Complaint>) {
-    let (file, groups_file) = (paths::monitors(), paths::haresources());
+/// Loads the checks of the groups in `groups_file`. Returns `None` with the reasons if either file has an error. A missing
+/// `monitors` means no checks.
+pub fn load(groups_file: &Path) -> (Option<Monitors>, Vec<Complaint>) {
+    let file = paths::monitors();
     let mut found = Vec::new();
     if !file.exists() {
         return (Some(Monitors::default()), found);
     }
-    let groups = read::text(&groups_file, "haresources", &mut found).and_then(|text| {
+    let groups = read::text(groups_file, "haresources", &mut found).and_then(|text| {
         // The daemon validates the nodes.
-        let parsed = haresources::parse(&groups_file, &text, &[]);
+        let parsed = haresources::parse(groups_file, &text, &[]);
         found.extend(parsed.complaints);
         parsed.value
     });
@@ -51,7 +51,7 @@ pub fn load() -> (Option<Monitors>, Vec<Complaint>) {
 pub fn for_standby(texts: &Texts, me: &NodeName) -> Vec<ResourceName> {
     let cf = ha_cf::parse(Path::new("ha.cf"), &texts.ha_cf, me).value;
     let starts = |cf: &HaCf| cf.clients.iter().any(is_hb_monitor);
-    match load().0 {
+    match load(&paths::haresources()).0 {
         Some(monitors) if cf.as_ref().is_some_and(starts) => {
             let checked = monitors.groups.into_iter().filter(|g| !g.standby.is_empty());
             checked.map(|g| g.key).collect()

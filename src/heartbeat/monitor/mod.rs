@@ -108,7 +108,7 @@ impl Monitor {
             let files = fingerprint();
             if files != self.files {
                 self.files = files;
-                log::info!("monitors or haresources has changed; reloading both");
+                log::info!("monitors has changed, or haresources has been reloaded; reading both");
                 self.read_files(now)?;
             }
         }
@@ -129,7 +129,7 @@ impl Monitor {
     fn read_files(&mut self, now: Instant) -> Result<(), ClientError> {
         Condition::InvalidChecks.clear("");
         Condition::UselessCheck.clear("");
-        let (monitors, complaints) = check::monitors::load();
+        let (monitors, complaints) = check::monitors::load(&check::edits::haresources_in_effect());
         for line in check::report(&complaints).lines() {
             log::warn!("{line}");
         }
@@ -206,9 +206,10 @@ impl Monitor {
     }
 }
 
-/// The modification times of monitors and haresources.
+/// The modification times of monitors and of the loaded haresources.
 fn fingerprint() -> [Option<(SystemTime, u64)>; 2] {
-    [paths::monitors(), paths::haresources()].map(|file| {
+    let groups = check::edits::loaded_copy().unwrap_or_else(paths::haresources);
+    [paths::monitors(), groups].map(|file| {
         let facts = std::fs::metadata(file).ok()?;
         Some((facts.modified().ok()?, facts.len()))
     })

@@ -38,12 +38,12 @@ pub enum Runs {
 }
 
 impl Manager {
-    /// Reads ha.cf and haresources. The error lists all problems, one per line.
+    /// Reads ha.cf and the haresources in effect. The error lists all problems, one per line.
     pub fn load() -> Result<Self, String> {
         let me = node_name()?;
         let cf = read(&paths::ha_cf(), |file, text| ha_cf::parse(file, text, &me))?;
         let nodes: Vec<NodeName> = cf.normal_nodes().cloned().collect();
-        let Haresources { groups } = read(&paths::haresources(), |file, text| {
+        let Haresources { groups } = read(&check::edits::haresources_in_effect(), |file, text| {
             haresources::parse(file, text, &nodes)
         })?;
         let jobs = Jobs::new(vec![paths::resource_d(), paths::init_d()], script_env(&cf, &me));
