@@ -51,6 +51,8 @@ pub enum Action {
         from: ResourceName,
         rule: Repair,
         why: String,
+        /// The check has passed at some time.
+        has_passed: bool,
     },
     /// Every check that had failed has passed again.
     Healthy { key: ResourceName },
@@ -67,7 +69,20 @@ impl Action {
     pub fn message(&self) -> Option<Message> {
         match self {
             Self::Begin { .. } | Self::Drop { .. } => None,
-            Self::Repair { key, from, rule, why } => Some(repair::request(key, from, rule, why)),
+            Self::Repair {
+                key,
+                from,
+                rule,
+                why,
+                has_passed,
+            } => {
+                let request = repair::request(key, from, rule, why);
+                Some(if *has_passed {
+                    request.with(repair::PASSED, "1")
+                } else {
+                    request
+                })
+            }
             Self::Healthy { key } => Some(Message::new(HEALTHY).with(repair::GROUP, key.as_str())),
             Self::Ready { key, why } => {
                 let why = why.as_ref().map(|(why, holds)| (why.as_str(), *holds));
@@ -108,6 +123,7 @@ struct Check {
     told: bool,
     /// It has led to a repair, and has not passed since. Unlike `told`, this survives a restart of the group.
     is_failing: bool,
+    has_passed: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -116,8 +132,9 @@ struct Group {
     rule: Repair,
     /// `None` until the daemon has reported it.
     runs: Option<bool>,
-    /// A repair was requested, and further requests are suppressed until this time.
-    asked: Instant,
+    /// A repair was requested, and further requests are suppressed until this time. A check that has never passed may be
+    /// that of a resource that has never run, so such checks suppress only each other. They have the first element.
+    asked: [Instant; 2],
 }
 
 /// The checks of this node.
@@ -144,6 +161,7 @@ impl Checks {
                 good: 0,
                 told: false,
                 is_failing: false,
+                has_passed: false,
             })
         });
         Self {
@@ -155,7 +173,7 @@ impl Checks {
                     key: m.key.clone(),
                     rule: m.repair.clone(),
                     runs: None,
-                    asked: Instant::default(),
+                    asked: Default::default(),
                 })
                 .collect(),
             runs,
@@ -208,7 +226,7 @@ impl Checks {
             return out;
         }
         group.runs = Some(runs);
-        group.asked = Instant::default();
+        group.asked = Default::default();
         for (number, check) in self.checks.iter_mut().enumerate().filter(|(_, c)| c.group == at) {
             if let State::Running { .. } = check.state {
                 out.push(Action::Drop { check: number });
@@ -326,6 +344,7 @@ impl Checks {
         match result {
             Ok(()) => {
                 check.good = check.good.saturating_add(1);
+                check.has_passed = true;
                 if check.good >= check.spec.rise && check.bad > 0 {
                     check.bad = 0;
                     if std::mem::take(&mut check.told) {
@@ -351,15 +370,17 @@ impl Checks {
                 if !std::mem::replace(&mut check.told, true) {
                     log::warn!(target: EVENT, "group {}: {why}; requesting a repair", group.key);
                 }
-                if now < group.asked {
+                let rank = usize::from(check.has_passed);
+                if now < group.asked[rank] {
                     return None;
                 }
-                group.asked = now + ASKED_FOR;
+                group.asked[..=rank].fill(now + ASKED_FOR);
                 Some(Action::Repair {
                     key: group.key.clone(),
                     from: check.spec.from.clone(),
                     rule: group.rule.clone(),
                     why,
+                    has_passed: check.has_passed,
                 })
             }
         }

@@ -35,7 +35,6 @@ mod tests;
 
 use crate::api::order::ClientEventQueue;
 use crate::api::{Answer, Class, Clients, Context};
-use crate::groups::contact::Isolation;
 use crate::groups::lease::Found;
 use crate::groups::lookout::AddressEvent;
 use crate::groups::{GroupOrder, Groups, Task};
@@ -282,12 +281,12 @@ impl Daemon {
             self.publish_late(now);
             self.share_standing(now);
             let messaging = &self.messaging;
-            let isolation = Isolation {
-                no_ping: messaging.is_isolated(now.mono, |ip| self.groups.serves(ip)),
-                no_carrier: self.groups.cables().are_unplugged()
-                    && messaging.has_no_working_link(|name| self.groups.cables().is_faulty(name)),
-            };
-            self.groups.set_isolation(now, isolation);
+            let groups = &self.groups;
+            let last_echo =
+                messaging.isolated_since(now.mono, |ip| groups.serves(ip), |at| groups.may_have_removed_route(at));
+            let no_carrier = groups.cables().are_unplugged()
+                && messaging.has_no_working_link(|name| groups.cables().is_faulty(name));
+            self.groups.set_isolation(now, last_echo, no_carrier);
             let with_gaps: Vec<&NodeName> = messaging.with_gaps().collect();
             self.groups.settle(now, &|node| !with_gaps.contains(&node));
             for transition in self.groups.take_transitions() {

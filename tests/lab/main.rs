@@ -7,6 +7,7 @@
 //! pass.
 
 mod address;
+mod availability;
 mod bad_input;
 mod by_hand;
 mod carrier;

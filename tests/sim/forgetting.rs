@@ -22,7 +22,7 @@ fn a_standby_that_failed_without_its_network_takes_over_later() {
     starts_fail(&mut sim, true);
     sim.fault(Fault::MediumBreaks { net, node });
     run(&mut sim, 120_000);
-    assert!(sim.counter(1, "failures") >= 3, "it has stopped retrying");
+    assert!(sim.counter(1, "failures") >= 3);
     starts_fail(&mut sim, false);
     sim.fault(Fault::MediumRecovers { net, node });
     run(&mut sim, 30_000);

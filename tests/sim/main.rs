@@ -2,6 +2,7 @@
 
 mod carrier;
 mod edits;
+mod fitness;
 mod forgetting;
 mod gate;
 mod hb3;
@@ -17,9 +18,11 @@ mod regressions;
 mod relay;
 mod replay;
 mod restarts;
+mod retries;
 mod scale;
 mod scenarios;
 mod seeds;
 mod succession;
 mod traces;
 mod unheard;
+mod upkeep;

@@ -303,7 +303,7 @@ fn a_daemon_that_comes_back_late_serves_nothing_that_was_taken_over() {
 }
 
 #[test]
-fn a_group_that_cannot_be_started_is_tried_elsewhere_but_not_indefinitely() {
+fn a_group_that_cannot_be_started_is_tried_less_and_less_often() {
     let mut sim = two("on");
     sim.fault(Fault::Stop(1));
     run(&mut sim, ms(2000));
@@ -315,7 +315,8 @@ fn a_group_that_cannot_be_started_is_tried_elsewhere_but_not_indefinitely() {
     run(&mut sim, Duration::from_secs(600));
     let tried = sim.starts();
     run(&mut sim, Duration::from_secs(3600));
-    assert_eq!(sim.starts(), tried, "it has stopped retrying");
+    let retries = sim.starts() - tried;
+    assert!((22..=26).contains(&retries), "{retries} in an hour, on two nodes");
     sim.fault(Fault::Repair);
     run(&mut sim, Duration::from_secs(120));
     settled(&sim);

@@ -207,6 +207,10 @@ json_structs! {
         pub trouble: Option<Failure>,
         /// Why this node is not starting the group, unless another node has it.
         pub obstacle: Option<String>,
+        /// This node is running a script that adds or removes a resource after a reload.
+        pub changing: bool,
+        /// Why a resource could not be added or removed.
+        pub change_failure: Option<String>,
     }
 
     pub struct Failure {

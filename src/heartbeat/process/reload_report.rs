@@ -1,17 +1,18 @@
 //! What `heartbeat -t` and `heartbeat -r` print about an edited haresources.
 
 use crate::check::edits::{self, Change};
-use ha_base::json::Json;
-use ha_base::msg::request::{self, field};
+use crate::tools::host_status;
 use ha_base::secret;
+use ha_base::status::{Group, GroupState, NodeState, Status};
 use ha_base::time::Duration;
 use ha_conf::Haresources;
 use ha_ipc::client::Client;
 
 /// Longer lists are abbreviated.
 const MAX_LINES: usize = 20;
-/// `heartbeat -r` waits this long for the changes to take effect.
+/// `heartbeat -r` waits this long for the changes to take effect, and the second time while their scripts are running.
 const WAIT: Duration = Duration::from_secs(3);
+const WAIT_FOR_SCRIPTS: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(100);
 
 fn indented(lines: Vec<String>) -> String {
@@ -35,81 +36,95 @@ pub(super) fn preview(old: &Haresources, new: &Haresources) -> String {
     list("a reload would", &edits::changes(old, new))
 }
 
-/// Waits briefly for the daemon to act on a reload, and describes the result.
-pub(super) fn outcome(old: &Haresources, new: &Haresources) -> String {
+/// How far the daemon has got with one group.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Stage {
+    Postponed,
+    Running,
+    Failed,
+}
+
+/// Waits for the daemon to act on a reload, and describes the result. It is an error if a script has failed.
+pub(super) fn outcome(old: &Haresources, new: &Haresources) -> Result<String, String> {
     let changes = edits::changes(old, new);
     if changes.is_empty() {
-        return String::new();
+        return Ok(String::new());
     }
-    let text = list("reloading haresources", &changes);
-    let until = ha_sys::now() + WAIT;
-    let mut status = None;
-    while ha_sys::now() < until {
+    let mut text = list("reloading haresources", &changes);
+    let Some(status) = await_changes(new, &changes) else {
+        return Ok(text + "heartbeat: the daemon has not confirmed the reload; see the log\n");
+    };
+    let (failed, waiting): (Vec<_>, Vec<_>) =
+        (unfinished(&status, new, &changes).into_iter()).partition(|(stage, _)| *stage == Stage::Failed);
+    let has_failed = !failed.is_empty();
+    for (title, groups) in [
+        ("postponed or still in progress (see cl_status status)", waiting),
+        ("the file is loaded, but these changes have failed", failed),
+    ] {
+        if !groups.is_empty() {
+            let lines = groups.into_iter().map(|(_, line)| line).collect();
+            text += &format!("heartbeat: {title}:\n{}", indented(lines));
+        }
+    }
+    for node in status.nodes.iter().filter(|n| !n.haresources_differ.is_empty()) {
+        if node.status != NodeState::Dead {
+            let name = &node.name;
+            text += &format!("heartbeat: node {name} has a different haresources; copy the file there and reload\n");
+        }
+    }
+    if has_failed { Err(text) } else { Ok(text) }
+}
+
+fn await_changes(new: &Haresources, changes: &[Change<'_>]) -> Option<Status> {
+    let (begun, mut status) = (ha_sys::now(), None);
+    loop {
         std::thread::sleep(POLL);
         if edits::loaded_haresources().is_some_and(|loaded| edits::changes(&loaded, new).is_empty()) {
             status = ask_status();
         }
-        if status
-            .as_ref()
-            .is_some_and(|status| pending(status, new, &changes).is_empty())
-        {
-            break;
+        let patience = |(stage, _): (Stage, String)| match stage {
+            Stage::Postponed => WAIT,
+            Stage::Running => WAIT_FOR_SCRIPTS,
+            Stage::Failed => Duration::ZERO,
+        };
+        let longest = |status| unfinished(status, new, changes).into_iter().map(patience).max();
+        if ha_sys::now() >= begun + status.as_ref().map_or(Some(WAIT), longest).unwrap_or_default() {
+            return status;
         }
     }
-    let Some(status) = status else {
-        return text + "heartbeat: the daemon has not confirmed the reload; see the log\n";
-    };
-    let pending = pending(&status, new, &changes);
-    let text = match pending.is_empty() {
-        true => text,
-        false => format!(
-            "{text}heartbeat: postponed or still in progress (see cl_status status):\n{}",
-            indented(pending)
-        ),
-    };
-    let nodes = status.get("nodes").items().iter();
-    let differing =
-        nodes.filter(|n| n.get("status").text() != "dead" && !n.get("haresources_differ").items().is_empty());
-    differing.fold(text, |text, node| {
-        let name = node.get("name").text();
-        format!("{text}heartbeat: node {name} has a different haresources; copy the file there and reload\n")
-    })
 }
 
-fn ask_status() -> Option<Json> {
+fn ask_status() -> Option<Status> {
     let mut client = Client::connect(WAIT).ok()?;
-    let answer = client.ask_one(&request::of(request::GETSTATUS)).ok()?;
+    let status = host_status::ask(&mut client).ok();
     let _ = client.signoff();
-    Json::parse(answer.get(field::JSON)?).ok()
+    status
 }
 
-/// The affected groups that are not yet running as the new file defines them.
-fn pending(status: &Json, new: &Haresources, changes: &[Change<'_>]) -> Vec<String> {
+/// The affected groups that are not running as the new file defines them.
+fn unfinished(status: &Status, new: &Haresources, changes: &[Change<'_>]) -> Vec<(Stage, String)> {
     let affected: ha_base::sorted::Set<_> = changes.iter().map(|c| secret::hide(c.group().as_str())).collect();
-    let me = status.get("node").text();
-    let describe = |group: &Json| {
-        let key = group.get("key").text();
-        if !affected.contains(key) {
-            return None;
-        }
-        let line = new.groups.iter().find(|g| secret::hide(g.key().as_str()) == key);
-        let listed = line
-            .iter()
-            .flat_map(|g| &g.resources)
-            .map(|r| secret::hide(r.name.as_str()));
-        let is_applied = listed.eq(group.get("resources").items().iter().map(Json::text));
-        let why = match (group.get("here").text(), group.get("owners").items()) {
-            ("running", _) if is_applied => return None,
-            ("running", _) => "is still running with its old resources".to_owned(),
-            (state @ ("starting" | "stopping" | "blocked"), _) => format!("is {state}"),
-            (_, []) => {
-                let here = group.get("failed").items().iter().find(|f| f.get("node").text() == me);
-                let why = here.map_or(String::new(), |failed| format!(": {}", failed.get("why").text()));
-                format!("is not running on any node{why}")
-            }
-            (_, _) => return None,
+    let describe = |group: &Group| {
+        let line = new.groups.iter().find(|g| secret::hide(g.key().as_str()) == group.key);
+        let listed = (line.iter().flat_map(|g| &g.resources)).map(|r| secret::hide(r.name.as_str()));
+        let is_applied = listed.eq(group.resources.iter().map(String::as_str));
+        let failure = group.failed.iter().find(|f| f.node == status.node);
+        let (stage, what) = match (group.here, &group.change_failure) {
+            (_, Some(why)) => (Stage::Failed, format!("keeps running, but {why}")),
+            (GroupState::Running, _) if group.changing => (Stage::Running, "is being changed".to_owned()),
+            (GroupState::Running, _) if is_applied => return None,
+            (GroupState::Running, _) => (Stage::Postponed, "is still running with its old resources".to_owned()),
+            (GroupState::Starting | GroupState::Stopping, _) => (Stage::Running, format!("is {}", group.here)),
+            (GroupState::Blocked, _) => (Stage::Failed, "is blocked".to_owned()),
+            _ => match failure.map(|f| (f.unready, f.why.as_deref().unwrap_or(""))) {
+                Some((false, why)) => (Stage::Failed, format!("has failed on this node: {why}")),
+                _ if !group.owners.is_empty() => return None,
+                Some((true, why)) => (Stage::Postponed, format!("is not running on any node: {why}")),
+                None => (Stage::Postponed, "is not running on any node".to_owned()),
+            },
         };
-        Some(format!("group {key} {why}").escape_debug().to_string())
+        Some((stage, format!("group {} {what}", group.key).escape_debug().to_string()))
     };
-    status.get("groups").items().iter().filter_map(describe).collect()
+    let groups = status.groups.iter().filter(|g| affected.contains(g.key.as_str()));
+    groups.filter_map(describe).collect()
 }

@@ -221,10 +221,11 @@ pub fn reload() -> ExitCode {
     let old = check::edits::loaded_haresources();
     match process::signal(pid, true) {
         Ok(()) => {
-            if let Some((old, new)) = old.zip(loaded.haresources) {
-                say(&reload_report::outcome(&old, &new));
-            }
-            ExitCode::from(OK)
+            let files = old.zip(loaded.haresources);
+            let outcome = files.map_or(Ok(String::new()), |(old, new)| reload_report::outcome(&old, &new));
+            let (Ok(text) | Err(text)) = &outcome;
+            say(text);
+            ExitCode::from(if outcome.is_ok() { OK } else { FAILED })
         }
         Err(e) => {
             complain(&format!("heartbeat: cannot signal pid {pid} to reload: {e}\n"));

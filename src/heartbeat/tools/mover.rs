@@ -4,6 +4,7 @@
 //! with their PID as `reqid`, and print the daemon's `hb_phase` events for it.
 
 use crate::groups::by_name;
+use crate::groups::fitness::{ACCEPTS, Fitness};
 use ha_base::json::Json;
 use ha_base::msg::request::{self, field};
 use ha_base::msg::{Message, fields};
@@ -56,6 +57,7 @@ Arguments:
 
 Options:
       --dry-run          Show what would move, without moving it
+      --force            Move even to a node that is not ready or has failed
       --json             With --dry-run, print JSON
       --no-wait          Send the request and exit, like heartbeat 3.0.6
       --timeout SECONDS  Stop waiting after this time [default: 0, no limit]
@@ -67,6 +69,13 @@ Options:
 
     /// The message to the daemon. In both commands, sets are named from this node's point of view.
     fn message(self, order: &MoveRequest, reqid: &str) -> Message {
+        match self.unforced(order, reqid) {
+            message if order.force => message.with(ACCEPTS, Fitness::Dark.to_string()),
+            message => message,
+        }
+    }
+
+    fn unforced(self, order: &MoveRequest, reqid: &str) -> Message {
         let set = order.set;
         if order.dry || !order.groups.is_empty() {
             let verb = match self {
@@ -101,6 +110,7 @@ struct MoveRequest {
     /// Groups selected by name instead of a set.
     groups: Vec<String>,
     dry: bool,
+    force: bool,
     json: bool,
     wait: bool,
     timeout: Option<Duration>,
@@ -120,6 +130,7 @@ fn parse(command: Command, args: &[String], in_script: bool) -> Line {
         set: "all",
         groups: Vec::new(),
         dry: false,
+        force: false,
         json: false,
         wait: !in_script,
         timeout: None,
@@ -135,6 +146,10 @@ fn parse(command: Command, args: &[String], in_script: bool) -> Line {
             }
             "--dry-run" => {
                 order.dry = true;
+                continue;
+            }
+            "--force" => {
+                order.force = true;
                 continue;
             }
             "--json" => {
@@ -396,6 +411,7 @@ mod tests {
                 set,
                 groups: Vec::new(),
                 dry: false,
+                force: false,
                 json: false,
                 wait,
                 timeout: Some(Duration::from_secs(seconds)).filter(|t| !t.is_zero()),
@@ -452,6 +468,7 @@ mod tests {
         let table = [
             (Command::Standby,  "",                "t=ask_resources info=me rsc_hold=all reqid=70"),
             (Command::Takeover, "local",           "t=hb_takeover rsc_hold=local reqid=70"),
+            (Command::Standby,  "--force",         "t=ask_resources info=me rsc_hold=all reqid=70 hb_accepts=dark"),
             // An older heartbeat must not misread the message as a request to move everything.
             (Command::Standby,  "web db",          "t=hb_move info=standby rsc_hold=all reqid=70 hb_keys=web db"),
             (Command::Takeover, "--dry-run local", "t=hb_move info=takeover rsc_hold=local reqid=70 hb_dry_run=1"),

@@ -87,7 +87,12 @@ fn a_repair_says_what_where_and_by_which_rule() {
             result,
         },
     );
-    let [Action::Repair { key, from, rule, why }] = actions.as_slice() else {
+    let [
+        Action::Repair {
+            key, from, rule, why, ..
+        },
+    ] = actions.as_slice()
+    else {
         panic!("{actions:?}")
     };
     assert_eq!((key.as_str(), from.as_str(), rule.restarts), (KEY, KEY, 1));

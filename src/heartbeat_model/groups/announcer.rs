@@ -5,7 +5,7 @@ use super::changes;
 use super::cluster::{Cluster, Phase, TELL_EVERY};
 use super::fencing::Fencing;
 use super::files::{DIGEST, Files, LAYOUT, LINES, MAX_MESSAGE};
-use super::group::Group;
+use super::fitness::{self, ACCEPTS, FITNESS, Fitness};
 use super::health::{self, REASONS, Reason};
 use super::holdings;
 use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, TO, UNHEARD, UNREADY, words};
@@ -33,6 +33,8 @@ pub(super) enum Say {
         set: Set,
         to: NodeName,
         keys: Vec<ResourceName>,
+        /// See [`ACCEPTS`].
+        accepts: Fitness,
     },
     /// Ends a move whose taker is waiting for `done`, and then reports what this node holds.
     Cancel(NodeName),
@@ -56,6 +58,7 @@ struct Summary {
     is_stable: bool,
     leased_at: Option<String>,
     files_revision: u64,
+    fitness: String,
     reasons: Vec<Reason>,
 }
 
@@ -84,7 +87,16 @@ impl Announcer<'_> {
     pub fn say(&mut self, say: Say) {
         let message = match say {
             Say::Report(info) => return self.report(info),
-            Say::Standby { step, set, to, keys } => self.standby(step, set, &to, &keys),
+            Say::Standby {
+                step,
+                set,
+                to,
+                keys,
+                accepts,
+            } => match self.standby(step, set, &to, &keys) {
+                message if accepts == Fitness::Ready => message,
+                message => message.with(ACCEPTS, accepts.to_string()),
+            },
             // The protocol has no message for this. The first `done` gives nothing, and the second ends that move.
             Say::Cancel(to) => {
                 for _ in 0..2 {
@@ -134,6 +146,7 @@ impl Announcer<'_> {
             is_stable: holdings::is_stable(self.cluster, self.moves),
             leased_at: self.leased_at.map(str::to_owned),
             files_revision: self.files.revision(),
+            fitness: fitness::write(self.cluster),
             reasons: health::reasons(self.cluster),
         }
     }
@@ -220,12 +233,14 @@ impl Announcer<'_> {
         if cluster.groups.len() > changes::FEW {
             message.set(changes::READS, "1");
         }
-        let is_unready = |g: &&Group| g.is_stopped() && !g.has_failed() && g.unready.is_some();
-        let unready = words(cluster.groups.iter().filter(is_unready).map(|g| g.key().as_str()));
+        let unready = cluster.groups.iter().filter(|g| g.is_merely_unready());
+        let unready = words(unready.map(|g| g.key().as_str()));
         // Without this field, the peers treat these groups as failed on this node.
         if !unready.is_empty() && fits(&message, &[CLAIMS, LINES], &unready) {
             message.set(UNREADY, unready);
         }
+        let fitness = Some(fitness::write(cluster)).filter(|list| fits(&message, &[CLAIMS, LINES, UNREADY], list));
+        message.set(FITNESS, fitness.unwrap_or_default());
         // A node that is not active yet fences no other.
         if let Some(names) = self
             .fencing
@@ -234,11 +249,11 @@ impl Announcer<'_> {
         {
             message.set(UNHEARD, names);
         }
-        let used = size(&message, &[CLAIMS, LINES, HEARS, UNREADY]);
+        let used = size(&message, &[CLAIMS, LINES, HEARS, UNREADY, FITNESS]);
         self.files.add_to(cluster, &mut message, used);
         if let Some(summary) = self.announced.summary.as_ref().filter(|s| !s.reasons.is_empty()) {
             let reasons = summary.reasons.to_json().to_string();
-            if fits(&message, &[CLAIMS, LINES, HEARS, UNREADY, LAYOUT], &reasons) {
+            if fits(&message, &[CLAIMS, LINES, HEARS, UNREADY, FITNESS, LAYOUT], &reasons) {
                 message.set(REASONS, reasons);
             }
         }

@@ -82,13 +82,11 @@ pub(super) fn tell_plan(cluster: &mut Cluster, fencing: &Fencing, request: &Requ
         let holder = cluster.peers.values().find(|p| p.alive && p.holds(group.key()));
         let from = is_here.then_some(&cluster.me).or(holder.map(|p| &p.name));
         let to = match (takes, is_here) {
-            (true, true) => Err("this node already has it"),
-            (true, false) => from
-                .and(group.unready.as_ref())
-                .map_or(Ok(&cluster.me), |u| Err(u.why())),
-            (false, true) => (candidates::successor(cluster, group).map(|p| &p.name))
-                .ok_or("no other node is active and able to take it"),
-            (false, false) => Err("this node does not have it"),
+            (true, true) => Err("this node already has it".to_owned()),
+            (true, false) => request.objection(cluster, group).map_or(Ok(&cluster.me), Err),
+            (false, true) => (candidates::successor(cluster, group, request.accepts).map(|p| &p.name))
+                .ok_or_else(|| candidates::why_no_successor(cluster, group)),
+            (false, false) => Err("this node does not have it".to_owned()),
         };
         let name = |node: Option<&NodeName>| node.map_or(Json::Null, |n| n.as_str().into());
         // When a whole set is requested, omit the unaffected groups.
@@ -96,8 +94,8 @@ pub(super) fn tell_plan(cluster: &mut Cluster, fencing: &Fencing, request: &Requ
             object([
                 ("group", group.key().as_str().into()),
                 ("from", name(from)),
-                ("to", name(to.ok())),
-                ("why", to.err().unwrap_or_default().into()),
+                ("to", name(to.as_ref().ok().copied())),
+                ("why", to.err().unwrap_or_default().as_str().into()),
             ])
         })
     };

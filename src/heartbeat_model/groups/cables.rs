@@ -1,5 +1,6 @@
 //! Interfaces that are down or have no carrier, as reported by the lookout process.
 
+use super::fitness::Fitness;
 use ha_base::sorted::Map;
 use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
@@ -80,6 +81,13 @@ impl Cables {
 
     pub fn is_faulty(&self, name: &str) -> bool {
         self.without_carrier.contains_key(name) || self.stranded.values().any(|(interface, _)| interface == name)
+    }
+
+    /// How well these addresses could be served.
+    pub(super) fn fitness<'a>(&self, addresses: impl Iterator<Item = &'a str>) -> Fitness {
+        let count = |(dark, all), address| (dark + usize::from(self.stranded.contains_key::<str>(address)), all + 1);
+        let (dark, all) = addresses.fold((0, 0), count);
+        Fitness::of_links(dark, all)
     }
 
     /// The first faulty interface of these addresses.

@@ -227,6 +227,11 @@ impl Cluster {
         self.mode != AutoFailback::Legacy || peer.can(Ability::SendClaims)
     }
 
+    /// Whether we know what the peer holds, and would learn that it has taken a group.
+    pub fn is_informed_by(&self, peer: &Peer) -> bool {
+        peer.has_reported && self.expects_report(peer)
+    }
+
     /// Whether the end of a move is acknowledged, and a changed set is reported at once, as heartbeat 3.0.6 does. With
     /// more than two nodes that would be quadratic, and the claims carry the same information.
     pub fn announces_sets(&self) -> bool {
@@ -274,6 +279,12 @@ impl Cluster {
         self.tell_at = now;
     }
 
+    /// A node has joined or left, so every group that has failed gets an immediate attempt.
+    pub fn end_pauses(&mut self) {
+        let now = self.clock.now();
+        self.groups.iter_mut().for_each(|group| group.failures.end_pause(now));
+    }
+
     /// Waits until the nodes where a group failed have reported their groups again. They may also have cleared that
     /// failure, and be starting the group right now.
     pub fn ask_whether_forgotten(&mut self) {
@@ -302,6 +313,11 @@ impl Cluster {
     /// The standing, if the quorum protocol is enforced.
     pub fn enforced(&self) -> Option<&Standing> {
         self.standing.as_ref().filter(|s| s.is_enforced)
+    }
+
+    /// Whether an unreachable peer is asking the witness for its vote.
+    pub fn has_rival(&self) -> bool {
+        self.enforced().is_some_and(|s| s.has_rival) && !self.has_live_peer()
     }
 
     pub fn is_self_fencing(&self) -> bool {

@@ -1,6 +1,7 @@
 //! Local requests to the resource manager from scripts, tools and clients, and the replies.
 
 use super::by_name::{self, DRY, MOVE};
+use super::fitness::Fitness;
 use super::gate::{self, Intent};
 use super::manager::Groups;
 use super::moves::{Progress, Request};
@@ -17,6 +18,7 @@ impl Groups {
         self.cluster.touch();
         let request = |set| Request {
             id: message.get(field::REQID).map(str::to_owned),
+            accepts: Fitness::accepted_by(&message),
             ..Request::of_set(set)
         };
         let (cluster, fencing) = (&mut self.cluster, &self.fencing);
@@ -61,7 +63,12 @@ impl Groups {
                     log::warn!("meatclient: {why}; request ignored");
                 }
             }
-            (repair::REPAIR, ..) => repair::repair(cluster, fencing, &mut self.moves, &message),
+            (repair::REPAIR, ..) => {
+                let i = repair::repair(cluster, fencing, &mut self.moves, &message)?;
+                let permit = gate::permit(self, &self.cluster.groups[i], Intent::Extend).ok()?;
+                self.cluster.groups[i].failures.count_retry(now.mono);
+                self.cluster.groups[i].start_incoming(permit, &mut self.cluster.scripts);
+            }
             (readiness::READY, ..) => readiness::reported(cluster, &message),
             (health::HEALTHY, ..) => health::healthy(cluster, &message),
             (repair::CLEAR, ..) if is_for_me != Some(false) => repair::clear(cluster, &message),

@@ -74,10 +74,10 @@ pub(super) fn resolve(cluster: &mut Cluster) {
             }
         } else if group.place.contested && !contested {
             log::info!(
-                "group {}: this node is the only owner again; announcing its addresses",
+                "group {}: this node is the only owner again; announcing its addresses and checking its services",
                 group.key()
             );
-            group.announce(&mut cluster.scripts);
+            group.reclaim(&mut cluster.scripts);
         }
         cluster.groups[i].place.contested = contested;
     }

@@ -45,7 +45,7 @@ impl fmt::Display for CutOff {
 
 /// The evidence that this node is isolated.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Isolation {
+pub(super) struct Isolation {
     pub no_ping: bool,
     pub no_carrier: bool,
 }

@@ -4,8 +4,9 @@
 //! again. Its claims date from the time that it resumed, so with `auto_failback off`, a peer that took over has the older
 //! claim. A daemon that replaces one that had sent no heartbeat for a deadtime counts as stalled.
 //!
-//! If it is isolated when it loses its last peer, it releases its groups, because that peer is probably taking them over.
-//! It takes back those that are free when it is in contact again.
+//! If it has lost its last peer and its network together, it releases its groups, because that peer is probably taking
+//! them over. That needs stronger evidence than postponing a start does: the isolation must have begun with the peer's
+//! silence, and must have lasted. The node takes back the groups that are free when it is in contact again.
 
 use super::cables::Cables;
 use super::cluster::{Cluster, Phase};
@@ -18,15 +19,21 @@ use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
 use ha_conf::HaCf;
 
-/// Evidence that arrives within this time after the last peer was declared dead belongs to the same event.
-const SAME_EVENT: Duration = Duration::from_secs(1);
+/// The kernel reports a lost carrier up to this late.
+const CARRIER_LATE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
 pub(super) struct IsolationPolicy {
     /// The evidence that counts under `isolated_takeover`.
     counts: Isolation,
-    release_until: Instant,
-    /// The groups that this node held when it lost a peer. Those that it took from that peer are not released.
+    deadping: Duration,
+    /// A ping node that has replied later than this after a peer's last heartbeat was not lost together with that peer.
+    same_event: Duration,
+    last_echo: Option<Instant>,
+    no_carrier_since: Option<Instant>,
+    /// When a peer that could take over was declared dead, which is a deadtime after its last heartbeat.
+    died_at: Instant,
+    /// The groups that this node held then. Those that it took from that peer are not released.
     held: Vec<ResourceName>,
 }
 
@@ -36,38 +43,55 @@ impl IsolationPolicy {
             no_ping: !cf.isolated_takeover,
             no_carrier: !cf.serves_without_carrier,
         };
+        (self.deadping, self.same_event) = (cf.deadping, (cf.keepalive * 3).min(cf.deadtime / 2));
     }
 
-    pub fn counted(&self, cluster: &Cluster, evidence: Isolation) -> Isolation {
-        Isolation {
-            no_ping: evidence.no_ping && self.counts.no_ping,
-            no_carrier: evidence.no_carrier && self.counts.no_carrier && cluster.order.len() > 1,
-        }
+    /// Records the evidence that counts, and returns it.
+    pub fn weigh(
+        &mut self,
+        cluster: &Cluster,
+        now: Instant,
+        last_echo: Option<Instant>,
+        no_carrier: bool,
+    ) -> Isolation {
+        let no_carrier = no_carrier && self.counts.no_carrier && cluster.order.len() > 1;
+        self.no_carrier_since = self.no_carrier_since.or(Some(now)).filter(|_| no_carrier);
+        self.last_echo = last_echo.filter(|_| self.counts.no_ping);
+        let no_ping = self.last_echo.is_some();
+        Isolation { no_ping, no_carrier }
     }
 
-    /// A peer that could have taken over has died.
+    /// A peer that could have taken over has been declared dead.
     pub fn peer_died(&mut self, cluster: &Cluster) {
-        self.release_until = cluster.clock.now() + cluster.deadtime.min(SAME_EVENT);
+        self.died_at = cluster.clock.now();
         let held = cluster.groups.iter().filter(|g| g.is_wanted_here());
         self.held = held.map(|g| g.key().clone()).collect();
     }
 
-    pub fn release(&self, cluster: &mut Cluster, contact: &Contact, fencing: &Fencing) {
-        let Some(cause) = contact.isolation() else { return };
+    /// The evidence that is strong enough to stop a running service.
+    fn proof(&self, cluster: &Cluster) -> Option<CutOff> {
+        let holds = |since: Option<Instant>, late, lasts| {
+            let is_same_event = |at| at + cluster.deadtime <= self.died_at + self.same_event + late;
+            since.is_some_and(|at| is_same_event(at) && cluster.clock.has_passed(at + lasts))
+        };
+        let no_ping = holds(self.last_echo, Duration::ZERO, self.deadping);
+        let no_carrier = holds(self.no_carrier_since, CARRIER_LATE, cluster.deadtime / 2);
+        (no_ping.then_some(CutOff::NoPing)).or(no_carrier.then_some(CutOff::NoCarrier))
+    }
+
+    pub fn release(&mut self, cluster: &mut Cluster, contact: &Contact, fencing: &Fencing) {
         // With fencing, the other side resets this node before it starts anything.
-        if cluster.clock.has_passed(self.release_until)
-            || cluster.phase != Phase::Serving
-            || cluster.has_live_peer()
-            || fencing.unheard(cluster).is_some()
-        {
+        if cluster.phase != Phase::Serving || cluster.has_live_peer() || fencing.unheard(cluster).is_some() {
             return;
         }
+        let Some(cause) = self.proof(cluster) else { return };
+        let held = std::mem::take(&mut self.held);
         // Withdrawn addresses are restored faster than a start would add them.
         let has_no_addresses = contact.withdrawal().is_some();
         let is_running = |g: &Group| {
             let mut scripts = g.resources().map(|r| r.script.as_str());
             g.is_wanted_here()
-                && self.held.contains(g.key())
+                && held.contains(g.key())
                 && !(has_no_addresses && scripts.all(|script| ADDRESS_SCRIPTS.contains(&script)))
         };
         for group in cluster.groups.iter_mut().filter(|g| is_running(g)) {
@@ -121,8 +145,12 @@ pub(super) fn withdraw_if_unplugged(
     }
 }
 
+/// A carrier alone is no proof of contact, because the switch port may still be blocked.
 pub(super) fn check_cable(cluster: &mut Cluster, contact: &mut Contact, leases: &mut Leases, cables: &Cables) {
-    if contact.withdrawal() == Some(CutOff::Unplugged) && !is_unplugged(cluster, cables) {
+    if contact.withdrawal() == Some(CutOff::Unplugged)
+        && !is_unplugged(cluster, cables)
+        && contact.isolation().is_none()
+    {
         contact.plugged_in(cluster.clock.now(), cluster.deadtime);
         withdraw(cluster, leases);
     }
@@ -141,7 +169,7 @@ pub(super) fn must_stay_withdrawn(cluster: &Cluster, contact: &Contact) -> bool 
     contact.must_wait(&cluster.clock, all_reported)
 }
 
-/// Restores and announces the addresses of the groups that no other node claims.
+/// Restores the addresses of the groups that no other node claims, and checks their services.
 pub(super) fn serve_again(cluster: &mut Cluster, contact: &mut Contact) {
     if !contact.resume() {
         return;
@@ -151,6 +179,6 @@ pub(super) fn serve_again(cluster: &mut Cluster, contact: &mut Contact) {
         cluster.me
     );
     for group in cluster.groups.iter_mut().filter(|g| !g.place.contested) {
-        group.announce(&mut cluster.scripts);
+        group.reclaim(&mut cluster.scripts);
     }
 }

@@ -57,7 +57,7 @@ pub(super) fn released(cluster: &mut Cluster, moves: &Moves, i: usize) -> Option
     let until = cluster.clock.now() + MOVING_FOR;
     let to = match (cluster.phase, cluster.groups[i].place.next_owner.take()) {
         (Phase::Stopping, _) | (_, Some(NextOwner::Successor)) => {
-            candidates::successor(cluster, &cluster.groups[i]).map(|p| p.name.clone())
+            candidates::after_release(cluster, &cluster.groups[i]).map(|p| p.name.clone())
         }
         (_, Some(NextOwner::ThisNode)) => Some(cluster.me.clone()),
         // The move itself reserves a set, for as long as it takes.
@@ -72,6 +72,19 @@ pub(super) fn released(cluster: &mut Cluster, moves: &Moves, i: usize) -> Option
     Some(legacy::reply(group, &asker, true))
 }
 
+/// Puts this node last in the order of the retries.
+pub(super) fn date_failure(cluster: &mut Cluster, i: usize) {
+    let (now, has_rival) = (cluster.clock.now(), cluster.has_rival());
+    let group = &mut cluster.groups[i];
+    // That node cannot see the failure, and gets its turn only if this one leaves the witness to it.
+    if has_rival {
+        group.failures.count_retry(now);
+    }
+    if let Some(newest) = cluster.peers.values().filter_map(|p| p.failure(group.key())).max() {
+        group.date_failure_after(newest);
+    }
+}
+
 /// Names the successor of a group that has failed here. Otherwise the other nodes would wait in case a third node has it.
 pub(super) fn pass_on_failed(cluster: &mut Cluster, fencing: &Fencing, i: usize) {
     let key = cluster.groups[i].key();
@@ -82,7 +95,7 @@ pub(super) fn pass_on_failed(cluster: &mut Cluster, fencing: &Fencing, i: usize)
         && !candidates::is_alone(cluster, fencing, &cluster.groups[i])
     {
         let until = cluster.clock.now() + MOVING_FOR;
-        cluster.groups[i].place.moving = candidates::successor(cluster, &cluster.groups[i])
+        cluster.groups[i].place.moving = candidates::after_release(cluster, &cluster.groups[i])
             .map(|p| p.name.clone())
             .map(|to| (to, until));
     }

@@ -2,8 +2,8 @@
 
 use super::announcer::Say;
 use super::cluster::Phase;
-use super::contact::{CutOff, Isolation};
-use super::group::Group;
+use super::contact::CutOff;
+use super::group::{DueCheck, Group, is_address_script};
 use super::hb3::{Ability, Event};
 use super::lease::{Found, Leased};
 use super::manager::Groups;
@@ -14,7 +14,7 @@ use crate::messaging::{ClusterEvent, NodeStatus};
 use ha_base::ids::{Generation, NodeName, Seq};
 use ha_base::msg::{Message, fields};
 use ha_base::quorum::Standing;
-use ha_base::time::{Duration, Now};
+use ha_base::time::{Duration, Instant, Now};
 use ha_conf::AutoFailback;
 use std::net::IpAddr;
 
@@ -95,7 +95,13 @@ impl Groups {
                     peer.dialect.note(now.mono, Event::Returned);
                 }
                 self.cluster.tell_at = now.mono;
+                self.cluster.end_pauses();
                 self.lookout.announce_all();
+                // The peer may have started the groups, and released them again.
+                let has_service = |g: &&mut Group| !g.resources().all(is_address_script);
+                for group in self.cluster.groups.iter_mut().filter(has_service) {
+                    group.plan_check(DueCheck::Reclaim);
+                }
             }
             ClusterEvent::Joined { node } => {
                 if !self.cluster.order.contains(node) {
@@ -264,6 +270,7 @@ impl Groups {
         for group in &mut self.cluster.groups {
             group.place.transit.peer_died();
         }
+        self.cluster.end_pauses();
         if !due {
             self.cluster.acquiring_from(node);
         }
@@ -281,14 +288,19 @@ impl Groups {
         }
     }
 
-    /// Call this before [`Groups::settle`].
-    pub fn set_isolation(&mut self, now: Now, evidence: Isolation) {
-        if self
-            .contact
-            .set_isolation(now.mono, self.isolation.counted(&self.cluster, evidence))
-        {
+    /// Call this before [`Groups::settle`]. `last_echo` is the last reply of the ping nodes, if their silence is evidence.
+    pub fn set_isolation(&mut self, now: Now, last_echo: Option<Instant>, no_carrier: bool) {
+        let evidence = self.isolation.weigh(&self.cluster, now.mono, last_echo, no_carrier);
+        if self.contact.set_isolation(now.mono, evidence) {
             self.cluster.touch();
         }
+    }
+
+    /// Whether a route that existed at this time may have been removed by this node itself, along with a group's
+    /// addresses or by its scripts.
+    pub fn may_have_removed_route(&self, since: Instant) -> bool {
+        let was_released = |g: &Group| !g.is_wanted_here() && g.since >= since;
+        !self.cables.are_unplugged() && (self.is_withdrawn() || self.cluster.groups.iter().any(was_released))
     }
 
     /// Call this first in a daemon that replaces another, with the time since its predecessor's last heartbeat. Returns

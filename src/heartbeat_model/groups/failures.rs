@@ -1,7 +1,11 @@
 //! The record of a group's failures on this node, which keeps the group from flapping.
 //!
-//! The record is cleared by `hb_takeover`, `hb_monitor --clear`, a reload, its expiry time, or the end of the partition
-//! that caused the failure.
+//! The record ranks this node below the others, and never keeps the group down. If the group has failed everywhere, the
+//! nodes retry in turn ([`super::candidates`]). Each pauses between its attempts, for longer each time, and a change of
+//! circumstances ends the pause.
+//!
+//! The record is cleared by `hb_takeover`, `hb_monitor --clear`, a reload, its expiry time, the end of the partition that
+//! caused the failure, or an owner that cannot serve the group either.
 
 use super::clock::Clock;
 use super::inheritance::FailedGroup;
@@ -9,10 +13,13 @@ use ha_base::ids::{NodeName, ResourceName};
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::Repair;
 
-/// The delay before retrying a group that no node could start, as in heartbeat 3.0.6.
-const RETRY_AFTER: Duration = Duration::from_secs(30);
-/// The maximum number of attempts for such a group. After that, it waits for a command, a reload or a joining node.
-const MAX_ATTEMPTS: u32 = 3;
+/// The time from the beginning of one attempt to the next. It doubles with each retry.
+const FIRST_PAUSE: Duration = Duration::from_secs(10);
+const LONGEST_PAUSE: Duration = Duration::from_secs(300);
+/// The retries are no longer counted if none has been needed for this long.
+const QUIET: Duration = Duration::from_secs(600);
+/// A group that runs but fails its checks may still be of some use, so it waits this much longer for a doubtful node.
+const WHILE_RUNNING: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub struct Failure {
@@ -24,10 +31,12 @@ pub struct Failure {
 pub struct Failures {
     /// The failure that keeps the group away from this node.
     current: Option<Failure>,
-    /// The failed attempts since the last successful start.
-    attempts: u32,
+    /// The recent attempts that followed a failure on any node.
+    retries: u32,
+    /// The end of the pause after the last attempt.
+    due: Instant,
     expires_after: Option<Duration>,
-    /// The node that was unreachable during every failed attempt. A partition may have been the cause.
+    /// The node that was unreachable during the last failed attempt. A partition may have been the cause.
     without: Option<NodeName>,
     /// Why the group does not work here, while it is being handed over. It becomes the current failure after the move.
     pending: Option<String>,
@@ -47,9 +56,16 @@ impl Failures {
         std::mem::take(self).current.is_some()
     }
 
+    /// The same, but the pauses keep growing.
+    pub fn forget_for_retry(&mut self) -> bool {
+        let (retries, due) = (self.retries, self.due);
+        let had_failed = self.forget();
+        (self.retries, self.due) = (retries, due);
+        had_failed
+    }
+
     /// The group has been released because it does not work here.
     pub fn record(&mut self, at: Now, why: String) {
-        self.attempts += 1;
         self.current = Some(Failure { at, why });
     }
 
@@ -64,25 +80,38 @@ impl Failures {
         self.pending = why;
     }
 
-    /// Whether this node may try again, if the group has failed on all nodes.
-    pub fn may_retry(&self, clock: &Clock) -> bool {
-        let has_waited = |failure: &Failure| clock.has_passed(failure.at.mono + RETRY_AFTER);
-        self.attempts < MAX_ATTEMPTS && self.current.as_ref().is_some_and(has_waited)
+    /// Call this before an attempt that follows a failure on any node.
+    pub fn count_retry(&mut self, now: Instant) {
+        self.forget_retries_if_quiet(now);
+        self.retries = self.retries.saturating_add(1);
+        self.due = now + pause(self.retries);
     }
 
-    pub fn retry(&mut self) {
-        self.current = None;
+    /// This node is acquiring the group.
+    pub fn begin_attempt(&mut self, now: Instant) {
+        self.forget_retries_if_quiet(now);
+        (self.current, self.without, self.due) = (None, None, now + pause(self.retries));
     }
 
-    pub fn started(&mut self) {
-        (self.attempts, self.without) = (0, None);
-    }
-
-    /// A node that joins is a new chance for a group that no node could start.
-    pub fn peer_started(&mut self) {
-        if self.attempts >= MAX_ATTEMPTS {
-            self.attempts = 0;
+    fn forget_retries_if_quiet(&mut self, now: Instant) {
+        if now >= self.due + QUIET {
+            self.retries = 0;
         }
+    }
+
+    /// The circumstances have changed, so the next attempt may have another result.
+    pub fn end_pause(&mut self, now: Instant) {
+        self.due = self.due.min(now);
+    }
+
+    /// Whether the group may be tried again, here or on another node where it has failed.
+    pub fn is_retry_due(&self, clock: &Clock) -> bool {
+        clock.has_passed(self.due)
+    }
+
+    /// The same for a group that is running here, but failing its checks.
+    pub fn is_worth_a_risk(&self, clock: &Clock) -> bool {
+        clock.has_passed(self.due + WHILE_RUNNING)
     }
 
     pub fn expire_after(&mut self, time: Option<Duration>) {
@@ -96,7 +125,7 @@ impl Failures {
 
     /// Records that the last attempt failed while the group's previous owner was unreachable, or that it did not.
     pub fn set_unreachable_owner(&mut self, node: Option<NodeName>) {
-        self.without = node.filter(|_| self.attempts == 1 || self.without.is_some());
+        self.without = node;
     }
 
     pub fn unreachable_owner(&self) -> Option<&NodeName> {
@@ -134,7 +163,7 @@ impl Failures {
             at: failure.at.mono,
             wall: failure.at.wall.0,
             why: failure.why.clone(),
-            count: self.attempts,
+            count: self.retries,
             forget_after: self.expires_after,
         })
     }
@@ -144,11 +173,18 @@ impl Failures {
         let at = Now { mono, wall };
         Self {
             current: Some(Failure { at, why }),
-            attempts: failed.count,
+            retries: failed.count,
+            due: mono + pause(failed.count),
             expires_after: failed.forget_after,
             ..Self::default()
         }
     }
+}
+
+fn pause(retries: u32) -> Duration {
+    FIRST_PAUSE
+        .saturating_mul(2u32.saturating_pow(retries))
+        .min(LONGEST_PAUSE)
 }
 
 #[cfg(test)]
@@ -156,30 +192,41 @@ mod tests {
     use super::*;
     use crate::groups::tests::fixtures::*;
 
-    /// A record of this many failed starts at time 0.
-    fn failed(times: u32) -> Failures {
-        let mut failures = Failures::default();
-        (0..times).for_each(|_| failures.record(at(0), "broken".to_owned()));
-        failures
+    /// Retries as early as possible, and returns the seconds from `from` to the next retry.
+    fn retry(failures: &mut Failures, from: u64) -> u64 {
+        failures.count_retry(at(from * 1000).mono);
+        failures.begin_attempt(at(from * 1000).mono);
+        let is_due = |s: &u64| failures.is_retry_due(&Clock::new(at((from + s) * 1000)));
+        (0..).find(is_due).unwrap()
     }
 
     #[test]
-    fn a_group_is_retried_after_30_s_until_it_has_failed_three_times() {
+    fn retries_slow_down_without_ending() {
+        let (mut failures, mut now) = (Failures::default(), 0);
+        for want in [20, 40, 80, 160].into_iter().chain([300; 100]) {
+            assert_eq!(retry(&mut failures, now), want);
+            now += want;
+        }
+        assert_eq!(retry(&mut failures, now + 600), 20, "after a quiet time");
+    }
+
+    #[test]
+    fn what_ends_a_pause_and_what_shortens_the_next() {
         type Event = fn(&mut Failures);
         #[rustfmt::skip]
-        let table: [(u32, Event, u64, bool); 6] = [
-            // failures, then        time    may retry
-            (0, |_| {},                 30_000, false),
-            (1, |_| {},                 29_999, false),
-            (2, |_| {},                 30_000, true),
-            (3, |_| {},                 90_000, false),
-            (3, Failures::peer_started, 30_000, true),
-            (1, Failures::retry,        30_000, false),
+        let table: [(Event, bool, u64); 4] = [
+            // after two retries            is due  next pause
+            (|_| {},                        false,  80),
+            (|f| f.end_pause(at(1).mono),   true,   80),
+            (|f| _ = f.forget_for_retry(),  false,  80),
+            (|f| _ = f.forget(),            true,   20),
         ];
-        for (row, (times, event, ms, may_retry)) in table.into_iter().enumerate() {
-            let mut failures = failed(times);
+        for (row, (event, is_due, next)) in table.into_iter().enumerate() {
+            let mut failures = Failures::default();
+            (0..2).for_each(|_| _ = retry(&mut failures, 0));
             event(&mut failures);
-            assert_eq!(failures.may_retry(&Clock::new(at(ms))), may_retry, "row {row}");
+            assert_eq!(failures.is_retry_due(&Clock::new(at(1))), is_due, "row {row}");
+            assert_eq!(retry(&mut failures, 1), next, "row {row}");
         }
     }
 
@@ -203,11 +250,11 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_is_blamed_only_if_every_attempt_failed_during_one() {
+    fn a_partition_is_blamed_only_if_the_last_attempt_failed_during_one() {
         for (owner_was_unreachable, is_blamed) in [
             (&[true][..], true),
             (&[true, true], true),
-            (&[false, true], false),
+            (&[false, true], true),
             (&[true, false], false),
         ] {
             let mut failures = Failures::default();

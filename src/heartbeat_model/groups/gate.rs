@@ -199,7 +199,8 @@ fn failed_here(_: &Groups, group: &Group) -> Option<Obstacle> {
 /// A peer may be starting the group, and its claim has not arrived yet.
 fn in_transit(groups: &Groups, group: &Group) -> Option<Obstacle> {
     let is_silent_since = |at| {
-        (groups.cluster.peers.values()).any(|p| p.alive && p.active && p.can(Ability::SendClaims) && p.said_at <= at)
+        (groups.cluster.peers.values())
+            .any(|p| p.alive && p.active && !p.leaving && p.can(Ability::SendClaims) && p.said_at <= at)
     };
     (group.place.transit.is_pending(&groups.cluster.clock, is_silent_since)).then_some(Obstacle::InTransit)
 }

@@ -58,8 +58,18 @@ enum Goal {
     Restore,
     /// Start the services that were lost with an address or a link, such as routes and tunnels.
     Recheck,
-    /// Announce the addresses to the neighbours again.
-    Announce,
+    /// Another node may have had the group, and taken over what is kept outside the nodes: neighbours' ARP caches, a
+    /// cloud's routes, DNS records, disk reservations. Announce the addresses, and start the services that are down.
+    Reclaim,
+}
+
+/// A check of a running group that waits for the gate, or for the group's scripts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum DueCheck {
+    /// The interface of an address was down, and the kernel has removed its routes.
+    AfterLinkReturned,
+    /// See [`Goal::Reclaim`].
+    Reclaim,
 }
 
 #[derive(Debug)]
@@ -131,8 +141,7 @@ pub struct Group {
     pub held_back: Option<Obstacle>,
     /// A resource that could not be started or stopped after a reload, and why.
     pub change_failure: Option<(ResourceSpec, String)>,
-    /// The interface of one of its addresses was down, and the resources after that address have yet to be checked.
-    pub link_returned: bool,
+    due_check: Option<DueCheck>,
     /// The group is no longer in haresources, and is discarded once it has stopped.
     pub removed: bool,
     lease: AddressLease,
@@ -160,7 +169,7 @@ impl Group {
             edited: false,
             held_back: None,
             change_failure: None,
-            link_returned: false,
+            due_check: None,
             removed: false,
             lease: AddressLease::Renewed,
             awaited_grant: None,
@@ -190,6 +199,7 @@ impl Group {
         log::info!("group {}: acquiring it ({why})", self.key());
         self.last = format!("acquired: {why}");
         self.place.claimed();
+        self.failures.begin_attempt(scripts.now.mono);
         self.unready = None;
         self.stamp = scripts.now.wall.0;
         scripts.round += u64::from(scripts.needs_grants);
@@ -250,9 +260,34 @@ impl Group {
         self.pursue(scripts, Goal::Restart);
     }
 
-    /// Announces the addresses of an idle group again.
-    pub fn announce(&mut self, scripts: &mut ScriptQueue) {
-        self.maintain(scripts, Goal::Announce, Members::announce);
+    /// Requests a check of a group that is starting or running here.
+    pub fn plan_check(&mut self, check: DueCheck) {
+        if self.is_wanted_here() {
+            self.due_check = self.due_check.max(Some(check));
+        }
+    }
+
+    pub fn is_check_due(&self) -> bool {
+        self.due_check.is_some() && self.is_idle()
+    }
+
+    pub fn run_due_check(&mut self, _: Permit, scripts: &mut ScriptQueue) {
+        self.check(scripts);
+    }
+
+    /// Begins [`Goal::Reclaim`] now if the group is idle, and otherwise later. Its start scripts still need permits.
+    pub fn reclaim(&mut self, scripts: &mut ScriptQueue) {
+        self.plan_check(DueCheck::Reclaim);
+        self.check(scripts);
+    }
+
+    fn check(&mut self, scripts: &mut ScriptQueue) {
+        let is_idle = self.is_idle();
+        match self.due_check.take_if(|_| is_idle) {
+            Some(DueCheck::AfterLinkReturned) => self.maintain(scripts, Goal::Recheck, Members::recheck),
+            Some(DueCheck::Reclaim) => self.maintain(scripts, Goal::Reclaim, Members::reclaim),
+            None => {}
+        }
     }
 
     /// Restores an address that has disappeared from an idle group.
@@ -262,12 +297,6 @@ impl Group {
             self.key()
         );
         self.maintain(scripts, Goal::Restore, |members| members.restore(address));
-    }
-
-    /// The kernel removes the routes of an interface that goes down, even if its addresses stay.
-    pub fn check_after_link_returned(&mut self, _: Permit, scripts: &mut ScriptQueue) {
-        self.link_returned &= self.is_busy();
-        self.maintain(scripts, Goal::Recheck, Members::recheck);
     }
 
     /// Pursues a goal if the group is idle, and `mark` finds something to do.
@@ -302,6 +331,10 @@ impl Group {
         matches!(self.state, State::Busy(Goal::Restart, _))
     }
 
+    pub fn is_restoring(&self) -> bool {
+        matches!(self.state, State::Busy(Goal::Restore, _))
+    }
+
     /// True if the group has started this resource, and has not begun to stop it.
     pub fn uses(&self, name: &ResourceName) -> bool {
         self.members.uses(name)
@@ -317,18 +350,23 @@ impl Group {
         self.members.maybe_up().filter_map(leased_address)
     }
 
-    /// The addresses whose leases are to be renewed.
+    /// The addresses whose leases are to be renewed. A leftover's address that has not expired is still ours, because no
+    /// peer can have declared this node dead yet. A renewal never adds an address.
     pub fn addresses_up(&self) -> impl Iterator<Item = &str> {
-        self.if_served(self.members.kept())
+        self.leased(self.members.kept(), self.is_leftover())
     }
 
     /// The addresses that are present according to their scripts.
     pub fn addresses_set(&self) -> impl Iterator<Item = &str> {
-        self.if_served(self.members.expected())
+        self.leased(self.members.expected(), false)
     }
 
-    fn if_served<'a>(&self, resources: impl Iterator<Item = &'a ResourceSpec>) -> impl Iterator<Item = &'a str> {
-        let is_served = (self.is_idle() || self.is_busy()) && self.lease == AddressLease::Renewed;
+    fn leased<'a>(
+        &self,
+        resources: impl Iterator<Item = &'a ResourceSpec>,
+        anyway: bool,
+    ) -> impl Iterator<Item = &'a str> {
+        let is_served = (anyway || self.is_idle() || self.is_busy()) && self.lease == AddressLease::Renewed;
         resources.take_while(move |_| is_served).filter_map(leased_address)
     }
 

@@ -1,5 +1,5 @@
 //! Whether a group that has an owner works, and why groups have failed. Nodes tell each other, so that every status
-//! shows the reason. No decision depends on it.
+//! shows the reason.
 
 use super::cluster::Cluster;
 use super::group::Group;

@@ -16,8 +16,9 @@
 use super::candidates;
 use super::cluster::{Cluster, Phase};
 use super::duplicates::{Announcement, RECHECK};
+use super::fitness::Fitness;
 use super::gate::{self, Intent};
-use super::group::Group;
+use super::group::{DueCheck, Group};
 use super::losses::{LOSSES_WITHIN, MOST_LOSSES};
 use super::manager::Groups;
 use super::task::Task;
@@ -193,8 +194,9 @@ impl Groups {
                     })
                 };
                 for group in &mut self.cluster.groups {
-                    let is_affected = group.addresses_set().any(may_be_on_it);
-                    group.link_returned |= is_affected;
+                    if group.addresses_set().any(may_be_on_it) {
+                        group.plan_check(DueCheck::AfterLinkReturned);
+                    }
                 }
             }
             AddressEvent::NewMac { interface } => {
@@ -234,10 +236,10 @@ impl Groups {
             self.restore(&address);
         }
         for i in 0..self.cluster.groups.len() {
-            if self.cluster.groups[i].link_returned
+            if self.cluster.groups[i].is_check_due()
                 && let Ok(permit) = gate::permit(self, &self.cluster.groups[i], Intent::Restore)
             {
-                self.cluster.groups[i].check_after_link_returned(permit, &mut self.cluster.scripts);
+                self.cluster.groups[i].run_due_check(permit, &mut self.cluster.scripts);
             }
         }
         if self.is_sure() {
@@ -254,14 +256,13 @@ impl Groups {
         let Ok(permit) = gate::permit(self, group, Intent::Restore) else {
             return;
         };
-        let key = group.key().clone();
-        if self.losses.are_frequent(&key) && candidates::successor(&self.cluster, group).is_some() {
-            self.losses.forget(&key);
+        if self.losses.are_frequent(address) && candidates::successor(&self.cluster, group, Fitness::Ready).is_some() {
+            self.losses.forget(address);
             self.hand_over_lost(i, address);
         }
         // If the group's scripts are running, the address is restored afterwards.
-        if !self.losses.must_pause(&self.cluster.clock, &key) && self.cluster.groups[i].is_idle() {
-            self.losses.restoring(self.cluster.clock.now(), &key, address);
+        if !self.losses.must_pause(&self.cluster.clock, address) && self.cluster.groups[i].is_idle() {
+            self.losses.restoring(self.cluster.clock.now(), address);
             self.cluster.groups[i].restore(permit, &mut self.cluster.scripts, address);
         }
     }

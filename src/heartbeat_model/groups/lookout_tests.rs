@@ -317,14 +317,11 @@ fn an_address_that_its_owner_released_is_not_probed() {
 fn an_isolated_node_takes_over_nothing_until_it_is_reconnected() {
     for (more, waits) in [("", true), ("isolated_takeover on\n", false)] {
         let mut a = Node::with_peer_b(&format!("ping 10.0.0.9\n{more}"));
-        let cut_off = super::contact::Isolation {
-            no_ping: true,
-            no_carrier: false,
-        };
-        a.groups.set_isolation(a.now, cut_off);
+        a.groups.set_isolation(a.now, Some(a.now.mono), false);
+        a.go(a.groups.cluster.deadtime.as_millis() as u64);
         let ordered = a.b_dies();
         assert_eq!(ordered == ["stop 10.0.0.2"], waits, "{ordered:?}");
-        a.groups.set_isolation(a.now, Default::default());
+        a.groups.set_isolation(a.now, None, false);
         assert_eq!(a.settle(), [""; 0], "the peer has time to report");
         assert_eq!(
             a.go(2000).iter().any(|order| order.starts_with("ask")),

@@ -3,7 +3,6 @@
 use super::clock::Clock;
 use super::cluster::Cluster;
 use crate::transitions::Kind;
-use ha_base::ids::ResourceName;
 use ha_base::sorted::{Map, Set};
 use ha_base::time::{Duration, Instant};
 use std::collections::VecDeque;
@@ -18,10 +17,10 @@ const AGAIN_EVERY: Duration = Duration::from_secs(1);
 pub(super) struct Losses {
     /// The addresses that have not been restored yet.
     missing: Set<String>,
-    /// For each group, the times of its recent losses.
-    recent: Map<ResourceName, VecDeque<Instant>>,
-    /// For each group, when an address was last restored.
-    restored_at: Map<ResourceName, Instant>,
+    /// For each address, the times of its recent losses.
+    recent: Map<String, VecDeque<Instant>>,
+    /// For each address, when it was last restored.
+    restored_at: Map<String, Instant>,
 }
 
 impl Losses {
@@ -36,7 +35,7 @@ impl Losses {
             return false;
         };
         let (now, key) = (cluster.clock.now(), cluster.groups[i].key().clone());
-        let recent = self.recent.entry(key.clone()).or_default();
+        let recent = self.recent.entry(address.clone()).or_default();
         recent.push_back(now);
         while recent.len() > MOST_LOSSES + 1 || recent.front().is_some_and(|at| now - *at > LOSSES_WITHIN) {
             recent.pop_front();
@@ -52,21 +51,24 @@ impl Losses {
         self.missing.iter().cloned().collect()
     }
 
-    pub fn are_frequent(&self, group: &ResourceName) -> bool {
-        self.recent.get(group).is_some_and(|recent| recent.len() > MOST_LOSSES)
+    pub fn are_frequent(&self, address: &String) -> bool {
+        self.recent
+            .get(address)
+            .is_some_and(|recent| recent.len() > MOST_LOSSES)
     }
 
-    /// The group is failing over because of its losses.
-    pub fn forget(&mut self, group: &ResourceName) {
-        self.recent.remove(group);
+    /// Its group is failing over because of these losses.
+    pub fn forget(&mut self, address: &String) {
+        self.recent.remove(address);
     }
 
-    pub fn must_pause(&self, clock: &Clock, group: &ResourceName) -> bool {
-        self.are_frequent(group) && (self.restored_at.get(group)).is_some_and(|at| !clock.has_passed(*at + AGAIN_EVERY))
+    pub fn must_pause(&self, clock: &Clock, address: &String) -> bool {
+        self.are_frequent(address)
+            && (self.restored_at.get(address)).is_some_and(|at| !clock.has_passed(*at + AGAIN_EVERY))
     }
 
-    pub fn restoring(&mut self, now: Instant, group: &ResourceName, address: &String) {
-        self.restored_at.insert(group.clone(), now);
+    pub fn restoring(&mut self, now: Instant, address: &String) {
+        self.restored_at.insert(address.clone(), now);
         self.missing.remove(address);
     }
 }
@@ -80,17 +82,17 @@ mod tests {
     fn six_losses_within_a_minute_are_frequent() {
         for (times, interval, are_frequent) in [(5, 1_000, false), (6, 12_000, true), (6, 12_001, false)] {
             let (mut cluster, mut losses) = (cluster("a 10.0.0.1\n"), Losses::default());
-            let (key, address) = (cluster.groups[0].key().clone(), "10.0.0.1".to_owned());
+            let address = "10.0.0.1".to_owned();
             assert!(!losses.record(&mut cluster, address.clone()), "the group is stopped");
             run(&mut cluster, 0);
             for n in 0..times {
                 cluster.set_time(at(n * interval));
                 assert!(losses.record(&mut cluster, address.clone()));
                 assert!(!losses.record(&mut cluster, address.clone()), "the same loss");
-                losses.restoring(cluster.clock.now(), &key, &address);
+                losses.restoring(cluster.clock.now(), &address);
             }
             assert_eq!(
-                losses.must_pause(&cluster.clock, &key),
+                losses.must_pause(&cluster.clock, &address),
                 are_frequent,
                 "{times} every {interval} ms"
             );

@@ -4,6 +4,7 @@ use super::announcer::Say;
 use super::changes;
 use super::cluster::{Cluster, Phase};
 use super::files::{DIGEST, Files, LINES};
+use super::fitness::{self, FITNESS};
 use super::hb3::{self, Dialect};
 use super::peer::{ClaimState, Claims, Hears, read_claims};
 use super::repair;
@@ -17,8 +18,9 @@ use ha_conf::AutoFailback;
 /// Extension field: the sender's claims. See `peer::write_claims`.
 pub const CLAIMS: &str = "hb_groups";
 /// The data that nodes exchange about all groups. Both its size and its frequency grow with the number of groups.
-pub const OF_NODES: [&str; 6] = [
+pub const OF_NODES: [&str; 7] = [
     CLAIMS,
+    FITNESS,
     DIGEST,
     LINES,
     super::files::LAYOUT,
@@ -93,6 +95,7 @@ pub(super) fn take_claims(
     };
     let unready = message.get(UNREADY).unwrap_or("").split_ascii_whitespace();
     peer.unready = unready.filter_map(|key| key.parse().ok()).collect();
+    peer.fitness = message.get(FITNESS).map(fitness::read);
     peer.take_reasons(message);
     peer.newest = number;
     peer.said_at = cluster.clock.now();
@@ -162,9 +165,7 @@ pub(super) fn peer_starts(cluster: &mut Cluster, from: &NodeName) -> Option<Say>
     let peer = cluster.peers.get_mut(from)?;
     (peer.leaving, peer.stable) = (false, false);
     peer.failback_due = cluster.mode == AutoFailback::On;
-    for group in &mut cluster.groups {
-        group.failures.peer_started();
-    }
+    cluster.end_pauses();
     (cluster.phase == Phase::Serving).then_some(Say::Report(None))
 }
 
@@ -189,5 +190,6 @@ pub(super) fn peer_left(cluster: &mut Cluster, from: &NodeName) {
     if let Some(peer) = cluster.peers.get_mut(from) {
         (peer.leaving, peer.stable) = (true, true);
     }
+    cluster.end_pauses();
     cluster.empty.foreign = cluster.phase == Phase::Serving;
 }

@@ -29,7 +29,7 @@
 //! * `hb3`: the adapter for heartbeat 3.0.6 peers; `set`: `local` and `foreign`
 //! * `fencing`: powering off a dead node before its groups are taken over
 //! * `quorum`: claims that need a grant, and self-fencing
-//! * `readiness`: whether this node could serve a peer's groups
+//! * `readiness`: why this node could not serve a peer's groups; `fitness`: how the nodes compare
 //! * `repair`: restarting a failing group in place, or failing it over
 //! * `lease`: addresses that expire unless this node sends heartbeats and its master responds
 //! * `inquiry`: probing the addresses of an unowned group
@@ -60,6 +60,7 @@ mod events;
 mod failures;
 pub mod fencing;
 mod files;
+pub mod fitness;
 mod gate;
 pub mod group;
 mod hb3;

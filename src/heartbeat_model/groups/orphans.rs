@@ -19,7 +19,7 @@ pub(super) fn end_moves(cluster: &mut Cluster) {
         let over = match cluster.peers.get(to) {
             Some(peer) => {
                 // A node that is only unready also claims `failed`, but it accepts a group that is released for it.
-                let declines = peer.failed(group.key()) && !peer.unready.contains(group.key());
+                let declines = peer.failure(group.key()).is_some();
                 // A taker whose core has been replaced is not active yet, but may be starting the group.
                 peer.holds(group.key()) || declines || !peer.alive || peer.leaving || peer.is_barred
             }
@@ -103,6 +103,9 @@ pub(super) fn note_servers(cluster: &mut Cluster) -> Vec<ResourceName> {
             false => cluster.peers.values().find(|p| runs_there(p)).map(|p| p.name.clone()),
         };
         let is_served = group.is_running() || cluster.peers.values().any(|p| p.runs(group));
+        if is_served && group.is_stopped() {
+            group.failures.end_pause(now);
+        }
         group.place.unserved = group.place.unserved.or(Some(now)).filter(|_| !is_served);
         // Local events are recorded separately.
         if let Some(other) = server

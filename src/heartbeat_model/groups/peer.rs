@@ -1,6 +1,7 @@
 //! This node's view of a peer's groups.
 
 use super::files::PeerFile;
+use super::fitness::Fitness;
 use super::hb3::{Ability, Dialect};
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::sorted::{Map, Set};
@@ -141,6 +142,8 @@ pub struct Peer {
     pub claims: Claims,
     /// The groups that it is not ready for. Its claims list them as failed.
     pub unready: Set<ResourceName>,
+    /// Its fitness where its claims do not imply that. `None` if it predates this list, and so does not retry in turn.
+    pub fitness: Option<Map<ResourceName, Fitness>>,
     pub reasons: Vec<super::health::Reason>,
     /// The text of `claims`, so that unchanged text is not parsed again.
     pub claims_text: Option<String>,
@@ -175,6 +178,7 @@ impl Peer {
             is_probed: false,
             claims: Claims::new(),
             unready: Set::new(),
+            fitness: None,
             reasons: Vec::new(),
             claims_text: None,
             stable: false,
@@ -192,6 +196,7 @@ impl Peer {
         self.claims.clear();
         self.incomplete = false;
         self.unready.clear();
+        self.fitness = None;
         self.reasons.clear();
         self.claims_text = None;
     }
@@ -207,6 +212,12 @@ impl Peer {
 
     pub fn failed(&self, key: &ResourceName) -> bool {
         self.claims.get(key).is_some_and(|c| c.state == ClaimState::Failed)
+    }
+
+    /// The stamp of the group's failure on the node, unless the node is merely not ready for it.
+    pub fn failure(&self, key: &ResourceName) -> Option<u64> {
+        let claim = self.claims.get(key).filter(|c| c.state == ClaimState::Failed)?;
+        (self.alive && !self.unready.contains(key)).then_some(claim.stamp)
     }
 
     /// The node may be given groups.

@@ -18,7 +18,7 @@ const PASSED_ON: Duration = Duration::from_millis(2500);
 /// The node for which a group is reserved once it has been released.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NextOwner {
-    /// The best other node that is ready.
+    /// The fittest other node.
     Successor,
     /// This node, unless another one has taken the group over.
     ThisNode,

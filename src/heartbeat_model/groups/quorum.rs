@@ -81,7 +81,7 @@ impl QuorumState {
         let runs = held().any(Group::may_be_running);
         self.has_hung_master &= runs;
         let would_start =
-            |g: &Group| g.held_back.is_none() && (!g.has_failed() || g.failures.may_retry(&cluster.clock));
+            |g: &Group| g.held_back.is_none() && (!g.has_failed() || g.failures.is_retry_due(&cluster.clock));
         let stuck = held()
             .find(|g| g.cannot_stop())
             .map(|g| format!("group {} cannot be stopped", g.key()));

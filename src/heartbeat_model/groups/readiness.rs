@@ -2,11 +2,13 @@
 //! interfaces and conflicting files also count.
 //!
 //! The peers see an unready node as one where the group has failed, with an extra field that marks the difference. It
-//! is not given the group while a ready node can take it, but ranks above nodes where the start really failed. The node
+//! gets an unowned group only if no ready node can take it, but before the nodes where the start really failed. An owner
+//! compares it with itself ([`super::fitness`]). The node
 //! is ready again as soon as the check passes or hb_monitor stops reporting it. A group that prefers the node then
 //! fails back according to `auto_failback`, unless a command has moved it away.
 
 use super::cluster::Cluster;
+use super::fitness::Fitness;
 use super::group::Group;
 use super::hb3::Ability;
 use super::place::HEARD_WITHIN;
@@ -56,6 +58,16 @@ pub struct Unready {
 }
 
 impl Unready {
+    /// The links are judged by [`super::carrier`].
+    pub(super) fn fitness(&self) -> Fitness {
+        let of_cause = |cause: &Cause| match cause {
+            Cause::Files => Fitness::Barred,
+            Cause::Link => Fitness::Ready,
+            Cause::Check => Fitness::Doubtful,
+        };
+        self.causes.keys().map(of_cause).max().unwrap_or_default()
+    }
+
     pub fn why(&self) -> &str {
         self.causes.values().next().map_or("", String::as_str)
     }
@@ -110,6 +122,7 @@ pub(super) fn clear(cluster: &mut Cluster, i: usize, cause: Cause, pause: Durati
     }
     let key = group.key().clone();
     log::info!("group {key}: this node is ready for it again");
+    group.failures.end_pause(cluster.clock.now());
     group.place.wants_failback = group.spec.node == cluster.me && !group.place.sent_away && !group.has_failed();
     // Another node may be starting it at this moment, since this one was not ready.
     group.place.transit.postpone(cluster.clock.now() + pause);

@@ -2,12 +2,17 @@
 //! allows. After that, the group is released, and another node takes it as after a failed start.
 //!
 //! To prevent flapping, all nodes remember where a group has failed ([`super::failures`]). A group is released only if
-//! there is a node where it has not failed. Otherwise it stays, and is restarted indefinitely at the rate that the rule
-//! allows.
+//! there is a node where it has not failed. Otherwise it stays, and is restarted at the rate that the rule allows. When a
+//! retry is due, its owner asks one of those nodes to clear its failure.
+//!
+//! A resource that a reload could not add is retried alone, and never causes a failover.
 
 use super::candidates;
 use super::cluster::{Cluster, Phase};
+use super::failures::Failures;
 use super::fencing::Fencing;
+use super::fitness::Fitness;
+use super::group::Group;
 use super::hb3::Ability;
 use super::health::{CONFIRMS, Trouble};
 use super::moves::Moves;
@@ -22,9 +27,13 @@ use ha_conf::Repair;
 pub const REPAIR: &str = "hb_repair";
 /// A message that clears the failures of `group`, or of all groups, on this node.
 pub const CLEAR: &str = "hb_clear";
+/// A field of that message: the sender owns the group, and cannot serve it.
+const RETRY: &str = "hb_retry";
 pub const GROUP: &str = "group";
 /// The field that names the first resource to restart. By default, only the last resource is restarted.
 pub const FROM: &str = "from";
+/// A field that says that the check has passed earlier, so it is not the test of a resource that has never run.
+pub const PASSED: &str = "passed";
 pub const RESTARTS: &str = "restarts";
 /// In milliseconds, like `forget`.
 pub const WITHIN: &str = "within";
@@ -61,13 +70,18 @@ fn rule(message: &Message) -> Repair {
     }
 }
 
-/// Handles `hb_clear`, sent after a manual repair. Nothing moves, but this node may take the group again.
+/// Handles `hb_clear`. Nothing moves, but this node may take the group again.
 pub(super) fn clear(cluster: &mut Cluster, message: &Message) {
-    let only = message.get(GROUP);
+    let (only, is_retry) = (message.get(GROUP), message.get(RETRY).is_some());
     let mut cleared = Vec::new();
     for group in &mut cluster.groups {
         if only.is_none_or(|key| *group.key() == *key) {
-            if group.failures.forget() {
+            let forget = if is_retry {
+                Failures::forget_for_retry
+            } else {
+                Failures::forget
+            };
+            if forget(&mut group.failures) {
                 cleared.push(group.key().clone());
             }
             // If it is still failing, hb_monitor reports that with its next check.
@@ -79,9 +93,33 @@ pub(super) fn clear(cluster: &mut Cluster, message: &Message) {
     if !cleared.is_empty() {
         cluster.ask_whether_forgotten();
     }
+    let by = if is_retry {
+        "its owner, which cannot serve it either"
+    } else {
+        "hb_monitor --clear"
+    };
     for key in cleared {
-        log::info!("group {key}: its failures on this node were cleared by hb_monitor --clear");
+        log::info!("group {key}: its failures on this node were cleared by {by}");
         cluster.note(false, Kind::Group, &key, "its failures here were cleared".to_owned());
+    }
+}
+
+/// Asks a node where group `i` has failed to accept it again.
+pub(super) fn ask_to_retry(cluster: &mut Cluster, i: usize, node: &NodeName) {
+    let message = Message::new(CLEAR).with(fields::DEST, node.as_str()).with(RETRY, "1");
+    cluster.send(message.with(GROUP, cluster.groups[i].key().as_str()));
+}
+
+/// Group `i` does not work here. If it has failed on the other nodes too, the oldest failure is cleared when that is due.
+pub(super) fn seek_target(cluster: &mut Cluster, i: usize) {
+    let group = &cluster.groups[i];
+    let peers = cluster.peers.values();
+    let hopeful = peers.filter(|p| p.can_serve() && Fitness::of_peer(cluster, p, group.key()) == Fitness::Doubtful);
+    let oldest = hopeful
+        .filter_map(|p| Some((p.failure(group.key())?, p.name.clone())))
+        .min();
+    if let Some((_, node)) = oldest.filter(|_| group.failures.is_worth_a_risk(&cluster.clock)) {
+        ask_to_retry(cluster, i, &node);
     }
 }
 
@@ -129,29 +167,63 @@ pub(super) fn forget_after_cut(cluster: &mut Cluster) {
     }
 }
 
-/// Handles `hb_repair` from a local client.
-pub(super) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves, message: &Message) {
-    let now = cluster.clock.now();
-    let why = message.get(fields::INFO).unwrap_or("a check failed").to_owned();
+/// What a request is about.
+enum Subject {
+    /// The resources from this position on.
+    From(usize),
+    /// A resource that a reload has yet to add.
+    Addition,
+    Unknown,
+}
+
+/// A check of the whole group names its last resource. If that has never run, an earlier one is meant.
+fn subject(group: &Group, message: &Message) -> Subject {
+    let is_added = |name: &ResourceName| !group.change().incoming().any(|r| r.name == *name);
+    let added = || (group.resources().map(|r| &r.name).enumerate()).filter(|(_, name)| is_added(name));
+    let last = || Subject::From(added().last().map_or(0, |(at, _)| at));
+    let Some(from) = message.get(FROM) else { return last() };
+    match added().find(|(_, name)| **name == *from) {
+        Some((at, _)) => Subject::From(at),
+        None if !group.change().incoming().any(|r| r.name == *from) => Subject::Unknown,
+        None if message.get(PASSED).is_some() => last(),
+        None => Subject::Addition,
+    }
+}
+
+/// Handles `hb_repair` from a local client. Returns the group whose addition is to be retried, if that is the request.
+pub(super) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves, message: &Message) -> Option<usize> {
     let Some(i) = cluster.group_index(message.get(GROUP)) else {
         let name = message.get(GROUP).unwrap_or("").escape_debug();
         log::warn!("repair of {name}: no such group in this node's haresources; request ignored");
-        return;
+        return None;
     };
-    let (group, rule) = (&cluster.groups[i], rule(message));
+    let group = &cluster.groups[i];
     let key = group.key();
-    let last = group.resources().count() - 1;
-    let named = message
-        .get(FROM)
-        .map(|from| group.resources().position(|r| r.name == *from));
-    let Some(from) = named.unwrap_or(Some(last)) else {
-        log::warn!("repair of {key}: the group was not started with that resource; request ignored");
-        return;
-    };
-    if cluster.phase != Phase::Serving || !group.is_idle() || moves.takes_away(key) {
-        log::debug!("repair of {key}: the group is already being moved or started");
-        return;
+    match subject(group, message) {
+        Subject::Unknown => {
+            log::warn!("repair of {key}: the group was not started with that resource; request ignored")
+        }
+        _ if cluster.phase != Phase::Serving || !group.is_idle() || moves.takes_away(key) => {
+            log::debug!("repair of {key}: the group is already being moved or started");
+        }
+        Subject::From(from) => restart_or_fail_over(cluster, fencing, moves, (i, from), message),
+        Subject::Addition => {
+            let has_failed = group.change_failure.is_some() && group.change().outgoing().next().is_none();
+            return (has_failed && group.failures.is_retry_due(&cluster.clock)).then_some(i);
+        }
     }
+    None
+}
+
+fn restart_or_fail_over(
+    cluster: &mut Cluster,
+    fencing: &Fencing,
+    moves: &mut Moves,
+    (i, from): (usize, usize),
+    message: &Message,
+) {
+    let (now, rule) = (cluster.clock.now(), rule(message));
+    let why = message.get(fields::INFO).unwrap_or("a check failed").to_owned();
     let (wall, confirms) = (cluster.clock.wall(), message.get(CONFIRMS).is_some());
     Trouble::report(&mut cluster.groups[i].trouble, wall, &why, confirms);
     let Err(restarted) = cluster.groups[i].failures.restart(now, &rule) else {
@@ -177,9 +249,9 @@ pub(super) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
                 format!("has failed, and there is no failover target: {why}"),
             );
         }
-        return;
+        return seek_target(cluster, i);
     }
-    let to = candidates::successor(cluster, &cluster.groups[i]);
+    let to = candidates::failover_target(cluster, &cluster.groups[i]);
     let must_be_asked = to.filter(|p| !p.can(Ability::ReadClaims)).map(|p| p.name.clone());
     let group = &mut cluster.groups[i];
     group.failures.set_unrepaired(None);

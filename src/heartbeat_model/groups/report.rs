@@ -102,6 +102,8 @@ fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
             .and_then(|_| groups.leases.length()?.lease_filter.map(millis)),
         failed: failures(groups, group),
         trouble: trouble_here.or(trouble_there),
+        changing: group.is_busy() && group.change().is_pending(),
+        change_failure: group.change_failure.as_ref().map(|(_, why)| why.clone()),
         obstacle: obstacle(groups, group).map(|obstacle| obstacle.to_string()),
     }
 }
@@ -150,7 +152,9 @@ fn failures(groups: &Groups, group: &Group) -> Vec<Failure> {
     };
     let there = (groups.cluster.peers.values().filter(|p| p.alive && p.failed(key))).map(|p| {
         let (time, why) = (
-            p.claims.get(key).map_or(0, |c| c.stamp),
+            p.claims
+                .get(key)
+                .map_or(0, |c| c.stamp.min(groups.cluster.clock.wall().0)),
             p.reason(group).map(|r| r.why.as_str()),
         );
         failure(&p.name, time, why, p.unready.contains(key))

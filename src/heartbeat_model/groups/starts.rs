@@ -1,16 +1,24 @@
 //! Starts groups, and runs their scripts. [`super::candidates`] says where, and [`super::gate`] says when.
 
-use super::cluster::Phase;
+use super::cluster::{Cluster, Phase};
 use super::contact::CutOff;
-use super::gate::{self, Intent, Obstacle};
+use super::gate::{self, Intent, Obstacle, Permit};
 use super::group::{Done, Group};
 use super::hb3::Ability;
 use super::manager::Groups;
 use super::orphans::{LEFT_RUNNING, why_orphan};
-use super::{candidates, ended, reload, repair};
+use super::{candidates, carrier, ended, reload, repair};
 use ha_base::ids::JobId;
 use ha_base::time::Now;
 use ha_scripts::job::Outcome;
+
+fn acquire(cluster: &mut Cluster, i: usize, permit: Permit, why: &str) {
+    let group = &mut cluster.groups[i];
+    if group.has_failed() || cluster.peers.values().any(|p| p.failure(group.key()).is_some()) {
+        group.failures.count_retry(cluster.clock.now());
+    }
+    group.acquire(permit, &mut cluster.scripts, why);
+}
 
 impl Groups {
     /// Takes the next steps of a reload, and holds back the groups that must not be started yet.
@@ -52,7 +60,7 @@ impl Groups {
                     if let Ok(permit) = gate::permit(self, group, Intent::Handover) {
                         let why = format!("node {giver} is handing it over");
                         self.cluster.groups[i].place.had_by = Some(giver);
-                        self.cluster.groups[i].acquire(permit, &mut self.cluster.scripts, &why);
+                        acquire(&mut self.cluster, i, permit, &why);
                     }
                 }
             }
@@ -72,8 +80,7 @@ impl Groups {
                 let in_use = self.inquiries.end(&mut self.cluster, i);
                 self.counts.answered_takeovers += u64::from(!in_use.is_empty());
                 self.duplicates.suspect(self.cluster.clock.now(), &in_use);
-                self.cluster.groups[i].failures.retry();
-                self.cluster.groups[i].acquire(permit, &mut self.cluster.scripts, &why);
+                acquire(&mut self.cluster, i, permit, &why);
             }
             Err(Obstacle::Probe(probe)) => self.inquiries.pursue(&mut self.cluster, &mut self.fencing, i, probe),
             Err(cause @ Obstacle::CutOff(CutOff::NoPing | CutOff::NoCarrier)) => {
@@ -106,7 +113,9 @@ impl Groups {
             log::debug!("job {job}: its result is no longer needed");
             return;
         };
-        let alone = candidates::is_alone(&self.cluster, &self.fencing, &self.cluster.groups[i]);
+        let group = &self.cluster.groups[i];
+        let alone = candidates::is_alone(&self.cluster, &self.fencing, group)
+            || carrier::awaits_interface(&self.cluster, &self.cables, group);
         let done = self.cluster.groups[i].job_ended(&mut self.cluster.scripts, outcome, patient, alone);
         if self.is_withdrawn() {
             // A start that was in progress may have added an address.
@@ -128,12 +137,14 @@ impl Groups {
                 self.say(say);
             }
             Done::Failed { .. } => {
+                ended::date_failure(&mut self.cluster, i);
                 repair::note_whether_cut_off(&mut self.cluster, i);
                 self.moves.offer_failed(&mut self.cluster, i);
                 ended::pass_on_failed(&mut self.cluster, &self.fencing, i);
             }
             Done::Changed => self.files.unsettle(),
-            Done::Restarted | Done::Limping { .. } | Done::Blocked { .. } => {}
+            Done::Limping { .. } => repair::seek_target(&mut self.cluster, i),
+            Done::Restarted | Done::Blocked { .. } => {}
         }
         if self.cluster.groups[i].removed && self.cluster.groups[i].is_stopped() {
             self.cluster.forget_removed_group(i);

@@ -47,6 +47,8 @@ pub struct Settings {
 pub enum Event {
     /// The number of ping nodes that this node reaches. It is sent once all their states are known.
     Pings(usize),
+    /// The same after the list of ping nodes has changed. The peer is told even if the number has not.
+    NewPings(usize),
     /// The peer's ipfail has joined or left.
     Partner {
         online: bool,
@@ -133,11 +135,10 @@ impl Ipfail {
     pub fn handle(&mut self, now: Instant, event: Event) -> Vec<Action> {
         let mut actions = Vec::new();
         match event {
-            Event::Pings(alive) => {
-                if self.mine != Some(alive) {
-                    self.mine = Some(alive);
-                    self.tell(now, &mut actions);
-                }
+            Event::Pings(alive) if self.mine == Some(alive) => {}
+            Event::Pings(alive) | Event::NewPings(alive) => {
+                self.mine = Some(alive);
+                self.tell(now, &mut actions);
             }
             Event::Partner { online } => {
                 self.online = online;

@@ -14,28 +14,37 @@ impl Messaging {
         media.all(|m| m.broken.is_some() || (!m.serial && is_dead(m.link.as_str())))
     }
 
-    /// Whether this node is isolated: it receives from no other node, and none of the conclusive ping nodes, of which
-    /// there must be at least one, has answered the last two pings. `serves` recognises the addresses in haresources.
-    pub fn is_isolated(&self, now: Instant, serves: impl Fn(IpAddr) -> bool) -> bool {
+    /// This node is isolated if it receives from no other node, and none of the conclusive ping nodes, of which there must
+    /// be at least one, has answered the last two pings. Returns the time of their last reply in that case.
+    ///
+    /// `serves` recognises the addresses in haresources. `has_removed_route` says whether this node may itself have removed
+    /// a route since the given time. It could then never find out that the ping node is reachable again.
+    pub fn isolated_since(
+        &self,
+        now: Instant,
+        serves: impl Fn(IpAddr) -> bool,
+        has_removed_route: impl Fn(Instant) -> bool,
+    ) -> Option<Instant> {
         let others = || self.nodes.iter().filter(|n| n.name != self.me && !n.is_ping());
         // After a partition, the other nodes are not all declared dead at the same moment.
         let is_heard = |n: &Node| !n.is_dead() && n.heard.is_some_and(|at| now - at < n.dt / 2);
         if others().next().is_none() || others().any(is_heard) {
-            return false;
+            return None;
         }
         // Fast path: this runs for every packet, and usually all ping nodes are answering.
         let is_silent = |answered: Instant| now - answered > self.cf.keepalive * 2;
         if !self.media.iter().filter_map(|m| m.answered).any(is_silent) {
-            return false;
+            return None;
         }
         let alone_since = others().filter_map(|n| n.heard_steadily.or(n.heard)).max();
         let media = self.cf.media.iter().zip(&self.media);
-        let mut answers = media
-            .filter_map(|(spec, medium)| Some((spec, medium.answered?, medium.answered_from)))
-            .filter(|(spec, answered, from)| self.tells(spec, (*answered, *from), alone_since, &serves))
-            .map(|(_, answered, _)| answered)
-            .peekable();
-        answers.peek().is_some() && answers.all(is_silent)
+        let last_reply = media.filter_map(|(spec, medium)| {
+            let answered = medium.answered?;
+            let cannot_ask = medium.broken.is_some() && has_removed_route(answered);
+            (!cannot_ask && self.tells(spec, (answered, medium.answered_from), alone_since, &serves))
+                .then_some(answered)
+        });
+        last_reply.max().filter(|answered| is_silent(*answered))
     }
 
     /// The peer whose latest packets came from this address.

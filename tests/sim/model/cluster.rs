@@ -296,6 +296,11 @@ impl Sim {
         }
     }
 
+    /// From now on only this resource cannot be started on the node.
+    pub fn set_unstartable(&mut self, node: usize, resource: Option<&str>) {
+        self.machines[node].unstartable = resource.iter().flat_map(|name| name.parse()).collect();
+    }
+
     /// A resource ends without a script.
     pub fn lose_resource(&mut self, node: usize, resource: &str) {
         self.machines[node]
@@ -305,8 +310,11 @@ impl Sim {
 
     /// Delivers an event from a local program or from the network to a node.
     pub fn event(&mut self, node: usize, event: Event) {
-        if matches!(event, Event::Local { .. }) {
+        if let Event::Local { message } = &event {
             self.watch.harm.command(self.now);
+            if message.get("hb_accepts").is_some() {
+                self.watch.progress.force();
+            }
         }
         self.handle(node, event);
         self.check();

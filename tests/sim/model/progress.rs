@@ -7,6 +7,7 @@
 //!
 //! Safety forbids a start on an isolated node, without a majority under the quorum protocol, and while a stop has failed.
 
+use super::machine::Machine;
 use super::plan::{Config, Fault};
 use super::world::{self, World};
 use ha_base::ids::ResourceName;
@@ -25,7 +26,8 @@ struct Group {
     unserved_since: Option<Instant>,
     /// One of the group's scripts has failed since it was last up.
     has_failed: bool,
-    has_ever_failed: bool,
+    /// It has failed on some node, or a command may have forced it to where it is.
+    may_stay_degraded: bool,
     /// A retry may have to wait for its pause.
     may_pause: bool,
     /// The nodes on which a stop has failed, and which may still have the group.
@@ -46,7 +48,7 @@ impl Progress {
             unowned_since: None,
             unserved_since: None,
             has_failed: false,
-            has_ever_failed: false,
+            may_stay_degraded: false,
             may_pause: false,
             stuck_on: Vec::new(),
         };
@@ -63,12 +65,16 @@ impl Progress {
         }
     }
 
+    pub fn force(&mut self) {
+        self.groups.iter_mut().for_each(|group| group.may_stay_degraded = true);
+    }
+
     /// Call this before the fault takes effect.
     pub fn fault(&mut self, world: &World, fault: &Fault) {
         self.restart();
         if let Fault::Sick { group, .. } | Fault::Crash { group, .. } = *fault {
             let group = &mut self.groups[group];
-            (group.has_ever_failed, group.may_pause) = (true, true);
+            (group.may_stay_degraded, group.may_pause) = (true, true);
         }
         // The survivors of a loss make an immediate attempt, if they notice it.
         if let Fault::PowerOff(lost) | Fault::Stop(lost) = *fault
@@ -91,7 +97,7 @@ impl Progress {
             _ => self.groups.iter_mut().find(|g| g.resources.contains(name)),
         };
         if let Some(group) = group {
-            (group.has_failed, group.has_ever_failed, group.may_pause) = (true, true, true);
+            (group.has_failed, group.may_stay_degraded, group.may_pause) = (true, true, true);
             group.stuck_on.extend((command.verb == Verb::Stop).then_some(node));
         }
     }
@@ -145,7 +151,9 @@ impl Progress {
 impl Group {
     fn lacks_owner(&mut self, world: &World) -> bool {
         let is_owned = world.machines.iter().any(|m| m.occupies(&self.resources[0]));
-        self.has_failed &= !is_owned || world.machines.iter().any(|m| m.is_at_work_on(&self.resources));
+        let is_up = |m: &Machine| self.resources.iter().all(|r| m.runs(r));
+        self.has_failed &=
+            !world.machines.iter().any(is_up) || world.machines.iter().any(|m| m.is_at_work_on(&self.resources));
         !is_owned && !self.has_failed && world.nodes().any(|i| world.is_able(i))
     }
 
@@ -175,7 +183,7 @@ impl Group {
         let (theirs, _) = world.dark_addresses(node, &self.resources);
         let has_ipfail = world.config.ipfail && !world.machines[node].hb3;
         // A group that is served in part is not put at risk, and stays where ipfail has put it.
-        let is_worth_it = ours == all || !(self.has_ever_failed || has_ipfail);
+        let is_worth_it = ours == all || !(self.may_stay_degraded || has_ipfail);
         (theirs < ours && is_worth_it) || (has_ipfail && net.ping_loss[server] == 100 && (theirs < all || all == 0))
     }
 }

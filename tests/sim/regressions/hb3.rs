@@ -326,7 +326,7 @@ fn a_group_that_fails_here_while_the_peer_is_frozen_is_started_in_the_end() {
         mixed(),
         |f| {
             f.at(0, Fault::Takeover(HB3, Set::ALL));
-            f.fail_starts(15_000..43_000);
+            f.fail_starts(15_000..63_000);
             f.freeze(30_000..63_000, HB3);
         },
         |h| {
@@ -364,7 +364,7 @@ fn a_failed_group_is_not_retried_while_the_peer_starts_it() {
         },
         |h| {
             let offered = first(h.sent(OURS), 0, |p| p.is_move("me")).expect("the group is offered");
-            // The retry is due after 30 s.
+            // By then, a retry has long been due.
             first(h.sent(HB3), offered, |p| p.is_move("done")) > Some(offered + 45_000)
         },
     );

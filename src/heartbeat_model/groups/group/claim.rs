@@ -13,7 +13,7 @@ impl Group {
             State::Busy(goal, _) => match goal {
                 // While a part of the group is down, it must not move to another node.
                 Goal::Acquire | Goal::Restart | Goal::Shrink => ClaimState::Starting,
-                Goal::Extend | Goal::Restore | Goal::Recheck | Goal::Announce => ClaimState::Running,
+                Goal::Extend | Goal::Restore | Goal::Recheck | Goal::Reclaim => ClaimState::Running,
                 Goal::Release(_) => ClaimState::Stopping,
             },
             State::Running => ClaimState::Running,
@@ -40,6 +40,20 @@ impl Group {
 
     pub fn is_running(&self) -> bool {
         self.claim().is_some_and(|c| c.state == ClaimState::Running)
+    }
+
+    pub fn claims_failure(&self) -> bool {
+        self.claim().is_some_and(|c| c.state == ClaimState::Failed)
+    }
+
+    /// The group has not failed here, although the claim says so.
+    pub fn is_merely_unready(&self) -> bool {
+        self.is_stopped() && !self.has_failed() && self.unready.is_some()
+    }
+
+    /// Dates a failure after those on the other nodes, whatever their clocks say.
+    pub fn date_failure_after(&mut self, stamp: u64) {
+        self.stamp = self.stamp.max(stamp.saturating_add(1));
     }
 
     /// The group is starting or running here, and not about to be stopped.

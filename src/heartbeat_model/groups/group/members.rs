@@ -74,6 +74,10 @@ impl Member {
         self.spec.address().is_none() && line.contains(&self.spec)
     }
 
+    fn is_in_service(&self) -> bool {
+        self.may_be_up() && self.addition.is_none()
+    }
+
     fn is_kept(&self) -> bool {
         self.may_be_up() && self.due != Some(Due::Stopping)
     }
@@ -137,6 +141,11 @@ impl Members {
     pub fn end_job(&mut self, finding: Finding) {
         let Some(at) = self.next() else { return };
         let member = &mut self.0[at];
+        // A failure to add it must not become a failure of the restart.
+        if finding == Finding::StoppedForRestart && member.addition.is_some() {
+            (member.actual, member.due) = (Actual::Down, None);
+            return;
+        }
         (member.actual, member.due) = match finding {
             Finding::Running => (Actual::Up, None),
             Finding::NeedsStart => (member.actual, Some(Due::Start)),
@@ -176,15 +185,20 @@ impl Members {
         }
     }
 
-    /// Marks the addresses for another `start`, which announces them.
-    pub fn announce(&mut self) {
-        for member in self
-            .0
-            .iter_mut()
-            .filter(|m| m.may_be_up() && is_address_script(&m.spec))
-        {
-            member.due = Some(Due::Start);
+    /// Marks the addresses for another `start`, which announces them, and the services for a check.
+    pub fn reclaim(&mut self) {
+        for member in self.0.iter_mut().filter(|m| m.is_in_service()) {
+            member.due = Some(if is_address_script(&member.spec) {
+                Due::Start
+            } else {
+                Due::Check
+            });
         }
+    }
+
+    /// The position in [`Self::resources`] of the resource that has the next job.
+    pub fn position_of_job(&self) -> Option<usize> {
+        Some(self.0[..self.next()?].iter().filter(|m| m.is_managed()).count())
     }
 
     /// Marks an address that has disappeared for a start, and the services that may depend on it for a check.
@@ -203,7 +217,7 @@ impl Members {
     }
 
     fn check_services_after(&mut self, at: usize) {
-        let is_service = |m: &&mut Member| m.may_be_up() && !is_address_script(&m.spec);
+        let is_service = |m: &&mut Member| m.is_in_service() && !is_address_script(&m.spec);
         for member in self.0[at..].iter_mut().filter(is_service) {
             member.due = Some(Due::Check);
         }
@@ -365,7 +379,7 @@ mod tests {
             (down(),      |m| m.stop(|_| true),       ""),
             (inherited(), |m| m.stop(|_| true),       "stop web, stop db, stop ip1"),
             (running(),   |m| m.stop(|at| at >= 2),   "stop web, stop ip2"),
-            (running(),   Members::announce,             "start ip1, start ip2"),
+            (running(),   Members::reclaim,              "start ip1, status db, start db, start ip2, status web, start web"),
             (running(),   |m| m.restore("10.0.0.2"),     "start ip2, status web, start web"),
             (running(),   Members::recheck,              "status db, start db, status web, start web"),
             (running(),   |m| m.extend(&resources("10.0.0.1 web a db b 10.0.0.2")), "status a, start a"),

@@ -5,15 +5,11 @@ use super::members::{Finding, Members};
 use super::stopping::Stop;
 use super::{AddressLease, Done, Goal, Group, Permit, ScriptQueue, State, starting, stopping};
 use crate::groups::clock::Clock;
-use crate::groups::scripts::was_kept_from_running;
 use ha_base::ids::JobId;
 use ha_base::problem::IN_STATE;
-use ha_base::time::{Duration, Instant, Now};
+use ha_base::time::{Instant, Now};
 use ha_conf::ResourceSpec;
 use ha_scripts::job::{Outcome, Verb};
-
-/// A recreated interface is briefly absent, so the node may take the group again after this time.
-const WITHOUT_INTERFACE: Duration = Duration::from_secs(60);
 
 impl Group {
     /// Begins the next job. Returns the result of the goal if there is none.
@@ -86,7 +82,7 @@ impl Group {
     }
 
     /// Takes the next step after one of this group's scripts has finished. With `is_patient`, a failing stop is retried
-    /// indefinitely. `alone` means that there is no failover target.
+    /// indefinitely. `alone` means that the group is not to fail over.
     pub fn job_ended(
         &mut self,
         scripts: &mut ScriptQueue,
@@ -105,12 +101,6 @@ impl Group {
         let resource = resource.clone();
         if verb != Verb::Stop {
             let verdict = starting::verdict(&goal, &resource, verb, outcome, alone);
-            if goal == Goal::Restore
-                && matches!(verdict, starting::Verdict::GiveUp(..))
-                && !was_kept_from_running(outcome)
-            {
-                self.failures.expire_after(Some(WITHOUT_INTERFACE));
-            }
             return self.start_ended(scripts, goal, resource, verdict);
         }
         let stop = Stop {
@@ -140,7 +130,17 @@ impl Group {
                         resource.name
                     );
                 }
+                if finding == Finding::Running && goal == Goal::Extend {
+                    self.change_failure.take_if(|(failed, _)| *failed == resource);
+                }
                 self.members.end_job(finding);
+            }
+            starting::Verdict::Restart(why) => {
+                let from = self.members.position_of_job()?;
+                self.members.stop(|_| false);
+                self.enter(now, State::Running);
+                self.restart(scripts, from, &why);
+                return None;
             }
             starting::Verdict::Ignore(how) => {
                 let name = &resource.name;
@@ -160,7 +160,9 @@ impl Group {
                 self.change_failure = Some((resource, why));
             }
             starting::Verdict::Retry(why) => {
-                log::error!("group {key}: {why}; no failover target, so retrying on this node");
+                if self.job().is_some_and(|job| job.hindrance().is_none()) {
+                    log::error!("group {key}: {why}; retrying on this node");
+                }
                 self.pause(now, why);
                 return None;
             }
@@ -229,7 +231,6 @@ impl Group {
         Some(match goal {
             Goal::Acquire => {
                 log::info!("group {}: acquired", self.key());
-                self.failures.started();
                 Done::Acquired
             }
             Goal::Release(failure) => {
@@ -256,13 +257,14 @@ impl Group {
             }
             Goal::Extend | Goal::Recheck => Done::Changed,
             Goal::Restore => Done::Restored,
-            Goal::Announce => return None,
+            Goal::Reclaim => return None,
         })
     }
 
     fn enter(&mut self, now: Instant, state: State) {
         if matches!(state, State::Stopped | State::Blocked) {
             (self.lease, self.change_failure, self.trouble) = (AddressLease::Renewed, None, None);
+            self.due_check = None;
         }
         (self.state, self.since) = (state, now);
     }

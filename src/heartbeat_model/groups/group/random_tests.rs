@@ -34,9 +34,12 @@ impl Machine {
             0 | 1 => group.acquire(permit, scripts, "test"),
             2 => group.release(scripts, "test"),
             3 => group.restart(scripts, usize::from(choice % 4), "test"),
-            4 => group.announce(scripts),
+            4 => group.reclaim(scripts),
             5 => group.restore(permit, scripts, "10.0.0.2"),
-            6 => group.check_after_link_returned(permit, scripts),
+            6 => {
+                group.plan_check(DueCheck::AfterLinkReturned);
+                group.run_due_check(permit, scripts);
+            }
             7 => group.redefine(line(choice)),
             _ if !can_change => {}
             _ if group.change().outgoing().next().is_some() => group.stop_outgoing(scripts),

@@ -14,6 +14,8 @@ pub enum Verdict {
     Ignore(String),
     /// The same script is run again after a pause.
     Retry(String),
+    /// The resource is stopped and started again, along with those that follow it.
+    Restart(String),
     /// The group is released, and counts as failed on this node.
     GiveUp(Finding, String),
     /// The group is left as it is, because there is no failover target.
@@ -22,7 +24,7 @@ pub enum Verdict {
     NotAdded(String),
 }
 
-/// The first matching rule decides. `alone` means that there is no failover target.
+/// The first matching rule decides. `alone` means that the group is not to fail over.
 pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outcome, alone: bool) -> Verdict {
     let (name, ok) = (&resource.name, outcome.exit == Exit::Code(0));
     let is_lost_service = matches!(goal, Goal::Restore | Goal::Recheck) && !is_address_script(resource);
@@ -30,7 +32,15 @@ pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outco
     let start_unless = |runs| Verdict::Continue(if runs { Finding::Running } else { Finding::NeedsStart });
     match (verb, goal) {
         (Verb::Start, _) if ok => Verdict::Continue(Finding::Running),
-        (_, Goal::Announce) => Verdict::Continue(Finding::Nothing),
+
+        (_, Goal::Reclaim) if is_address_script(resource) || was_kept_from_running(outcome) => {
+            Verdict::Continue(Finding::Nothing)
+        }
+        (Verb::Status, Goal::Reclaim) => match &outcome.exit {
+            exit @ Exit::Code(_) => start_unless(says_running(exit, &outcome.output)),
+            _ => Verdict::Continue(Finding::Nothing),
+        },
+        (_, Goal::Reclaim) => Verdict::Restart(failure()),
 
         (Verb::Status, _) if is_lost_service && says_clearly_stopped(outcome) => Verdict::Continue(Finding::NeedsStart),
         (Verb::Status, _) if is_lost_service => Verdict::Continue(Finding::Nothing),
@@ -54,6 +64,7 @@ pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outco
             exit => start_unless(says_running(exit, &outcome.output)),
         },
         (_, Goal::Restart) if alone => Verdict::Limp(failure()),
+        (_, Goal::Restore) if alone => Verdict::Retry(failure()),
         (_, Goal::Restore) => Verdict::GiveUp(
             Finding::Nothing,
             format!("start of {name}, which was lost, {}", how(outcome)),
@@ -100,12 +111,16 @@ mod tests {
             (Goal::Extend,   "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
             (Goal::Extend,   IP,      Status, &running,    "Continue(NeedsStart",  "Continue(NeedsStart"),
             (Goal::Extend,   "web",   Start,  &starved,    "NotAdded",             "NotAdded"),
-            (Goal::Restore,  IP,      Start,  &fails,      "GiveUp(Nothing",       "GiveUp(Nothing"),
+            (Goal::Restore,  IP,      Start,  &fails,      "GiveUp(Nothing",       "Retry"),
             (Goal::Restore,  IP,      Start,  &no_process, "GiveUp(NeverBegun",    "Retry"),
             (Goal::Restore,  "web",   Start,  &fails,      "Ignore",               "Ignore"),
             (Goal::Recheck,  "web",   Status, &stopped,    "Continue(NeedsStart",  "Continue(NeedsStart"),
             (Goal::Recheck,  "web",   Status, &usage,      "Continue(Nothing",     "Continue(Nothing"),
-            (Goal::Announce, IP,      Start,  &fails,      "Continue(Nothing",     "Continue(Nothing"),
+            (Goal::Reclaim,  IP,      Start,  &fails,      "Continue(Nothing",     "Continue(Nothing"),
+            (Goal::Reclaim,  "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
+            (Goal::Reclaim,  "web",   Status, &usage,      "Continue(NeedsStart",  "Continue(NeedsStart"),
+            (Goal::Reclaim,  "web",   Status, &starved,    "Continue(Nothing",     "Continue(Nothing"),
+            (Goal::Reclaim,  "web",   Start,  &fails,      "Restart",              "Restart"),
         ];
         for (row, (goal, resource, verb, outcome, with_peer, alone)) in table.into_iter().enumerate() {
             for (is_alone, want) in [(false, with_peer), (true, alone)] {

@@ -274,16 +274,13 @@ fn an_abandoned_group_is_stopped_and_marked_failed_here() {
     assert_eq!(state(&g), None);
 }
 
-/// The address's interface may have disappeared only briefly. An ordinary start failure differs, because it would
-/// recur.
 #[test]
-fn a_lost_address_that_cannot_be_set_again_keeps_the_group_away_for_a_minute() {
+fn a_group_whose_lost_address_cannot_be_set_again_is_released() {
     let (mut g, mut b) = running(&["IPaddr", "web"]);
     g.restore(Permit::unchecked(), &mut b, "10.0.0.9");
     let (seen, done) = simulate(&mut g, &mut b, &["IPaddr start"]);
     assert_eq!(seen, ["IPaddr start", "web stop", "IPaddr stop"]);
     assert!(matches!(done, Some(Done::Failed { .. })));
-    assert_eq!(expiry(&g), g.since + Duration::from_secs(60));
 }
 
 #[test]

@@ -83,19 +83,19 @@ impl Giving {
         let taker_of = |key: &ResourceName| {
             let peer = match to {
                 Some(_) => chosen.filter(|p| p.can_serve())?,
-                None => candidates::successor(cluster, cluster.group(key)?)?,
+                None => candidates::successor(cluster, cluster.group(key)?, request.accepts)?,
             };
             (request.named.is_none() || peer.can(Ability::MoveSingleGroups)).then_some(&peer.name)
         };
         let Some(taker) = keys.iter().find_map(taker_of).cloned() else {
-            let (progress, why) = match keys.is_empty() {
-                true => (Progress::Done, "none of the groups is on this node"),
-                false => (Progress::Refused, "no other node is active and able to take it"),
+            let (progress, why) = match keys.first().and_then(|key| cluster.group(key)) {
+                None => (Progress::Done, "none of the groups is on this node".to_owned()),
+                Some(group) => (Progress::Refused, candidates::why_no_successor(cluster, group)),
             };
             if progress == Progress::Refused {
                 log::warn!("standby [{}] refused: {why}", request.set.as_str());
             }
-            request.report(cluster, progress, why, Some(&me), None);
+            request.report(cluster, progress, &why, Some(&me), None);
             return None;
         };
         let (mut keys, others): (Vec<_>, Vec<_>) = keys.into_iter().partition(|key| taker_of(key) == Some(&taker));
@@ -240,7 +240,14 @@ impl Giving {
                 return self.result(cluster).or_else(timeout).map_or(Continue(None), Break);
             }
         };
-        Continue(Some(Say::Standby { step, set, to, keys }))
+        let accepts = self.request.accepts;
+        Continue(Some(Say::Standby {
+            step,
+            set,
+            to,
+            keys,
+            accepts,
+        }))
     }
 
     /// What the taker has done with the groups, once that is known.

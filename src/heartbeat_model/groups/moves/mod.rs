@@ -16,6 +16,7 @@ use super::announcer::Say;
 use super::by_name::selects;
 use super::cluster::{Cluster, Phase};
 use super::fencing::Fencing;
+use super::fitness::Fitness;
 use super::group::Group;
 use super::hb3::{self, Ability, Event};
 use super::inheritance::{OpenMove, Stage};
@@ -347,7 +348,8 @@ impl Moves {
             (Some("me"), _) => {
                 if self.make_way(cluster, from) {
                     hb3::note(cluster, from, Event::Accepted(number));
-                    let taking = Taking::accept(cluster, from, set, selects(message));
+                    let accepts = Fitness::accepted_by(message).max(self.takeovers.accepts());
+                    let taking = Taking::accept(cluster, from, set, accepts, selects(message));
                     self.takeovers.report_move(cluster, Progress::Releasing, from);
                     let say = taking.say("other");
                     self.role = Role::Taking(taking);

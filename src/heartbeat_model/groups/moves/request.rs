@@ -2,6 +2,7 @@
 
 use crate::groups::cluster::{Cluster, GroupOrder, Phase};
 use crate::groups::fencing::Fencing;
+use crate::groups::fitness::Fitness;
 use crate::groups::group::Group;
 use crate::groups::set::Set;
 use ha_base::ids::{NodeName, ResourceName};
@@ -17,6 +18,8 @@ pub struct Request {
     pub set: Set,
     /// The groups that were selected by name, in place of the set.
     pub named: Option<Vec<ResourceName>>,
+    /// The worst fitness that the taker may have, however fit the owner is.
+    pub accepts: Fitness,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -32,14 +35,32 @@ pub enum Progress {
 
 impl Request {
     pub fn of_set(set: Set) -> Self {
-        let (id, named) = (None, None);
-        Self { id, set, named }
+        let (id, named, accepts) = (None, None, Fitness::Ready);
+        Self {
+            id,
+            set,
+            named,
+            accepts,
+        }
     }
 
     pub fn selects(&self, me: &NodeName, group: &Group) -> bool {
         match &self.named {
             Some(keys) => keys.contains(group.key()),
             None => self.set.holds(group.spec.node == *me),
+        }
+    }
+
+    /// Why this node does not take a group that another node is serving, if it is less fit than that node.
+    pub fn objection(&self, cluster: &Cluster, group: &Group) -> Option<String> {
+        let unready = group.unready.as_ref().filter(|_| group.place.unserved.is_none())?;
+        let owners = cluster.peers.values().filter(|p| p.runs(group));
+        let worst = owners
+            .map(|p| Fitness::of_peer(cluster, p, group.key()))
+            .fold(self.accepts, Fitness::max);
+        match Fitness::after_clearing(group) {
+            Fitness::Barred => Some(unready.why().to_owned()),
+            here => (here > worst).then(|| format!("{}; use --force to move it anyway", unready.why())),
         }
     }
 

@@ -4,6 +4,7 @@
 use super::{MOVE_WITHIN, Progress, Request, names};
 use crate::groups::by_name::GROUPS;
 use crate::groups::cluster::Cluster;
+use crate::groups::fitness::Fitness;
 use crate::groups::group::Group;
 use crate::groups::hb3::{self, Ability};
 use crate::groups::messages::words;
@@ -55,6 +56,11 @@ fn report(cluster: &mut Cluster, request: &Request, progress: Progress, info: &s
 impl Takeovers {
     pub fn is_empty(&self) -> bool {
         self.current.is_none() && self.queue.is_empty()
+    }
+
+    /// The worst fitness that the current takeover accepts.
+    pub fn accepts(&self) -> Fitness {
+        self.current.as_ref().map_or(Fitness::Ready, |t| t.request.accepts)
     }
 
     /// `is_busy` says whether a move is in progress or queued.
@@ -110,9 +116,8 @@ impl Takeovers {
 impl Takeover {
     /// Decides now which groups are wanted, because an earlier move may have changed that.
     fn begin(cluster: &mut Cluster, request: Request) -> Option<Self> {
-        let selected = cluster.groups.iter().filter(|g| request.selects(&cluster.me, g));
-        let mut served = selected.filter(|g| g.place.unserved.is_none());
-        if let Some(why) = served.find_map(|g| Some(format!("{}: {}", g.key(), g.unready.as_ref()?.why()))) {
+        let mut selected = cluster.groups.iter().filter(|g| request.selects(&cluster.me, g));
+        if let Some(why) = selected.find_map(|g| Some(format!("{}: {}", g.key(), request.objection(cluster, g)?))) {
             report(cluster, &request, Progress::Refused, &why, None);
             return None;
         }

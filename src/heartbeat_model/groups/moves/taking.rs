@@ -3,6 +3,7 @@
 use super::{MOVE_WITHIN, names};
 use crate::groups::announcer::Say;
 use crate::groups::cluster::Cluster;
+use crate::groups::fitness::Fitness;
 use crate::groups::hb3::{self, Ability, Event};
 use crate::groups::peer::{Claim, ClaimState, Peer};
 use crate::groups::set::Set;
@@ -23,8 +24,14 @@ pub struct Taking {
 }
 
 impl Taking {
-    /// Handles `me`.
-    pub fn accept(cluster: &mut Cluster, from: &NodeName, set: Set, is_named: impl Fn(&ResourceName) -> bool) -> Self {
+    /// Handles `me`. `accepts` is the fitness that the move accepts on this node.
+    pub fn accept(
+        cluster: &mut Cluster,
+        from: &NodeName,
+        set: Set,
+        accepts: Fitness,
+        is_named: impl Fn(&ResourceName) -> bool,
+    ) -> Self {
         let mut keys = Vec::new();
         let has_returned_all = cluster.keys_held(|g| g.spec.node == *from).is_empty();
         if let Some(peer) = cluster.peers.get_mut(from) {
@@ -37,6 +44,7 @@ impl Taking {
             {
                 if set.mirrored().holds(group.spec.node == cluster.me) {
                     group.failures.forget();
+                    group.carrier.accept(accepts);
                     keys.push(group.key().clone());
                 }
             }
@@ -79,8 +87,14 @@ impl Taking {
     }
 
     pub fn say(&self, step: &'static str) -> Say {
-        let (set, to, keys) = (self.set, self.from.clone(), Vec::new());
-        Say::Standby { step, set, to, keys }
+        let (set, to, keys, accepts) = (self.set, self.from.clone(), Vec::new(), Fitness::Ready);
+        Say::Standby {
+            step,
+            set,
+            to,
+            keys,
+            accepts,
+        }
     }
 
     /// Handles the giver's `done`.

@@ -123,7 +123,7 @@ impl Sim {
     }
 
     /// How long an address remains after its lease filter has closed.
-    fn lease_filter(&self, node: usize) -> Option<Duration> {
+    pub(super) fn lease_filter(&self, node: usize) -> Option<Duration> {
         self.lease(node)
             .and_then(|lease| Some(lease.lifetime - lease.lease_filter?))
     }

@@ -3,7 +3,7 @@
 use super::quorum::{KEY, undrifted};
 use super::{Sim, What};
 use crate::model::hb3::Hb3;
-use crate::model::machine::Master;
+use crate::model::machine::{Master, Resource};
 use crate::model::plan::Victim;
 use crate::model::program::Program;
 use crate::model::trace::Line;
@@ -31,6 +31,11 @@ impl Sim {
         }
         self.machines[node].powered = true;
         self.machines[node].silent = None;
+        if self.lease_filter(node).is_some() {
+            // A new master removes the old lease filter, along with its addresses.
+            let leased = self.machines[node].resources.values_mut().filter(|r| r.lease.is_some());
+            leased.for_each(Resource::vanish);
+        }
         let reserved = self.reserve(node, Generation(0));
         if reserved.is_empty() {
             // "hb_generation cannot be written". Init or the administrator retries later.

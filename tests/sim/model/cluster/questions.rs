@@ -115,6 +115,14 @@ impl Sim {
             .collect()
     }
 
+    /// The nodes on which a client would find a resource working.
+    pub fn serving(&self, resource: &str) -> Vec<usize> {
+        let name: ResourceName = resource.parse().expect("a resource of ours");
+        (0..self.machines.len())
+            .filter(|i| self.machines[*i].runs(&name))
+            .collect()
+    }
+
     /// Checks that every group has exactly one owner, that no resource is active anywhere else, that all running
     /// daemons agree, and that no move is in progress.
     pub fn check_settled(&self) -> Result<(), String> {
