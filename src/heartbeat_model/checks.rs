@@ -124,6 +124,8 @@ struct Check {
     /// It has led to a repair, and has not passed since. Unlike `told`, this survives a restart of the group.
     is_failing: bool,
     has_passed: bool,
+    /// Its last request was suppressed. The next is not, because the daemon may be ignoring the other check.
+    has_yielded: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -132,9 +134,8 @@ struct Group {
     rule: Repair,
     /// `None` until the daemon has reported it.
     runs: Option<bool>,
-    /// A repair was requested, and further requests are suppressed until this time. A check that has never passed may be
-    /// that of a resource that has never run, so such checks suppress only each other. They have the first element.
-    asked: [Instant; 2],
+    /// A repair was requested, and further requests are suppressed until this time.
+    asked: Instant,
 }
 
 /// The checks of this node.
@@ -162,6 +163,7 @@ impl Checks {
                 told: false,
                 is_failing: false,
                 has_passed: false,
+                has_yielded: false,
             })
         });
         Self {
@@ -173,7 +175,7 @@ impl Checks {
                     key: m.key.clone(),
                     rule: m.repair.clone(),
                     runs: None,
-                    asked: Default::default(),
+                    asked: Instant::default(),
                 })
                 .collect(),
             runs,
@@ -226,13 +228,13 @@ impl Checks {
             return out;
         }
         group.runs = Some(runs);
-        group.asked = Default::default();
+        group.asked = Instant::default();
         for (number, check) in self.checks.iter_mut().enumerate().filter(|(_, c)| c.group == at) {
             if let State::Running { .. } = check.state {
                 out.push(Action::Drop { check: number });
             }
             // A standby's readiness is unknown until its first check passes.
-            (check.bad, check.good, check.told) = (0, 0, check.standby);
+            (check.bad, check.good, check.told, check.has_yielded) = (0, 0, check.standby, false);
             check.state = match runs != check.standby {
                 true => State::Waiting {
                     until: if check.standby { now } else { now + group.rule.grace },
@@ -370,11 +372,11 @@ impl Checks {
                 if !std::mem::replace(&mut check.told, true) {
                     log::warn!(target: EVENT, "group {}: {why}; requesting a repair", group.key);
                 }
-                let rank = usize::from(check.has_passed);
-                if now < group.asked[rank] {
+                check.has_yielded = now < group.asked && !check.has_yielded;
+                if check.has_yielded {
                     return None;
                 }
-                group.asked[..=rank].fill(now + ASKED_FOR);
+                group.asked = now + ASKED_FOR;
                 Some(Action::Repair {
                     key: group.key.clone(),
                     from: check.spec.from.clone(),

@@ -152,6 +152,11 @@ impl Daemon {
         std::mem::take(&mut self.out)
     }
 
+    /// Records the local address to which a ping node has replied.
+    pub fn note_echo_destination(&mut self, medium: MediumId, to: IpAddr) {
+        self.messaging.note_echo_destination(medium, self.groups.serves(to));
+    }
+
     /// The node that sends from this address. A virtual IP identifies no node, because IPsrcaddr makes its current
     /// owner send from it.
     pub fn node_at(&self, source: IpAddr) -> Option<NodeName> {
@@ -172,6 +177,7 @@ impl Daemon {
             Event::Received { medium, bytes } => self.messaging.receive(now, medium, &bytes),
             Event::MediumBroken { medium, why } => {
                 if self.messaging.medium_broken(medium, why.clone()) {
+                    (self.messaging).forget_echoes_if(medium, |at| self.groups.has_released_since(at));
                     self.note_medium(now, medium, true, format!("is broken: {why}"));
                 }
             }
@@ -282,8 +288,7 @@ impl Daemon {
             self.share_standing(now);
             let messaging = &self.messaging;
             let groups = &self.groups;
-            let last_echo =
-                messaging.isolated_since(now.mono, |ip| groups.serves(ip), |at| groups.may_have_removed_route(at));
+            let last_echo = messaging.isolated_since(now.mono, |ip| groups.serves(ip));
             let no_carrier = groups.cables().are_unplugged()
                 && messaging.has_no_working_link(|name| groups.cables().is_faulty(name));
             self.groups.set_isolation(now, last_echo, no_carrier);

@@ -9,8 +9,8 @@ const ROUTER: &str = "10.77.0.250";
 /// More than twice the deadtime.
 const LONG: Duration = Duration::from_secs(4);
 /// A further interface. It loses its carrier when `far` is set down.
-const SIDE_LINK: &str = "ip link add side type veth peer name far; ip link set side up; ip link set far up";
-const SIDE_VIP: &str = "10.88.0.5/24/side";
+const SIDE_LINK: &str = "ip link add vlan7 type veth peer name far; ip link set vlan7 up; ip link set far up";
+const SIDE_VIP: &str = "10.88.0.5/24/vlan7";
 
 fn setup(resources: &str) -> Setup {
     Setup {
@@ -94,7 +94,7 @@ fn a_dark_side_link_bars_a_node_only_while_the_owner_is_better_off() {
     for (node, command) in [("hello", "hb_standby"), ("web", "hb_takeover")] {
         let refused = c.run(node, &[command]);
         let says = |text| refused.err.contains(text);
-        assert!(says("interface side has no carrier") && says("--force"), "{refused:?}");
+        assert!(says("interface vlan7 has no carrier") && says("--force"), "{refused:?}");
     }
     c.run("hello", &["hb_standby", "--force"]).good("hb_standby");
     c.wait_writers("db", &["web"]);
@@ -106,7 +106,7 @@ fn a_dark_side_link_bars_a_node_only_while_the_owner_is_better_off() {
 }
 
 #[test]
-fn a_node_that_reaches_its_ping_node_only_through_the_virtual_ip_serves_again() {
+fn a_ping_node_that_is_reached_only_through_the_virtual_ip_is_no_reason_to_stop() {
     let setup = with_ping(&format!("{VIP}/24/eth0 db"), "");
     let Some(c) = started("ping-by-vip", &setup, "ip addr flush eth0") else {
         return;
@@ -114,10 +114,7 @@ fn a_node_that_reaches_its_ping_node_only_through_the_virtual_ip_serves_again() 
     c.wait("the router answers", || c.node_status("hello", ROUTER) == "ping");
     c.lab.cut("hello", ROUTER).expect("cut");
     c.lab.power_off("web").expect("off");
-    c.wait_log("hello", "releasing it (this node is isolated");
-    c.wait("db has stopped", || db_stops(&c) > 0);
-    c.lab.heal().expect("healed");
-    c.wait("hello has the group again", || c.counter("hello", "acquisitions") == 2);
+    stays("db keeps running", LONG, || db_stops(&c) == 0);
     c.wait_owner(&c.watch(VIP), "hello", 0);
     c.wait_writers("db", &["hello"]);
 }
@@ -211,13 +208,13 @@ fn an_interface_that_is_recreated_moves_nothing() {
     let Some(c) = started("recreated", &setup, SIDE_LINK) else {
         return;
     };
-    c.shell("hello", &format!("ip link del side; sleep 1; {SIDE_LINK}"))
+    c.shell("hello", &format!("ip link del vlan7; sleep 1; {SIDE_LINK}"))
         .good("ip");
     c.wait("the address is back", || {
-        c.shell("hello", "ip addr show side").out.contains("10.88.0.5/24")
+        c.shell("hello", "ip addr show vlan7").out.contains("10.88.0.5/24")
     });
     stays("db keeps running", LONG, || db_stops(&c) == 0);
-    c.shell("hello", "ip link del side").good("ip");
+    c.shell("hello", "ip link del vlan7").good("ip");
     c.wait_writers("db", &["web"]);
     c.shell("hello", SIDE_LINK).good("ip");
     c.wait("hello takes it back", || c.run("web", &["hb_standby"]).code == Some(0));

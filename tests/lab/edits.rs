@@ -111,7 +111,11 @@ fn an_added_service_that_cannot_start_is_reported_and_stops_nothing() {
         return;
     };
     c.recorder_in("ha.d/resource.d", "broken", "[ $verb != start ] || exit 1");
-    edit(&c, NODES, "hello 10.77.0.100 www broken db\n");
+    for (node, code) in [("hello", 1), ("web", 0)] {
+        let line = "hello 10.77.0.100 www broken db\n";
+        c.lab.write(node, "ha.d/haresources", line).expect("written");
+        assert_eq!(c.reload(node).code, Some(code), "{node}");
+    }
     c.wait("the status names the resource", || {
         let status = c.run("hello", &["cl_status", "status"]).out;
         status.contains("its new line is not fully applied: start of broken failed")

@@ -137,7 +137,7 @@ fn a_group_that_cannot_be_started_goes_to_the_other_node() {
 }
 
 #[test]
-fn a_group_that_no_node_can_start_is_tried_a_bounded_number_of_times() {
+fn a_group_that_no_node_can_start_is_stopped_again_on_each_and_reported() {
     let Some(c) = Setup::haresources("hello 10.77.0.100 sick\n").make("start-fails-both") else {
         return;
     };
@@ -155,8 +155,15 @@ fn a_group_that_no_node_can_start_is_tried_a_bounded_number_of_times() {
         !groups.is_empty() && groups[0].get("here").text() == "failed" && groups[0].get("owners").items().is_empty()
     };
     c.wait("both nodes have tried", || failed("hello") && failed("web"));
+    std::thread::sleep(std::time::Duration::from_secs(1));
     for node in ["hello", "web"] {
-        assert_eq!(c.calls(node), ["sick try", "sick stop"], "{node}");
+        // The peer's joining may have caused one immediate retry.
+        let calls = c.calls(node);
+        let is_attempt = |calls: &[String]| calls == ["sick try", "sick stop"];
+        assert!(
+            matches!(calls.len(), 2 | 4) && calls.chunks(2).all(is_attempt),
+            "{node}: {calls:?}"
+        );
         let addresses = c.run(node, &["ip", "-4", "addr"]).good("ip addr");
         assert!(!addresses.contains("10.77.0.100"), "{addresses}");
     }

@@ -169,6 +169,31 @@ fn a_node_that_has_removed_its_route_to_the_ping_node_serves_again() {
 }
 
 #[test]
+fn an_owner_that_lost_its_route_before_it_released_the_group_stays_isolated() {
+    let mut sim = owner_with_ping(5, 1, &["db"]);
+    sim.fault(Fault::MediumBreaks { net: 0, node: 0 });
+    let (medium, why) = (MediumId(1), "Network is unreachable".to_owned());
+    sim.event(0, Event::MediumBroken { medium, why });
+    crate::retries::expect(&mut sim, 60, "db", &[1]);
+}
+
+#[test]
+fn an_owner_that_loses_its_last_cable_some_time_after_its_peer_stops() {
+    let config = Config {
+        groups: vec![(0, &["10.0.0.1", "db"])],
+        keepalive: Duration::from_millis(500),
+        ..Config::slow(2)
+    };
+    let mut sim = crate::unheard::settled(6, config);
+    for (net, from, to) in [(None, 0, 1), (None, 1, 0)] {
+        sim.fault(Fault::Cut { net, from, to });
+    }
+    crate::unheard::run(&mut sim, 7_000);
+    sim.fault(Fault::Unplug(0));
+    crate::retries::expect(&mut sim, 5, "db", &[1]);
+}
+
+#[test]
 fn a_standby_that_has_lost_its_route_to_the_ping_node_is_isolated() {
     let mut sim = owner_with_ping(3, 1, &["db"]);
     sim.fault(Fault::MediumBreaks { net: 0, node: 1 });

@@ -109,6 +109,19 @@ fn retries_slow_down_to_one_per_node_in_five_minutes() {
 }
 
 #[test]
+fn a_link_that_returns_on_either_node_ends_the_pause() {
+    for node in 0..2 {
+        let mut sim = Sim::started(8, config(2));
+        set_broken(&mut sim, &[0, 1], true);
+        sim.fault(Fault::Unplug(node));
+        run(&mut sim, 3_600_000);
+        set_broken(&mut sim, &[node], false);
+        sim.fault(Fault::Plug(node));
+        expect(&mut sim, 5, "web", &[node]);
+    }
+}
+
+#[test]
 fn a_group_that_was_left_to_a_dying_peer_is_started_again_when_that_is_declared_dead() {
     let mut sim = settled(5, config(2));
     sim.fault(Fault::PowerOff(1));

@@ -96,6 +96,24 @@ fn an_address_that_cannot_be_added_for_a_moment_moves_nothing() {
 }
 
 #[test]
+fn a_group_is_still_repaired_while_one_of_its_addresses_cannot_be_added() {
+    let config = Config {
+        monitors: MONITORS,
+        ..config(&["10.0.0.1", "10.0.0.2", "db"])
+    };
+    let mut sim = settled(7, config);
+    sim.fault(Fault::PowerOff(1));
+    sim.set_unstartable(0, Some("10.0.0.2"));
+    sim.lose_resource(0, "10.0.0.2");
+    expect(&mut sim, 60, "db", &[0]);
+    assert_eq!(sim.stops(), 0);
+    for resource in ["10.0.0.1", "db"] {
+        sim.lose_resource(0, resource);
+        expect(&mut sim, 15, resource, &[0]);
+    }
+}
+
+#[test]
 fn losing_many_addresses_at_once_is_one_loss_of_each() {
     let addresses = &[
         "10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.5", "10.0.0.6", "10.0.0.7",

@@ -41,6 +41,11 @@ pub fn echo_reply(v6: bool, id: u16, packet: &[u8]) -> Option<&[u8]> {
     ours.then_some(data)
 }
 
+/// The destination address of an IPv4 packet from a raw socket.
+pub fn destination(packet: &[u8]) -> Option<IpAddr> {
+    <[u8; 4]>::try_from(packet.get(16..20)?).ok().map(IpAddr::from)
+}
+
 /// Computes the Internet checksum (RFC 1071).
 pub fn checksum(bytes: &[u8]) -> u16 {
     let words = bytes

@@ -12,6 +12,11 @@ pub struct AddressFields<'a> {
 }
 
 impl<'a> AddressFields<'a> {
+    /// The interface without its label, if one is named.
+    pub fn device(&self) -> Option<&'a str> {
+        self.interface.split(':').next().filter(|name| !name.is_empty())
+    }
+
     /// Repeated and trailing slashes are skipped, except that `IP//INTERFACE` and `IP//BROADCAST` omit the mask.
     pub fn of(word: &'a str) -> Self {
         let (ip, rest) = word.split_once('/').unwrap_or((word, ""));

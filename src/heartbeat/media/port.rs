@@ -26,6 +26,8 @@ pub struct Packet {
     pub at: Instant,
     /// The sender's address, if the medium has addresses.
     pub from: Option<IpAddr>,
+    /// The local address to which an IPv4 ping node has replied.
+    pub echoed_to: Option<IpAddr>,
 }
 
 /// An open medium in the core's loop.
@@ -210,6 +212,7 @@ impl Port {
                             bytes: message.to_vec(),
                             at: Instant::from_millis(at).max(self.clear),
                             from,
+                            echoed_to: self.way.echoed_to(bytes),
                         });
                     }
                     return Ok(more);
@@ -226,7 +229,12 @@ impl Port {
                     None => return Ok(false),
                     Some(n) => {
                         let at = ha_sys::now();
-                        let packet = |bytes| Packet { bytes, at, from: None };
+                        let packet = |bytes| Packet {
+                            bytes,
+                            at,
+                            from: None,
+                            echoed_to: None,
+                        };
                         out.extend(framer.push(&buffer[..n]).into_iter().map(packet));
                     }
                 }
@@ -301,6 +309,10 @@ impl Way {
             Self::Echo { to, id, .. } => icmp::echo_reply(to.is_ipv6(), *id, datagram),
             Self::Datagrams { .. } | Self::Line { .. } => Some(datagram),
         }
+    }
+
+    fn echoed_to(&self, datagram: &[u8]) -> Option<IpAddr> {
+        icmp::destination(datagram).filter(|_| matches!(self, Self::Echo { to, .. } if to.is_ipv4()))
     }
 }
 

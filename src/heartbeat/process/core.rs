@@ -397,8 +397,17 @@ impl Driver {
 
     fn take(&mut self, medium: MediumId, packets: Vec<Packet>) {
         let now = ha_sys::clock();
-        for Packet { bytes, at, from } in packets {
+        for Packet {
+            bytes,
+            at,
+            from,
+            echoed_to,
+        } in packets
+        {
             let Some(daemon) = &mut self.daemon else { return };
+            if let Some(to) = echoed_to {
+                daemon.note_echo_destination(medium, to);
+            }
             let actions = daemon.receive_at(now, at, medium, from, &bytes);
             let verdict = daemon.verdict();
             if !actions.is_empty() {

@@ -5,6 +5,7 @@ use ha_base::sorted::Map;
 use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
+use ha_conf::haresources::AddressFields;
 use std::fmt;
 
 #[derive(Debug, Default)]
@@ -100,7 +101,7 @@ impl Cables {
         Some(LinkFault {
             interface: interface.clone(),
             is_down: self.down.contains(interface),
-            is_named: address.split('/').skip(1).any(|part| part == interface),
+            is_named: AddressFields::of(address).device() == Some(interface),
             since: *since,
         })
     }

@@ -168,13 +168,6 @@ fn hand_over(cluster: &mut Cluster, moves: &mut Moves, i: usize, due: Instant, w
     }
 }
 
-/// Whether a lost address that cannot be added yet is treated like a lost carrier. A VLAN or a bond that is being
-/// recreated is absent for a moment, and then has no route for a moment.
-pub(super) fn awaits_interface(cluster: &Cluster, cables: &Cables, group: &Group) -> bool {
-    group.is_restoring()
-        && (cables.fault(group.addresses()).is_some() || cluster.clock.now() < group.since + cluster.deadtime)
-}
-
 fn begins_with_address(group: &Group) -> bool {
     group.spec.resources.first().is_some_and(|r| r.address().is_some())
 }

@@ -64,7 +64,7 @@ impl Groups {
                 }
             }
             (repair::REPAIR, ..) => {
-                let i = repair::repair(cluster, fencing, &mut self.moves, &message)?;
+                let i = repair::repair(cluster, fencing, &mut self.moves, &self.losses, &message)?;
                 let permit = gate::permit(self, &self.cluster.groups[i], Intent::Extend).ok()?;
                 self.cluster.groups[i].failures.count_retry(now.mono);
                 self.cluster.groups[i].start_incoming(permit, &mut self.cluster.scripts);

@@ -21,6 +21,8 @@ use ha_conf::HaCf;
 
 /// The kernel reports a lost carrier up to this late.
 const CARRIER_LATE: Duration = Duration::from_secs(1);
+/// A shorter loss of the carrier stops nothing, unless deadtime is very short.
+const CARRIER_BLIP: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
 pub(super) struct IsolationPolicy {
@@ -70,12 +72,13 @@ impl IsolationPolicy {
 
     /// The evidence that is strong enough to stop a running service.
     fn proof(&self, cluster: &Cluster) -> Option<CutOff> {
-        let holds = |since: Option<Instant>, late, lasts| {
-            let is_same_event = |at| at + cluster.deadtime <= self.died_at + self.same_event + late;
-            since.is_some_and(|at| is_same_event(at) && cluster.clock.has_passed(at + lasts))
-        };
-        let no_ping = holds(self.last_echo, Duration::ZERO, self.deadping);
-        let no_carrier = holds(self.no_carrier_since, CARRIER_LATE, cluster.deadtime / 2);
+        let (clock, deadtime) = (&cluster.clock, cluster.deadtime);
+        let no_ping = (self.last_echo)
+            .is_some_and(|at| at + deadtime <= self.died_at + self.same_event && clock.has_passed(at + self.deadping));
+        // No client can reach this node, so it is enough that the carrier was lost before the peer could take over.
+        let no_carrier = (self.no_carrier_since).is_some_and(|at| {
+            at <= self.died_at + CARRIER_LATE && clock.has_passed(at + CARRIER_BLIP.min(deadtime / 2))
+        });
         (no_ping.then_some(CutOff::NoPing)).or(no_carrier.then_some(CutOff::NoCarrier))
     }
 

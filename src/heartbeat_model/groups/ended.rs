@@ -23,7 +23,7 @@ pub(super) fn record(cluster: &mut Cluster, counts: &mut Counts, i: usize, done:
         }
         Done::Restarted => drop(group.trouble.take_if(|trouble| !trouble.awaits_check)),
         Done::Acquired => group.trouble = None,
-        Done::Released | Done::Failed { .. } | Done::Changed | Done::Restored => {}
+        Done::Released | Done::Failed { .. } | Done::Changed | Done::Restored | Done::NotRestored { .. } => {}
     }
     let (bad, text) = match done {
         Done::Acquired => {
@@ -44,7 +44,7 @@ pub(super) fn record(cluster: &mut Cluster, counts: &mut Counts, i: usize, done:
             (true, group.last.clone())
         }
         Done::Limping { why } => (true, format!("has failed here, and there is no failover target: {why}")),
-        Done::Changed => return,
+        Done::Changed | Done::NotRestored { .. } => return,
         Done::Restored => (false, "its address was restored".to_owned()),
         Done::Blocked { why } => (true, format!("is stuck here: {why}")),
     };

@@ -296,11 +296,9 @@ impl Groups {
         }
     }
 
-    /// Whether a route that existed at this time may have been removed by this node itself, along with a group's
-    /// addresses or by its scripts.
-    pub fn may_have_removed_route(&self, since: Instant) -> bool {
-        let was_released = |g: &Group| !g.is_wanted_here() && g.since >= since;
-        !self.cables.are_unplugged() && (self.is_withdrawn() || self.cluster.groups.iter().any(was_released))
+    /// Whether this node has removed addresses or stopped a group since this time.
+    pub fn has_released_since(&self, since: Instant) -> bool {
+        self.is_withdrawn() || (self.cluster.groups.iter()).any(|g| !g.is_wanted_here() && g.since >= since)
     }
 
     /// Call this first in a daemon that replaces another, with the time since its predecessor's last heartbeat. Returns

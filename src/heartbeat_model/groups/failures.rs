@@ -13,8 +13,9 @@ use ha_base::ids::{NodeName, ResourceName};
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::Repair;
 
-/// The time from the beginning of one attempt to the next. It doubles with each retry.
-const FIRST_PAUSE: Duration = Duration::from_secs(10);
+/// The time from the beginning of one attempt to the next. It doubles with each retry. The attempts do not coincide with
+/// those of a version 0.2.0 peer, which retries after 30 and 60 s without taking turns.
+const FIRST_PAUSE: Duration = Duration::from_secs(8);
 const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 /// The retries are no longer counted if none has been needed for this long.
 const QUIET: Duration = Duration::from_secs(600);
@@ -203,11 +204,11 @@ mod tests {
     #[test]
     fn retries_slow_down_without_ending() {
         let (mut failures, mut now) = (Failures::default(), 0);
-        for want in [20, 40, 80, 160].into_iter().chain([300; 100]) {
+        for want in [16, 32, 64, 128, 256].into_iter().chain([300; 100]) {
             assert_eq!(retry(&mut failures, now), want);
             now += want;
         }
-        assert_eq!(retry(&mut failures, now + 600), 20, "after a quiet time");
+        assert_eq!(retry(&mut failures, now + 600), 16, "after a quiet time");
     }
 
     #[test]
@@ -216,10 +217,10 @@ mod tests {
         #[rustfmt::skip]
         let table: [(Event, bool, u64); 4] = [
             // after two retries            is due  next pause
-            (|_| {},                        false,  80),
-            (|f| f.end_pause(at(1).mono),   true,   80),
-            (|f| _ = f.forget_for_retry(),  false,  80),
-            (|f| _ = f.forget(),            true,   20),
+            (|_| {},                        false,  64),
+            (|f| f.end_pause(at(1).mono),   true,   64),
+            (|f| _ = f.forget_for_retry(),  false,  64),
+            (|f| _ = f.forget(),            true,   16),
         ];
         for (row, (event, is_due, next)) in table.into_iter().enumerate() {
             let mut failures = Failures::default();

@@ -8,7 +8,7 @@ use super::cluster::Cluster;
 use super::files::has_other_file;
 use super::group::Group;
 use super::peer::Peer;
-use ha_base::ids::ResourceName;
+use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::Message;
 use ha_base::sorted::Map;
 use std::fmt;
@@ -98,6 +98,18 @@ impl fmt::Display for Fitness {
             Self::Doubtful => f.write_str("doubtful"),
             Self::Dark => f.write_str("dark"),
             Self::Barred => f.write_str("barred"),
+        }
+    }
+}
+
+/// A peer whose link has returned may be waiting for this node to take its turn. `before` is the peer's previous list.
+pub(super) fn end_pauses_if_reconnected(cluster: &mut Cluster, node: &NodeName, before: Map<ResourceName, Fitness>) {
+    for (key, _) in before.iter().filter(|(_, fitness)| **fitness == Fitness::Dark) {
+        let has_link = |peer| Fitness::of_peer(cluster, peer, key) < Fitness::Dark;
+        if cluster.peers.get(node).is_some_and(has_link)
+            && let Some(i) = cluster.group_index(Some(key.as_str()))
+        {
+            cluster.groups[i].failures.end_pause(cluster.clock.now());
         }
     }
 }

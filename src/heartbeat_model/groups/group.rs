@@ -36,6 +36,11 @@ pub fn is_address_script(resource: &ResourceSpec) -> bool {
     ADDRESS_SCRIPTS.contains(&resource.script.as_str())
 }
 
+/// Whether a `start` of the resource only repeats an announcement to the neighbours, if it is running already.
+fn announces(resource: &ResourceSpec) -> bool {
+    is_address_script(resource) || resource.script == "SendArp"
+}
+
 /// The address that such a script manages, as written in haresources.
 fn leased_address(resource: &ResourceSpec) -> Option<&str> {
     let address = resource.args.first().filter(|_| is_address_script(resource));
@@ -110,6 +115,11 @@ pub enum Done {
     },
     /// A lost address has been restored.
     Restored,
+    /// A lost address cannot be added yet. The rest of the group keeps running.
+    NotRestored {
+        address: String,
+        why: String,
+    },
     /// A step of the change after a reload, or a check after a link returned, is complete.
     Changed,
     /// A stop script keeps failing, and the resource is still running.
@@ -292,10 +302,6 @@ impl Group {
 
     /// Restores an address that has disappeared from an idle group.
     pub fn restore(&mut self, _: Permit, scripts: &mut ScriptQueue, address: &str) {
-        log::error!(
-            "group {}: address {address} has disappeared from this node; restoring it",
-            self.key()
-        );
         self.maintain(scripts, Goal::Restore, |members| members.restore(address));
     }
 

@@ -26,6 +26,7 @@ use ha_base::ids::NodeName;
 use ha_base::record;
 use ha_base::time::Now;
 use ha_base::wire::Mac;
+use ha_conf::haresources::AddressFields;
 use std::net::{IpAddr, SocketAddr};
 
 /// The two endpoints of a TCP connection, ours first.
@@ -188,11 +189,8 @@ impl Groups {
             AddressEvent::LinkUp { interface } => {
                 log::info!("interface {interface} is up again; announcing the virtual IPs");
                 self.lookout.announce_all();
-                let may_be_on_it = |address: &str| {
-                    address.split('/').nth(2).is_none_or(|name| {
-                        name.starts_with(|c: char| c.is_ascii_digit()) || name.split(':').next() == Some(&interface)
-                    })
-                };
+                let may_be_on_it =
+                    |address: &str| AddressFields::of(address).device().is_none_or(|name| name == interface);
                 for group in &mut self.cluster.groups {
                     if group.addresses_set().any(may_be_on_it) {
                         group.plan_check(DueCheck::AfterLinkReturned);

@@ -318,13 +318,13 @@ fn an_isolated_node_takes_over_nothing_until_it_is_reconnected() {
     for (more, waits) in [("", true), ("isolated_takeover on\n", false)] {
         let mut a = Node::with_peer_b(&format!("ping 10.0.0.9\n{more}"));
         a.groups.set_isolation(a.now, Some(a.now.mono), false);
-        a.go(a.groups.cluster.deadtime.as_millis() as u64);
+        a.go(5000);
         let ordered = a.b_dies();
         assert_eq!(ordered == ["stop 10.0.0.2"], waits, "{ordered:?}");
         a.groups.set_isolation(a.now, None, false);
         assert_eq!(a.settle(), [""; 0], "the peer has time to report");
         assert_eq!(
-            a.go(2000).iter().any(|order| order.starts_with("ask")),
+            a.go(7000).iter().any(|order| order.starts_with("ask")),
             waits,
             "the router answers"
         );

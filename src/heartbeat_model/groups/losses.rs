@@ -1,7 +1,9 @@
 //! Addresses that have disappeared from this node while their groups were running.
 
+use super::cables::Cables;
 use super::clock::Clock;
 use super::cluster::Cluster;
+use super::group::Group;
 use crate::transitions::Kind;
 use ha_base::sorted::{Map, Set};
 use ha_base::time::{Duration, Instant};
@@ -10,7 +12,7 @@ use std::collections::VecDeque;
 /// More losses than this within `LOSSES_WITHIN` mean that something on this machine is removing the address.
 pub const MOST_LOSSES: usize = 5;
 pub const LOSSES_WITHIN: Duration = Duration::from_secs(60);
-/// The delay before restoring such an address if there is no failover target.
+/// The delay before restoring such an address if there is no failover target, and before repeating a failed attempt.
 const AGAIN_EVERY: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
@@ -21,6 +23,8 @@ pub(super) struct Losses {
     recent: Map<String, VecDeque<Instant>>,
     /// For each address, when it was last restored.
     restored_at: Map<String, Instant>,
+    /// The addresses that could not be added again, and since when.
+    failing: Map<String, Instant>,
 }
 
 impl Losses {
@@ -40,6 +44,7 @@ impl Losses {
         while recent.len() > MOST_LOSSES + 1 || recent.front().is_some_and(|at| now - *at > LOSSES_WITHIN) {
             recent.pop_front();
         }
+        log::error!("group {key}: address {address} has disappeared from this node; restoring it");
         let text = format!("its address {address} was removed from this node");
         cluster.note(true, Kind::Group, &key, text);
         self.missing.insert(address)
@@ -48,6 +53,12 @@ impl Losses {
     /// The addresses that are still to be restored.
     pub fn missing(&mut self, cluster: &Cluster) -> Vec<String> {
         self.missing.retain(|address| cluster.group_with(address).is_some());
+        self.failing.retain(|address, _| {
+            cluster
+                .groups
+                .iter()
+                .any(|g| g.addresses_up().any(|own| own == address))
+        });
         self.missing.iter().cloned().collect()
     }
 
@@ -63,8 +74,34 @@ impl Losses {
     }
 
     pub fn must_pause(&self, clock: &Clock, address: &String) -> bool {
-        self.are_frequent(address)
+        (self.are_frequent(address) || self.failing.contains_key(address))
             && (self.restored_at.get(address)).is_some_and(|at| !clock.has_passed(*at + AGAIN_EVERY))
+    }
+
+    pub fn is_missing(&self, address: &str) -> bool {
+        self.missing.contains(address)
+    }
+
+    /// Records a failed attempt. Returns true if it was the first.
+    pub fn not_restored(&mut self, now: Instant, address: String) -> bool {
+        let is_first = !self.failing.contains_key(&address);
+        self.failing.entry(address.clone()).or_insert(now);
+        self.missing.insert(address);
+        is_first
+    }
+
+    /// Forgets the failed attempts for those of the group's addresses that are no longer missing.
+    pub fn restored(&mut self, group: &Group) {
+        let is_back = |address: &str| group.addresses().any(|own| own == address) && !self.missing.contains(address);
+        self.failing.retain(|address, _| !is_back(address));
+    }
+
+    /// Whether the group waits for the interface of a lost address, as it would for a lost carrier. A VLAN or a bond that is
+    /// being recreated is absent for a moment, and then has no route for a moment.
+    pub fn awaits_interface(&self, cluster: &Cluster, cables: &Cables, group: &Group) -> bool {
+        let mut failing = group.addresses().filter_map(|address| self.failing.get(address));
+        cables.fault(group.addresses()).is_some()
+            || failing.all(|since| cluster.clock.now() < *since + cluster.deadtime)
     }
 
     pub fn restoring(&mut self, now: Instant, address: &String) {

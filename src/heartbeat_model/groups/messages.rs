@@ -95,7 +95,7 @@ pub(super) fn take_claims(
     };
     let unready = message.get(UNREADY).unwrap_or("").split_ascii_whitespace();
     peer.unready = unready.filter_map(|key| key.parse().ok()).collect();
-    peer.fitness = message.get(FITNESS).map(fitness::read);
+    let fitness_before = std::mem::replace(&mut peer.fitness, message.get(FITNESS).map(fitness::read));
     peer.take_reasons(message);
     peer.newest = number;
     peer.said_at = cluster.clock.now();
@@ -133,6 +133,7 @@ pub(super) fn take_claims(
         peer.leaving = true;
     }
     files.compare(cluster, from, message);
+    fitness::end_pauses_if_reconnected(cluster, from, fitness_before.unwrap_or_default());
     true
 }
 

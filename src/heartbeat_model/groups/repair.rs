@@ -15,6 +15,7 @@ use super::fitness::Fitness;
 use super::group::Group;
 use super::hb3::Ability;
 use super::health::{CONFIRMS, Trouble};
+use super::losses::Losses;
 use super::moves::Moves;
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
@@ -191,7 +192,13 @@ fn subject(group: &Group, message: &Message) -> Subject {
 }
 
 /// Handles `hb_repair` from a local client. Returns the group whose addition is to be retried, if that is the request.
-pub(super) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves, message: &Message) -> Option<usize> {
+pub(super) fn repair(
+    cluster: &mut Cluster,
+    fencing: &Fencing,
+    moves: &mut Moves,
+    losses: &Losses,
+    message: &Message,
+) -> Option<usize> {
     let Some(i) = cluster.group_index(message.get(GROUP)) else {
         let name = message.get(GROUP).unwrap_or("").escape_debug();
         log::warn!("repair of {name}: no such group in this node's haresources; request ignored");
@@ -206,6 +213,13 @@ pub(super) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
         _ if cluster.phase != Phase::Serving || !group.is_idle() || moves.takes_away(key) => {
             log::debug!("repair of {key}: the group is already being moved or started");
         }
+        // A restart would not bring a lost address back any sooner.
+        Subject::From(from)
+            if group
+                .resources()
+                .skip(from)
+                .filter_map(|r| r.args.first())
+                .any(|a| losses.is_missing(a)) => {}
         Subject::From(from) => restart_or_fail_over(cluster, fencing, moves, (i, from), message),
         Subject::Addition => {
             let has_failed = group.change_failure.is_some() && group.change().outgoing().next().is_none();

@@ -7,7 +7,7 @@ use super::group::{Done, Group};
 use super::hb3::Ability;
 use super::manager::Groups;
 use super::orphans::{LEFT_RUNNING, why_orphan};
-use super::{candidates, carrier, ended, reload, repair};
+use super::{candidates, ended, reload, repair};
 use ha_base::ids::JobId;
 use ha_base::time::Now;
 use ha_scripts::job::Outcome;
@@ -114,8 +114,8 @@ impl Groups {
             return;
         };
         let group = &self.cluster.groups[i];
-        let alone = candidates::is_alone(&self.cluster, &self.fencing, group)
-            || carrier::awaits_interface(&self.cluster, &self.cables, group);
+        let waits = group.is_restoring() && self.losses.awaits_interface(&self.cluster, &self.cables, group);
+        let alone = waits || candidates::is_alone(&self.cluster, &self.fencing, group);
         let done = self.cluster.groups[i].job_ended(&mut self.cluster.scripts, outcome, patient, alone);
         if self.is_withdrawn() {
             // A start that was in progress may have added an address.
@@ -131,7 +131,21 @@ impl Groups {
         ended::record(&mut self.cluster, &mut self.counts, i, &done);
         match done {
             Done::Acquired => self.connections.tickle(&mut self.cluster, i, last.as_ref()),
-            Done::Restored => self.counts.addresses_restored += 1,
+            Done::Restored => {
+                self.counts.addresses_restored += 1;
+                self.losses.restored(&self.cluster.groups[i]);
+            }
+            Done::NotRestored { address, why } => {
+                if self.losses.not_restored(now.mono, address) {
+                    log::error!(
+                        "group {}: {why}; trying to restore the address every second",
+                        self.cluster.groups[i].key()
+                    );
+                }
+                if !waits {
+                    repair::seek_target(&mut self.cluster, i);
+                }
+            }
             Done::Released => {
                 let say = ended::released(&mut self.cluster, &self.moves, i);
                 self.say(say);

@@ -2,10 +2,20 @@
 
 use super::layer::Messaging;
 use super::node::Node;
-use ha_base::ids::NodeName;
+use ha_base::ids::{MediumId, NodeName};
 use ha_base::time::Instant;
 use ha_conf::ha_cf::{MediumKind, MediumSpec};
 use std::net::IpAddr;
+
+/// The replies of one ping node.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Echoes {
+    /// The time and the source address of the last one. ha.cf may give only a host name.
+    pub at: Option<Instant>,
+    pub from: Option<IpAddr>,
+    /// Whether all were addressed to virtual IPs. `None` until the driver has reported a destination.
+    need_virtual_ip: Option<bool>,
+}
 
 impl Messaging {
     /// No link to the other nodes can work. A serial line has no state, so it counts as working.
@@ -14,17 +24,25 @@ impl Messaging {
         media.all(|m| m.broken.is_some() || (!m.serial && is_dead(m.link.as_str())))
     }
 
+    /// Records whether an echo reply was addressed to a virtual IP.
+    pub fn note_echo_destination(&mut self, medium: MediumId, is_virtual: bool) {
+        if let Some(medium) = self.media.get_mut(medium.0) {
+            *medium.echoes.need_virtual_ip.get_or_insert(true) &= is_virtual;
+        }
+    }
+
+    /// Call this when a medium has just broken. If this node has itself removed the route to a ping node since its last
+    /// reply, the silence means nothing, and this node could never see it end.
+    pub fn forget_echoes_if(&mut self, medium: MediumId, has_removed_route: impl FnOnce(Instant) -> bool) {
+        if let Some(medium) = self.media.get_mut(medium.0) {
+            medium.echoes.at.take_if(|at| has_removed_route(*at));
+        }
+    }
+
     /// This node is isolated if it receives from no other node, and none of the conclusive ping nodes, of which there must
     /// be at least one, has answered the last two pings. Returns the time of their last reply in that case.
-    ///
-    /// `serves` recognises the addresses in haresources. `has_removed_route` says whether this node may itself have removed
-    /// a route since the given time. It could then never find out that the ping node is reachable again.
-    pub fn isolated_since(
-        &self,
-        now: Instant,
-        serves: impl Fn(IpAddr) -> bool,
-        has_removed_route: impl Fn(Instant) -> bool,
-    ) -> Option<Instant> {
+    /// `serves` recognises the addresses in haresources.
+    pub fn isolated_since(&self, now: Instant, serves: impl Fn(IpAddr) -> bool) -> Option<Instant> {
         let others = || self.nodes.iter().filter(|n| n.name != self.me && !n.is_ping());
         // After a partition, the other nodes are not all declared dead at the same moment.
         let is_heard = |n: &Node| !n.is_dead() && n.heard.is_some_and(|at| now - at < n.dt / 2);
@@ -33,18 +51,14 @@ impl Messaging {
         }
         // Fast path: this runs for every packet, and usually all ping nodes are answering.
         let is_silent = |answered: Instant| now - answered > self.cf.keepalive * 2;
-        if !self.media.iter().filter_map(|m| m.answered).any(is_silent) {
+        if !self.media.iter().filter_map(|m| m.echoes.at).any(is_silent) {
             return None;
         }
         let alone_since = others().filter_map(|n| n.heard_steadily.or(n.heard)).max();
         let media = self.cf.media.iter().zip(&self.media);
-        let last_reply = media.filter_map(|(spec, medium)| {
-            let answered = medium.answered?;
-            let cannot_ask = medium.broken.is_some() && has_removed_route(answered);
-            (!cannot_ask && self.tells(spec, (answered, medium.answered_from), alone_since, &serves))
-                .then_some(answered)
-        });
-        last_reply.max().filter(|answered| is_silent(*answered))
+        let conclusive = media.filter(|(spec, medium)| self.tells(spec, medium.echoes, alone_since, &serves));
+        let last_reply = conclusive.filter_map(|(_, medium)| medium.echoes.at).max();
+        last_reply.filter(|at| is_silent(*at))
     }
 
     /// The peer whose latest packets came from this address.
@@ -55,10 +69,11 @@ impl Messaging {
 
     /// Whether the silence of a ping node indicates isolation. It does not if the ping node may have failed along with
     /// a peer, because it is that peer or a virtual IP, or if it was already silent while a peer was still reachable.
+    /// Nor does it if it has only ever replied to virtual IPs, without which it may never reply again.
     fn tells(
         &self,
         spec: &MediumSpec,
-        (answered, from): (Instant, Option<IpAddr>),
+        echoes: Echoes,
         alone_since: Option<Instant>,
         serves: &impl Fn(IpAddr) -> bool,
     ) -> bool {
@@ -69,9 +84,10 @@ impl Messaging {
             MediumKind::Ucast { to, .. } | MediumKind::Ucast6 { to, .. } => to == host,
             _ => false,
         };
-        let ip = host.parse().ok().or(from);
+        let ip = host.parse().ok().or(echoes.from);
         let moves = ip.is_some_and(|ip| self.node_at(ip).is_some() || serves(ip));
-        let was_silent = alone_since.is_some_and(|heard| answered + self.cf.deadping < heard);
-        !moves && !was_silent && !self.cf.media.iter().any(is_target)
+        let was_silent =
+            (echoes.at.zip(alone_since)).is_some_and(|(answered, heard)| answered + self.cf.deadping < heard);
+        !moves && !was_silent && echoes.need_virtual_ip != Some(true) && !self.cf.media.iter().any(is_target)
     }
 }

@@ -3,6 +3,7 @@
 use super::counters::Counters;
 use super::flow::Flow;
 use super::history::History;
+use super::isolation::Echoes;
 use super::membership::Phase;
 use super::node::{Link, Node, NodeStatus};
 use super::probe::{Probing, RecentSends};
@@ -102,9 +103,7 @@ pub(super) struct Medium {
     pub kind: &'static str,
     /// Set if the medium carries only the echoes of this ping node.
     pub ping: Option<NodeName>,
-    /// The time and source address of the last echo. ha.cf may give only a host name.
-    pub answered: Option<Instant>,
-    pub answered_from: Option<IpAddr>,
+    pub echoes: Echoes,
     /// Why the medium is not working.
     pub broken: Option<String>,
 }
@@ -209,7 +208,7 @@ impl Messaging {
         if settings.is_replacement {
             // The previous process's ping results are unknown. Assume recent answers; the peers' timing shows if that
             // was wrong.
-            messaging.media.iter_mut().for_each(|m| m.answered = Some(now.mono));
+            messaging.media.iter_mut().for_each(|m| m.echoes.at = Some(now.mono));
         }
         messaging.heartbeat(now);
         messaging.set_status(now, NodeStatus::Up);
@@ -231,8 +230,7 @@ impl Messaging {
                     MediumKind::Ping { node, .. } => Some(node.clone()),
                     _ => None,
                 },
-                answered: None,
-                answered_from: None,
+                echoes: Echoes::default(),
                 broken: None,
             })
             .collect();
@@ -290,11 +288,7 @@ impl Messaging {
             .media
             .iter()
             .cloned()
-            .zip(
-                self.media
-                    .iter()
-                    .map(|m| (m.broken.clone(), m.answered, m.answered_from)),
-            )
+            .zip(self.media.iter().map(|m| (m.broken.clone(), m.echoes)))
             .collect();
         self.cf = cf;
         self.keys = keys;
@@ -306,10 +300,9 @@ impl Messaging {
             node.newest.clear();
         }
         for (spec, medium) in self.cf.media.iter().zip(&mut self.media) {
-            if let Some((_, (broken, answered, from))) = known.iter().find(|(old, _)| old == spec) {
+            if let Some((_, (broken, echoes))) = known.iter().find(|(old, _)| old == spec) {
                 medium.broken = broken.clone();
-                medium.answered = *answered;
-                medium.answered_from = *from;
+                medium.echoes = *echoes;
             }
         }
         self.next_heartbeat = self.next_heartbeat.min(now.mono + self.cf.keepalive);

@@ -71,8 +71,8 @@ impl Messaging {
             }
             return;
         }
-        self.media[medium.0].answered = Some(now.mono);
-        self.media[medium.0].answered_from = self.source;
+        self.media[medium.0].echoes.at = Some(now.mono);
+        self.media[medium.0].echoes.from = self.source;
         self.link_heard(i, medium, now.mono);
         self.late_answer(now.mono, i);
         let node = &mut self.nodes[i];

@@ -3,7 +3,7 @@
 //! A goal marks the members that it concerns. [`Members::next_job`] turns the marks into scripts, one at a time: first
 //! the stops from right to left, and then everything else from left to right.
 
-use super::{is_address_script, leased_address};
+use super::{announces, is_address_script, leased_address};
 use ha_base::ids::ResourceName;
 use ha_conf::ResourceSpec;
 use ha_scripts::job::Verb;
@@ -88,6 +88,8 @@ impl Member {
 pub enum Finding {
     Running,
     NeedsStart,
+    /// It needs a start, and its status says clearly that it is no longer running.
+    Lost,
     Stopped,
     /// The resource is stopped, and is to be started again.
     StoppedForRestart,
@@ -149,6 +151,7 @@ impl Members {
         (member.actual, member.due) = match finding {
             Finding::Running => (Actual::Up, None),
             Finding::NeedsStart => (member.actual, Some(Due::Start)),
+            Finding::Lost => (Actual::Unknown, Some(Due::Start)),
             Finding::Stopped => (Actual::Down, None),
             Finding::StoppedForRestart => (Actual::Down, Some(Due::Start)),
             Finding::NeverBegun if !member.has_run() => (Actual::Down, None),
@@ -185,10 +188,10 @@ impl Members {
         }
     }
 
-    /// Marks the addresses for another `start`, which announces them, and the services for a check.
+    /// Marks the resources that announce an address for another `start`, and the others for a check.
     pub fn reclaim(&mut self) {
         for member in self.0.iter_mut().filter(|m| m.is_in_service()) {
-            member.due = Some(if is_address_script(&member.spec) {
+            member.due = Some(if announces(&member.spec) {
                 Due::Start
             } else {
                 Due::Check
@@ -196,9 +199,10 @@ impl Members {
         }
     }
 
-    /// The position in [`Self::resources`] of the resource that has the next job.
-    pub fn position_of_job(&self) -> Option<usize> {
-        Some(self.0[..self.next()?].iter().filter(|m| m.is_managed()).count())
+    /// The position in [`Self::resources`] of the resource that has the next job, unless that was last seen running.
+    pub fn position_of_lost(&self) -> Option<usize> {
+        let at = self.next().filter(|at| self.0[*at].actual != Actual::Up)?;
+        Some(self.0[..at].iter().filter(|m| m.is_managed()).count())
     }
 
     /// Marks an address that has disappeared for a start, and the services that may depend on it for a check.

@@ -136,11 +136,18 @@ impl Group {
                 self.members.end_job(finding);
             }
             starting::Verdict::Restart(why) => {
-                let from = self.members.position_of_job()?;
-                self.members.stop(|_| false);
-                self.enter(now, State::Running);
-                self.restart(scripts, from, &why);
-                return None;
+                if let Some(from) = self.members.position_of_lost() {
+                    self.become_idle(now);
+                    self.restart(scripts, from, &why);
+                    return None;
+                }
+                log::info!("group {key}: {why}, but it may be running already; continuing");
+                self.members.end_job(Finding::Nothing);
+            }
+            starting::Verdict::NotRestored(why) => {
+                self.become_idle(now);
+                let address = resource.args.into_iter().next()?;
+                return Some(Done::NotRestored { address, why });
             }
             starting::Verdict::Ignore(how) => {
                 let name = &resource.name;
@@ -160,9 +167,7 @@ impl Group {
                 self.change_failure = Some((resource, why));
             }
             starting::Verdict::Retry(why) => {
-                if self.job().is_some_and(|job| job.hindrance().is_none()) {
-                    log::error!("group {key}: {why}; retrying on this node");
-                }
+                log::error!("group {key}: {why}; no failover target, so retrying on this node");
                 self.pause(now, why);
                 return None;
             }
@@ -217,6 +222,11 @@ impl Group {
             }
         }
         None
+    }
+
+    fn become_idle(&mut self, now: Instant) {
+        self.members.stop(|_| false);
+        self.enter(now, State::Running);
     }
 
     fn pause(&mut self, now: Instant, why: String) {

@@ -1,7 +1,7 @@
 //! What the result of a `status` or `start` script means. That depends on the group's goal.
 
 use super::members::Finding;
-use super::{Goal, is_address_script};
+use super::{Goal, announces, is_address_script};
 use crate::groups::scripts::{how, was_kept_from_running};
 use ha_conf::ResourceSpec;
 use ha_scripts::job::{Exit, Outcome, Verb};
@@ -14,8 +14,10 @@ pub enum Verdict {
     Ignore(String),
     /// The same script is run again after a pause.
     Retry(String),
-    /// The resource is stopped and started again, along with those that follow it.
+    /// The resource is stopped and started again, along with those that follow it, if it was clearly lost.
     Restart(String),
+    /// The lost address is tried again later.
+    NotRestored(String),
     /// The group is released, and counts as failed on this node.
     GiveUp(Finding, String),
     /// The group is left as it is, because there is no failover target.
@@ -33,9 +35,10 @@ pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outco
     match (verb, goal) {
         (Verb::Start, _) if ok => Verdict::Continue(Finding::Running),
 
-        (_, Goal::Reclaim) if is_address_script(resource) || was_kept_from_running(outcome) => {
+        (_, Goal::Reclaim) if announces(resource) || was_kept_from_running(outcome) => {
             Verdict::Continue(Finding::Nothing)
         }
+        (Verb::Status, Goal::Reclaim) if says_clearly_stopped(outcome) => Verdict::Continue(Finding::Lost),
         (Verb::Status, Goal::Reclaim) => match &outcome.exit {
             exit @ Exit::Code(_) => start_unless(says_running(exit, &outcome.output)),
             _ => Verdict::Continue(Finding::Nothing),
@@ -64,7 +67,7 @@ pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outco
             exit => start_unless(says_running(exit, &outcome.output)),
         },
         (_, Goal::Restart) if alone => Verdict::Limp(failure()),
-        (_, Goal::Restore) if alone => Verdict::Retry(failure()),
+        (_, Goal::Restore) if alone => Verdict::NotRestored(failure()),
         (_, Goal::Restore) => Verdict::GiveUp(
             Finding::Nothing,
             format!("start of {name}, which was lost, {}", how(outcome)),
@@ -111,13 +114,15 @@ mod tests {
             (Goal::Extend,   "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
             (Goal::Extend,   IP,      Status, &running,    "Continue(NeedsStart",  "Continue(NeedsStart"),
             (Goal::Extend,   "web",   Start,  &starved,    "NotAdded",             "NotAdded"),
-            (Goal::Restore,  IP,      Start,  &fails,      "GiveUp(Nothing",       "Retry"),
+            (Goal::Restore,  IP,      Start,  &fails,      "GiveUp(Nothing",       "NotRestored"),
             (Goal::Restore,  IP,      Start,  &no_process, "GiveUp(NeverBegun",    "Retry"),
             (Goal::Restore,  "web",   Start,  &fails,      "Ignore",               "Ignore"),
             (Goal::Recheck,  "web",   Status, &stopped,    "Continue(NeedsStart",  "Continue(NeedsStart"),
             (Goal::Recheck,  "web",   Status, &usage,      "Continue(Nothing",     "Continue(Nothing"),
             (Goal::Reclaim,  IP,      Start,  &fails,      "Continue(Nothing",     "Continue(Nothing"),
             (Goal::Reclaim,  "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
+            (Goal::Reclaim,  "web",   Status, &stopped,    "Continue(Lost",        "Continue(Lost"),
+            (Goal::Reclaim,  "SendArp::10.0.0.9/eth0", Start, &fails, "Continue(Nothing", "Continue(Nothing"),
             (Goal::Reclaim,  "web",   Status, &usage,      "Continue(NeedsStart",  "Continue(NeedsStart"),
             (Goal::Reclaim,  "web",   Status, &starved,    "Continue(Nothing",     "Continue(Nothing"),
             (Goal::Reclaim,  "web",   Start,  &fails,      "Restart",              "Restart"),

@@ -251,23 +251,16 @@ fn the_silence_of_a_ping_node_means_being_cut_off_only_if_it_cannot_have_gone_wi
     let serves = |ip: std::net::IpAddr| ip.to_string() == "10.0.0.100";
     for (what, target, until, from, cut_off) in table {
         let mut a = alone(target, until, from);
-        assert!(
-            a.isolated_since(at(2000).mono, serves, |_| false).is_none(),
-            "{what}: b is heard"
-        );
+        assert!(a.isolated_since(at(2000).mono, serves).is_none(), "{what}: b is heard");
         a.timer(at(3000));
-        assert_eq!(
-            a.isolated_since(at(3000).mono, serves, |_| false).is_some(),
-            cut_off,
-            "{what}"
-        );
+        assert_eq!(a.isolated_since(at(3000).mono, serves).is_some(), cut_off, "{what}");
     }
     let mut a = alone(ROUTER, 2000, None);
     a.timer(at(3000));
     let asked = question(&mut a, TARGET);
     a.receive(at(3001), TARGET, &asked);
     assert!(
-        a.isolated_since(at(3002).mono, serves, |_| false).is_none(),
+        a.isolated_since(at(3002).mono, serves).is_none(),
         "the router answers: b is the one that is gone"
     );
 }
@@ -282,5 +275,5 @@ fn a_process_that_takes_the_place_of_another_on_a_node_that_is_cut_off_knows_it_
     s.is_replacement = true;
     let mut a = Messaging::new(at(0), &s);
     a.timer(at(2000));
-    assert!(a.isolated_since(at(2000).mono, |_| false, |_| false).is_some());
+    assert!(a.isolated_since(at(2000).mono, |_| false).is_some());
 }
