@@ -194,6 +194,24 @@ fn the_announcement_of_a_release_counts_even_if_it_arrives_late() {
     );
 }
 
+/// We took `mach_down` for its report, and waited forever for it to become stable. Both nodes kept all groups.
+#[test]
+fn a_peer_whose_first_report_is_mach_down_is_asked_for_another() {
+    check(
+        with_slow_scripts(mixed()),
+        |f| {
+            f.power_off(0..20_000, HB3);
+            let healed = f.within(50_000..58_000);
+            f.cut(20_100..healed, &[OURS], &[HB3]);
+        },
+        |h| {
+            let cut = h.time_of(&Fault::Start(HB3));
+            let report = first(h.received(OURS, HB3), cut, |p| p.is("resource"));
+            report.is_some() && report == first(h.received(OURS, HB3), cut, |p| p.reports("mach_down"))
+        },
+    );
+}
+
 /// The late claim was ignored, so both nodes kept the peer's groups.
 #[test]
 fn a_claim_counts_even_if_it_arrives_after_mach_down() {

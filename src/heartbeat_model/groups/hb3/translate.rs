@@ -45,7 +45,9 @@ pub fn hear(cluster: &mut Cluster, from: &NodeName, number: (Generation, Seq), m
             if scope != Scope::Takeover {
                 peer.newest = number;
             }
-            (peer.has_reported, peer.leaving) = (true, info == Some("shutdown"));
+            // `mach_down` says neither whether it holds `local` nor whether it is stable.
+            peer.has_reported |= scope != Scope::Takeover || stable;
+            peer.leaving = info == Some("shutdown");
             derive_claims(cluster, from, |_| stable);
         }
         _ => {}
