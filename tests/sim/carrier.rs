@@ -1,6 +1,6 @@
 //! Service interfaces without a carrier, and owners that are cut off from everything.
 
-use crate::model::plan::Config;
+use crate::model::plan::{Config, MONITORS};
 use crate::model::{Fault, Sim};
 use crate::unheard::{run, settled};
 use ha_heartbeat_model::groups::Set;
@@ -138,6 +138,31 @@ fn an_owner_whose_only_cable_is_pulled_stops_its_services() {
     let mut sim = settled(8, config);
     after(&mut sim, Fault::Unplug(0), 13, &[1]);
     after(&mut sim, Fault::Plug(0), 60, &[1]);
+}
+
+/// With hb_monitor, the owner also must not try to repair the address that it has withdrawn.
+#[test]
+fn an_address_stays_where_it_is_served_when_its_former_owner_is_plugged_in_again() {
+    for seed in 0..20 {
+        let config = Config {
+            groups: vec![(0, &["10.0.0.1"])],
+            monitors: MONITORS,
+            ..config(2, 1, "off")
+        };
+        let mut sim = settled(
+            seed,
+            Config {
+                strict: false,
+                ..config
+            },
+        );
+        sim.fault(Fault::Unplug(0));
+        run(&mut sim, 60_000 + seed * 50);
+        assert_eq!(sim.stops(), 0, "seed {seed}");
+        sim.fault(Fault::Plug(0));
+        crate::retries::expect(&mut sim, 10, "10.0.0.1", &[1]);
+        assert_eq!(sim.acquisitions(1), 1, "seed {seed}");
+    }
 }
 
 fn with_ping(nodes: usize) -> Config {

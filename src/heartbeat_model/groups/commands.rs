@@ -63,6 +63,8 @@ impl Groups {
                     log::warn!("meatclient: {why}; request ignored");
                 }
             }
+            // The checks fail because this node has removed its addresses.
+            (repair::REPAIR, ..) if self.contact.withdrawal().is_some() => {}
             (repair::REPAIR, ..) => {
                 let i = repair::repair(cluster, fencing, &mut self.moves, &self.losses, &message)?;
                 let permit = gate::permit(self, &self.cluster.groups[i], Intent::Extend).ok()?;

@@ -16,7 +16,7 @@ use super::group::{ADDRESS_SCRIPTS, Group};
 use super::lease::Leases;
 use super::place::NextOwner;
 use ha_base::ids::ResourceName;
-use ha_base::time::{Duration, Instant};
+use ha_base::time::{Duration, Instant, Wall};
 use ha_conf::HaCf;
 
 /// The kernel reports a lost carrier up to this late.
@@ -116,7 +116,7 @@ pub(super) fn stalled(cluster: &mut Cluster, contact: &mut Contact, leases: &mut
         asleep.as_millis()
     );
     contact.stalled(cluster.clock.now(), cluster.deadtime);
-    withdraw(cluster, leases);
+    withdraw(cluster, leases, cluster.clock.wall());
 }
 
 fn is_unplugged(cluster: &Cluster, cables: &Cables) -> bool {
@@ -144,7 +144,8 @@ pub(super) fn withdraw_if_unplugged(
             cluster.me
         );
         contact.unplugged();
-        withdraw(cluster, leases);
+        // A peer may receive these claims before this node has noticed that the link is back.
+        withdraw(cluster, leases, Wall(u64::MAX));
     }
 }
 
@@ -155,14 +156,14 @@ pub(super) fn check_cable(cluster: &mut Cluster, contact: &mut Contact, leases: 
         && contact.isolation().is_none()
     {
         contact.plugged_in(cluster.clock.now(), cluster.deadtime);
-        withdraw(cluster, leases);
+        withdraw(cluster, leases, cluster.clock.wall());
     }
 }
 
-fn withdraw(cluster: &mut Cluster, leases: &mut Leases) {
+fn withdraw(cluster: &mut Cluster, leases: &mut Leases, claims_from: Wall) {
     leases.drop_addresses(cluster);
-    for group in &mut cluster.groups {
-        group.renew_claim(cluster.clock.wall());
+    for group in cluster.groups.iter_mut().filter(|g| !g.is_stopped()) {
+        group.renew_claim(claims_from);
     }
     cluster.ask_again(|_| true);
 }

@@ -1,6 +1,7 @@
 //! The clock and the event queue. Events are processed one at a time, and the invariants are checked after each.
 
 pub(super) mod clients;
+mod devices;
 mod faults;
 mod leases;
 mod master;
@@ -24,7 +25,7 @@ use ha_heartbeat_model::groups::lookout::AddressEvent;
 use ha_heartbeat_model::messaging::random::Random;
 use ha_heartbeat_model::supervisor::{Child, FromCore, Input};
 use ha_heartbeat_model::{Action, Daemon, Event};
-use ha_scripts::job::{Exit, FenceCommand, FenceVerb, Outcome};
+use ha_scripts::job::Outcome;
 use std::collections::{BTreeMap, BinaryHeap};
 use std::path::Path;
 use std::sync::Arc;
@@ -39,9 +40,6 @@ const BEGIN: u64 = 1_700_000_000;
 
 /// A node on which a group has failed is tried again after this time.
 const SICK_FOR: Duration = Duration::from_secs(20);
-
-/// The round-trip time to the ping node.
-const ECHO: Duration = Duration::from_millis(2);
 
 #[derive(Debug)]
 enum What {
@@ -567,26 +565,6 @@ impl Sim {
         }
     }
 
-    /// The medium after the last network belongs to the ping node, which echoes every packet.
-    fn echo(&mut self, to: usize, medium: MediumId, bytes: Arc<[u8]>) {
-        let loss = u64::from(self.net.ping_loss[to]);
-        if self.net.is_broken(0, to) || (loss > 0 && self.random.below(100) < loss) {
-            return;
-        }
-        if self.now - self.machines[to].echoed_at >= self.config.deadtime / 2 {
-            // The daemon finds that the silence has lasted until the reply arrives.
-            self.observe(|watch, world| {
-                watch.harm.note_causes(&World {
-                    now: world.now + ECHO,
-                    ..*world
-                })
-            });
-            self.watch.changed();
-        }
-        self.machines[to].echoed_at = self.now;
-        self.push(self.now + ECHO, What::Packet { to, medium, bytes });
-    }
-
     /// Shows the invariants the true state of the cluster.
     fn observe<T>(&mut self, look: impl FnOnce(&mut Watch, &World) -> T) -> T {
         let (now, config, machines, net) = (self.now, &self.config, &self.machines[..], &self.net);
@@ -599,39 +577,6 @@ impl Sim {
                 net,
             },
         )
-    }
-
-    /// Simulates a device that is sometimes slow and sometimes fails. After a failure, it may or may not have acted.
-    fn fence(&mut self, by: usize, job: JobId, command: &FenceCommand) {
-        self.fencings += 1;
-        let fails = self.random.below(1000) < self.config.fence_fails;
-        let longest = [500, 5000, command.limit.as_millis() as u64][self.random.below(3) as usize];
-        let took = Duration::from_millis(1 + self.random.below(longest));
-        let mut output = String::new();
-        if command.verb == FenceVerb::Hosts {
-            output = self.names.iter().map(|n| format!("{n}\n")).collect();
-        }
-        let target = self.names.iter().position(|n| Some(n) == command.node.as_ref());
-        if let Some(node) = target
-            && (!fails || self.random.below(4) == 0)
-        {
-            let hit = Duration::from_millis(self.random.below(took.as_millis() as u64 + 1));
-            self.push(self.now + hit, What::FenceHits { node });
-        }
-        let exit = match fails {
-            false => Exit::Code(0),
-            true if self.random.below(2) == 0 => Exit::TimedOut,
-            true => Exit::Code(1),
-        };
-        let life = self.machines[by].life;
-        let outcome = Outcome { exit, output, took };
-        let end = What::FenceEnds {
-            node: by,
-            life,
-            job,
-            outcome,
-        };
-        self.push(self.now + took, end);
     }
 
     fn happen(&mut self, what: What) {

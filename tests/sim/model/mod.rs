@@ -10,7 +10,7 @@
 //! * `net`: connectivity, with loss, delay, reordering, duplication and cuts
 //! * `machine`: one machine with its daemon, scripts and resources
 //! * `program`, `hb3`: the daemon on a machine, either ours or a model of heartbeat 3.0.6
-//! * `cluster`: the clock and the event queue, with submodules for faults, scripts, clients, leases, quorum and queries
+//! * `cluster`: the clock and the event queue, with submodules for faults, scripts, clients, devices, leases, quorum and queries
 //! * `watch`, `progress`, `harm`: the invariants, whose violation stops the run; `world`: the facts that they share
 //! * `trace`: what happened, and its hash
 

@@ -61,9 +61,9 @@ impl Group {
         (self.claim()).is_some_and(|c| matches!(c.state, ClaimState::Starting | ClaimState::Running))
     }
 
-    /// Dates the claim from now, because another node may have held the group while this node was stalled.
-    pub fn renew_claim(&mut self, now: Wall) {
-        self.stamp = now.0;
+    /// Gives the claim a later date, because another node may have held the group while this node was stalled.
+    pub fn renew_claim(&mut self, from: Wall) {
+        self.stamp = from.0;
     }
 
     /// The round and the time of a claim that the quorum protocol has yet to grant.

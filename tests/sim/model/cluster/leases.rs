@@ -90,10 +90,12 @@ impl Sim {
                 .to_string()
                 .parse()
                 .expect("addresses of the simulator are resources");
+            // A failed start may have had no effect.
+            let may_appear = self.machines[node].is_at_work_on(std::slice::from_ref(&name));
             let resource = self.machines[node]
                 .resources
                 .get(&name)
-                .filter(|r| r.occupied || r.lease.is_some());
+                .filter(|r| (r.occupied || r.lease.is_some()) && (r.runs || may_appear));
             let state = match resource.map(|r| r.lease) {
                 Some(Some(until)) if until > self.now + Duration::from_secs(1) || self.lease_filter(node).is_some() => {
                     self.set_lease(node, &name);
