@@ -14,7 +14,7 @@ enum Cause {
     Command,
     /// The group is not on its preferred node, which is running, and `auto_failback` is not off.
     Failback,
-    /// Another node has the group too.
+    /// Another node has the group too, or had it when its daemon stalled.
     Conflict,
     /// A resource of the group is down, or has been removed from haresources.
     Unhealthy,
@@ -73,14 +73,22 @@ impl Harm {
                 let preferred = config.groups[g].0;
                 config.auto_failback != "off" && preferred != node && world.machines[preferred].daemon.is_some()
             }
-            Cause::Conflict => others.any(|o| resources.iter().any(|r| o.occupies(r)) || o.is_at_work_on(resources)),
+            Cause::Conflict => others.any(|other| {
+                let is_remembered = other
+                    .held
+                    .iter()
+                    .any(|held| held.resources.first() == resources.first());
+                let is_up = resources.iter().any(|r| other.occupies(r));
+                is_up || other.is_at_work_on(resources) || (is_remembered && !other.listens())
+            }),
             Cause::Unhealthy => {
                 !resources.iter().all(|r| m.runs(r)) || (g + 1 == self.groups.len() && m.variant % 3 == 1)
             }
             Cause::Link => {
                 world.dark_addresses(node, resources).0 > 0 && world.now - m.dark_since >= config.deadtime / 2
             }
-            Cause::Ping => config.ping && world.now - m.echoed_at >= config.deadtime,
+            // The node's clock may be fast.
+            Cause::Ping => config.ping && world.now - m.echoed_at >= config.deadtime * 98 / 100,
             Cause::Quorum => {
                 let is_member = m.listens() && !world.net.is_mute(node) && world.has_clear_majority();
                 config.quorum && (!is_member || m.excused_at.is_some_and(|at| world.now < at + COMMAND_WITHIN))

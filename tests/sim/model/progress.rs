@@ -7,7 +7,6 @@
 //!
 //! Safety forbids a start on an isolated node, without a majority under the quorum protocol, and while a stop has failed.
 
-use super::machine::Machine;
 use super::plan::{Config, Fault};
 use super::world::{self, World};
 use ha_base::ids::ResourceName;
@@ -151,9 +150,11 @@ impl Progress {
 impl Group {
     fn lacks_owner(&mut self, world: &World) -> bool {
         let is_owned = world.machines.iter().any(|m| m.occupies(&self.resources[0]));
-        let is_up = |m: &Machine| self.resources.iter().all(|r| m.runs(r));
-        self.has_failed &=
-            !world.machines.iter().any(is_up) || world.machines.iter().any(|m| m.is_at_work_on(&self.resources));
+        // A node on the other side of a partition may still be pausing between its attempts.
+        let is_seen_by_all =
+            |i| (world.nodes()).all(|j| j == i || !world.machines[j].listens() || world.net.best_loss(i, j).is_some());
+        let is_up = |i: usize| self.resources.iter().all(|r| world.machines[i].runs(r)) && is_seen_by_all(i);
+        self.has_failed &= !world.nodes().any(is_up) || world.machines.iter().any(|m| m.is_at_work_on(&self.resources));
         !is_owned && !self.has_failed && world.nodes().any(|i| world.is_able(i))
     }
 
