@@ -8,8 +8,8 @@ const NODES: [&str; 2] = ["hello", "web"];
 const ROUTER: &str = "10.77.0.250";
 /// More than twice the deadtime.
 const LONG: Duration = Duration::from_secs(4);
-/// A further interface. It loses its carrier when `far` is set down.
-const SIDE_LINK: &str = "ip link add vlan7 type veth peer name far; ip link set vlan7 up; ip link set far up";
+/// Replaces the lab's interface with one that loses its carrier when `far` is set down.
+const SIDE_LINK: &str = "ip link del vlan7; ip link add vlan7 up type veth peer name far; ip link set far up";
 const SIDE_VIP: &str = "10.88.0.5/24/vlan7";
 
 fn setup(resources: &str) -> Setup {
@@ -193,6 +193,8 @@ fn the_node_that_keeps_a_group_after_a_partition_takes_back_its_floating_address
     c.wait("hello has it", || leads_to("hello"));
     c.lab.cut("hello", "web").expect("cut");
     c.wait("web has taken it", || leads_to("web"));
+    // Otherwise hello would take this for a one-way failure, and give way.
+    c.wait("hello has lost its peer", || c.node_status("hello", "web") == "dead");
     c.lab.heal().expect("healed");
     c.wait("hello has it again", || leads_to("hello"));
     c.wait_writers("db", &["hello"]);

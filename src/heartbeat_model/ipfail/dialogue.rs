@@ -236,8 +236,9 @@ mod tests {
 
     #[test]
     fn a_ping_node_counts_once_both_nodes_have_it() {
+        type Change = (usize, &'static str);
         #[rustfmt::skip]
-        let table: [(&[(usize, &str)], &[usize]); 7] = [
+        let table: [(&[Change], &[usize]); 7] = [
             (&[(1, "pq")],                                 &[]),
             (&[(1, "pq"), (0, "pq")],                      &[]),
             (&[(1, "pq"), (0, "pq"), (1, "p"), (0, "p")],  &[]),

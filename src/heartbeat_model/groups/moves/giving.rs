@@ -258,7 +258,7 @@ impl Giving {
         if keys.iter().all(|k| state(k) == Some(&ClaimState::Running)) || (self.is_taker_done && !sends_claims) {
             return Some(Ok(()));
         }
-        let failed = names(keys.iter().filter(|k| state(k) == Some(&ClaimState::Failed)));
+        let failed = names(keys.iter().filter(|k| peer.is_some_and(|p| p.failure(k).is_some())));
         // The taker did not take it, or the group was started here again.
         let is_settled = |key: &ResourceName| {
             cluster.group(key).is_none_or(|g| g.place.moving.is_none())
