@@ -29,7 +29,7 @@ pub enum Fitness {
     Doubtful,
     /// None of the group's addresses has a link.
     Dark,
-    /// The node will not start the group, whoever asks.
+    /// The node will not start the group, even for a forced move.
     Barred,
 }
 

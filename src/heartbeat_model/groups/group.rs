@@ -359,21 +359,19 @@ impl Group {
     /// The addresses whose leases are to be renewed. A leftover's address that has not expired is still ours, because no
     /// peer can have declared this node dead yet. A renewal never adds an address.
     pub fn addresses_up(&self) -> impl Iterator<Item = &str> {
-        self.leased(self.members.kept(), self.is_leftover())
+        let is_held = self.is_idle() || self.is_busy() || self.is_leftover();
+        self.leased(self.members.kept().take_while(move |_| is_held))
     }
 
     /// The addresses that are present according to their scripts.
     pub fn addresses_set(&self) -> impl Iterator<Item = &str> {
-        self.leased(self.members.expected(), false)
+        let is_served = self.is_idle() || self.is_busy();
+        self.leased(self.members.expected().take_while(move |_| is_served))
     }
 
-    fn leased<'a>(
-        &self,
-        resources: impl Iterator<Item = &'a ResourceSpec>,
-        anyway: bool,
-    ) -> impl Iterator<Item = &'a str> {
-        let is_served = (anyway || self.is_idle() || self.is_busy()) && self.lease == AddressLease::Renewed;
-        resources.take_while(move |_| is_served).filter_map(leased_address)
+    fn leased<'a>(&self, resources: impl Iterator<Item = &'a ResourceSpec>) -> impl Iterator<Item = &'a str> {
+        let is_renewed = self.lease == AddressLease::Renewed;
+        resources.take_while(move |_| is_renewed).filter_map(leased_address)
     }
 
     pub fn has_failed(&self) -> bool {

@@ -3,9 +3,9 @@
 //!
 //! The peers see an unready node as one where the group has failed, with an extra field that marks the difference. It
 //! gets an unowned group only if no ready node can take it, but before the nodes where the start really failed. An owner
-//! compares it with itself ([`super::fitness`]). The node
-//! is ready again as soon as the check passes or hb_monitor stops reporting it. A group that prefers the node then
-//! fails back according to `auto_failback`, unless a command has moved it away.
+//! compares it with itself ([`super::fitness`]). The node is ready again as soon as the check passes or hb_monitor stops
+//! reporting it. A group that prefers the node then fails back according to `auto_failback`, unless a command has moved it
+//! away.
 
 use super::cluster::Cluster;
 use super::fitness::Fitness;
