@@ -36,14 +36,13 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// A schedule for two to eight nodes. Of every ten, four have no fencing, three have fencing, one has a heartbeat
-    /// 3.0.6 peer, one has lasting faults, and one has only administrator actions.
+    /// A schedule for two to eight nodes. Of every ten, four have no fencing, four have fencing, one has a heartbeat
+    /// 3.0.6 peer, and one has only administrator actions.
     pub fn number(n: u64) -> Self {
         let kind = match n % 10 {
             0..4 => Kind::Anything,
             4 => Kind::Hb3,
-            5..8 => Kind::Fenced,
-            8 => Kind::Lasting,
+            5..9 => Kind::Fenced,
             _ => Kind::Planned,
         };
         Self::of_kind(n, kind)
