@@ -26,7 +26,7 @@
 //! | `heartbeat::tools::prometheus` | yes | the status as metrics |
 //! | `heartbeat::tools::screen` | yes | the status on a full screen |
 //! | `heartbeat::tools::table` | yes | the status as a table |
-//! | `crm_model` | yes | the CIB, membership, policy, transitions, and the language of the crm shell |
+//! | `crm_model` | yes | the CIB, membership, policy, transitions, the controller of crmd, and the language of the crm shell |
 //! | `crm` | no | crmd, lrmd, the crm shell and the Pacemaker-compatible tools |
 //! | `drbd` | yes | DRBD states, promotion, split-brain recovery and the fence-peer protocol |
 //! | `drbd::dopd::outdater` | no | the program drbd-peer-outdater |
@@ -69,7 +69,7 @@
 //! | agents that run at once; of them recurring | 128; 32 | the others wait |
 //! | meta-data of an agent | 128 KiB | refused |
 //! | orders that wait for lrmd (`crm::lrmd`) | 4 MiB | lrmd counts as gone |
-//! | what a tool asks of crmd and waits for (`crm::crmd`) | 64 | refused |
+//! | what a tool asks of crmd and waits for (`crm_model::controller`) | 64 | refused |
 //! | what crmd is to write to a disk that hangs | one CIB, one input of the policy, 4 CIBs to keep aside | the newest takes the place |
 //! | instances of a clone (`crm_model::policy`) | 1000 | not made |
 //! | ha.cf, haresources, authkeys together (`heartbeat::check`) | 96 KiB | refused |

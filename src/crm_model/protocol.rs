@@ -178,6 +178,16 @@ pub enum Answer {
     },
 }
 
+impl Answer {
+    /// The refusal of a request that the ACLs forbid.
+    pub fn denied(why: &str) -> Self {
+        Self::Refused {
+            code: code::DENIED,
+            text: format!("Permission denied: {why}"),
+        }
+    }
+}
+
 impl From<&Refusal> for Answer {
     fn from(refusal: &Refusal) -> Self {
         Self::Refused {

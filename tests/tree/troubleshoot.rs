@@ -28,9 +28,9 @@ const COMPUTED: &[(&str, &str, &[&str])] = &[
     ("src/scripts/runner.rs",                 "{title}: {called}: {why}", &[": exit code ... after"]),
     ("src/crm/crmd/disk.rs",                  "{e}",              &["cib.xml"]),
     ("src/crm/crmd/disk.rs",                  "{said}",           &["cib.xml"]),
-    ("src/crm/crmd/local_executor.rs",        "{} {}: {reason}",  &["failed with ... (status ..., expected ...) after"]),
+    ("src/crm_model/controller/local_executor.rs", "{} {}: {reason}",  &["failed with ... (status ..., expected ...) after"]),
     ("src/crm/crmd/mod.rs",                   "{}",               &["cib.xml"]),
-    ("src/crm/crmd/perform.rs",               "{text}",           &[
+    ("src/crm_model/controller/views.rs",     "{text}",           &[
         "crmd was stalled for", "its CIB differs from the DC's; sending a full copy", "has left the partition",
         "this node's own change was refused", "the state of the nodes could not be written",
         "the CIB of ... cannot be read; waiting for a new view", "... bytes is not a valid CIB",

@@ -1,18 +1,19 @@
 //! Publishes the virtual IPs whose interface is down or has no carrier on this node, in the attribute [`NO_LINK`].
 //! Those whose link has only just returned are in [`UNSTABLE_LINK`].
 
-use super::perform::{Done, Submitter};
-use super::{Crmd, rested};
+use super::rested;
 use ha_address::place::find_interface;
 use ha_address::{Spec, as_listed};
 use ha_base::flaps::Flaps;
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::route::Family;
 use ha_crm_model::cib::Cib;
+use ha_crm_model::controller::Controller;
 use ha_crm_model::policy::input::Primitive;
 use ha_crm_model::policy::links::{NO_LINK, UNSTABLE_LINK};
 use ha_crm_model::policy::unpack::unpack;
 use ha_crm_model::protocol::Attribute;
+use ha_crm_model::transition::history::{self, Node};
 use ha_sys::netlink::{Netlink, News, Notifications};
 use ha_sys::poll::Want;
 use std::collections::{BTreeMap, BTreeSet};
@@ -130,6 +131,49 @@ impl Links {
         (self.due, self.pause_until) = Default::default();
     }
 
+    /// The attributes that must be written, in this order.
+    pub fn changes(&mut self, controller: &Controller) -> Vec<Attribute> {
+        self.read_news();
+        let (now, mut changes) = (ha_sys::now(), Vec::new());
+        if now < self.deadline() {
+            return changes;
+        }
+        self.due = Instant::NEVER;
+        if !controller.is_active() {
+            return changes;
+        }
+        let running = controller.executor().served().map(|(rsc, ..)| rsc).collect();
+        let checked = self.check(now, controller.cib(), &running);
+        self.pause_until = rested(now);
+        let Ok(values) = checked.inspect_err(complain) else {
+            return changes;
+        };
+        // A link that returns is marked as unstable before it stops being dead, so that nothing moves in between.
+        for (n, value) in values.into_iter().enumerate().rev() {
+            let written = self.written[n].replace(value.clone());
+            if written
+                .or_else(|| published(controller, ATTRIBUTES[n]))
+                .unwrap_or_default()
+                == value
+            {
+                continue;
+            }
+            match (ATTRIBUTES[n], value.as_str()) {
+                (NO_LINK, "") => log::info!("the interfaces of all virtual IPs are working again"),
+                (NO_LINK, _) => {
+                    log::warn!("no working interface for {value}; another node is preferred until the link is stable")
+                }
+                _ => {}
+            }
+            changes.push(Attribute {
+                name: ATTRIBUTES[n].to_owned(),
+                value: Some(value).filter(|value| !value.is_empty()),
+                ..Attribute::default()
+            });
+        }
+        changes
+    }
+
     fn read_news(&mut self) {
         let Some(news) = &self.news else { return };
         for _ in 0..NEWS_A_TURN {
@@ -223,60 +267,13 @@ fn faults(addresses: &BTreeMap<String, Spec>) -> io::Result<BTreeMap<&str, Fault
         .collect())
 }
 
-impl Crmd {
-    pub(super) fn publish_dead_links(&mut self) -> Done {
-        self.links.read_news();
-        let now = ha_sys::now();
-        if now < self.links.deadline() {
-            return Ok(());
-        }
-        self.links.due = Instant::NEVER;
-        if !self.membership.is_active() {
-            return Ok(());
-        }
-        let running = self.local.served().map(|(rsc, ..)| rsc).collect();
-        let checked = self.links.check(now, self.membership.cib(), &running);
-        self.links.pause_until = rested(now);
-        let Ok(values) = checked.inspect_err(complain) else {
-            return Ok(());
-        };
-        // A link that returns is marked as unstable before it stops being dead, so that nothing moves in between.
-        for (n, value) in values.into_iter().enumerate().rev() {
-            let written = self.links.written[n].replace(value.clone());
-            if written.or_else(|| self.published(ATTRIBUTES[n])).unwrap_or_default() == value {
-                continue;
-            }
-            match (ATTRIBUTES[n], value.as_str()) {
-                (NO_LINK, "") => log::info!("the interfaces of all virtual IPs are working again"),
-                (NO_LINK, _) => {
-                    log::warn!("no working interface for {value}; another node is preferred until the link is stable")
-                }
-                _ => {}
-            }
-            let attribute = Attribute {
-                name: ATTRIBUTES[n].to_owned(),
-                value: Some(value).filter(|value| !value.is_empty()),
-                ..Attribute::default()
-            };
-            self.write_attribute(&self.me.to_string(), &attribute, Submitter::Internal)?;
-        }
-        Ok(())
-    }
-
-    fn published(&self, attribute: &str) -> Option<String> {
-        let state = self
-            .membership
-            .cib()
-            .status()
-            .children
-            .iter()
-            .find(|s| s.id() == self.uuid)?;
-        let pair = state
-            .child("transient_attributes")?
-            .walk()
-            .find(|e| e.get("name") == Some(attribute))?;
-        pair.get("value").map(str::to_owned)
-    }
+/// The value of one of this node's attributes in the CIB.
+fn published(controller: &Controller, attribute: &str) -> Option<String> {
+    let node = Node {
+        id: &controller.cluster().uuid,
+        uname: "",
+    };
+    history::attributes_of(controller.cib(), node).remove(attribute)
 }
 
 #[cfg(test)]

@@ -1,73 +1,46 @@
 //! crmd, the heartbeat client that makes its node a member of the crm.
 //!
-//! * `dc`: the DC's plans and transitions; `watch`: status changes; `fence`: node fencing
-//! * `quorum`: grants and self-fencing under `witness` or `quorum on`
-//! * `local_executor`: the agents of this node, run by lrmd for the DC
-//! * `tool_server`: tool requests; `cleanup`, `cleanup_report`: those that change the status
-//! * `attributes`: attribute dampening
-//! * `private`: attributes that are not in the CIB
-//! * `leases`: the leases of this node's addresses; `links`: whether their interfaces work
-//! * `acl`: what a user may read and change in the CIB
-//! * `disk`: the writer thread; [`store`]: the CIB on disk
-//! * `messages`: messages between crmds
-//! * `perform`: carries out the actions of all these machines; `stop`: the clean shutdown of this node
+//! [`Controller`] makes the decisions. This module connects it to heartbeat, lrmd, the tools and the disk in a single
+//! non-blocking loop. Messages that heartbeat cannot accept yet are queued.
 //!
-//! [`ha_crm_model::membership::Membership`] decides the members, the DC and the contents of the CIB.
-//! [`ha_crm_model::policy`] decides what to do, and [`ha_crm_model::transition`] in which order. crmd connects them to
-//! heartbeat, lrmd, the tools and the disk in a single non-blocking loop. Messages that heartbeat cannot accept yet are
-//! queued.
+//! * `tool_server`: the connections of tools
+//! * `leases`: the leases of this node's addresses; `links`: whether their interfaces work
+//! * `reported_problems`: crmd's part of heartbeat's status
+//! * `disk`: the writer thread; [`store`]: the CIB on disk
 
-mod attributes;
-mod cleanup;
-mod cleanup_report;
-mod dc;
 mod disk;
-mod fence;
 mod leases;
 mod links;
-mod local_executor;
-mod messages;
-mod peers;
-mod perform;
-mod private;
-mod quorum;
 mod reported_problems;
-mod results;
-mod stop;
 pub mod store;
 mod tool_server;
-mod watch;
 
-use crate::crmd::store::Store;
-use attributes::Attributes;
-use dc::Dc;
+pub use ha_crm_model::controller::NAME;
+
+use crate::lrmd::client::Lrm;
 use disk::{Disk, Stored};
-use fence::Fence;
 use ha_base::ids::NodeName;
+use ha_base::json::{Json, Typed};
 use ha_base::msg::request::{self, field};
 use ha_base::msg::{Message, fields};
 use ha_base::paths;
 use ha_base::time::{Duration, Instant};
 use ha_conf::hostcache::uuid_text;
-use ha_crm_model::cib::words;
-use ha_crm_model::fencing::machine::{self as fencing, Reaction};
-use ha_crm_model::membership::{Configured, Event, Membership, Settings};
+use ha_crm_model::acl;
+use ha_crm_model::controller::{Action, Controller, Event, Setup};
+use ha_crm_model::fencing::machine::Reaction;
+use ha_crm_model::membership::{Configured, Settings};
 use ha_ipc::client::{Client, ClientError, Filter};
 use ha_ipc::relay;
+use ha_sys::files;
 use ha_sys::interrupt::Interrupts;
 use ha_sys::poll::{Ready, Want, wait};
-use leases::Addresses;
+use leases::Leases;
 use links::Links;
-use local_executor::LocalExecutor;
-use perform::Submitter;
 use reported_problems::ToldProblems;
-use std::collections::{BTreeMap, VecDeque};
-use stop::Stop;
-use tool_server::{PendingRequest, ToolServer};
-use watch::Watch;
+use store::Store;
+use tool_server::ToolServer;
 
-/// The client name with which crmd signs on to heartbeat.
-pub const NAME: &str = "crmd";
 /// The daemon normally replies within a millisecond, but may take longer on a machine that is swapping.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// heartbeat's core process is restarted within milliseconds, and its master process slightly later.
@@ -81,48 +54,18 @@ const NEWS_A_TURN: usize = 64;
 const STOP_MARGIN: Duration = Duration::from_secs(1);
 
 struct Crmd {
-    /// `None` while disconnected from heartbeat.
-    client: Option<Client>,
+    controller: Controller,
     me: NodeName,
-    uuid: String,
-    membership: Membership,
-    local: LocalExecutor,
-    dc: Option<Dc>,
-    watch: Watch,
-    fence: Fence,
-    quorum: quorum::Quorum,
+    /// The connection to heartbeat, or the error that ended it.
+    client: Result<Client, ClientError>,
+    lrm: Lrm,
     tools: ToolServer,
-    attributes: Attributes,
-    private: private::Private,
     disk: Disk,
-    /// The CIB changes that have been submitted and not yet answered.
-    submitted: BTreeMap<u64, Submitter>,
-    /// Tool requests that are waiting for other nodes or for lrmd.
-    asked: BTreeMap<u64, PendingRequest>,
-    /// On the DC, the nodes that are waiting for the cluster to become idle.
-    waiting: Vec<(NodeName, u64)>,
-    last: u64,
-    /// The DC must not start anything before this time.
-    start_from: Instant,
-    /// This node has agreed on the CIB with its peers. Until then, its copy on disk may be stale.
-    joined: bool,
-    /// This process has seen a partition with quorum.
-    had_quorum: bool,
-    stop: Stop,
-    /// The error that ended the connection to heartbeat.
-    broken: Option<ClientError>,
-    again: VecDeque<Vec<ha_crm_model::cib::Edit>>,
-    told: ToldProblems,
-    /// The local addresses, as last reported to heartbeat.
-    addresses: Addresses,
-    left_alone: leases::LeftAlone,
+    problems: ToldProblems,
+    leases: Leases,
     links: Links,
-    /// The last plan assumed that a peer is not receiving this node's heartbeats.
-    gives_way: bool,
-    /// The nodes for which `gives_way` was decided.
-    deaf: Vec<NodeName>,
-    /// The DC has been idle since the current view was formed.
-    was_idle: bool,
+    /// The argument of [`Action::Exit`].
+    exit: Option<Option<Reaction>>,
 }
 
 /// Runs until a signal or an error. Returns the reaction if this node was fenced.
@@ -132,40 +75,13 @@ pub fn run() -> Result<Option<Reaction>, ClientError> {
         return Ok(None);
     };
     loop {
-        if let Err(e) = program.turn() {
-            program.broken.get_or_insert(e);
+        program.turn();
+        match (program.exit, &program.client) {
+            (Some(Some(Reaction::Panic)), _) => return Ok(Some(Reaction::Panic)),
+            (_, Err(_)) => program.reconnect()?,
+            (Some(reaction), Ok(_)) => return program.client?.signoff().map(|()| reaction),
+            (None, Ok(_)) => program.wait(&interrupt)?,
         }
-        if program.fence.reaction == Some(Reaction::Panic) {
-            let _ = program.flush();
-            return Ok(program.fence.reaction);
-        }
-        if let Some(why) = program.broken.take() {
-            program.reconnect(why)?;
-            continue;
-        }
-        if program.stop == Stop::Left {
-            program.flush()?;
-            program.client.take().map_or(Ok(()), Client::signoff)?;
-            return Ok(program.fence.reaction);
-        }
-        let deadline = program.deadline();
-        let (interrupted, tools) = {
-            let mut wants = vec![Want::read(interrupt.fd()), Want::read(program.disk.fd())];
-            wants.extend(program.client.iter().map(|c| Want::read(c.fd())));
-            wants.extend(program.client.iter().filter_map(Client::behind));
-            wants.extend(program.links.want());
-            let lrm = program.local.lrm().wants();
-            let before_tools = wants.len() + lrm.len();
-            wants.extend(lrm);
-            wants.extend(program.tools.server.wants());
-            let ready = wait(&wants, deadline).map_err(|e| ClientError::Os("events".into(), e))?;
-            let tools: Vec<Ready> = ready[before_tools..].to_vec();
-            (ready[0].read, tools)
-        };
-        if interrupted {
-            program.stop_asked(&interrupt);
-        }
-        program.requests(&tools);
     }
 }
 
@@ -190,7 +106,6 @@ impl Crmd {
         }
         let disk = Disk::start(store).map_err(os(paths::crm()))?;
         let ms = |name, otherwise| Duration::from_millis(client.signon().hex(name).unwrap_or(otherwise));
-        let now = ha_sys::now();
         let settings = Settings {
             keepalive: ms(field::KEEPALIVE, 1000),
             deadtime: ms(field::DEADTIME, 30_000),
@@ -198,60 +113,49 @@ impl Crmd {
             life: life(),
         };
         let (nodes, heard) = nodes_of(&mut client)?;
-        let membership = Membership::new(&me, &uuid, nodes, settings, found.cib, found.mark, now);
-        let mut program = Self {
-            local: LocalExecutor::new(&uuid, me.as_str()),
-            fence: Fence::new(me.clone(), settings.deadtime),
-            client: Some(client),
-            me,
+        let mut seed = settings.life.to_le_bytes();
+        // The time will do if there is no randomness.
+        let _ = files::random(&mut seed);
+        log::info!("node {me} ({uuid}): starting the crm");
+        let setup = Setup {
+            me: me.clone(),
             uuid,
-            membership,
-            dc: None,
-            watch: Watch::default(),
-            quorum: quorum::Quorum::default(),
-            tools,
-            attributes: Attributes::default(),
-            private: private::Private::default(),
-            disk,
-            submitted: BTreeMap::new(),
-            asked: BTreeMap::new(),
-            waiting: Vec::new(),
-            last: 0,
-            start_from: now,
-            joined: false,
-            had_quorum: false,
-            stop: Stop::No,
-            broken: None,
-            again: VecDeque::new(),
-            told: ToldProblems::default(),
-            addresses: Addresses::default(),
-            left_alone: leases::LeftAlone::default(),
-            links: Links::new(settings.keepalive, settings.deadtime),
-            gives_way: false,
-            deaf: Vec::new(),
-            was_idle: false,
+            nodes,
+            settings,
+            cib: found.cib,
+            mark: found.mark,
+            seed: u64::from_le_bytes(seed),
+            date: ha_sys::clock::local_date,
         };
-        program.feed(Event::History {
-            lrm: program.local.history(),
-        })?;
-        log::info!("node {} ({}): starting the crm", program.me, program.uuid);
-        program.heard(heard)?;
+        let mut program = Self {
+            controller: Controller::new(ha_sys::clock(), setup),
+            me,
+            client: Ok(client),
+            lrm: Lrm::new(NAME),
+            tools,
+            disk,
+            problems: ToldProblems::default(),
+            leases: Leases::default(),
+            links: Links::new(settings.keepalive, settings.deadtime),
+            exit: None,
+        };
+        program.heard(heard);
         Ok(Some(program))
     }
 
-    fn heard(&mut self, heard: Vec<(NodeName, bool)>) -> Result<(), ClientError> {
+    fn heard(&mut self, heard: Vec<(NodeName, bool)>) {
         for (node, alive) in heard {
             if node != self.me {
-                self.feed(Event::NodeHeard { node, alive })?;
+                self.handle(Event::NodeHeard { node, alive });
             }
         }
-        Ok(())
     }
 
     /// Reconnects after a heartbeat process has died. Messages in transit may have been lost.
-    fn reconnect(&mut self, why: ClientError) -> Result<(), ClientError> {
-        // Dropping the old client removes its FIFOs, which have the same names as the new ones.
-        drop(self.client.take());
+    fn reconnect(&mut self) -> Result<(), ClientError> {
+        let Err(why) = std::mem::replace(&mut self.client, Err(ClientError::Closed)) else {
+            unreachable!("the connection is still open");
+        };
         let until = ha_sys::now() + BACK_WITHIN;
         let mut client = loop {
             match Client::sign_on(NAME, TIMEOUT) {
@@ -263,144 +167,188 @@ impl Crmd {
         client.set_filter(Filter::NEWS)?;
         log::warn!("reconnected to heartbeat after losing the connection ({why})");
         let (nodes, heard) = nodes_of(&mut client)?;
-        self.client = Some(client);
-        self.quorum.protection.reconnected();
-        self.tell_problems(true)?;
-        self.repeat_addresses()?;
-        self.feed(Event::Nodes(nodes))?;
-        self.heard(heard)?;
-        self.repeat_orders()
+        self.client = Ok(client);
+        self.report_problems(true);
+        self.tell(&self.leases.request());
+        self.handle(Event::Reconnected(nodes));
+        self.heard(heard);
+        Ok(())
     }
 
-    fn heartbeat(&mut self) -> Result<&mut Client, ClientError> {
-        self.client.as_mut().ok_or(ClientError::Closed)
+    /// Uses the connection to heartbeat, if it is open. An error closes it.
+    fn heartbeat<T>(&mut self, call: impl FnOnce(&mut Client) -> Result<T, ClientError>) -> Option<T> {
+        call(self.client.as_mut().ok()?).map_err(|e| self.client = Err(e)).ok()
     }
 
-    fn flush(&mut self) -> Result<(), ClientError> {
-        relay::flush(self.heartbeat()?)
+    fn tell(&mut self, request: &Message) {
+        self.heartbeat(|client| client.tell(request));
     }
 
-    fn number(&mut self) -> u64 {
-        self.last += 1;
-        self.last
-    }
-
-    fn deadline(&self) -> Instant {
-        let mut at = self.membership.deadline().min(self.local.lrm().deadline());
-        at = at
-            .min(self.attributes.deadline())
-            .min(self.told.deadline())
-            .min(self.links.deadline())
-            .min(self.left_alone.deadline());
-        if self.may_plan() {
-            at = at.min(
-                self.dc
-                    .as_ref()
-                    .map_or(Instant::NEVER, Dc::deadline)
-                    .max(self.start_from),
-            );
+    fn report_problems(&mut self, resend_all: bool) {
+        if let Ok(client) = &mut self.client
+            && let Err(e) = self
+                .problems
+                .update(client, &self.controller, self.disk.problem(), resend_all)
+        {
+            self.client = Err(e);
         }
-        at.min(self.stop_deadline()).min(self.fence.machine.deadline())
     }
 
-    fn may_plan(&self) -> bool {
-        // With fencing, the plan resets a lost node instead of waiting for it, unless that has been done already.
-        let has_no_fencing = || self.membership.cib().property("stonith-enabled").and_then(words::truth) == Some(false);
-        let must_wait =
-            |node| self.fence.machine.was_fenced(node) || (self.membership.has_quorum() && has_no_fencing());
-        let is_settled = self.membership.is_active() && !self.membership.has_unconfirmed_fencing();
-        let is_urgent = self.membership.is_active() && self.quorum.protection.is_self_fencing();
-        self.dc.is_some() && (is_urgent || (is_settled && !self.membership.awaited().any(must_wait)))
+    /// Waits for input or a deadline, and handles signals and tools.
+    fn wait(&mut self, interrupt: &Interrupts) -> Result<(), ClientError> {
+        let deadline = self
+            .controller
+            .deadline()
+            .min(self.lrm.deadline())
+            .min(self.problems.deadline());
+        let deadline = deadline.min(self.links.deadline()).min(self.leases.deadline());
+        let mut wants = vec![Want::read(interrupt.fd()), Want::read(self.disk.fd())];
+        wants.extend(self.client.iter().map(|c| Want::read(c.fd())));
+        wants.extend(self.client.iter().filter_map(Client::behind));
+        wants.extend(self.links.want());
+        wants.extend(self.lrm.wants());
+        let before_tools = wants.len();
+        wants.extend(self.tools.wants());
+        let ready = wait(&wants, deadline).map_err(|e| ClientError::Os("events".into(), e))?;
+        if ready[0].read {
+            interrupt.clear();
+            self.handle(Event::Shutdown);
+        }
+        self.serve_tools(&ready[before_tools..]);
+        Ok(())
+    }
+
+    fn serve_tools(&mut self, ready: &[Ready]) {
+        self.tools.tell_watchers();
+        for event in self.tools.pump(ready) {
+            if let Some(event) = self.tools.serve(&self.controller, event) {
+                self.handle(event);
+            }
+        }
+        self.tools.tell_watchers();
     }
 
     /// Handles everything that has arrived or is due.
-    fn turn(&mut self) -> Result<(), ClientError> {
-        self.heartbeat()?.push()?;
+    fn turn(&mut self) {
+        self.heartbeat(Client::push);
         for _ in 0..NEWS_A_TURN {
-            match self.heartbeat()?.event()? {
-                Some(message) => self.message(&message)?,
+            match self.heartbeat(Client::event).flatten() {
+                Some(message) => self.message(message),
                 None => break,
             }
         }
+        if self.client.is_err() {
+            return;
+        }
         for Stored { token, good } in self.disk.done() {
-            self.feed(match good {
-                true => Event::Stored { token },
-                false => Event::NotStored { token },
-            })?;
+            self.handle(Event::Stored { token, good });
         }
-        self.tell_problems(false)?;
-        let (now, wall) = (ha_sys::now(), ha_sys::wall());
-        let met = self.local.has_met_lrmd();
-        for out in self.local.turn(now, wall, self.membership.cib()) {
-            self.out(out)?;
+        self.report_problems(false);
+        let had_met_lrmd = self.controller.executor().has_met_lrmd();
+        for event in self.lrm.turn(ha_sys::now()) {
+            self.handle(Event::Lrm(event));
         }
-        let has_just_met = !met && self.local.has_met_lrmd();
-        if has_just_met {
-            let lrm = self.local.history();
-            self.feed(Event::History { lrm })?;
+        let update = self.leases.update(&self.controller);
+        if update.has_changed {
+            self.tell(&self.leases.request());
         }
-        self.tell_addresses(has_just_met)?;
-        self.publish_dead_links()?;
-        for (node, attribute) in self.attributes.take(now) {
-            self.write_attribute(&node, &attribute, Submitter::Internal)?;
+        // No lease was renewed while crmd was restarting.
+        for rsc in update.missing.into_iter().filter(|_| !had_met_lrmd) {
+            log::warn!("{rsc}: its address is not on this node; probing the resource");
+            self.handle(Event::Probe { rsc });
         }
-        if now >= self.membership.deadline() {
-            self.feed(Event::Timer)?;
-        }
-        if now >= self.fence.machine.deadline() {
-            self.feed_fencer(fencing::Event::Timer)?;
-        }
-        self.follow_quorum()?;
-        self.plan()?;
-        self.follow_quorum()?;
-        self.report_idle()?;
-        self.stopping()?;
-        self.flush()
+        self.publish_links();
+        self.handle(Event::Tick);
+        self.heartbeat(relay::flush);
     }
 
-    fn message(&mut self, message: &Message) -> Result<(), ClientError> {
+    fn publish_links(&mut self) {
+        for attribute in self.links.changes(&self.controller) {
+            self.handle(Event::Attribute(attribute));
+        }
+    }
+
+    fn message(&mut self, message: Message) {
         if message.kind() == request::ADDRESS_GONE {
-            return self.address_gone(message);
+            let Some(rsc) = self.leases.address_gone(&message) else {
+                return;
+            };
+            self.tell(&self.leases.request());
+            // If the interface has gone too, the DC must know before it restarts the resource here.
+            self.links.address_lost(&rsc);
+            self.publish_links();
+            self.handle(Event::AddressLost { rsc });
+        } else if let Some(event) = event_of(&self.me, message) {
+            self.handle(event);
         }
-        if message.kind() == request::STANDING && message.get(fields::SRC).is_none() {
-            return self.take_standing(message);
+    }
+
+    fn handle(&mut self, event: Event) {
+        for action in self.controller.handle(ha_sys::clock(), event) {
+            self.perform(action);
         }
-        let src = message.get(fields::SRC).unwrap_or("");
-        let Ok(from) = src.parse::<NodeName>() else {
-            return Ok(());
-        };
-        let mine = from == self.me;
-        match message.kind() {
-            "status" | "NS_st" if !mine => {
-                let alive = message.get(fields::STATUS) != Some("dead");
-                self.feed(Event::NodeHeard { node: from, alive })
+    }
+
+    fn perform(&mut self, action: Action) {
+        match action {
+            Action::Send { to, message } => drop(self.heartbeat(|client| client.queue(to.as_deref(), &message))),
+            Action::Holdings(holdings) => {
+                self.tell(&request::of(request::HOLDINGS).with(field::JSON, holdings.to_json().to_string()));
             }
-            // A leave is not passed on. Either the peer announced it earlier, or it was killed and will be back before
-            // it is missed.
-            request::CLSTAT if !mine && message.get(fields::FROM_ID) == Some(NAME) => {
-                match message.get(fields::STATUS) == Some("join") {
-                    true => self.feed(Event::ClientOf {
-                        node: from,
-                        there: true,
-                    }),
-                    false => Ok(()),
+            Action::Lrm(request) => drop(self.lrm.send(&request)),
+            Action::Store { token, cib, mark } => self.disk.store(token, cib, mark),
+            Action::KeepAside { name, cib } => self.disk.keep(name, cib),
+            Action::PolicyInput(text) => {
+                let cib = self.controller.cib();
+                let most = cib.property("pe-input-series-max").and_then(|m| m.trim().parse().ok());
+                self.disk.input(text, most, acl::is_enabled(cib));
+            }
+            Action::Answer { tool, answer } => self.tools.answer(tool.client, tool.word, &answer),
+            Action::Changed { configuration } => {
+                self.tools.changed(self.controller.cib().version());
+                if configuration {
+                    self.leases.configuration_changed();
+                    self.links.configuration_changed();
                 }
             }
-            request::ANSWER => {
-                let why = message.get(fields::INFO).unwrap_or("");
-                log::error!("heartbeat refused a message: {why}");
-                Ok(())
-            }
-            kind if kind.starts_with(Membership::KIND) => {
-                if mine {
-                    return Ok(());
+            Action::Joined => self.links.view_changed(),
+            Action::Leaving => {
+                if self.leases.leave() {
+                    self.tell(&self.leases.request());
                 }
-                let fields = message.clone();
-                self.feed(Event::Message { from, fields })
+                self.heartbeat(relay::flush);
             }
-            kind if kind.starts_with("crmd-") => self.word(&from, message),
-            _ => Ok(()),
+            Action::Exit(reaction) => drop(self.exit.get_or_insert(reaction)),
         }
+    }
+}
+
+/// The meaning of a message from heartbeat for the controller.
+fn event_of(me: &NodeName, message: Message) -> Option<Event> {
+    let Some(src) = message.get(fields::SRC) else {
+        let json = || Json::parse(message.get(field::JSON).unwrap_or_default()).unwrap_or(Json::Null);
+        return (message.kind() == request::STANDING).then(|| Event::Standing(Typed::from_json(&json())));
+    };
+    let node: NodeName = src.parse().ok()?;
+    let status = message.get(fields::STATUS);
+    match message.kind() {
+        request::ANSWER => {
+            let why = message.get(fields::INFO).unwrap_or("");
+            log::error!("heartbeat refused a message: {why}");
+            None
+        }
+        _ if node == *me => None,
+        "status" | "NS_st" => Some(Event::NodeHeard {
+            node,
+            alive: status != Some("dead"),
+        }),
+        // A leave is not passed on. Either the peer announced it earlier, or it was killed and will be back before it is
+        // missed.
+        request::CLSTAT => {
+            (message.get(fields::FROM_ID) == Some(NAME) && status == Some("join")).then_some(Event::CrmdStarted(node))
+        }
+        kind if kind.starts_with("crm-") || kind.starts_with("crmd-") => Some(Event::Message { from: node, message }),
+        _ => None,
     }
 }
 

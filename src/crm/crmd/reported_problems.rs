@@ -1,7 +1,7 @@
 //! The problems that crmd adds to heartbeat's list: those of the CIB's disk and of the resources.
 
 use super::disk;
-use super::{Crmd, rested};
+use super::rested;
 use ha_base::json::{Json, Typed};
 use ha_base::msg::Message;
 use ha_base::msg::request::{self, field};
@@ -9,6 +9,7 @@ use ha_base::status::crm::{Crm, REPORT_EVERY};
 use ha_base::status::{ProblemKind, Reported};
 use ha_base::time::{Duration, Instant};
 use ha_crm_model::cib::Version;
+use ha_crm_model::controller::Controller;
 use ha_crm_model::status::view::View;
 use ha_crm_model::status::{self, problems::problems};
 use ha_ipc::client::{Client, ClientError};
@@ -44,61 +45,61 @@ impl ToldProblems {
     fn next_check(&self) -> Instant {
         self.next.as_ref().map_or(Instant::NEVER, |(_, at)| *at)
     }
-}
 
-impl Crmd {
     /// `resend_all` means that heartbeat has lost the previous report.
-    pub(super) fn tell_problems(&mut self, resend_all: bool) -> Result<(), ClientError> {
+    pub fn update(
+        &mut self,
+        client: &mut Client,
+        controller: &Controller,
+        disk: Option<disk::Problem>,
+        resend_all: bool,
+    ) -> Result<(), ClientError> {
         let now = ha_sys::now();
-        let version = self.membership.cib().version();
-        if self.joined
-            && self.told.seen != Some(version)
-            && self.told.next.as_ref().is_none_or(|(next, _)| *next != version)
+        let version = controller.cib().version();
+        if controller.has_joined()
+            && self.seen != Some(version)
+            && self.next.as_ref().is_none_or(|(next, _)| *next != version)
         {
             // Continuous changes must not postpone the evaluation indefinitely.
-            let at = self
-                .told
-                .next
-                .map_or(self.told.pause_until.max(now + CHECK_AFTER), |(_, at)| at);
-            self.told.next = Some((version, at));
+            let at = self.next.map_or(self.pause_until.max(now + CHECK_AFTER), |(_, at)| at);
+            self.next = Some((version, at));
         }
-        let disk = self.disk.problem();
-        let due = now >= self.told.next_check();
-        let repeats = now >= self.told.repeat_at;
+        let due = now >= self.next_check();
+        let repeats = now >= self.repeat_at;
         // Send the request when heartbeat has time to answer.
-        let backlog = self.heartbeat()?.behind().is_some();
+        let backlog = client.behind().is_some();
         if !resend_all && backlog {
-            self.told.next = self.told.next.map(|(version, at)| (version, at.max(now + CHECK_AFTER)));
-            self.told.repeat_at = self.told.repeat_at.max(now + CHECK_AFTER);
+            self.next = self.next.map(|(version, at)| (version, at.max(now + CHECK_AFTER)));
+            self.repeat_at = self.repeat_at.max(now + CHECK_AFTER);
             return Ok(());
         }
         if repeats {
-            self.told.repeat_at = now + REPORT_EVERY;
+            self.repeat_at = now + REPORT_EVERY;
             // Do not wait for the reply: a stalled heartbeat must not stop crmd.
-            let message = message(self.told.disk.as_ref(), &self.told.resources.problems, &Json::Null);
-            self.heartbeat()?.tell(&message)?;
+            let message = message(self.disk.as_ref(), &self.resources.problems, &Json::Null);
+            client.tell(&message)?;
         }
-        if !resend_all && !due && disk == self.told.disk {
+        if !resend_all && !due && disk == self.disk {
             return Ok(());
         }
         let resources = match due {
             true => {
-                (self.told.seen, self.told.next) = (Some(version), None);
-                let view = View::new(self.membership.cib(), ha_sys::wall());
+                (self.seen, self.next) = (Some(version), None);
+                let view = View::new(controller.cib(), ha_sys::wall());
                 let found = Resources {
                     problems: problems(&view),
                     summary: status::report::report(&view),
                 };
-                self.told.pause_until = rested(now);
+                self.pause_until = rested(now);
                 found
             }
-            false => self.told.resources.clone(),
+            false => self.resources.clone(),
         };
-        if !resend_all && disk == self.told.disk && resources == self.told.resources {
+        if !resend_all && disk == self.disk && resources == self.resources {
             return Ok(());
         }
-        report(self.heartbeat()?, disk.as_ref(), &resources)?;
-        (self.told.disk, self.told.resources) = (disk, resources);
+        report(client, disk.as_ref(), &resources)?;
+        (self.disk, self.resources) = (disk, resources);
         Ok(())
     }
 }

@@ -31,8 +31,9 @@ use ha_base::msg::stream::StreamReader;
 use ha_base::msg::{Message, classic, fields};
 use ha_base::paths;
 use ha_base::time::{Duration, Instant};
+pub use ha_crm_model::agents::protocol::LrmEvent as Event;
 use ha_crm_model::agents::protocol::{Fencing, Report, Request};
-use ha_crm_model::agents::{Finished, Known, LrmOrder};
+use ha_crm_model::agents::{Known, LrmOrder};
 use ha_ipc::client::{ClientError, Pair, open_register};
 use ha_scripts::agent::Agent;
 use ha_sys::fifo;
@@ -51,37 +52,6 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 const MOST_WAITING: usize = 4 * 1024 * 1024;
 /// Reads per turn. The rest is left for the next turn.
 const READS_A_TURN: usize = 16;
-
-/// An event from lrmd.
-// Events are passed on one at a time, so a boxed variant would be unboxed immediately.
-#[allow(clippy::large_enum_variant)]
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Event {
-    /// Connected, with lrmd's complete state. Any request from before a `Gone` that is not listed is no longer active.
-    Connected {
-        known: Vec<Known>,
-    },
-    /// lrmd died or was stopped. Running agents are not killed, but recurring operations have ended.
-    Gone,
-    Pending {
-        id: u64,
-        call_id: u64,
-    },
-    /// lrmd rejected a request or query.
-    Refused {
-        id: u64,
-        why: String,
-    },
-    Result(Finished),
-    Meta {
-        id: u64,
-        xml: String,
-    },
-    Fenced {
-        id: u64,
-        result: Result<String, String>,
-    },
-}
 
 /// The state of the connection.
 #[derive(Debug)]
@@ -161,7 +131,8 @@ impl Lrm {
         self.send(&Request::Fence(fencing))
     }
 
-    fn send(&mut self, request: &Request) -> bool {
+    /// Returns false if lrmd is not connected.
+    pub fn send(&mut self, request: &Request) -> bool {
         let (State::Asking(talk, ..) | State::Open(talk)) = &mut self.state else {
             return false;
         };

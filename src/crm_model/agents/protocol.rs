@@ -126,6 +126,37 @@ pub enum Report {
     },
 }
 
+/// What a client observes on its connection to lrmd.
+// Events are passed on one at a time, so a boxed variant would be unboxed immediately.
+#[allow(clippy::large_enum_variant)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum LrmEvent {
+    /// Connected, with lrmd's complete state. Any request from before a `Gone` that is not listed is no longer active.
+    Connected {
+        known: Vec<Known>,
+    },
+    /// lrmd died or was stopped. Running agents are not killed, but recurring operations have ended.
+    Gone,
+    Pending {
+        id: u64,
+        call_id: u64,
+    },
+    /// lrmd rejected a request or query.
+    Refused {
+        id: u64,
+        why: String,
+    },
+    Result(Finished),
+    Meta {
+        id: u64,
+        xml: String,
+    },
+    Fenced {
+        id: u64,
+        result: Result<String, String>,
+    },
+}
+
 const EXEC: &str = "lrm-exec";
 const CANCEL: &str = "lrm-cancel";
 const FORGET: &str = "lrm-forget";

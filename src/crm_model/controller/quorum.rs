@@ -1,22 +1,21 @@
 //! Connects the quorum protocol of heartbeat to the DC and to the agents of this node. The rules are in
-//! [`ha_crm_model::protection`].
+//! [`crate::protection`].
 
-use super::Crmd;
+use super::changes::Submitter;
 use super::local_executor::Out;
 use super::messages::{self, Reply};
-use super::perform::{Done, Submitter};
-use super::stop::Stop;
+use super::shutdown::Shutdown;
+use super::{Action, Controller};
+use crate::fencing::machine::{self as fencing, Requester};
+use crate::fencing::{Order, edits};
+use crate::membership::{Event, View};
+use crate::policy::plan::UNFENCE;
+use crate::policy::{history, unpack};
+use crate::protection::{Mode, Permit, Protection, may_be_running};
+use crate::transition::operation::Operation;
 use ha_base::ids::NodeName;
-use ha_base::json::{Json, Typed};
 use ha_base::msg::Message;
-use ha_base::msg::request::{self, field};
-use ha_crm_model::fencing::machine::{self as fencing, Requester};
-use ha_crm_model::fencing::{Order, edits};
-use ha_crm_model::membership::{Event, View};
-use ha_crm_model::policy::plan::UNFENCE;
-use ha_crm_model::policy::{history, unpack};
-use ha_crm_model::protection::{Mode, Permit, Protection, may_be_running};
-use ha_crm_model::transition::operation::Operation;
+use ha_base::quorum::Standing;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Default)]
@@ -52,21 +51,19 @@ fn plain(id: &str) -> &str {
     id.split(':').next().unwrap_or(id)
 }
 
-impl Crmd {
-    pub(super) fn take_standing(&mut self, message: &Message) -> Done {
-        let json = Json::parse(message.get(field::JSON).unwrap_or_default()).unwrap_or(Json::Null);
-        let is_first = self.quorum.protection.standing().is_none() && !self.joined;
-        self.quorum.protection.set_standing(Typed::from_json(&json));
+impl Controller {
+    pub(super) fn take_standing(&mut self, standing: Option<Standing>) {
+        let is_first = self.quorum.protection.standing().is_none() && !self.has_joined;
+        self.quorum.protection.set_standing(standing);
         if is_first && self.quorum.protection.standing().is_some_and(|standing| standing.runs) {
             // An earlier crmd has left resources running, and lrmd may not know them either.
             self.quorum.active = self.configured().managed;
         }
-        Ok(())
     }
 
     fn configured(&self) -> Configured {
         let cib = self.membership.cib();
-        let mut input = unpack::unpack(cib, ha_sys::wall());
+        let mut input = unpack::unpack(cib, self.now.wall);
         history::read(cib, &mut input);
         let me = input.node(self.me.as_str()).map(|n| &input.nodes[n]);
         let is_device = |r| input.primitive(r).is_some_and(|p| p.class == "stonith");
@@ -87,38 +84,35 @@ impl Crmd {
         }
     }
 
-    /// Tells heartbeat what may be running here, and acts on what it allows.
-    pub(super) fn follow_quorum(&mut self) -> Done {
-        if self.quorum.protection.standing().is_some() && self.local.has_met_lrmd() {
-            self.tell_holdings()?;
-        }
-        for operation in std::mem::take(&mut self.quorum.waiting) {
-            self.run_if_permitted(operation)?;
-        }
+    /// Acts on a change of what the quorum protocol allows the DC to plan.
+    pub(super) fn follow_quorum_mode(&mut self) {
         let mode = self.quorum.protection.mode();
         let before = std::mem::replace(&mut self.quorum.mode, mode);
         if before == mode {
-            return Ok(());
+            return;
         }
         if mode == Some(Mode::SelfFence) {
-            // As its own DC, this node can stop everything without the others.
-            self.feed(Event::Isolate)?;
-            let lrm = self.local.history();
-            self.feed(Event::History { lrm })?;
+            self.isolate();
         } else if before == Some(Mode::SelfFence) && self.fence.reaction.is_none() {
-            self.feed(Event::Rejoin)?;
+            self.feed(Event::Rejoin);
         }
-        if before.is_some() != mode.is_some() && self.dc.is_some() {
-            self.properties()?;
+        if before.is_some() != mode.is_some() && self.planning.dc.is_some() {
+            self.write_properties();
         }
-        let commands = self
-            .dc
-            .as_mut()
-            .map(|dc| dc.changed(ha_sys::now(), "quorum has changed"));
-        self.commands(commands.unwrap_or_default())
+        self.abort_transition("quorum has changed");
     }
 
-    fn tell_holdings(&mut self) -> Done {
+    /// Runs the starts that have been granted, and tells heartbeat what may be running here and what is still waiting.
+    pub(super) fn obtain_grant(&mut self) {
+        for operation in std::mem::take(&mut self.quorum.waiting) {
+            self.run_if_permitted(operation);
+        }
+        if self.quorum.protection.standing().is_some() && self.local.has_met_lrmd() {
+            self.tell_holdings();
+        }
+    }
+
+    fn tell_holdings(&mut self) {
         let configured = self.quorum.configured.take().unwrap_or_else(|| self.configured());
         let quorum = &mut self.quorum;
         for history in self.local.histories() {
@@ -132,27 +126,23 @@ impl Crmd {
         }
         // Between the stop and the start of a restart, the node must not appear empty.
         let is_restarting = quorum.protection.runs()
-            && self.dc.as_ref().is_some_and(|dc| !dc.is_idle())
-            && self.stop == Stop::No
+            && self.planning.dc.as_ref().is_some_and(|dc| !dc.is_idle())
+            && self.shutdown == Shutdown::No
             && !quorum.protection.is_self_fencing();
         let runs = is_restarting
             || self.local.is_starting()
             || quorum.active.iter().any(|id| configured.managed.contains(plain(id)));
-        let is_eager = !configured.is_standby && self.stop == Stop::No;
+        let is_eager = !configured.is_standby && self.shutdown == Shutdown::No;
         quorum.configured = Some(configured);
         let holdings = quorum
             .protection
-            .update(ha_sys::now(), runs, !quorum.waiting.is_empty(), is_eager);
-        let Some(json) = holdings.map(|holdings| holdings.to_json().to_string()) else {
-            return Ok(());
-        };
-        self.heartbeat()?
-            .tell(&request::of(request::HOLDINGS).with(field::JSON, json))
+            .update(self.now.mono, runs, !quorum.waiting.is_empty(), is_eager);
+        self.out.extend(holdings.cloned().map(Action::Holdings));
     }
 
-    pub(super) fn run_if_permitted(&mut self, operation: Operation) -> Done {
+    pub(super) fn run_if_permitted(&mut self, operation: Operation) {
         let needs_permit = operation.may_start() && operation.class != "stonith";
-        let (wall, cib) = (ha_sys::wall(), self.membership.cib());
+        let (wall, cib) = (self.now.wall, self.membership.cib());
         let outs = match self.quorum.protection.permit() {
             Permit::Wait if needs_permit => {
                 if !self.quorum.waiting.iter().any(|other| other.key == operation.key) {
@@ -164,26 +154,20 @@ impl Crmd {
             Permit::Fail if needs_permit => self.local.refuse(wall, cib, &operation, "the watchdog is unusable"),
             _ => self.local.run(wall, cib, operation),
         };
-        outs.into_iter().try_for_each(|out| self.out(out))
+        self.enqueue(outs);
     }
 
-    pub(super) fn quorum_view_changed(&mut self, view: &View) -> Done {
-        self.quorum.protection.set_view(ha_sys::now(), view);
+    pub(super) fn quorum_view_changed(&mut self, view: &View) {
+        self.quorum.protection.set_view(self.now.mono, view);
         self.quorum.fencing.clear();
-        let is_record = |(_, why): &(&u64, &Submitter)| matches!(why, Submitter::SelfFenced { .. });
-        let obsolete: Vec<u64> = self.submitted.iter().filter(is_record).map(|(id, _)| *id).collect();
-        obsolete
-            .into_iter()
-            .try_for_each(|id| self.feed(Event::Withdraw { id }))?;
+        self.withdraw(|why| matches!(why, Submitter::SelfFenced { .. }));
         // The DC of the new view gives its own orders.
         let cancelled = std::mem::take(&mut self.quorum.waiting).into_iter();
-        cancelled
-            .map(|op| Out::Reply(Reply::to_key(&op.key, false)))
-            .try_for_each(|out| self.out(out))
+        self.enqueue(cancelled.map(|op| Out::Reply(Reply::to_key(&op.key, false))).collect());
     }
 
     /// Carries out a fencing action of the DC's transition.
-    pub(super) fn fence_for_transition(&mut self, number: u64, id: usize, order: Order) -> Done {
+    pub(super) fn fence_for_transition(&mut self, number: u64, id: usize, order: Order) {
         let requester = Requester::Transition { number, id };
         if self.quorum.mode.is_none() || order.action == UNFENCE {
             return self.feed_fencer(fencing::Event::Request(requester, order));
@@ -193,7 +177,7 @@ impl Crmd {
         };
         if self.membership.members().contains(&node) {
             // It is recorded as fenced by a later transition, once it has left the view and its promises have expired.
-            self.tell(&node, Message::new(messages::SELF_FENCE))?;
+            self.tell(&node, Message::new(messages::SELF_FENCE));
             return self.action_over(number, id, false);
         }
         let has_expired = self
@@ -202,14 +186,14 @@ impl Crmd {
             .standing()
             .is_some_and(|s| s.is_fenced(node.as_str()));
         self.quorum.fencing.insert((number, id), order.node.clone());
-        match has_expired && self.quorum.configured.as_ref().is_some_and(|c| c.has_device) {
+        match has_expired && self.configured().has_device {
             true => self.feed_fencer(fencing::Event::Request(requester, order)),
             false => self.fencing_over(number, id, false),
         }
     }
 
     /// A node that is fenced by the quorum protocol counts as fenced even if no device has succeeded.
-    pub(super) fn fencing_over(&mut self, number: u64, id: usize, good: bool) -> Done {
+    pub(super) fn fencing_over(&mut self, number: u64, id: usize, good: bool) {
         match self.quorum.fencing.remove(&(number, id)) {
             Some(node) if !good && self.quorum.protection.mode() == Some(Mode::Full) => {
                 log::info!("node {node}: fenced by the quorum protocol");

@@ -3,17 +3,17 @@
 //! Every request produces a result, whatever happens to its resource in the meantime: either a history entry or a reply
 //! to the DC. The DC repeats a request until it has the result. A duplicate request is not run twice.
 
-use super::leases::address_of;
 use super::messages::{self, Reply};
 use super::results::{log_result, record_of};
-use crate::lrmd::client::{Event, Lrm};
-use ha_base::time::{Duration, Instant, Wall};
-use ha_crm_model::agents::operation::{Pending, is_own, own};
-use ha_crm_model::agents::{Finished, Known, LrmOrder, Status, status};
-use ha_crm_model::cib::{Cib, Edit, Element};
-use ha_crm_model::policy::record::Record;
-use ha_crm_model::transition::history::{self, Node};
-use ha_crm_model::transition::operation::{Operation, RELOAD};
+use crate::agents::address::address_of;
+use crate::agents::operation::{Pending, is_own, own};
+use crate::agents::protocol::{Fencing, LrmEvent, Request};
+use crate::agents::{Finished, Known, LrmOrder, Status, status};
+use crate::cib::{Cib, Edit, Element};
+use crate::policy::record::Record;
+use crate::transition::history::{self, Node};
+use crate::transition::operation::{Operation, RELOAD};
+use ha_base::time::{Duration, Wall};
 use ha_scripts::agent::Agent;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -46,7 +46,8 @@ enum Detector {
 
 /// A result that the caller must pass on.
 #[derive(Debug)]
-pub enum Out {
+pub(super) enum Out {
+    Lrm(Request),
     /// Status edits.
     Write(Vec<Edit>),
     /// The reply to a request that has no history entry.
@@ -65,7 +66,7 @@ pub enum Out {
 /// Runs the agents on this node.
 #[derive(Debug)]
 pub struct LocalExecutor {
-    lrm: Lrm,
+    is_connected: bool,
     id: String,
     uname: String,
     last: u64,
@@ -90,14 +91,13 @@ pub struct LocalExecutor {
     failed: BTreeMap<String, Detector>,
     /// For each virtual IP whose stop has been repeated, the transition key of that stop.
     stopped_again: BTreeMap<String, String>,
-    /// The set of running resources may have changed since [`LocalExecutor::take_touched`].
-    touched: bool,
+    revision: u64,
 }
 
 impl LocalExecutor {
-    pub fn new(id: &str, uname: &str) -> Self {
+    pub(super) fn new(id: &str, uname: &str) -> Self {
         Self {
-            lrm: Lrm::new("crmd"),
+            is_connected: false,
             id: id.to_owned(),
             uname: uname.to_owned(),
             last: 0,
@@ -111,12 +111,8 @@ impl LocalExecutor {
             asked: BTreeSet::new(),
             failed: BTreeMap::new(),
             stopped_again: BTreeMap::new(),
-            touched: true,
+            revision: 1,
         }
-    }
-
-    pub fn lrm(&self) -> &Lrm {
-        &self.lrm
     }
 
     pub fn has_met_lrmd(&self) -> bool {
@@ -124,7 +120,7 @@ impl LocalExecutor {
     }
 
     /// This node's `lrm` element.
-    pub fn history(&self) -> Element {
+    pub(super) fn history(&self) -> Element {
         let lrm = history::state_of(&self.mirror, self.node()).and_then(|s| s.child("lrm"));
         let empty = || {
             Element::new("lrm")
@@ -150,7 +146,7 @@ impl LocalExecutor {
     fn write(&mut self, edits: Vec<Edit>) -> Out {
         // The edit can be refused only if there is nothing to change.
         let _ = self.mirror.apply(&edits, &Default::default());
-        self.touched = true;
+        self.revision += 1;
         Out::Write(edits)
     }
 
@@ -159,18 +155,19 @@ impl LocalExecutor {
         histories(&self.mirror, self.node())
     }
 
-    pub fn is_starting(&self) -> bool {
+    pub(super) fn is_starting(&self) -> bool {
         let mut operations = self.running.values().map(|(_, operation)| operation).chain(&self.held);
         operations.any(|operation| operation.may_start() && operation.class != "stonith")
     }
 
     /// Fails an operation without running it.
-    pub fn refuse(&mut self, wall: Wall, cib: &Cib, operation: &Operation, why: &str) -> Vec<Out> {
+    pub(super) fn refuse(&mut self, wall: Wall, cib: &Cib, operation: &Operation, why: &str) -> Vec<Out> {
         self.failed(wall, cib, operation, GENERIC, Status::Failed, why.to_owned())
     }
 
-    pub fn take_touched(&mut self) -> bool {
-        std::mem::take(&mut self.touched)
+    /// A number that increases whenever the set of running resources may have changed.
+    pub fn revision(&self) -> u64 {
+        self.revision
     }
 
     /// The resources that their last operation left running and that are not being stopped, with agent and parameters.
@@ -185,12 +182,21 @@ impl LocalExecutor {
             .filter_map(|rsc| Some((rsc, self.agents.get(rsc)?, self.started_with.get(rsc)?)))
     }
 
+    /// Whether the newest result in the resource's history is a failure.
+    pub fn has_failed(&self, rsc: &str) -> bool {
+        let results = self.histories().filter(|r| r.id() == rsc).flat_map(|r| &r.children);
+        let call = |result: &&Element| result.get("call-id").and_then(|id| id.parse::<i64>().ok());
+        results
+            .max_by_key(call)
+            .is_some_and(|result| result.get("rc-code") != Some("0"))
+    }
+
     pub fn is_stopping(&self, rsc: &str) -> bool {
         self.running.values().any(|(_, o)| o.rsc == rsc && o.name == "stop")
     }
 
     /// Records that heartbeat has found a resource's address missing. Returns false if that failure is already counted.
-    pub fn note_lost_address(&mut self, rsc: &str) -> bool {
+    pub(super) fn note_lost_address(&mut self, rsc: &str) -> bool {
         let is_new = !self.failed.contains_key(rsc);
         self.failed.entry(rsc.to_owned()).or_insert(Detector::Lease);
         is_new
@@ -206,7 +212,7 @@ impl LocalExecutor {
     }
 
     /// Runs an operation for the DC.
-    pub fn run(&mut self, wall: Wall, cib: &Cib, mut operation: Operation) -> Vec<Out> {
+    pub(super) fn run(&mut self, wall: Wall, cib: &Cib, mut operation: Operation) -> Vec<Out> {
         let key = &operation.key;
         if self.running.contains_key(key) || self.held.iter().any(|h| h.key == *key) {
             return Vec::new();
@@ -247,16 +253,18 @@ impl LocalExecutor {
             key: operation.key.clone(),
         };
         // lrmd is started together with crmd, and restarted if it dies, so it will be available shortly.
-        if !self.lrm.is_connected() || !self.lrm.exec(order) {
+        if !self.is_connected {
             if self.held.len() < MOST_HELD {
                 self.held.push(operation);
             }
             return Vec::new();
         }
-        self.touched = true;
+        self.revision += 1;
         let begun = self.begun(wall, &operation);
         self.running.insert(operation.key.clone(), (id, operation));
-        begun.into_iter().map(|edit| self.write(vec![edit])).collect()
+        let mut out = vec![Out::Lrm(Request::Exec(order))];
+        out.extend(begun.map(|edit| self.write(vec![edit])));
+        out
     }
 
     /// The history entry for a pending operation that may leave the resource running here. It keeps a newly elected DC
@@ -295,7 +303,7 @@ impl LocalExecutor {
     }
 
     /// Drops the requests that have not started. They came from the old DC, and the new one sends its own.
-    pub fn drop_held(&mut self) {
+    pub(super) fn drop_held(&mut self) {
         self.held.clear();
         // A lost address is not in the history that the new DC gets, so it must be reported again.
         self.failed.clear();
@@ -327,15 +335,14 @@ impl LocalExecutor {
         vec![self.write(edits)]
     }
 
-    pub fn cancel(&mut self, rsc: &str, interval: Duration) -> Vec<Out> {
-        self.lrm.cancel(rsc, "monitor", interval);
+    pub(super) fn cancel(&mut self, rsc: &str, interval: Duration) -> Vec<Out> {
         let edits = history::cancelled(self.node(), rsc, interval);
-        vec![self.write(edits)]
+        let (rsc, op) = (rsc.to_owned(), "monitor".to_owned());
+        vec![Out::Lrm(Request::Cancel { rsc, op, interval }), self.write(edits)]
     }
 
     /// Clears a resource's history. With `failures`, also clears its fail counts.
-    pub fn forget(&mut self, wall: Wall, cib: &Cib, rsc: &str, failures: bool) -> Vec<Out> {
-        self.lrm.forget(rsc);
+    pub(super) fn forget(&mut self, wall: Wall, cib: &Cib, rsc: &str, failures: bool) -> Vec<Out> {
         self.failed.remove(rsc);
         let mut edits = history::forgotten(self.node(), rsc);
         // Running operations complete anyway, and their results count.
@@ -350,69 +357,59 @@ impl LocalExecutor {
             let attributes = history::attributes_of(cib, self.node());
             edits.extend(history::clear_counts(&self.id, &attributes, rsc));
         }
-        let mut out = vec![self.write(edits)];
+        let mut out = vec![Out::Lrm(Request::Forget { rsc: rsc.to_owned() }), self.write(edits)];
         // The DC may not have seen the entries that are removed with the history.
         let ended = self.ended.iter().rev().filter(|e| e.rsc == rsc).take(OF_ONE_PLAN);
         out.extend(ended.map(|e| Out::Reply(Reply::to_key(&e.key, e.good))));
         out
     }
 
-    /// The reply arrives as [`Out::Meta`]. Returns `None` if lrmd is not connected.
-    pub fn meta(&mut self, agent: Agent) -> Option<u64> {
-        let id = self.number();
-        let asked = self.lrm.meta(id, agent);
-        self.expect(id, asked)
+    /// The reply arrives as [`Out::Meta`] with the returned id. Returns `None` if lrmd is not connected.
+    pub(super) fn meta(&mut self, agent: Agent) -> Option<(u64, Out)> {
+        self.ask(|id| Request::Meta { id, agent })
     }
 
-    /// The reply arrives as [`Out::Fenced`]. Returns `None` if lrmd is not connected.
-    pub fn fence(&mut self, make: impl FnOnce(u64) -> ha_crm_model::agents::protocol::Fencing) -> Option<u64> {
-        let id = self.number();
-        let asked = self.lrm.fence(make(id));
-        self.expect(id, asked)
+    /// The reply arrives as [`Out::Fenced`] with the returned id. Returns `None` if lrmd is not connected.
+    pub(super) fn fence(&mut self, request: Fencing) -> Option<(u64, Out)> {
+        self.ask(|id| Request::Fence(Fencing { id, ..request }))
     }
 
-    fn expect(&mut self, id: u64, asked: bool) -> Option<u64> {
-        if !asked {
-            return None;
-        }
+    fn ask(&mut self, request: impl FnOnce(u64) -> Request) -> Option<(u64, Out)> {
+        let id = self.is_connected.then(|| self.number())?;
         self.asked.insert(id);
-        Some(id)
+        Some((id, Out::Lrm(request(id))))
     }
 
-    pub fn turn(&mut self, now: Instant, wall: Wall, cib: &Cib) -> Vec<Out> {
-        let mut out = Vec::new();
-        for event in self.lrm.turn(now) {
-            match event {
-                Event::Connected { known } => {
-                    let news = self.connected(cib, known);
-                    // The DC planned the held operations without this history, so it must plan again.
-                    let is_outdated = !news.is_empty();
-                    out.extend(news);
-                    for operation in std::mem::take(&mut self.held) {
-                        match is_outdated {
-                            true => out.push(Out::Reply(Reply::to_key(&operation.key, false))),
-                            false => out.extend(self.run(wall, cib, operation)),
-                        }
+    pub(super) fn handle(&mut self, wall: Wall, cib: &Cib, event: LrmEvent) -> Vec<Out> {
+        match event {
+            LrmEvent::Connected { known } => {
+                let mut out = self.connected(cib, known);
+                // The DC planned the held operations without this history, so it must plan again.
+                let is_outdated = !out.is_empty();
+                for operation in std::mem::take(&mut self.held) {
+                    match is_outdated {
+                        true => out.push(Out::Reply(Reply::to_key(&operation.key, false))),
+                        false => out.extend(self.run(wall, cib, operation)),
                     }
                 }
-                Event::Gone => out.extend(self.gone()),
-                Event::Pending { .. } => {}
-                Event::Refused { id, why } => out.extend(self.refused(wall, cib, id, why)),
-                Event::Result(finished) => match self.stop_to_repeat(&finished) {
-                    Some(stop) => out.extend(self.run(wall, cib, stop)),
-                    None => out.extend(self.finished(cib, finished)),
-                },
-                Event::Meta { id, xml } => {
-                    self.asked.remove(&id);
-                    out.push(Out::Meta { id, xml: Ok(xml) });
-                }
-                Event::Fenced { id, result } => {
-                    self.asked.remove(&id);
-                    out.push(Out::Fenced { id, result });
-                }
+                out
+            }
+            LrmEvent::Gone => self.gone(),
+            LrmEvent::Pending { .. } => Vec::new(),
+            LrmEvent::Refused { id, why } => self.refused(wall, cib, id, why),
+            LrmEvent::Result(finished) => match self.stop_to_repeat(&finished) {
+                Some(stop) => self.run(wall, cib, stop),
+                None => self.finished(cib, finished),
+            },
+            LrmEvent::Meta { id, xml } => {
+                self.asked.remove(&id);
+                vec![Out::Meta { id, xml: Ok(xml) }]
+            }
+            LrmEvent::Fenced { id, result } => {
+                self.asked.remove(&id);
+                vec![Out::Fenced { id, result }]
             }
         }
-        out
     }
 
     fn refused(&mut self, wall: Wall, cib: &Cib, id: u64, why: String) -> Vec<Out> {
@@ -519,6 +516,7 @@ impl LocalExecutor {
     /// Handles the death of lrmd. Its monitors have stopped, and running operations will produce no results.
     fn gone(&mut self) -> Vec<Out> {
         log::error!("lrmd has died; its resources will be probed again when it restarts");
+        self.is_connected = false;
         let asked = std::mem::take(&mut self.asked).into_iter().flat_map(|id| {
             let why = || Err("lrmd is gone".to_owned());
             [Out::Meta { id, xml: why() }, Out::Fenced { id, result: why() }]
@@ -536,7 +534,7 @@ impl LocalExecutor {
             "connected to lrmd ({} registered)",
             ha_base::text::count(known.len(), "resource")
         );
-        self.met = true;
+        (self.met, self.is_connected) = (true, true);
         let mut edits = Vec::new();
         let of_mirror = resources(&self.mirror, self.node());
         let of_cib = resources(cib, self.node());

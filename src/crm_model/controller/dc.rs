@@ -1,13 +1,14 @@
 //! The DC's scheduler, which computes a plan after every change and executes it as a transition.
 
+use super::watch::{Change, Watch};
+use crate::cib::{Cib, Element, Reach, words};
+use crate::policy::history::{self, State, fail_count};
+use crate::policy::input::Input;
+use crate::policy::plan::{Plan, What, plan};
+use crate::policy::rules::iso_time;
+use crate::policy::{locks, summary, unpack};
+use crate::transition::{Command, Event, Settings, Transition};
 use ha_base::time::{Duration, Instant, Wall};
-use ha_crm_model::cib::{Cib, Element, words};
-use ha_crm_model::policy::history::{self, State, fail_count};
-use ha_crm_model::policy::input::Input;
-use ha_crm_model::policy::plan::{Plan, What, plan};
-use ha_crm_model::policy::rules::iso_time;
-use ha_crm_model::policy::{locks, summary, unpack};
-use ha_crm_model::transition::{Command, Event, Settings, Transition};
 use std::collections::BTreeMap;
 
 /// Pacemaker's defaults.
@@ -45,6 +46,7 @@ pub struct Dc {
     /// The nodes that have been released to shut down.
     released: BTreeMap<String, Instant>,
     last: Last,
+    watch: Watch,
 }
 
 #[derive(Debug, Default)]
@@ -55,8 +57,11 @@ struct Last {
 }
 
 impl Dc {
-    pub fn new(now: Instant, run: String) -> Self {
+    pub fn new(now: Instant, run: String, cib: &Cib) -> Self {
+        let mut watch = Watch::default();
+        watch.scan(cib, &Reach::All);
         Self {
+            watch,
             run,
             number: 0,
             transition: None,
@@ -93,10 +98,22 @@ impl Dc {
         self.event(now, Event::Abort(why.to_owned()))
     }
 
-    /// Handles a configuration change, after which earlier failures of the same plan no longer count.
-    pub fn configured(&mut self, now: Instant) -> Vec<Command> {
-        self.last = Last::default();
-        self.changed(now, "the configuration has changed")
+    pub fn cib_changed(&mut self, now: Instant, cib: &Cib, configuration: bool, reach: &Reach) -> Vec<Command> {
+        let mut commands = Vec::new();
+        if configuration {
+            // Earlier failures of the same plan no longer count.
+            self.last = Last::default();
+            commands.extend(self.changed(now, "the configuration has changed"));
+        }
+        for change in self.watch.scan(cib, reach) {
+            commands.extend(match change {
+                Change::Line { node, line } => self.line(now, node, line),
+                Change::Node { node, what } => self.changed(now, &format!("{what} of node {node} has changed")),
+                Change::Ticket(name) => self.changed(now, &format!("ticket {name} has changed")),
+                Change::Gone => self.gone(now),
+            });
+        }
+        commands
     }
 
     pub fn node_lost(&mut self, now: Instant, node: &str) -> Vec<Command> {
@@ -106,17 +123,16 @@ impl Dc {
     }
 
     /// Handles a new entry in a node's history.
-    pub fn line(&mut self, now: Instant, node: &str, line: &Element) -> Vec<Command> {
+    fn line(&mut self, now: Instant, node: String, line: Element) -> Vec<Command> {
         if self.transition.is_none() {
             self.plan_at = self.plan_at.min(now);
         }
-        let (node, line) = (node.to_owned(), line.clone());
         self.event(now, Event::Line { node, line })
     }
 
     /// Handles a deletion from the status. Transitions delete entries themselves, so a running one continues, and a new
     /// plan follows it.
-    pub fn gone(&mut self, now: Instant) -> Vec<Command> {
+    fn gone(&mut self, now: Instant) -> Vec<Command> {
         if self.transition.is_none() {
             self.plan_at = self.plan_at.min(now);
         }

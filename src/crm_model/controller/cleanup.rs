@@ -1,28 +1,27 @@
 //! Status changes requested by tools: resource `cleanup` and `refresh`, manually injected failures, and node removal.
 
-use super::Crmd;
+use super::Controller;
+use super::Tool;
+use super::changes::{Submitter, node_id};
 use super::cleanup_report::CleanupReport;
 use super::messages::Reply;
-use super::perform::Submitter;
-use super::tool_server::{PendingRequest, refused};
-use ha_base::ids::ClientId;
-use ha_base::msg::request::Identity;
-use ha_crm_model::cib::{Edit, Element, Score};
-use ha_crm_model::policy::history::{self, fail_count};
-use ha_crm_model::policy::input::Input;
-use ha_crm_model::policy::record::Record;
-use ha_crm_model::policy::unpack;
-use ha_crm_model::protocol::{Answer, code};
-use ha_crm_model::transition::history as status;
-use ha_ipc::client::ClientError;
+use super::tools::{Wait, refused};
+use crate::acl::Acl;
+use crate::cib::{Edit, Element, Score};
+use crate::policy::history::{self, fail_count};
+use crate::policy::input::Input;
+use crate::policy::record::Record;
+use crate::policy::unpack;
+use crate::protocol::{Answer, code};
+use crate::transition::history as status;
 use std::collections::BTreeSet;
 
 /// The agent exit status for a failed resource.
 const GENERIC: i32 = 1;
 
-impl Crmd {
+impl Controller {
     fn input(&self) -> Input {
-        let mut input = unpack::unpack(self.membership.cib(), ha_sys::wall());
+        let mut input = unpack::unpack(self.membership.cib(), self.now.wall);
         history::read(self.membership.cib(), &mut input);
         input
     }
@@ -30,13 +29,12 @@ impl Crmd {
     /// Clears the history and failures of resources. With `only_failed`, only on the nodes where they have failed.
     pub(super) fn clean(
         &mut self,
-        client: ClientId,
-        word: &'static str,
-        who: &Identity,
+        tool: Tool,
+        acl: Option<&Acl>,
         rsc: Option<&str>,
         node: Option<&str>,
         only_failed: bool,
-    ) -> Result<(), ClientError> {
+    ) -> Result<(), Answer> {
         let input = self.input();
         let wanted: BTreeSet<String> = match rsc {
             Some(id) => match input.resource(id) {
@@ -45,11 +43,7 @@ impl Crmd {
                     .iter()
                     .map(|p| input.resources[*p].plain.clone())
                     .collect(),
-                None => {
-                    let text = format!("{id}: no such resource");
-                    self.tools.answer(client, word, &refused(code::NO_SUCH_OBJECT, text));
-                    return Ok(());
-                }
+                None => return Err(refused(code::NO_SUCH_OBJECT, format!("{id}: no such resource"))),
             },
             None => {
                 let primitives = input.resources.indices().filter(|r| input.primitive(*r).is_some());
@@ -57,9 +51,7 @@ impl Crmd {
             }
         };
         if let Some(node) = node.filter(|n| input.node(n).is_none()) {
-            let text = format!("{node}: no such node");
-            self.tools.answer(client, word, &refused(code::NO_SUCH_OBJECT, text));
-            return Ok(());
+            return Err(refused(code::NO_SUCH_OBJECT, format!("{node}: no such node")));
         }
         let members = self.membership.members();
         let (mut parts, mut edits) = (Vec::new(), Vec::new());
@@ -89,28 +81,24 @@ impl Crmd {
                 }
             }
         }
-        if let Err(answer) = self.permit(who, edits.iter().cloned().chain(theirs).collect()) {
-            self.tools.answer(client, word, &answer);
-            return Ok(());
-        }
-        let (written, mut report) = (self.number(), CleanupReport::default());
+        self.permit(acl, edits.iter().cloned().chain(theirs).collect())?;
+        let (written, mut report) = (self.next_id(), CleanupReport::default());
         for (rsc, node, is_member) in parts {
-            let id = if is_member { self.number() } else { written };
+            let id = if is_member { self.next_id() } else { written };
             report.add(id, rsc, node, is_member);
         }
         if let Some(answer) = report.answer() {
-            self.tools.answer(client, word, &answer);
+            self.answer(tool, answer);
             return Ok(());
         }
         let orders: Vec<_> = report.open_orders().collect();
-        let id = self.number();
-        self.asked.insert(id, PendingRequest::Cleanup { client, word, report });
+        self.tools.add(tool, Wait::Cleanup(report));
         if !edits.is_empty() {
             let (to, reply) = (self.me.clone(), Reply::to_tool(written));
-            self.submit(edits, Submitter::Order { to, reply })?;
+            self.submit(edits, Submitter::Order { to, reply });
         }
         for (id, node, order) in orders {
-            self.send_order(&node, &order, &Reply::to_tool(id))?;
+            self.send_order(&node, &order, &Reply::to_tool(id));
         }
         Ok(())
     }
@@ -160,7 +148,7 @@ impl Crmd {
             interval: monitor.map(|m| m.interval).unwrap_or_default(),
             call,
             rc: GENERIC,
-            at: ha_sys::wall(),
+            at: self.now.wall,
             reason: reason.to_owned(),
             key: format!("0:0:0:{}", self.uuid),
             digest: history::op_digest(&input, primitive, monitor, monitor.is_some()),
@@ -179,7 +167,7 @@ impl Crmd {
             let text = format!("node {node} is still in the partition; stop heartbeat there first");
             return Err(refused(code::UNSAFE, text));
         }
-        let Some(id) = self.id_of(node) else {
+        let Some(id) = node_id(self.cib(), node) else {
             return Err(refused(code::NO_SUCH_OBJECT, format!("node {node}: no such node")));
         };
         let delete = |section: &str, name: &str| Edit::Delete {

@@ -1,6 +1,6 @@
 //! Status changes since the DC's last scan.
 
-use ha_crm_model::cib::{Cib, Element, Reach};
+use crate::cib::{Cib, Element, Reach};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};

@@ -1,8 +1,8 @@
 //! Converts the results that lrmd reports to history records and log lines.
 
+use crate::agents::Finished;
+use crate::policy::record::Record;
 use ha_base::problem::IN_STATE;
-use ha_crm_model::agents::Finished;
-use ha_crm_model::policy::record::Record;
 use ha_scripts::agent::Agent;
 
 pub(super) fn record_of(finished: &Finished, agent: &Agent) -> Record {

@@ -1,7 +1,7 @@
 //! Dampening of transient attributes, which wait for further changes before they are written.
 
+use crate::protocol::{Attribute, Delay};
 use ha_base::time::{Duration, Instant};
-use ha_crm_model::protocol::{Attribute, Delay};
 use std::collections::BTreeMap;
 
 /// The maximum number of pending attributes.

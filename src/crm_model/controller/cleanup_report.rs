@@ -1,8 +1,8 @@
 //! A cleanup that a tool is waiting for, and the answer that it gets.
 
 use super::messages::PeerOrder;
-use super::tool_server::refused;
-use ha_crm_model::protocol::{Answer, code};
+use super::tools::refused;
+use crate::protocol::{Answer, code};
 use std::collections::BTreeMap;
 
 /// One resource on one node.

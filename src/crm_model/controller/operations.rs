@@ -1,0 +1,59 @@
+//! Connects the executor to lrmd, the CIB and the DC.
+
+use super::changes::Submitter;
+use super::local_executor::Out;
+use super::{Action, Controller, Work};
+use crate::agents::protocol::LrmEvent;
+use crate::membership::Event;
+
+impl Controller {
+    pub(super) fn enqueue(&mut self, results: Vec<Out>) {
+        self.queue.extend(results.into_iter().map(Work::Executor));
+    }
+
+    pub(super) fn executor_result(&mut self, out: Out) {
+        match out {
+            Out::Lrm(request) => self.out.push(Action::Lrm(request)),
+            Out::Write(edits) => self.submit_history(edits),
+            Out::Reply(reply) => {
+                if let Some(dc) = self.membership.dc().cloned() {
+                    self.tell(&dc, reply.to_message());
+                }
+            }
+            Out::Meta { id, xml } => self.described(id, xml),
+            Out::Fenced { id, result } => self.device_done(id, result),
+        }
+    }
+
+    pub(super) fn lrm_event(&mut self, event: LrmEvent) {
+        let had_met = self.local.has_met_lrmd();
+        let results = self.local.handle(self.now.wall, self.membership.cib(), event);
+        self.enqueue(results);
+        if !had_met && self.local.has_met_lrmd() {
+            self.report_history();
+        }
+    }
+
+    /// Replaces this node's history in the CIB with the executor's.
+    pub(super) fn report_history(&mut self) {
+        let lrm = self.local.history();
+        self.feed(Event::History { lrm });
+    }
+
+    pub(super) fn address_lost(&mut self, rsc: &str) {
+        if self.is_active() && !self.local.note_lost_address(rsc) {
+            return;
+        }
+        match self.failure(rsc, self.me.as_str(), "its address disappeared") {
+            // Report it as if its monitor had detected it.
+            Ok(edits) if self.is_active() => self.submit(edits, Submitter::Internal),
+            // The resource may be elsewhere by now, so the next DC probes for it.
+            Ok(_) | Err(_) => self.probe_again(rsc),
+        }
+    }
+
+    pub(super) fn probe_again(&mut self, rsc: &str) {
+        let results = self.local.forget(self.now.wall, self.membership.cib(), rsc, false);
+        self.enqueue(results);
+    }
+}

@@ -1,0 +1,230 @@
+//! When this node is the DC and may plan, and the commands of its transitions.
+
+use super::changes::{Submitter, node_id};
+use super::dc::Dc;
+use super::messages::{self, PeerOrder, Reply};
+use super::{Action, Controller, NAME, Work};
+use crate::cib::{Cib, words};
+use crate::fencing::Order;
+use crate::membership::{Event, View};
+use crate::policy::nodes::{HAD_QUORUM, UNHEARD};
+use crate::policy::unheard;
+use crate::protection::MODE;
+use crate::transition::Command;
+use crate::transition::history::{self, Node};
+use crate::transition::operation::Operation;
+use ha_base::ids::NodeName;
+use ha_base::msg::Message;
+use ha_base::time::Instant;
+use ha_conf::hostcache::uuid_text;
+use std::borrow::Cow;
+
+#[derive(Debug, Default)]
+pub(super) struct Planning {
+    pub dc: Option<Dc>,
+    /// The nodes that are waiting for the cluster to become idle, each with the id of its query.
+    pub idle_queries: Vec<(NodeName, u64)>,
+    seed: u64,
+    /// The DC must not start anything before this time.
+    start_from: Instant,
+    /// This process has seen a partition with quorum.
+    had_quorum: bool,
+    /// The last plan assumed that a peer is not receiving this node's heartbeats.
+    gives_way: bool,
+    /// The nodes for which `gives_way` was decided.
+    deaf: Vec<NodeName>,
+    /// The DC has been idle since the current view was formed.
+    was_idle: bool,
+}
+
+impl Planning {
+    pub fn new(seed: u64) -> Self {
+        Self {
+            seed,
+            ..Self::default()
+        }
+    }
+}
+
+impl Controller {
+    /// Passes an event to the scheduler, if this node is the DC.
+    pub(super) fn with_dc(&mut self, event: impl FnOnce(&mut Dc, Instant, &Cib) -> Vec<Command>) {
+        let Some(dc) = &mut self.planning.dc else { return };
+        let commands = event(dc, self.now.mono, self.membership.cib());
+        let work = |command| Work::Transition(dc.number(), command);
+        self.queue.extend(commands.into_iter().map(work));
+    }
+
+    pub(super) fn abort_transition(&mut self, why: &str) {
+        self.with_dc(|dc, now, _| dc.changed(now, why));
+    }
+
+    pub(super) fn action_over(&mut self, number: u64, id: usize, good: bool) {
+        self.with_dc(|dc, now, _| dc.answered(now, number, id, good));
+    }
+
+    pub(super) fn planning_view_changed(&mut self, view: &View) {
+        let planning = &mut self.planning;
+        planning.had_quorum |= view.quorum;
+        planning.was_idle = false;
+        if view.dc != self.me && planning.dc.take().is_some() {
+            log::info!("node {} is no longer the DC", self.me);
+            planning.idle_queries.clear();
+        }
+        for lost in &view.lost {
+            self.with_dc(|dc, now, _| dc.node_lost(now, lost.node.as_str()));
+        }
+        self.abort_transition("the partition has changed");
+    }
+
+    pub(super) fn planning_view_active(&mut self, start_from: Instant) {
+        self.planning.start_from = start_from;
+        if !self.membership.is_dc() || self.planning.dc.is_some() {
+            return self.abort_transition("the partition has changed");
+        }
+        log::info!("node {} is the DC", self.me);
+        let term = u128::from(self.planning.seed) << 64 | u128::from(self.next_id());
+        self.planning.dc = Some(Dc::new(self.now.mono, uuid_text(&term.to_be_bytes()), self.cib()));
+        self.write_properties();
+    }
+
+    fn may_plan(&self) -> bool {
+        // With fencing, the plan resets a lost node instead of waiting for it, unless that has been done already.
+        let has_no_fencing = || self.cib().property("stonith-enabled").and_then(words::truth) == Some(false);
+        let must_wait =
+            |node| self.fence.machine.was_fenced(node) || (self.membership.has_quorum() && has_no_fencing());
+        let is_settled = self.is_active() && !self.membership.has_unconfirmed_fencing();
+        let is_urgent = self.is_active() && self.quorum.protection.is_self_fencing();
+        self.planning.dc.is_some() && (is_urgent || (is_settled && !self.membership.awaited().any(must_wait)))
+    }
+
+    pub(super) fn plan_deadline(&self) -> Instant {
+        let dc = self.planning.dc.as_ref().filter(|_| self.may_plan());
+        dc.map_or(Instant::NEVER, |dc| dc.deadline().max(self.planning.start_from))
+    }
+
+    /// Lets the DC compute a plan, if it is permitted to.
+    pub(super) fn plan(&mut self) {
+        let now = self.now.mono;
+        if !self.may_plan() || now < self.planning.start_from {
+            return;
+        }
+        self.follow_deaf_nodes();
+        let Some(dc) = self.planning.dc.as_mut().filter(|dc| now >= dc.deadline()) else {
+            return;
+        };
+        let mut cib = Cow::Borrowed(self.membership.cib());
+        let suicide = cib.property("no-quorum-policy") == Some("suicide");
+        if suicide && self.planning.had_quorum && !self.membership.has_quorum() {
+            cib.to_mut().set(HAD_QUORUM, "1");
+        }
+        if self.planning.gives_way || self.fence.reaction.is_some() {
+            cib.to_mut().set(UNHEARD, "1");
+        }
+        if let Some(mode) = self.quorum.protection.mode() {
+            cib.to_mut().set(MODE, mode.as_str());
+        }
+        let turn = dc.turn(now, self.now.wall, &cib);
+        let input = turn.planned.then(|| cib.root().to_indented());
+        self.out.extend(input.map(Action::PolicyInput));
+        self.with_dc(|_, _, _| turn.commands);
+    }
+
+    /// Decides whether this partition yields to nodes that no longer receive its heartbeats.
+    fn follow_deaf_nodes(&mut self) {
+        let is_unprotected = !self.membership.has_quorum() && self.quorum.protection.mode().is_none();
+        let deaf: Vec<NodeName> = self
+            .membership
+            .deaf_nodes()
+            .filter(|_| is_unprotected)
+            .cloned()
+            .collect();
+        // The answer takes a whole placement, so it is reused until a plan is due.
+        if deaf == self.planning.deaf && self.now.mono < self.plan_deadline() {
+            return;
+        }
+        let gives_way = !deaf.is_empty() && unheard::would_take_over(self.cib(), self.now.wall, &deaf);
+        self.planning.deaf = deaf;
+        if std::mem::replace(&mut self.planning.gives_way, gives_way) == gives_way {
+            return;
+        }
+        if gives_way {
+            log::warn!(
+                "another node is no longer receiving this node's heartbeats; no-quorum-policy=ignore is suspended until it does"
+            );
+        }
+        self.abort_transition("another node has lost or regained contact with this node");
+    }
+
+    /// Answers the nodes that wait until the cluster is idle, and lets the nodes of another partition know that this
+    /// one has finished stopping its resources.
+    pub(super) fn report_idle(&mut self) {
+        if !self.planning.dc.as_ref().is_some_and(Dc::is_idle) || !self.may_plan() {
+            return;
+        }
+        if self.changes.are_answered() {
+            for (to, id) in std::mem::take(&mut self.planning.idle_queries) {
+                self.tell(&to, Message::new(messages::IDLED).with("id", id.to_string()));
+            }
+        }
+        let is_first = !std::mem::replace(&mut self.planning.was_idle, true);
+        if is_first && (self.membership.has_quorum() || !unheard::has_failed_stop(self.cib(), self.now.wall)) {
+            self.feed(Event::Idle);
+        }
+    }
+
+    pub(super) fn command(&mut self, number: u64, command: Command) {
+        let Some(dc) = &self.planning.dc else { return };
+        let of = |id: usize| Reply {
+            number,
+            id: id as u64,
+            run: dc.run().to_owned(),
+            good: true,
+        };
+        match command {
+            Command::Run { operation, .. } | Command::Notify { operation, .. } => self.order(operation),
+            Command::Cancel {
+                id,
+                node,
+                rsc,
+                interval,
+            } => {
+                self.send_order(&node, &PeerOrder::Cancel { rsc, interval }, &of(id));
+            }
+            Command::Forget { id, node, rsc } => {
+                self.send_order(&node, &PeerOrder::Forget { rsc, failures: true }, &of(id));
+            }
+            Command::Fence { id, node, action } => {
+                let client = NAME.to_owned();
+                self.fence_for_transition(number, id, Order { node, action, client });
+            }
+            Command::Release { node } => {
+                if let Ok(node) = node.parse() {
+                    self.tell(&node, Message::new(messages::RELEASE));
+                }
+            }
+            Command::Edit { id, edits } => self.submit(edits, Submitter::Action { number, id }),
+            Command::Lost(operation) => self.record_timeout(&operation),
+            Command::Over(_) => {}
+        }
+    }
+
+    /// Records a timeout for an operation whose node is alive but has sent no result.
+    fn record_timeout(&mut self, operation: &Operation) {
+        log::error!(
+            "{} {} on node {}: timed out waiting for the result",
+            operation.rsc,
+            operation.name,
+            operation.node
+        );
+        let Some(id) = node_id(self.cib(), &operation.node) else {
+            return;
+        };
+        let node = Node {
+            id: &id,
+            uname: &operation.node,
+        };
+        let edits = history::over(self.membership.cib(), node, &operation.lost(self.now.wall));
+        self.submit(edits, Submitter::Internal);
+    }
+}

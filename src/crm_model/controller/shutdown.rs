@@ -1,0 +1,106 @@
+//! The clean shutdown of a node. After SIGTERM, the resources are moved away, the DC releases the node, and the peers
+//! are notified.
+
+use super::changes::Submitter;
+use super::{Action, Controller};
+use crate::cib::words as cib_words;
+use crate::membership::Event;
+use crate::transition::history::{self, Node};
+use ha_base::time::{Duration, Instant};
+
+/// The default and maximum for `shutdown-escalation`. A node that has not been released by then leaves anyway.
+const ESCALATION: Duration = Duration::from_secs(20 * 60);
+/// A node that is not in any partition has no DC to ask, and leaves after this time.
+const NO_PARTITION_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The progress of the shutdown.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Shutdown {
+    No,
+    /// The request has been sent to the DC. The node leaves anyway at `until`.
+    Requested {
+        since: Instant,
+        until: Instant,
+    },
+    /// The DC has released the node. The peers are notified once all submitted changes have been answered.
+    Released,
+    Leaving,
+}
+
+impl Controller {
+    /// Begins the shutdown. This node's resources are stopped first.
+    pub(super) fn begin_shutdown(&mut self) {
+        if self.shutdown != Shutdown::No {
+            return;
+        }
+        let now = self.now.mono;
+        let escalation = self
+            .membership
+            .cib()
+            .property("shutdown-escalation")
+            .and_then(cib_words::interval);
+        let until = now + escalation.unwrap_or(ESCALATION).min(ESCALATION);
+        log::info!("node {}: shutting down; moving its resources away first", self.me);
+        self.shutdown = Shutdown::Requested { since: now, until };
+        if self.is_active() {
+            self.repeat_shutdown_request();
+        }
+    }
+
+    /// Sets the node's attribute `shutdown`. The DC then stops the resources and answers with `crmd-release`.
+    pub(super) fn repeat_shutdown_request(&mut self) {
+        if !matches!(self.shutdown, Shutdown::Requested { .. }) {
+            return;
+        }
+        let (uuid, me) = (self.uuid.clone(), self.me.to_string());
+        let node = Node { id: &uuid, uname: &me };
+        let edit = history::set(node, &[("shutdown".to_owned(), self.now.wall.0.to_string())]);
+        self.submit(vec![edit], Submitter::Internal);
+    }
+
+    pub(super) fn released(&mut self) {
+        match self.shutdown {
+            Shutdown::Requested { .. } => self.shutdown = Shutdown::Released,
+            Shutdown::No => log::warn!("the DC released this node without a shutdown request; ignored"),
+            Shutdown::Released | Shutdown::Leaving => {}
+        }
+    }
+
+    /// When [`Controller::advance_shutdown`] is due without an event.
+    pub(super) fn shutdown_deadline(&self) -> Instant {
+        match self.shutdown {
+            Shutdown::Requested { until, .. } if self.membership.is_active() => until,
+            Shutdown::Requested { since, until } => until.min(since + NO_PARTITION_TIMEOUT),
+            Shutdown::No | Shutdown::Released | Shutdown::Leaving => Instant::NEVER,
+        }
+    }
+
+    /// Advances the shutdown, if possible.
+    pub(super) fn advance_shutdown(&mut self) {
+        let now = self.now.mono;
+        match self.shutdown {
+            Shutdown::Requested { until, .. } if now >= until => {
+                log::error!(
+                    "node {}: its resources were not stopped in time; leaving anyway",
+                    self.me
+                );
+                self.shutdown = Shutdown::Released;
+            }
+            Shutdown::Requested { since, .. }
+                if now >= since + NO_PARTITION_TIMEOUT && !self.membership.is_active() =>
+            {
+                log::error!(
+                    "node {} is not in any partition; leaving without stopping its resources",
+                    self.me
+                );
+                self.shutdown = Shutdown::Released;
+            }
+            _ => {}
+        }
+        if self.shutdown == Shutdown::Released && (self.changes.are_answered() || !self.membership.is_active()) {
+            self.shutdown = Shutdown::Leaving;
+            self.out.push(Action::Leaving);
+            self.feed(Event::Leave);
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! The output of the membership: changes of the view and of the CIB.
+
+use super::changes::Submitter;
+use super::{Action, Controller};
+use crate::cib::{Edit, Element, Reach, words};
+use crate::fencing::machine as fencing;
+use crate::membership::{self, View};
+use ha_base::time::Instant;
+
+const PROPERTIES: &str = "cib-bootstrap-options";
+/// The value of `cluster-infrastructure`, as with Pacemaker on heartbeat.
+const INFRASTRUCTURE: &str = "Heartbeat";
+
+impl Controller {
+    pub(super) fn membership_action(&mut self, action: membership::Action) {
+        use membership::Action as From;
+        match action {
+            From::Send { to, message } => self.send(to.as_ref(), message),
+            From::Store { token, cib, mark } => self.out.push(Action::Store { token, cib, mark }),
+            From::KeepAside { name, cib } => self.out.push(Action::KeepAside { name, cib }),
+            From::Answer { id, result } => self.answered(id, result),
+            From::View(view) => self.view_changed(view),
+            From::Active { start_from } => self.view_active(start_from),
+            From::CibChanged { configuration, reach } => self.cib_changed(configuration, &reach),
+            From::Log { level, text } => log::log!(level, "{text}"),
+            From::Left => self.out.push(Action::Exit(self.fence.reaction)),
+        }
+    }
+
+    fn view_changed(&mut self, view: View) {
+        self.out.push(Action::Changed { configuration: false });
+        self.local.drop_held();
+        for lost in &view.lost {
+            self.private.node_lost(lost.node.as_str());
+        }
+        self.planning_view_changed(&view);
+        self.quorum_view_changed(&view);
+        self.feed_fencer(fencing::Event::View(view));
+    }
+
+    fn view_active(&mut self, start_from: Instant) {
+        self.has_joined = true;
+        self.out.push(Action::Joined);
+        self.planning_view_active(start_from);
+        self.feed_fencer(fencing::Event::Active);
+        self.repeat_orders();
+        self.resubmit_history();
+        self.repeat_shutdown_request();
+        // The node that was asked earlier may no longer be the DC.
+        self.repeat_idle_queries();
+    }
+
+    fn cib_changed(&mut self, configuration: bool, reach: &Reach) {
+        self.out.push(Action::Changed { configuration });
+        if configuration {
+            self.quorum.configuration_changed();
+        }
+        self.with_dc(|dc, now, cib| dc.cib_changed(now, cib, configuration, reach));
+    }
+
+    /// Writes the properties in which the cluster describes itself.
+    pub(super) fn write_properties(&mut self) {
+        let mut wanted = vec![
+            ("dc-version", env!("CARGO_PKG_VERSION")),
+            ("cluster-infrastructure", INFRASTRUCTURE),
+        ];
+        let cib = self.membership.cib();
+        if self.quorum.protection.mode().is_some() {
+            wanted.push(("have-watchdog", "true"));
+        } else if cib.property("have-watchdog").and_then(words::truth) == Some(true) {
+            wanted.push(("have-watchdog", "false"));
+        }
+        let missing = wanted.iter().filter(|(n, v)| cib.property(n) != Some(*v));
+        let pair = |(name, value): &(&str, &str)| {
+            let id = format!("{PROPERTIES}-{name}");
+            Element::new("nvpair")
+                .with("id", id)
+                .with("name", name)
+                .with("value", value)
+        };
+        let pairs: Vec<Element> = missing.map(pair).collect();
+        if pairs.is_empty() {
+            return;
+        }
+        let mut set = Element::new("cluster_property_set").with("id", PROPERTIES);
+        set.children = pairs;
+        let edit = Edit::Modify {
+            section: "crm_config".to_owned(),
+            xml: set,
+            or_create: true,
+        };
+        self.submit(vec![edit], Submitter::Internal);
+    }
+}
