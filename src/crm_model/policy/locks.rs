@@ -52,25 +52,19 @@ pub(super) fn find(input: &Input, state: &mut State) {
 /// The edit that sets or clears a resource's lock on a node.
 pub fn edit(input: &Input, plain: &str, node: NodeIndex, waits: bool) -> Edit {
     let (id, name) = (&input.nodes[node].id, format!("{WAITS}{plain}"));
-    let pair = Element::new("nvpair")
+    let (section, pair) = ("nodes".to_owned(), Element::new("nvpair").with("name", &name));
+    if !waits {
+        // The set may have any id. Locks on different nodes begin at different times.
+        let xml = pair.with_some("value", input.nodes[node].attributes.get(&name));
+        return Edit::Delete { section, xml };
+    }
+    let pair = pair
         .with("id", format!("nodes-{id}-{name}"))
-        .with("name", &name);
-    let within = |pair| {
-        let set = Element::new("instance_attributes")
-            .with("id", format!("nodes-{id}"))
-            .holding(pair);
-        Element::new("node").with("id", id).holding(set)
-    };
-    let section = "nodes".to_owned();
-    match waits {
-        true => Edit::Modify {
-            section,
-            xml: within(pair.with("value", input.settings.now.0)),
-            or_create: true,
-        },
-        false => Edit::Delete {
-            section,
-            xml: within(pair),
-        },
+        .with("value", input.settings.now.0);
+    let set = Element::new("instance_attributes").with("id", format!("nodes-{id}"));
+    Edit::Modify {
+        section,
+        xml: Element::new("node").with("id", id).holding(set.holding(pair)),
+        or_create: true,
     }
 }
