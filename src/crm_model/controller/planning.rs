@@ -25,7 +25,7 @@ pub(super) struct Planning {
     /// The nodes that are waiting for the cluster to become idle, each with the id of its query.
     pub idle_queries: Vec<(NodeName, u64)>,
     seed: u64,
-    /// The DC must not start anything before this time.
+    /// The DC must not plan before this time, which is unknown until the view is active.
     start_from: Instant,
     /// This process has seen a partition with quorum.
     had_quorum: bool,
@@ -66,7 +66,7 @@ impl Controller {
     pub(super) fn planning_view_changed(&mut self, view: &View) {
         let planning = &mut self.planning;
         planning.had_quorum |= view.quorum;
-        planning.was_idle = false;
+        (planning.was_idle, planning.start_from) = (false, Instant::NEVER);
         if view.dc != self.me && planning.dc.take().is_some() {
             log::info!("node {} is no longer the DC", self.me);
             planning.idle_queries.clear();
@@ -78,7 +78,16 @@ impl Controller {
     }
 
     pub(super) fn planning_view_active(&mut self, start_from: Instant) {
-        self.planning.start_from = start_from;
+        // There is no reason to wait for lost nodes if the plan fences them, or if it starts nothing.
+        let is_prompt = self.quorum.protection.mode().is_none()
+            && match self.membership.has_quorum() {
+                true => self.has_fencing(),
+                false => !self
+                    .cib()
+                    .property("no-quorum-policy")
+                    .is_some_and(|p| p.eq_ignore_ascii_case("ignore")),
+            };
+        self.planning.start_from = if is_prompt { self.now.mono } else { start_from };
         if !self.membership.is_dc() || self.planning.dc.is_some() {
             return self.abort_transition("the partition has changed");
         }
@@ -88,11 +97,14 @@ impl Controller {
         self.write_properties();
     }
 
+    fn has_fencing(&self) -> bool {
+        self.cib().property("stonith-enabled").and_then(words::truth) != Some(false)
+    }
+
     fn may_plan(&self) -> bool {
         // With fencing, the plan resets a lost node instead of waiting for it, unless that has been done already.
-        let has_no_fencing = || self.cib().property("stonith-enabled").and_then(words::truth) == Some(false);
         let must_wait =
-            |node| self.fence.machine.was_fenced(node) || (self.membership.has_quorum() && has_no_fencing());
+            |node| self.fence.machine.was_fenced(node) || (self.membership.has_quorum() && !self.has_fencing());
         let is_settled = self.is_active() && !self.membership.has_unconfirmed_fencing();
         let is_urgent = self.is_active() && self.quorum.protection.is_self_fencing();
         self.planning.dc.is_some() && (is_urgent || (is_settled && !self.membership.awaited().any(must_wait)))

@@ -19,6 +19,8 @@ pub(super) struct Candidate {
     pub quorum: bool,
     /// The member accepts any interval between checksums. The first release expects one in every 64 commits.
     pub takes_fewer_sums: bool,
+    /// The number of the member's last change, if that had not been answered when the view began.
+    pub unanswered: Option<u64>,
     /// Nodes outside the view, and the time since this member was last in a view with each.
     pub apart: Vec<(NodeName, Duration)>,
 }
@@ -34,6 +36,9 @@ impl Candidate {
         message.set("quorum", if self.quorum { "1" } else { "0" });
         if self.takes_fewer_sums {
             message.set("fewer-sums", "1");
+        }
+        if let Some(number) = self.unanswered {
+            message.set("unanswered", number.to_string());
         }
         for (node, ago) in &self.apart {
             message.push("apart", Value::from(format!("{node} {}", ago.as_millis())));
@@ -56,6 +61,7 @@ impl Candidate {
             lineage: message.hex("lineage"),
             quorum: message.get("quorum") == Some("1"),
             takes_fewer_sums: message.get("fewer-sums").is_some(),
+            unanswered: message.dec("unanswered"),
             apart: apart.collect(),
         })
     }
@@ -94,6 +100,7 @@ mod tests {
             lineage: None,
             quorum: false,
             takes_fewer_sums: true,
+            unanswered: None,
             apart: vec![],
         }
     }
@@ -121,6 +128,7 @@ mod tests {
     fn a_claim_reads_back_as_written() {
         let mut candidate = candidate((7, 1), (0, 3, 4));
         candidate.lineage = Some(u64::MAX);
+        candidate.unanswered = Some(3);
         candidate.apart = vec![("n3".parse().unwrap(), Duration::from_millis(17))];
         let mut message = Message::new("t");
         candidate.write_to(&mut message);

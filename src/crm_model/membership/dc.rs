@@ -87,7 +87,8 @@ pub(super) struct Coordinator {
     answers: VecDeque<(u64, ChangeId)>,
     lanes: BTreeMap<(NodeName, u64), Lane>,
     waiting: VecDeque<(ChangeId, Change)>,
-    /// The number of the first commit. The view is active once all members have acknowledged it.
+    /// The number of the first commit. The view is active once all members have acknowledged it and have
+    /// delivered their earlier changes.
     first: Option<u64>,
     /// The last commit that recorded a node as down.
     recorded_down: u64,
@@ -375,7 +376,7 @@ impl Membership {
             ..Change::default()
         };
         self.commit(change, None, true);
-        self.release(now);
+        self.release();
     }
 
     /// Applies a change and sends it to the members. A change that has no effect is not sent, and is answered after the
@@ -480,7 +481,7 @@ impl Membership {
         if let Some(acked) = coordinator.acked.get_mut(&from).filter(|a| **a < n) {
             *acked = n;
             coordinator.again_at = now + AGAIN;
-            self.release(now);
+            self.release();
         }
         if self.view.as_ref().is_some_and(|v| !v.durable) && disks >= self.disks_needed() {
             self.say(log::Level::Info, "enough disks are writable again");
@@ -502,7 +503,7 @@ impl Membership {
     }
 
     /// Answers the changes that all members have acknowledged, and commits those that were waiting for the window.
-    fn release(&mut self, now: Instant) {
+    fn release(&mut self) {
         let mut told = vec![];
         let Some(coordinator) = self.coordinator() else { return };
         if !coordinator.is_open() {
@@ -515,16 +516,44 @@ impl Membership {
         while coordinator.answers.front().is_some_and(|(n, _)| *n <= committed) {
             told.extend(coordinator.answers.pop_front().map(|(_, id)| id));
         }
-        let starts = coordinator.first.take_if(|n| *n <= committed).is_some();
         for id in told {
             self.tell_outcome(&id);
         }
-        if starts {
+        self.pump();
+    }
+
+    /// Lets the DC begin its work in a new view.
+    pub(super) fn activate_as_dc(&mut self) {
+        if !self.has_earlier_changes() {
+            return;
+        }
+        let Some(coordinator) = self.coordinator() else { return };
+        let committed = coordinator.committed();
+        if coordinator.first.take_if(|n| *n <= committed).is_some() {
             let start_from = self.start_from();
             self.out.push(Action::Active { start_from });
-            self.send_pending(now);
         }
-        self.pump();
+    }
+
+    /// Whether the changes that the members had submitted before this view have been applied. They may record operations
+    /// that the previous DC has ordered.
+    fn has_earlier_changes(&self) -> bool {
+        let Some(view) = &self.view else { return false };
+        let Some(coordinator) = view.coordinator.as_ref().filter(|c| c.first.is_some()) else {
+            return false;
+        };
+        coordinator.candidates.iter().all(|(n, candidate)| {
+            let Some(last) = candidate.unanswered else { return true };
+            let is_theirs = |node: &NodeName| node == self.nodes.name(*n);
+            coordinator
+                .lanes
+                .iter()
+                .any(|((node, _), lane)| is_theirs(node) && lane.next > last)
+                && !coordinator
+                    .waiting
+                    .iter()
+                    .any(|(id, _)| is_theirs(&id.node) && id.number <= last)
+        })
     }
 
     fn tell_outcome(&mut self, id: &ChangeId) {
@@ -607,7 +636,7 @@ impl Membership {
                 self.fetch(now, from, message, why);
             }
         }
-        self.release(now);
+        self.release();
     }
 
     /// Handles a change whose text has arrived completely.
@@ -675,9 +704,42 @@ impl Membership {
                     let n = coordinator.n;
                     coordinator.settle(id, n, configuration, Ok(Committed { version, quorum }));
                 }
-                None => self.commit(change, Some(id), false),
+                None => {
+                    self.commit(change, Some(id), false);
+                    self.restore_members();
+                }
             }
             self.tell_idle();
+        }
+    }
+
+    /// Recreates what a change has deleted of the members. The policy would assume that such a node runs nothing.
+    fn restore_members(&mut self) {
+        let seen = |&n: &usize| {
+            let uuid = self
+                .nodes
+                .uuid(n)
+                .filter(|uuid| node_state::is_missing(&self.cib, uuid))?;
+            Some(Seen {
+                name: self.nodes.name(n).to_string(),
+                uuid: uuid.to_owned(),
+                member: true,
+                alive: true,
+                left: false,
+                report: None,
+            })
+        };
+        let missing: Vec<Seen> = self.view.iter().flat_map(|v| &v.members).filter_map(seen).collect();
+        if !missing.is_empty() {
+            let edits = node_state::edits(&self.cib, &missing);
+            self.commit(
+                Change {
+                    edits,
+                    ..Change::default()
+                },
+                None,
+                false,
+            );
         }
     }
 

@@ -283,6 +283,7 @@ impl Membership {
         while let Some(message) = self.inside.pop_front() {
             self.take(now, self.nodes.me(), message);
         }
+        self.activate_as_dc();
         let (in_view, is_dc) = (self.view.is_some(), self.is_dc());
         if let Some(message) = self.nodes.tell(now, in_view, is_dc) {
             self.out.push(Action::Send { to: None, message });

@@ -471,6 +471,7 @@ impl Membership {
             lineage: self.lineage.filter(|_| self.complete),
             quorum: self.had_quorum,
             takes_fewer_sums: true,
+            unanswered: self.pending.back().map(|p| p.number),
             apart: apart.collect(),
         }
     }

@@ -68,6 +68,13 @@ pub(super) fn edits(cib: &Cib, nodes: &[Seen]) -> Vec<Edit> {
     edits
 }
 
+/// Whether a member has lost its state or its entry in the `nodes` section.
+pub(super) fn is_missing(cib: &Cib, uuid: &str) -> bool {
+    let is_joined = |state: &Element| state.id() == uuid && state.get("join").is_some();
+    let has_entry = |nodes: &Element| nodes.children_named("node").any(|e| e.id() == uuid);
+    !cib.status().children.iter().any(is_joined) || !cib.section("nodes").is_none_or(has_entry)
+}
+
 fn attributes(node: &Seen) -> Element {
     let state = Element::new("node_state")
         .with("id", &node.uuid)

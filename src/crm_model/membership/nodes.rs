@@ -465,9 +465,11 @@ impl Nodes {
     /// Whether the new set would exclude a reachable member, and has not done so for long enough to be trusted.
     fn is_torn(&mut self, now: Instant, set: Set, mutual: Set) -> bool {
         let agreed = self.agreed.iter().flat_map(|a| &a.proposal.members);
-        let omitted = agreed
-            .map(|(n, _)| *n)
-            .any(|n| mutual >> n & 1 == 1 && set >> n & 1 == 0);
+        // A crmd that has just restarted does not receive from the others yet.
+        let has_restarted =
+            |n: usize, life| self.heard >> n & 1 == 1 && self.peers[n].row.is_some_and(|r| r.life != life);
+        let mut missing = agreed.filter(|(n, _)| set >> n & 1 == 0);
+        let omitted = missing.any(|&(n, life)| mutual >> n & 1 == 1 || has_restarted(n, life));
         if !omitted {
             self.torn_at = None;
             return false;

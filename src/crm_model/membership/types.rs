@@ -101,7 +101,8 @@ pub enum Action {
     },
     /// A new view. Without quorum the resources must stop now. Nothing may be started before [`Action::Active`].
     View(View),
-    /// The view is active: its members have the same CIB, which includes every member's history. The DC may plan.
+    /// The view is active: its members have the same CIB, which includes every member's history. On the DC, it also
+    /// includes the changes that they had submitted earlier, and the DC may plan.
     Active {
         /// Until this time, lost nodes may still be running their resources, which must not be started elsewhere.
         start_from: Instant,
