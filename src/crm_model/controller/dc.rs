@@ -4,7 +4,7 @@ use super::watch::{Change, Watch};
 use crate::cib::{Cib, Element, Reach, words};
 use crate::policy::history::{self, State, fail_count};
 use crate::policy::input::Input;
-use crate::policy::plan::{Plan, What, plan};
+use crate::policy::plan::{Plan, Task, What, plan};
 use crate::policy::rules::iso_time;
 use crate::policy::{locks, summary, unpack};
 use crate::transition::{Command, Event, Settings, Transition};
@@ -202,7 +202,7 @@ impl Dc {
         self.released.retain(|_, until| *until > now);
         self.plan_at = Instant::NEVER;
         self.recheck_at = next_check(now, cib, &input);
-        if plan.actions.iter().all(|a| self.is_under_way(&input, &a.what)) {
+        if plan.actions.iter().all(|a| self.changes_nothing(&input, &a.what)) {
             self.last = Last::default();
             return turn;
         }
@@ -245,10 +245,15 @@ impl Dc {
         commands
     }
 
-    fn is_under_way(&self, input: &Input, what: &What) -> bool {
+    fn changes_nothing(&self, input: &Input, what: &What) -> bool {
         match what {
             What::Shutdown(node) => self.released.contains_key(&input.nodes[*node].uname),
-            What::Mark(_) => true,
+            // A plan also announces the steps that are blocked.
+            What::Mark(_)
+            | What::Run {
+                task: Task::Notify { .. },
+                ..
+            } => true,
             _ => false,
         }
     }

@@ -37,10 +37,41 @@ impl Orders<'_> {
                 self.pair(graph, pair[0], Verb::Promote, pair[1], Verb::Promote, CHAIN | up);
                 self.pair(graph, pair[1], Verb::Demote, pair[0], Verb::Demote, CHAIN | down & WEAK);
             }
+            self.successions(graph, r);
             let phases = [Verb::Demote, Verb::Stop, Verb::Start, Verb::Promote];
             for (i, first) in phases.iter().enumerate() {
                 for then in &phases[i + 1..] {
                     self.pair(graph, r, *first, r, *then, 0);
+                }
+            }
+        }
+    }
+
+    /// An instance of a clone does not take the place of one that cannot leave it, as a master or on a node.
+    fn successions(&self, graph: &mut Graph, clone: ResourceIndex) {
+        let Shape::Clone(clones) = &self.input.resources[clone].shape else {
+            return;
+        };
+        let (all, state, places) = (self.input.primitives(clone), self.state, self.places);
+        let with_roles = |now: bool, next: bool| {
+            let has = move |r: &ResourceIndex| {
+                (state.strongest(*r) == Role::Master, places.role[*r] == Role::Master) == (now, next)
+            };
+            all.iter().copied().filter(has)
+        };
+        for r in with_roles(true, false) {
+            with_roles(false, true).for_each(|next| self.pair(graph, r, Verb::Demote, next, Verb::Promote, RUNNABLE));
+        }
+        for &r in all.iter().filter(|_| !clones.unique) {
+            for n in state.running_on(r).into_iter().filter(|n| places.node[r] != Some(*n)) {
+                let is_next = |s: &&ResourceIndex| places.node[**s] == Some(n) && state.role(**s, n) == Role::Stopped;
+                for &next in all.iter().filter(is_next) {
+                    let steps = graph
+                        .find(r, Kind::Do(Verb::Stop), n)
+                        .zip(graph.find(next, Kind::Do(Verb::Start), n));
+                    steps
+                        .into_iter()
+                        .for_each(|(stop, start)| graph.edge(stop, start, RUNNABLE));
                 }
             }
         }
