@@ -206,6 +206,7 @@ fn told(input: &Input, transition: &Transition) -> Vec<String> {
             What::Gone { .. }
             | What::Mark(_)
             | What::Attribute { .. }
+            | What::Migration { .. }
             | What::Shutdown(_)
             | What::ClearFailCount { .. }
             | What::Lock { .. }

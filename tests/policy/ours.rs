@@ -76,6 +76,8 @@ fn describe<'a>(
         What::ClearFailCount { rsc, node } => format!("{} clear_failcount {}", id(*rsc), on(*node)),
         What::Shutdown(n) => format!("do_shutdown {}", on(*n)),
         What::Forget { rsc, node } => format!("{} delete {}", id(*rsc), on(*node)),
-        What::Gone { .. } | What::Mark(_) | What::Attribute { .. } | What::Lock { .. } => return None,
+        What::Gone { .. } | What::Mark(_) | What::Attribute { .. } | What::Migration { .. } | What::Lock { .. } => {
+            return None;
+        }
     })
 }

@@ -46,8 +46,8 @@ impl Addresses {
 #[derive(Default, Debug)]
 struct LeftAlone {
     resources: BTreeSet<String>,
-    /// The resources that no probe follows after a refresh, because they were deleted or probes are disabled.
-    never_probed: BTreeSet<String>,
+    /// The resources that are no longer configured, so that no probe follows a refresh.
+    deleted: BTreeSet<String>,
 }
 
 #[derive(Default, Debug)]
@@ -104,7 +104,7 @@ impl Leases {
             self.left_alone = find_left_alone(controller.cib(), &found);
             (self.is_stale, self.pause_until) = (false, rested(begun));
         }
-        found.retain(|ip, rsc| !(refreshed.contains_key(ip) && self.left_alone.never_probed.contains(rsc)));
+        found.retain(|ip, rsc| !(refreshed.contains_key(ip) && self.left_alone.deleted.contains(rsc)));
         let alone = &self.left_alone.resources;
         let (permanent, leased) = found.into_iter().partition(|(_, rsc)| alone.contains(rsc));
         let addresses = Addresses {
@@ -182,10 +182,9 @@ fn find_left_alone(cib: &Cib, addresses: &BTreeMap<IpAddr, String>) -> LeftAlone
         .collect();
     let permanent = addresses.iter().filter(|(ip, rsc)| sources.contains(ip) || alone(rsc));
     let is_deleted = |rsc: &str| input.resource(rsc).is_none_or(|r| input.resources[r].orphan);
-    let is_never_probed = |rsc: &&String| !input.settings.probes || is_deleted(rsc);
     LeftAlone {
         resources: permanent.map(|(_, rsc)| rsc.clone()).collect(),
-        never_probed: addresses.values().filter(is_never_probed).cloned().collect(),
+        deleted: addresses.values().filter(|rsc| is_deleted(rsc)).cloned().collect(),
     }
 }
 

@@ -228,6 +228,7 @@ impl Lrmd {
             Request::Exec(order) => Event::Order(order),
             Request::Cancel { rsc, op, interval } => Event::Cancel { rsc, op, interval },
             Request::Forget { rsc } => Event::Forget { rsc },
+            Request::Fail { rsc, reason } => Event::Fail { rsc, reason },
             Request::List { after } => {
                 let (known, more) = self.executor.known(after.as_deref());
                 for one in known {

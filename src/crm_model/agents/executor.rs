@@ -2,10 +2,10 @@
 //! operation is due one interval after it finished, and runs if nothing else is queued for the resource. Only changes
 //! in its result are reported.
 //!
-//! A `stop` cancels the resource's recurring operations. A request never interrupts a running operation, which either
-//! completes or times out.
+//! An operation that ends a role cancels the resource's recurring operations. A request never interrupts a running
+//! operation, which either completes or times out.
 
-use super::operation::{Finished, Known, LrmOrder, Status, own};
+use super::operation::{Finished, Known, LrmOrder, Status, ends_monitors, own};
 use super::protocol::Report;
 use super::status::UNKNOWN;
 use agenda::Agenda;
@@ -38,6 +38,11 @@ pub enum Event {
     },
     Forget {
         rsc: String,
+    },
+    /// The resource has failed, as found by something other than its agent.
+    Fail {
+        rsc: String,
+        reason: String,
     },
     /// The job started by [`Action::Run`] has finished.
     Ended {
@@ -98,7 +103,7 @@ impl Executor {
         let mut out = Vec::new();
         let affected = match &event {
             Event::Order(LrmOrder { rsc, .. }) | Event::Cancel { rsc, .. } | Event::Forget { rsc } => Some(rsc.clone()),
-            Event::Left { rsc } | Event::LeftOver { rsc } => Some(rsc.clone()),
+            Event::Left { rsc } | Event::LeftOver { rsc } | Event::Fail { rsc, .. } => Some(rsc.clone()),
             Event::Ended { job, .. } => self.jobs.get(job).cloned(),
             Event::Timer | Event::Stop => None,
         };
@@ -106,6 +111,12 @@ impl Executor {
             Event::Order(order) => self.order(now, order, &mut out),
             Event::Cancel { rsc, op, interval } => self.cancel(now, &rsc, &op, interval, &mut out),
             Event::Forget { rsc } => self.forget(now, &rsc, &mut out),
+            Event::Fail { rsc, reason } => {
+                self.calls += 1;
+                if let Some(resource) = self.resources.get_mut(&rsc) {
+                    resource.fail(now, self.calls, reason, &mut out);
+                }
+            }
             Event::Ended { job, ended } => self.ended(now, job, ended, &mut out),
             Event::Left { rsc } => *self.held.entry(rsc).or_default() += 1,
             Event::LeftOver { rsc } => {
@@ -176,9 +187,10 @@ impl Executor {
             .or_insert_with(|| Resource::new(&order.agent));
         resource.agent.clone_from(&order.agent);
         resource.forgotten = false;
-        if ["stop", "migrate_to"].contains(&&*order.op) {
+        if ends_monitors(&order.op) {
             resource.end_recurring(now, |_| true, out);
-        } else {
+        }
+        if !["stop", "migrate_to"].contains(&&*order.op) {
             resource.params = Some(own(&order.params));
         }
         let call = Call {
@@ -236,6 +248,7 @@ impl Executor {
                 key: String::new(),
                 digest: String::new(),
                 restart: None,
+                moved: None,
             };
             out.push(Action::Tell(Report::Result(nothing)));
         }

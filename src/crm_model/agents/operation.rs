@@ -70,6 +70,17 @@ pub fn own(params: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     own.map(|(n, v)| (n.clone(), v.clone())).collect()
 }
 
+/// Whether the operation ends the role that the resource's monitors expect.
+pub fn ends_monitors(op: &str) -> bool {
+    ["stop", "migrate_to", "promote", "demote"].contains(&op)
+}
+
+/// The source and target nodes in the parameters of a migration.
+pub fn route(params: &BTreeMap<String, String>) -> Option<(String, String)> {
+    let of = |name: &str| params.get(&format!("{META}migrate_{name}")).cloned();
+    Some((of("source")?, of("target")?))
+}
+
 /// Whether the parameter belongs to the agent rather than the cluster.
 pub fn is_own(name: &str) -> bool {
     !name.starts_with(META) && name != FEATURES
@@ -158,6 +169,8 @@ pub struct Finished {
     /// The space-delimited names and the digest of the parameters whose change requires a restart. Present only if the
     /// agent can reload the others.
     pub restart: Option<(String, String)>,
+    /// The source and target nodes of a migration.
+    pub moved: Option<(String, String)>,
 }
 
 /// lrmd's complete state of a resource, for a crmd that has just connected.
@@ -182,6 +195,8 @@ pub struct Pending {
     pub interval: Duration,
     pub call_id: u64,
     pub key: String,
+    /// The source and target nodes of a migration.
+    pub moved: Option<(String, String)>,
 }
 
 #[cfg(test)]

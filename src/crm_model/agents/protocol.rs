@@ -22,6 +22,11 @@ pub enum Request {
     Forget {
         rsc: String,
     },
+    /// Records a failure that the agent has not reported. It is reported like a failed monitor.
+    Fail {
+        rsc: String,
+        reason: String,
+    },
     /// Lists the results of the resources whose names follow `after`, or of all resources.
     List {
         after: Option<String>,
@@ -160,6 +165,7 @@ pub enum LrmEvent {
 const EXEC: &str = "lrm-exec";
 const CANCEL: &str = "lrm-cancel";
 const FORGET: &str = "lrm-forget";
+const FAIL: &str = "lrm-fail";
 const LIST: &str = "lrm-list";
 const META: &str = "lrm-meta";
 const FENCE: &str = "lrm-fence";
@@ -203,6 +209,7 @@ impl Request {
                 *interval,
             ),
             Self::Forget { rsc } => Message::new(FORGET).with("rsc", &**rsc),
+            Self::Fail { rsc, reason } => Message::new(FAIL).with("rsc", &**rsc).with("exit_reason", &**reason),
             Self::List { after } => match after {
                 Some(after) => Message::new(LIST).with("after", &**after),
                 None => Message::new(LIST),
@@ -244,6 +251,10 @@ impl Request {
                 interval: ms(m, "interval")?,
             },
             FORGET => Self::Forget { rsc: resource(m)? },
+            FAIL => Self::Fail {
+                rsc: resource(m)?,
+                reason: text(m, "exit_reason")?.to_owned(),
+            },
             LIST => Self::List {
                 after: m.get("after").map(str::to_owned),
             },
@@ -280,7 +291,10 @@ impl Report {
                 for pending in &known.pending {
                     let p = Message::default().with("op", &*pending.op);
                     let p = put_ms(p, "interval", pending.interval).with("call_id", pending.call_id.to_string());
-                    m.push("pending", Value::Struct(p.with("transition_key", &*pending.key)));
+                    m.push(
+                        "pending",
+                        Value::Struct(put_route(p.with("transition_key", &*pending.key), &pending.moved)),
+                    );
                 }
                 match &known.params {
                     Some(params) => m.with("params", parameters(params)),
@@ -323,6 +337,7 @@ impl Report {
                             interval: ms(p, "interval")?,
                             call_id: number(p, "call_id")?,
                             key: p.get("transition_key").unwrap_or("").to_owned(),
+                            moved: read_route(p),
                         }),
                         _ => {}
                     }
@@ -379,10 +394,22 @@ fn put_finished(m: Message, f: &Finished) -> Message {
         .with("exit_reason", &*f.reason)
         .with("transition_key", &*f.key)
         .with("digest", &*f.digest);
+    let m = put_route(m, &f.moved);
     match &f.restart {
         Some((names, digest)) => m.with("force_restart", &**names).with("restart_digest", &**digest),
         None => m,
     }
+}
+
+fn put_route(m: Message, route: &Option<(String, String)>) -> Message {
+    match route {
+        Some((source, target)) => m.with("migrate_source", &**source).with("migrate_target", &**target),
+        None => m,
+    }
+}
+
+fn read_route(m: &Message) -> Option<(String, String)> {
+    Some((m.get("migrate_source")?.to_owned(), m.get("migrate_target")?.to_owned()))
 }
 
 fn read_finished(m: &Message, rsc: &str) -> Read<Finished> {
@@ -402,6 +429,7 @@ fn read_finished(m: &Message, rsc: &str) -> Read<Finished> {
         reason: words("exit_reason"),
         key: words("transition_key"),
         digest: words("digest"),
+        moved: read_route(m),
         restart: m
             .get("force_restart")
             .map(|names| (names.to_owned(), words("restart_digest"))),

@@ -118,7 +118,7 @@ impl Controller {
     }
 
     /// Records a failure of the resource, as a failed monitor would.
-    pub(super) fn failure(&self, rsc: &str, node: &str, reason: &str) -> Result<Vec<Edit>, Answer> {
+    pub(super) fn failure(&self, rsc: &str, node: &str) -> Result<Vec<Edit>, Answer> {
         let input = self.input();
         let missing = |what: &str, name: &str| refused(code::NO_SUCH_OBJECT, format!("{name}: no such {what}"));
         let n = input.node(node).ok_or_else(|| missing("node", node))?;
@@ -149,7 +149,7 @@ impl Controller {
             call,
             rc: GENERIC,
             at: self.now.wall,
-            reason: reason.to_owned(),
+            reason: "marked as failed by crm_resource".to_owned(),
             key: format!("0:0:0:{}", self.uuid),
             digest: history::op_digest(&input, primitive, monitor, monitor.is_some()),
             ..Record::default()

@@ -4,17 +4,20 @@
 //! to the DC. The DC repeats a request until it has the result. A duplicate request is not run twice.
 
 use super::messages::{self, Reply};
-use super::results::{log_result, record_of};
+use super::results::{log_result, pending_record, record_of};
 use crate::agents::address::address_of;
-use crate::agents::operation::{Pending, is_own, own};
+use crate::agents::operation::{is_own, own};
 use crate::agents::protocol::{Fencing, LrmEvent, Request};
 use crate::agents::{Finished, Known, LrmOrder, Status, status};
 use crate::cib::{Cib, Edit, Element};
+use crate::policy::input::Input;
 use crate::policy::record::Record;
+use crate::policy::unpack::unpack;
 use crate::transition::history::{self, Node};
 use crate::transition::operation::{Operation, RELOAD};
 use ha_base::time::{Duration, Wall};
 use ha_scripts::agent::Agent;
+use ha_scripts::status::NOT_RUNNING;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The history's exit status for an agent that does not exist.
@@ -35,13 +38,6 @@ struct Ended {
     rsc: String,
     key: String,
     good: bool,
-}
-
-/// Heartbeat and the monitor can both detect the loss of an address.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Detector {
-    Monitor,
-    Lease,
 }
 
 /// A result that the caller must pass on.
@@ -87,8 +83,6 @@ pub struct LocalExecutor {
     met: bool,
     /// Pending meta-data and fencing requests.
     asked: BTreeSet<u64>,
-    /// Running resources for which a failure has been counted, and what detected it.
-    failed: BTreeMap<String, Detector>,
     /// For each virtual IP whose stop has been repeated, the transition key of that stop.
     stopped_again: BTreeMap<String, String>,
     revision: u64,
@@ -109,7 +103,6 @@ impl LocalExecutor {
             mirror: Cib::empty(),
             met: false,
             asked: BTreeSet::new(),
-            failed: BTreeMap::new(),
             stopped_again: BTreeMap::new(),
             revision: 1,
         }
@@ -195,22 +188,6 @@ impl LocalExecutor {
         self.running.values().any(|(_, o)| o.rsc == rsc && o.name == "stop")
     }
 
-    /// Records that heartbeat has found a resource's address missing. Returns false if that failure is already counted.
-    pub(super) fn note_lost_address(&mut self, rsc: &str) -> bool {
-        let is_new = !self.failed.contains_key(rsc);
-        self.failed.entry(rsc.to_owned()).or_insert(Detector::Lease);
-        is_new
-    }
-
-    /// Records a result. Returns true if it only confirms a failure that heartbeat has reported.
-    fn confirms_lost_address(&mut self, record: &Record) -> bool {
-        if record.interval.is_zero() || !record.is_failure() {
-            self.failed.remove(&record.rsc);
-            return false;
-        }
-        self.failed.insert(record.rsc.clone(), Detector::Monitor) == Some(Detector::Lease)
-    }
-
     /// Runs an operation for the DC.
     pub(super) fn run(&mut self, wall: Wall, cib: &Cib, mut operation: Operation) -> Vec<Out> {
         let key = &operation.key;
@@ -267,20 +244,22 @@ impl LocalExecutor {
         out
     }
 
-    /// The history entry for a pending operation that may leave the resource running here. It keeps a newly elected DC
-    /// from starting the resource elsewhere.
+    /// The history entry for a pending operation that may leave the resource running, here or on the target of
+    /// a migration. It keeps a newly elected DC from starting the resource elsewhere.
     fn begun(&self, wall: Wall, operation: &Operation) -> Option<Edit> {
-        if !["start", "promote"].contains(&&*operation.name) {
-            return None;
-        }
+        let may_start = ["start", "promote", "migrate_to"].contains(&&*operation.name);
+        may_start.then(|| self.pending_line(wall, operation.record()))
+    }
+
+    fn pending_line(&self, wall: Wall, record: Record) -> Edit {
         let record = Record {
             call: -1,
             rc: status::UNKNOWN,
             status: Status::Pending.code(),
             at: wall,
-            ..operation.record()
+            ..record
         };
-        Some(history::line(self.node(), &record, record.id()))
+        history::line(self.node(), &record, record.id())
     }
 
     /// Records the completion of an operation.
@@ -305,8 +284,6 @@ impl LocalExecutor {
     /// Drops the requests that have not started. They came from the old DC, and the new one sends its own.
     pub(super) fn drop_held(&mut self) {
         self.held.clear();
-        // A lost address is not in the history that the new DC gets, so it must be reported again.
-        self.failed.clear();
     }
 
     /// The result of an operation that could not be started.
@@ -343,8 +320,7 @@ impl LocalExecutor {
 
     /// Clears a resource's history. With `failures`, also clears its fail counts.
     pub(super) fn forget(&mut self, wall: Wall, cib: &Cib, rsc: &str, failures: bool) -> Vec<Out> {
-        self.failed.remove(rsc);
-        let mut edits = history::forgotten(self.node(), rsc);
+        let mut edits = history::cleared(cib, self.node(), rsc);
         // Running operations complete anyway, and their results count.
         let mut running = self.running.values().filter(|(_, o)| o.rsc == rsc).peekable();
         if running.peek().is_none() {
@@ -383,7 +359,7 @@ impl LocalExecutor {
     pub(super) fn handle(&mut self, wall: Wall, cib: &Cib, event: LrmEvent) -> Vec<Out> {
         match event {
             LrmEvent::Connected { known } => {
-                let mut out = self.connected(cib, known);
+                let mut out = self.connected(wall, cib, known);
                 // The DC planned the held operations without this history, so it must plan again.
                 let is_outdated = !out.is_empty();
                 for operation in std::mem::take(&mut self.held) {
@@ -445,7 +421,7 @@ impl LocalExecutor {
         let ours = self.running.remove(&finished.key).map(|(_, operation)| operation);
         if finished.status == Status::Cancelled {
             // The operation did not finish, so its requester must be told.
-            return ours.map_or_else(Vec::new, |operation| self.cancelled(&operation));
+            return ours.map_or_else(Vec::new, |operation| self.cancelled(cib, &operation));
         }
         if finished.op == messages::NOTIFY {
             let good = finished.rc == 0;
@@ -464,7 +440,8 @@ impl LocalExecutor {
         };
         let mut record = self.as_written(record_of(&finished, &agent));
         self.agents.insert(finished.rsc, agent);
-        record.moved = ours.as_ref().and_then(Operation::moved);
+        // An earlier version of lrmd does not report this.
+        record.moved = record.moved.or_else(|| ours.as_ref()?.moved());
         log_result(&record);
         if ours.is_some() || record.interval.is_zero() {
             self.note_end(
@@ -473,11 +450,7 @@ impl LocalExecutor {
                 record.status == 0 && record.rc == record.expected(),
             );
         }
-        let edits = if self.confirms_lost_address(&record) {
-            vec![history::line(self.node(), &record, record.id())]
-        } else {
-            history::over(cib, self.node(), &record)
-        };
+        let edits = history::over(cib, self.node(), &record);
         vec![self.write(edits)]
     }
 
@@ -499,7 +472,7 @@ impl LocalExecutor {
     }
 
     /// Handles a requested operation that will not run.
-    fn cancelled(&mut self, operation: &Operation) -> Vec<Out> {
+    fn cancelled(&mut self, cib: &Cib, operation: &Operation) -> Vec<Out> {
         self.note_end(&operation.rsc, &operation.key, false);
         let mut out = vec![Out::Reply(Reply::to_key(&operation.key, false))];
         // Its entry shows it as pending. Without a history, the DC probes the resource.
@@ -507,7 +480,7 @@ impl LocalExecutor {
         let begun = history::lines_of(&self.mirror, self.node(), &operation.rsc)
             .any(|l| l.get("transition-key") == Some(&*operation.key) && l.get("op-status") == Some(&*pending));
         if begun {
-            let edits = history::forgotten(self.node(), &operation.rsc);
+            let edits = history::cleared(cib, self.node(), &operation.rsc);
             out.push(self.write(edits));
         }
         out
@@ -529,51 +502,55 @@ impl LocalExecutor {
     }
 
     /// Synchronizes the status with lrmd's state.
-    fn connected(&mut self, cib: &Cib, known: Vec<Known>) -> Vec<Out> {
+    fn connected(&mut self, wall: Wall, cib: &Cib, known: Vec<Known>) -> Vec<Out> {
         log::info!(
             "connected to lrmd ({} registered)",
             ha_base::text::count(known.len(), "resource")
         );
         (self.met, self.is_connected) = (true, true);
-        let mut edits = Vec::new();
-        let of_mirror = resources(&self.mirror, self.node());
-        let of_cib = resources(cib, self.node());
-        for rsc in of_mirror.iter().chain(&of_cib).collect::<BTreeSet<_>>() {
-            // An operation that began before this crmd started leaves the resource in an unknown state, so it is probed
-            // afterwards.
-            let settled = |k: &Known| !k.history.is_empty() && !k.pending.iter().any(changes_role);
-            if !known.iter().any(|k| k.rsc == *rsc && settled(k)) {
-                edits.extend(history::forgotten(self.node(), rsc));
-            }
-        }
+        let input = unpack(cib, wall);
+        let reliable = known.iter().filter(|known| is_reliable(&input, known));
+        let reliable: BTreeSet<String> = reliable.map(|known| known.rsc.clone()).collect();
+        let all = [&self.mirror, cib]
+            .into_iter()
+            .flat_map(|cib| histories(cib, self.node()))
+            .map(Element::id);
+        let all: BTreeSet<&str> = all.chain(known.iter().map(|known| &*known.rsc)).collect();
+        let unknown = all.into_iter().filter(|rsc| !reliable.contains(*rsc));
+        let mut edits: Vec<Edit> = unknown
+            .flat_map(|rsc| history::cleared(cib, self.node(), rsc))
+            .collect();
         for known in known {
             self.agents.insert(known.rsc.clone(), known.agent.clone());
             // A restarted crmd must be able to stop a resource that is no longer configured.
-            if let Some(params) = known.params {
+            if let Some(params) = known.params.clone() {
                 self.started_with.insert(known.rsc.clone(), params);
             }
-            if known.pending.iter().any(changes_role) {
-                continue;
-            }
-            for finished in known.history.iter().filter(|f| f.op != messages::NOTIFY) {
-                let mut record = self.as_written(record_of(finished, &known.agent));
-                let mut lines = history::lines_of(cib, self.node(), &record.rsc);
-                let line = lines.find(|l| l.get("transition-key") == Some(&record.key));
-                record.moved = line.and_then(|l| {
-                    let of = |name: &str| l.get(name).map(str::to_owned);
-                    Some((of("migrate_source")?, of("migrate_target")?))
-                });
-                edits.push(history::line(self.node(), &record, record.id()));
-                if record.is_failure() {
-                    let id = history::last_failure_id(&record.rsc);
-                    edits.push(history::line(self.node(), &record, id));
-                }
-            }
+            edits.extend(self.known_history(wall, cib, &known, reliable.contains(&known.rsc)));
         }
         match edits.is_empty() {
             true => Vec::new(),
             false => vec![self.write(edits)],
         }
+    }
+
+    /// Failures are kept even if the rest of the history is not.
+    fn known_history(&self, wall: Wall, cib: &Cib, known: &Known, is_reliable: bool) -> Vec<Edit> {
+        // A failure without the stop that followed it would be recovered again.
+        let has_recovered =
+            known.pending.is_empty() && known.history.iter().any(|f| record_of(f, &known.agent).is_failure());
+        let mut edits = Vec::new();
+        for finished in known.history.iter().filter(|f| f.op != messages::NOTIFY) {
+            let record = self.as_written(record_of(finished, &known.agent));
+            edits.extend((is_reliable || has_recovered).then(|| history::line(self.node(), &record, record.id())));
+            // The fail count has left with the previous crmd.
+            edits.extend(history::failure(cib, self.node(), &record));
+        }
+        // A probe on this node could not tell where a migration has taken the resource.
+        for pending in known.pending.iter().filter(|pending| pending.op == "migrate_to") {
+            edits.push(self.pending_line(wall, pending_record(&known.rsc, &known.agent, pending)));
+        }
+        edits
     }
 }
 
@@ -582,16 +559,19 @@ fn agent_of(operation: &Operation) -> Result<Agent, ha_scripts::agent::BadAgent>
     Agent::new(&operation.class, provider, &operation.kind)
 }
 
-/// Whether the completion of this operation changes what is running here.
-fn changes_role(pending: &Pending) -> bool {
-    !["monitor", "status", messages::NOTIFY].contains(&&*pending.op)
+/// Whether lrmd's results show the state of a resource. If not, it must be probed.
+fn is_reliable(input: &Input, known: &Known) -> bool {
+    let is_changing = known
+        .pending
+        .iter()
+        .any(|p| !["monitor", "status", messages::NOTIFY].contains(&&*p.op));
+    let is_stopped = |last: &Finished| last.op == "stop" || last.op == "monitor" && last.rc == NOT_RUNNING;
+    // Another node may have sent it here.
+    let may_have_arrived = |last| is_stopped(last) && input.resource(&known.rsc).is_some_and(|r| input.may_migrate(r));
+    !is_changing && known.history.first().is_some_and(|last| !may_have_arrived(last))
 }
 
 fn histories<'a>(cib: &'a Cib, node: Node<'_>) -> impl Iterator<Item = &'a Element> {
     let lrm = history::state_of(cib, node).and_then(|s| s.child("lrm")?.child("lrm_resources"));
     lrm.into_iter().flat_map(|r| r.children_named("lrm_resource"))
-}
-
-fn resources(cib: &Cib, node: Node<'_>) -> Vec<String> {
-    histories(cib, node).map(|r| r.id().to_owned()).collect()
 }

@@ -1,9 +1,8 @@
 //! Connects the executor to lrmd, the CIB and the DC.
 
-use super::changes::Submitter;
 use super::local_executor::Out;
 use super::{Action, Controller, Work};
-use crate::agents::protocol::LrmEvent;
+use crate::agents::protocol::{LrmEvent, Request};
 use crate::membership::Event;
 
 impl Controller {
@@ -41,15 +40,13 @@ impl Controller {
     }
 
     pub(super) fn address_lost(&mut self, rsc: &str) {
-        if self.is_active() && !self.local.note_lost_address(rsc) {
-            return;
-        }
-        match self.failure(rsc, self.me.as_str(), "its address disappeared") {
-            // Report it as if its monitor had detected it.
-            Ok(edits) if self.is_active() => self.submit(edits, Submitter::Internal),
+        if !self.is_active() {
             // The resource may be elsewhere by now, so the next DC probes for it.
-            Ok(_) | Err(_) => self.probe_again(rsc),
+            return self.probe_again(rsc);
         }
+        // lrmd keeps the history, which must outlast this process.
+        let (rsc, reason) = (rsc.to_owned(), "its address disappeared".to_owned());
+        self.out.push(Action::Lrm(Request::Fail { rsc, reason }));
     }
 
     pub(super) fn probe_again(&mut self, rsc: &str) {

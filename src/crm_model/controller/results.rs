@@ -1,6 +1,6 @@
 //! Converts the results that lrmd reports to history records and log lines.
 
-use crate::agents::Finished;
+use crate::agents::operation::{Finished, Pending};
 use crate::policy::record::Record;
 use ha_base::problem::IN_STATE;
 use ha_scripts::agent::Agent;
@@ -23,7 +23,21 @@ pub(super) fn record_of(finished: &Finished, agent: &Agent) -> Record {
         key: finished.key.clone(),
         digest: finished.digest.clone(),
         restart: finished.restart.clone(),
-        moved: None,
+        moved: finished.moved.clone(),
+    }
+}
+
+/// The fields of a record that are known for an operation that an earlier crmd has requested.
+pub(super) fn pending_record(rsc: &str, agent: &Agent, pending: &Pending) -> Record {
+    Record {
+        rsc: rsc.to_owned(),
+        class: agent.class.to_string(),
+        provider: agent.provider.clone().unwrap_or_default(),
+        kind: agent.name.clone(),
+        operation: pending.op.clone(),
+        key: pending.key.clone(),
+        moved: pending.moved.clone(),
+        ..Record::default()
     }
 }
 

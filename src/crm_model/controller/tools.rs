@@ -13,8 +13,6 @@ use crate::protocol::{Answer, code};
 use ha_base::ids::{ClientId, NodeName};
 use ha_base::msg::Message;
 
-/// Why a resource has failed that `crm_resource --fail` names.
-const MARKED: &str = "marked as failed by crm_resource";
 /// The limit on unanswered requests of one tool. Our tools have one at a time.
 const MOST_WAITING: usize = 64;
 
@@ -91,10 +89,7 @@ impl Controller {
                 self.clean(tool, acl, rsc.as_deref(), node.as_deref(), only_failed)?;
             }
             ToolRequest::Fail { rsc, node } => {
-                self.submit(
-                    self.permit(acl, self.failure(&rsc, &node, MARKED)?)?,
-                    Submitter::Tool(tool),
-                );
+                self.submit(self.permit(acl, self.failure(&rsc, &node)?)?, Submitter::Tool(tool));
             }
             ToolRequest::Attribute(attribute) => self.set_attribute(tool, acl, attribute)?,
             ToolRequest::Unwritten { name } => self.answer(tool, self.unwritten(acl, &name)),

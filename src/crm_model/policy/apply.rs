@@ -2,6 +2,7 @@
 
 use super::history::op_digest;
 use super::input::{Input, NodeIndex, ResourceIndex};
+use super::migration_log;
 use super::plan::{Plan, Task, UNFENCE, UNFENCED, What};
 use super::record::{LAST_FAILURE, Record, attribute};
 use super::unpack::may_be_active;
@@ -49,6 +50,7 @@ pub fn apply(cib: &Cib, input: &Input, plan: &Plan) -> Cib {
 /// Like [`apply`], but the given operations fail and the actions that depend on them are skipped.
 pub fn apply_failing(cib: &Cib, input: &Input, plan: &Plan, failing: &[Outcome]) -> Cib {
     let mut root = cib.root().clone();
+    let mut records = Vec::new();
     let mut undone = vec![false; plan.actions.len()];
     for (i, action) in plan.actions.iter().enumerate() {
         if action.after.iter().any(|a| undone[*a]) {
@@ -75,13 +77,20 @@ pub fn apply_failing(cib: &Cib, input: &Input, plan: &Plan, failing: &[Outcome])
                 );
             }
             What::Attribute { node, name, value } => set_attribute(&mut root, input, *node, name, value.as_deref()),
+            What::Migration { rsc, source, target } => records.push(migration_log::edit(input, *rsc, *target, *source)),
             What::Fence { node, .. } => fenced(&mut root, input, *node),
             What::Forget { rsc, node } => forget(&mut root, input, *rsc, *node),
             What::Gone { .. } | What::Mark(_) | What::ClearFailCount { .. } | What::Lock { .. } | What::Shutdown(_) => {
             }
         }
     }
-    Cib::from_element(root).expect("the root element is still cib")
+    let mut after = Cib::from_element(root).expect("the root element is still cib");
+    let version = after.version();
+    after
+        .apply(&records, &Default::default())
+        .expect("these edits of the status are never refused");
+    after.set_version(version);
+    after
 }
 
 fn state_of<'a>(root: &'a mut Element, input: &Input, node: NodeIndex) -> &'a mut Element {

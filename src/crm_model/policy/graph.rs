@@ -50,6 +50,8 @@ pub(super) enum Kind {
     /// Live migration to or from the given node.
     MigrateTo(NodeIndex),
     MigrateFrom(NodeIndex),
+    /// Records a migration from the given node, or removes the record.
+    Migration(Option<NodeIndex>),
     Probe,
     /// The probes of a set of related resources have finished.
     Probed,

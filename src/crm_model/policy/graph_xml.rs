@@ -32,7 +32,9 @@ fn event(input: &Input, id: usize, what: &What, summary: &Element) -> Element {
     let (rsc, node, word) = match what {
         What::Run { rsc, node, task } => (rsc, node, task_word(task)),
         What::Forget { rsc, node } => (rsc, node, "delete".to_owned()),
-        What::Gone { .. } | What::Mark(_) | What::Attribute { .. } => return other("pseudo_event", id, summary),
+        What::Gone { .. } | What::Mark(_) | What::Attribute { .. } | What::Migration { .. } => {
+            return other("pseudo_event", id, summary);
+        }
         What::Fence { .. } | What::Shutdown(_) | What::ClearFailCount { .. } | What::Lock { .. } => {
             return other("crm_event", id, summary);
         }

@@ -8,9 +8,10 @@ use super::entry::{Outcome, outcome};
 pub use super::failures::fail_count;
 use super::failures::has_expired;
 use super::input::{Input, NodeIndex, ResourceIndex, Role, Shape};
+use super::migration_log::{self, Migration};
 use super::replay::{Verdict, replay};
 use super::tickets;
-use super::{locks, managed, migration};
+use super::{locks, managed};
 use crate::cib::{Cib, Element, Score};
 use ha_base::time::{Duration, Wall};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,6 +27,8 @@ pub struct State {
     pub numbered: BTreeMap<(String, NodeIndex), String>,
     /// Where a resource has any history entry.
     pub traces: BTreeSet<(String, NodeIndex)>,
+    /// Where a resource has a history without entries.
+    pub cleared: BTreeSet<(String, NodeIndex)>,
     /// Nodes from which failures have banned a resource, with the reason. Keyed by history id.
     pub banned: BTreeMap<(String, NodeIndex), &'static str>,
     /// Where a resource or clone instance failed to stop.
@@ -41,7 +44,9 @@ pub struct State {
     pub lock_changes: Vec<(ResourceIndex, NodeIndex, bool)>,
     /// Shutdown locks that Pacemaker recorded in a history, with their start times. Keyed by history id.
     pub locks: BTreeMap<(String, NodeIndex), Wall>,
-    /// Live migrations in progress, with their source and target.
+    /// The migrations that the status shows, by resource and target.
+    pub migrations: BTreeMap<(ResourceIndex, NodeIndex), Migration>,
+    /// Those that only need `migrate_from` to complete, with their source and target.
     pub moving: BTreeMap<ResourceIndex, (NodeIndex, NodeIndex)>,
     /// Where the history refers to a different agent than the configured one.
     pub replaced: BTreeSet<(ResourceIndex, NodeIndex)>,
@@ -67,8 +72,8 @@ pub struct OnNode {
     pub changed: bool,
     /// Its parameters have changed, and the agent can reload them.
     pub reloads: bool,
-    /// The target of a live migration, if the resource has not been stopped here since. Empty if the target is unknown.
-    pub sent: Option<String>,
+    /// The live migration that has begun here since the last start.
+    pub sent: Option<Sent>,
     /// It has migrated away and still needs a stop here.
     pub left_over: bool,
     /// Its promotion or master monitor failed, so it must be demoted and promoted again.
@@ -77,8 +82,19 @@ pub struct OnNode {
     pub unfit: bool,
     /// The time of its last state change.
     pub since: Wall,
+    /// The time of its newest history entry.
+    pub newest: Wall,
     /// An action that is still in progress.
     pub pending: Option<String>,
+}
+
+/// A `migrate_to` operation.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Sent {
+    /// Empty if the target is unknown.
+    pub target: String,
+    pub at: Wall,
+    pub has_failed: bool,
 }
 
 /// A failed action, as the status shows it.
@@ -142,7 +158,7 @@ pub fn read(cib: &Cib, input: &mut Input) -> State {
         }
     }
     reader.fail_counts(input);
-    migration::settle(input, &mut reader.state);
+    migration_log::settle(cib, input, &mut reader.state);
     locks::find(input, &mut reader.state);
     tickets::enforce(input, &mut reader.state);
     reader.state
@@ -177,9 +193,10 @@ impl Reader {
         }
         let left_alone = managed::is_left_alone(input, &self.state, pattern);
         let (mut here, verdicts) = replay(input, pattern, primitive, node, &entries, left_alone);
-        if !entries.is_empty() {
-            self.state.traces.insert((plain.clone(), node));
-        }
+        match entries.is_empty() {
+            true => self.state.cleared.insert((plain.clone(), node)),
+            false => self.state.traces.insert((plain.clone(), node)),
+        };
         if here.known {
             self.state.known.insert((plain.clone(), node));
         }

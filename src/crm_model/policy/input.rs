@@ -433,6 +433,11 @@ impl Input {
         independent && !clones.unique && clones.max != self.nodes.len()
     }
 
+    pub fn may_migrate(&self, r: ResourceIndex) -> bool {
+        let rsc = &self.resources[r];
+        super::rules::truth(&rsc.meta, "allow-migrate", false) && !rsc.orphan && self.clone_of(r).is_none()
+    }
+
     /// Whether it is, or is in, a master/slave set.
     pub fn is_promotable(&self, r: ResourceIndex) -> bool {
         self.clone_of(r).is_some_and(|(_, c)| c.promotable.is_some())

@@ -1,11 +1,10 @@
-//! Live migration: which resources move without a restart, and recovery from interrupted migrations.
+//! Live migration: which resources move without a restart, and the order of the steps.
 
 use super::graph::{Act, CHAIN, COLOCATED, Edge, Graph, IMPLIES_THEN, Kind, WEAK};
 use super::history::State;
-use super::input::{Input, NodeIndex, ResourceIndex, Role, Verb};
+use super::input::{Input, NodeIndex, ResourceIndex, Verb};
 use super::managed::{is_blocked, is_managed};
 use super::place::Places;
-use super::rules::truth;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A planned live migration.
@@ -18,57 +17,8 @@ pub(super) struct Move {
     pub begun: bool,
 }
 
-/// Reconciles the source's and the target's history of each migration.
-pub(super) fn settle(input: &Input, state: &mut State) {
-    let sent: Vec<(ResourceIndex, NodeIndex, String)> = state
-        .on
-        .iter()
-        .filter_map(|((r, n), here)| Some((*r, *n, here.sent.clone()?)))
-        .collect();
-    for (r, source, target) in sent {
-        let Some(target) = input.node(&target).filter(|t| *t != source) else {
-            // The target is unknown, so the only recovery is a restart.
-            state.on.entry((r, source)).or_default().failed = true;
-            continue;
-        };
-        let here = state.on[&(r, source)].clone();
-        let there = state.on.entry((r, target)).or_default();
-        let node = &input.nodes[target];
-        let reachable = node.online && !node.unclean;
-        let stopped_since = there.role == Role::Stopped && there.since > here.since;
-        match (there.role != Role::Stopped, there.failed) {
-            (true, false) if !here.failed => {
-                let left = state
-                    .on
-                    .get_mut(&(r, source))
-                    .expect("the resource was found on that node");
-                (left.role, left.left_over) = (Role::Stopped, true);
-            }
-            (true, _) => {}
-            // The target was lost or has since stopped the resource, so the migration cannot continue.
-            (false, _) if !reachable || stopped_since => {
-                state
-                    .on
-                    .get_mut(&(r, source))
-                    .expect("the resource was found on that node")
-                    .failed = true;
-            }
-            (false, _) => {
-                // The resource may be fully or partly active on the target.
-                there.role = Role::Started;
-                there.known = true;
-                there.failed |= here.failed;
-                if !here.failed {
-                    state.moving.insert(r, (source, target));
-                }
-            }
-        }
-    }
-}
-
 /// The live migration that would bring a resource to its assigned node, if one is possible.
 pub(super) fn of(input: &Input, state: &State, places: &Places, r: ResourceIndex) -> Option<Move> {
-    let rsc = &input.resources[r];
     let running = state.running_on(r);
     let target = places.node[r]?;
     let (source, begun) = match (state.moving.get(&r), &running[..]) {
@@ -80,7 +30,7 @@ pub(super) fn of(input: &Input, state: &State, places: &Places, r: ResourceIndex
     let here = &state.on[&(r, source)];
     let healthy = !here.failed && here.pending.is_none() && !is_blocked(input, state, r);
     let there = node.online && !node.unclean && !node.pending && input.nodes[target].is_usable();
-    let willing = truth(&rsc.meta, "allow-migrate", false) && !rsc.orphan && input.clone_of(r).is_none();
+    let willing = input.may_migrate(r);
     (willing && healthy && there && is_managed(input, state, r)).then_some(Move {
         rsc: r,
         source,

@@ -11,7 +11,8 @@
 //! * [`plan`], `schedule`: the actions to execute, each with its prerequisites;
 //! * `tickets`: resources that require a site ticket; `health`: node health scores; `capacity`: utilization;
 //! * [`record`]: the status entries for an operation; `apply`: the status after a simulated plan;
-//! * `migration`: live migration; [`locks`]: resources that wait for a node that was shut down;
+//! * `migration`: live migration; [`migration_log`]: migrations that have not finished;
+//! * [`locks`]: resources that wait for a node that was shut down;
 //! * `freeze`: restarts in a partition without quorum;
 //! * [`links`]: nodes without a working interface for a virtual IP;
 //! * [`reasons`]: why a resource stays stopped;
@@ -42,6 +43,7 @@ pub mod locks;
 pub mod managed;
 mod masters;
 mod migration;
+pub mod migration_log;
 mod monitors;
 pub mod nodes;
 mod notify;

@@ -7,7 +7,7 @@ use super::migration::{self, Move};
 use super::orders::Orders;
 use super::place::{Places, place};
 use super::steps::Steps;
-use super::{fencing, freeze, notify, probes, schedule};
+use super::{fencing, freeze, migration_log, notify, probes, schedule};
 use ha_base::time::Duration;
 use std::collections::BTreeSet;
 
@@ -54,6 +54,12 @@ pub enum What {
         node: NodeIndex,
         name: String,
         value: Option<String>,
+    },
+    /// Records a migration from `source` to `target`, or removes the record.
+    Migration {
+        rsc: ResourceIndex,
+        source: Option<NodeIndex>,
+        target: NodeIndex,
     },
     /// Allows the node to shut down.
     Shutdown(NodeIndex),
@@ -110,6 +116,7 @@ pub struct Step {
 }
 
 pub fn plan(input: &Input, state: &State) -> Plan {
+    let state = &*migration_log::awaiting_results(state);
     let places = place(input, state);
     // Plan every permitted live migration, and replan without those that prove impossible.
     let mut cold = BTreeSet::new();
@@ -122,6 +129,7 @@ pub fn plan(input: &Input, state: &State) -> Plan {
         cold.extend(stranded);
     };
     migration::add(&mut graph, &moves);
+    migration_log::add(input, state, &mut graph, &moves);
     no_reload_on_the_way_out(&mut graph);
     notify::add(input, state, &places, &mut graph);
     probes::order(input, &mut graph);
@@ -241,6 +249,11 @@ pub(super) fn what(act: &Act, input: &Input) -> Option<What> {
         Kind::Reload => run(Task::Reload),
         Kind::MigrateTo(target) => run(Task::MigrateTo(target)),
         Kind::MigrateFrom(source) => run(Task::MigrateFrom(source)),
+        Kind::Migration(source) => What::Migration {
+            rsc,
+            source,
+            target: node,
+        },
         Kind::Probe => run(Task::Probe),
         Kind::Monitor(interval) => run(Task::Monitor(interval)),
         Kind::Cancel(interval) => run(Task::Cancel(interval)),

@@ -29,7 +29,12 @@ pub(super) fn order(input: &Input, graph: &mut Graph) {
     let changes = |kind| {
         matches!(
             kind,
-            Kind::Do(_) | Kind::Cancel(_) | Kind::Reload | Kind::MigrateTo(_) | Kind::MigrateFrom(_)
+            Kind::Do(_)
+                | Kind::Cancel(_)
+                | Kind::Reload
+                | Kind::MigrateTo(_)
+                | Kind::MigrateFrom(_)
+                | Kind::Migration(_)
         )
     };
     for (act, family) in of(graph, changes) {
@@ -61,12 +66,10 @@ fn families(input: &Input) -> PerResource<ResourceIndex> {
 }
 
 impl Steps<'_> {
-    /// Probes every resource on every node where its state is unknown.
+    /// Probes every resource on every node where its state is unknown. Without startup probes, this applies only where
+    /// a history has been cleared.
     pub fn probes(&mut self) {
         let (input, state) = (self.input, self.state);
-        if !input.settings.probes {
-            return;
-        }
         // One probe per node covers all instances of an anonymous clone. Prefer the instance assigned to the node.
         let mut asked: BTreeMap<(&str, NodeIndex), (ResourceIndex, bool)> = BTreeMap::new();
         for (r, rsc) in input.resources.indexed() {
@@ -75,7 +78,8 @@ impl Steps<'_> {
             }
             for (n, node) in input.nodes.indexed() {
                 let there = node.online && !node.ping && !node.unclean;
-                if !there || state.knows(&rsc.plain, n) || self.is_surplus(r, n) {
+                let is_wanted = input.settings.probes || state.cleared.contains(&(rsc.plain.clone(), n));
+                if !there || !is_wanted || state.knows(&rsc.plain, n) || self.is_surplus(r, n) {
                     continue;
                 }
                 let belongs = self.places.node[r] == Some(n);

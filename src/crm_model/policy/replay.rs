@@ -4,7 +4,7 @@
 use super::definition;
 use super::entry::{Entry, FAILED_MASTER, MASTER, NOT_INSTALLED, NOT_RUNNING, Outcome, PENDING, outcome};
 use super::failures::{has_expired, reaction};
-use super::history::{Failure, OnNode};
+use super::history::{Failure, OnNode, Sent};
 use super::input::{Input, NodeIndex, OnFail, Primitive, ResourceIndex, Role};
 use ha_base::time::Duration;
 
@@ -55,6 +55,14 @@ pub(super) fn replay(
     (here, verdicts)
 }
 
+fn sent(e: &Entry, has_failed: bool) -> Sent {
+    Sent {
+        target: e.target.clone().unwrap_or_default(),
+        at: e.at,
+        has_failed,
+    }
+}
+
 struct Replay<'a> {
     input: &'a Input,
     r: ResourceIndex,
@@ -75,6 +83,7 @@ struct Replay<'a> {
 
 impl Replay<'_> {
     fn entry(&mut self, e: &Entry) {
+        self.here.newest = self.here.newest.max(e.at);
         // It is not a failure if an unmanaged resource stops.
         let let_go = self.left_alone && e.operation == "monitor" && e.rc == NOT_RUNNING && e.status != PENDING;
         match if let_go { Outcome::Good } else { outcome(e) } {
@@ -95,6 +104,12 @@ impl Replay<'_> {
                 self.here.recurring.clear();
             }
             "promote" => self.here.role = Role::Master,
+            "migrate_to" => {
+                self.here.role = self.here.role.max(self.started);
+                self.here.sent = Some(sent(e, false));
+                // This entry has replaced that of the start which followed any earlier failure.
+                self.recovered();
+            }
             _ => {}
         }
     }
@@ -120,8 +135,14 @@ impl Replay<'_> {
             "demote" => self.done(e) && self.on_fail == Some(OnFail::Demote),
             _ => self.done(e),
         };
+        if clears {
+            self.recovered();
+        }
+    }
+
+    fn recovered(&mut self) {
         let passes = |f: OnFail| [OnFail::Ignore, OnFail::Demote, OnFail::Restart, OnFail::Block].contains(&f);
-        if clears && self.on_fail.is_some_and(passes) {
+        if self.on_fail.is_some_and(passes) {
             self.on_fail = None;
             self.here.unfit = false;
         }
@@ -136,16 +157,17 @@ impl Replay<'_> {
                 here.recurring.clear();
                 here.sent = None;
             }
-            // It still needs a stop here, whether or not it arrived. `migration::settle` handles that.
+            // It still needs a stop here, whether or not it arrived. `migration_log::settle` handles that.
             "migrate_to" => {
                 here.role = here.role.max(self.started);
                 here.recurring.clear();
-                here.sent = Some(e.target.clone().unwrap_or_default());
+                here.sent = Some(sent(e, false));
             }
             "stop" => {
                 here.role = Role::Stopped;
                 here.recurring.clear();
-                here.sent = None;
+                // This does not stop what has reached the target. A failure stays in the history after its recovery.
+                here.sent.take_if(|sent| sent.has_failed);
             }
             "promote" | "demote" => {
                 here.role = if e.operation == "promote" {
@@ -203,7 +225,7 @@ impl Replay<'_> {
                 self.here.recurring.clear();
             }
             if e.operation == "migrate_to" {
-                self.here.sent = Some(e.target.clone().unwrap_or_default());
+                self.here.sent = Some(sent(e, true));
                 self.here.since = e.at;
             }
         }
@@ -218,7 +240,7 @@ impl Replay<'_> {
                 _ => self.here.role.max(self.started),
             };
         }
-        if recurs {
+        if recurs && !e.is_last_failure {
             self.here.recurring.insert((e.operation.clone(), e.interval));
         }
     }

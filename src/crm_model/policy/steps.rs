@@ -128,6 +128,9 @@ impl Steps<'_> {
         for n in left.map(|((_, n), _)| *n).collect::<Vec<_>>() {
             let stop = self.act(r, Verb::Stop, Some(n), Role::Started, true, "");
             self.graph.acts[stop].live = true;
+            if place == Some(n) {
+                self.graph.edge(stop, start, 0);
+            }
         }
         for n in running
             .iter()
@@ -299,6 +302,10 @@ impl Steps<'_> {
             let act = Act::required(Kind::Shutdown, None, Some(n));
             let shutdown = self.graph.add(act);
             for r in input.resources.indices() {
+                // A probe may find something to stop.
+                if let Some(probe) = self.graph.find(r, Kind::Probe, n) {
+                    self.graph.edge(probe, shutdown, 0);
+                }
                 for stop in self.graph.of(r, Verb::Stop) {
                     // A shutdown does not wait for an unmanaged resource, unless a failure has blocked it.
                     let failed = is_blocked(input, state, r) && !input.resources[r].maintenance;

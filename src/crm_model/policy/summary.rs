@@ -101,6 +101,9 @@ pub fn actions_xml(input: &Input, plan: &Plan) -> Element {
             What::Attribute { node, name, .. } => {
                 Element::new("pseudo_action").with("task", name).with("node", on(node))
             }
+            What::Migration { rsc, source, target } => Element::new("pseudo_action")
+                .with("task", migration_task(id(rsc), *source))
+                .with("node", on(target)),
             What::Shutdown(node) => of_cluster("do_shutdown", node),
             What::ClearFailCount { rsc, node } => of_cluster("clear_failcount", node).with("id", id(rsc)),
             What::Lock { rsc, node, waits } => {
@@ -108,6 +111,10 @@ pub fn actions_xml(input: &Input, plan: &Plan) -> Element {
             }
         }
     }))
+}
+
+fn migration_task(id: &str, source: Option<NodeIndex>) -> String {
+    format!("{id}_migration_{}_0", if source.is_some() { "begun" } else { "ended" })
 }
 
 /// The actions and their order, for Graphviz.
@@ -235,6 +242,13 @@ pub fn action_line(input: &Input, what: &What) -> String {
         What::Mark(mark) => format!("Pseudo action:   {mark}"),
         What::Fence { node, action } => format!("Fencing {} ({action})", on(*node)),
         What::Attribute { node, name, .. } => format!("Pseudo action:   {name} on {}", on(*node)),
+        What::Migration { rsc, source, target } => {
+            format!(
+                "Pseudo action:   {} on {}",
+                migration_task(id(*rsc), *source),
+                on(*target)
+            )
+        }
         What::Shutdown(node) => format!("Cluster action:  do_shutdown on {}", on(*node)),
         What::ClearFailCount { rsc, node } => {
             format!(

@@ -1,5 +1,6 @@
 //! Converts events on a node to edits of its status.
 
+use crate::agents::operation::ends_monitors;
 use crate::cib::{Cib, Edit, Element, words};
 use crate::policy::record::{LAST_FAILURE, Record, attribute};
 use ha_base::time::Duration;
@@ -79,32 +80,31 @@ pub fn attributes_of(cib: &Cib, node: Node<'_>) -> BTreeMap<String, String> {
 
 /// The edits that record a finished operation.
 pub fn over(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
-    let mut resource = record.resource();
-    resource.children.push(record.line(record.id(), node.uname));
-    let attributes = attributes_of(cib, node);
-    let [count, last] = record.counters();
-    let fatal = cib
-        .property("start-failure-is-fatal")
-        .and_then(words::truth)
-        .unwrap_or(true);
-    let counted = record.count(attributes.get(&count).map(|v| &**v), fatal);
-    if counted.is_some() {
-        let id = last_failure_id(&record.rsc);
-        resource.children.push(record.line(id, node.uname));
-    }
-    let mut edits = vec![modify(node.history(resource))];
-    if let Some(counted) = counted {
-        edits.push(set(node, &[(count, counted), (last, record.at.0.to_string())]));
-    }
-    // The resource's recurring monitors ended when it stopped.
-    let ends = ["stop", "migrate_to"].contains(&&*record.operation);
-    if ends && record.rc == record.expected() && record.status == 0 {
+    let mut edits = vec![line(node, record, record.id())];
+    edits.extend(failure(cib, node, record));
+    if ends_monitors(&record.operation) && record.rc == record.expected() && record.status == 0 {
         let recurring = lines_of(cib, node, &record.rsc).filter(|l| l.get("interval").is_some_and(|i| i != "0"));
         let failure = last_failure_id(&record.rsc);
         let gone = recurring.filter(|l| l.id() != failure);
         edits.extend(gone.map(|line| delete(line_at(node, &record.rsc, line.id()))));
     }
     edits
+}
+
+/// The edits that keep a failure in the history and count it. There are none if the operation has not failed.
+pub fn failure(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
+    let [count, last] = record.counters();
+    let fatal = cib
+        .property("start-failure-is-fatal")
+        .and_then(words::truth)
+        .unwrap_or(true);
+    match record.count(attributes_of(cib, node).get(&count).map(|v| &**v), fatal) {
+        Some(counted) => vec![
+            line(node, record, last_failure_id(&record.rsc)),
+            set(node, &[(count, counted), (last, record.at.0.to_string())]),
+        ],
+        None => Vec::new(),
+    }
 }
 
 /// The edit that writes a single history entry.
@@ -134,6 +134,25 @@ pub fn forgotten(node: Node<'_>, rsc: &str) -> Vec<Edit> {
     vec![delete(
         node.path_of_history(Element::new("lrm_resource").with("id", rsc)),
     )]
+}
+
+/// Like [`forgotten`], for a resource that may be running. Without startup probes, a missing history means that it is
+/// stopped, so an empty one is left to request a probe.
+pub fn cleared(cib: &Cib, node: Node<'_>, rsc: &str) -> Vec<Edit> {
+    let mut edits = forgotten(node, rsc);
+    if cib.property("enable-startup-probes").and_then(words::truth) == Some(false) {
+        let id = rsc.split(':').next().unwrap_or(rsc);
+        let mut configured = cib.section("resources").into_iter().flat_map(Element::walk);
+        let empty = |primitive: &Element| {
+            let copy = |e: Element, name| e.with_some(name, primitive.get(name));
+            ["type", "class", "provider"]
+                .into_iter()
+                .fold(Element::new("lrm_resource").with("id", rsc), copy)
+        };
+        let primitive = configured.find(|e| e.name == "primitive" && e.id() == id);
+        edits.extend(primitive.map(|primitive| modify(node.history(empty(primitive)))));
+    }
+    edits
 }
 
 /// Sets transient attributes of a node.

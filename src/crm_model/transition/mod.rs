@@ -5,8 +5,8 @@
 //! * [`history`]: the status edits for finished operations
 //!
 //! An action is confirmed by a history entry that carries its transition key. The status and the transition therefore
-//! agree, regardless of which node wrote the entry and how it arrived. After an unexpected event, only notifications
-//! about completed steps are dispatched. The transition ends once its running actions have finished, and a new plan is
+//! agree, regardless of which node wrote the entry and how it arrived. After an unexpected event, only the actions
+//! that conclude completed steps are dispatched. The transition ends once its running actions have finished, and a new plan is
 //! then due.
 
 pub mod history;
@@ -21,8 +21,8 @@ use crate::cib::{Edit, Element};
 use crate::policy::history::{Entry, State};
 use crate::policy::index::NodeIndex;
 use crate::policy::input::Input;
-use crate::policy::locks;
 use crate::policy::plan::{Plan, Task, What};
+use crate::policy::{locks, migration_log};
 use ha_base::time::{Duration, Instant};
 use notify::NotifyVariables;
 use operation::{expected, name_of};
@@ -121,8 +121,8 @@ struct Job {
     /// The number of prerequisites that are not done.
     missing: usize,
     course: Course,
-    /// A notification or record of completed steps. It is sent even after an abort, because no later plan contains it,
-    /// and because the steps themselves cause aborts by writing attributes.
+    /// The job is sent even after an abort. No later plan contains the notification or record of a completed step, and
+    /// a later plan might restart a resource that has already migrated instead of completing the migration.
     owed: bool,
 }
 
@@ -198,9 +198,10 @@ impl Transition {
                 && matches!(
                     action.what,
                     What::Run {
-                        task: Task::Notify { after: true, .. },
+                        task: Task::Notify { after: true, .. } | Task::MigrateFrom(_),
                         ..
                     } | What::Attribute { .. }
+                        | What::Migration { source: None, .. }
                 ),
         };
         let mut jobs: Vec<Job> = plan.actions.iter().enumerate().map(job).collect();
@@ -280,7 +281,7 @@ impl Transition {
             return;
         }
         // The last-failure entry duplicates another entry.
-        if line.id().ends_with(crate::policy::record::LAST_FAILURE) {
+        if entry.is_last_failure {
             return;
         }
         let key = line.get("transition-key").unwrap_or_default();
@@ -472,6 +473,7 @@ fn act(input: &Input, told: &NotifyVariables, what: &What, key: &dyn Fn(i32) -> 
                 None => history::unset(node, name),
             }])
         }
+        What::Migration { rsc, source, target } => Act::Edit(vec![migration_log::edit(input, *rsc, *target, *source)]),
         What::Shutdown(node) => Act::Release(uname(*node)),
         What::ClearFailCount { rsc, node } => Act::Edit(history::clear_counts(
             input.nodes[*node].id.as_str(),

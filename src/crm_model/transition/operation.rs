@@ -1,6 +1,7 @@
 //! An agent operation with everything that a node needs to run it, and its message encoding.
 
 use super::notify::NotifyVariables;
+use crate::agents::operation::route;
 use crate::policy::history::op_digest;
 use crate::policy::input::{Input, NodeIndex, Operation as Configured, Primitive, ResourceIndex, Role};
 use crate::policy::plan::Task;
@@ -191,8 +192,7 @@ impl Operation {
 
     /// The source and target nodes of a migration.
     pub fn moved(&self) -> Option<(String, String)> {
-        let of = |name: &str| self.params.get(&format!("CRM_meta_migrate_{name}")).cloned();
-        Some((of("source")?, of("target")?))
+        route(&self.params)
     }
 
     /// The fields of its record that are known before it runs.

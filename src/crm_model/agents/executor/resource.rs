@@ -1,12 +1,13 @@
 //! Per-resource state: queued, running and recurring operations, and retained results.
 
 use super::{Action, Ended};
-use crate::agents::operation::{Finished, Known, LrmOrder, Pending, Status};
+use crate::agents::operation::{Finished, Known, LrmOrder, Pending, Status, route};
 use crate::agents::protocol::Report;
 use crate::agents::status::UNKNOWN;
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_scripts::agent::Agent;
+use ha_scripts::status::{FAILED, NOT_RUNNING};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Bytes of output retained for a crmd that reconnects.
@@ -150,6 +151,47 @@ impl Resource {
         out.push(Action::Tell(Report::Result(finished)));
     }
 
+    /// Takes a failure that was detected elsewhere as the result of the most frequent monitor, so that the monitor does
+    /// not report it again. Without a monitor, it is a result of its own with the id `call_id`.
+    pub(super) fn fail(&mut self, now: Now, call_id: u64, reason: String, out: &mut Vec<Action>) {
+        if !self.waiting.is_empty()
+            || matches!(
+                &self.running,
+                Some(Running {
+                    work: Work::Once(_),
+                    ..
+                })
+            )
+        {
+            // The result of that operation is newer.
+            return;
+        }
+        let intervals = self.recurring.iter().map(|again| again.call.order.interval);
+        if let Some(interval) = intervals.min() {
+            let ended = Ended {
+                rc: NOT_RUNNING,
+                reason,
+                ..Ended::default()
+            };
+            self.again(now.mono, "monitor", interval, &now.wall, Duration::ZERO, ended, out);
+        } else if let Some(last) = self.last.clone() {
+            let (op, key) = ("asyncmon".to_owned(), "0:0:0:lrmd".to_owned());
+            let (rc, status, rc_change) = (FAILED, Status::Done, now.wall);
+            let finished = Finished {
+                op,
+                key,
+                call_id,
+                rc,
+                status,
+                rc_change,
+                reason,
+                ..last
+            };
+            self.keep(&finished);
+            out.push(Action::Tell(Report::Result(finished)));
+        }
+    }
+
     pub(super) fn keep(&mut self, finished: &Finished) {
         // A notification about another instance does not reflect the state of this one.
         if finished.op == "notify" || self.forgotten {
@@ -205,6 +247,7 @@ impl Call {
             interval: self.order.interval,
             call_id: self.id,
             key: self.order.key.clone(),
+            moved: route(&self.order.params),
         }
     }
 
@@ -232,6 +275,7 @@ impl Call {
             key: order.key.clone(),
             digest: order.digest(),
             restart,
+            moved: route(&order.params),
         }
     }
 

@@ -296,8 +296,8 @@ fn what_is_known_of_a_resource() {
     b.ended("a", 0);
     b.order("a", "notify", 0);
     b.ended("a", 1);
-    b.order("a", "monitor", 1000);
     b.order("a", "promote", 0);
+    b.order("a", "monitor", 1000);
     for n in 0..PAGE_SIZE {
         b.order(&format!("z{n:03}"), "start", 0);
     }

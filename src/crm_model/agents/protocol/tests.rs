@@ -4,6 +4,7 @@ use proptest::prelude::*;
 
 fn finished(call_id: u64) -> Finished {
     Finished {
+        moved: Some(("n1".to_owned(), "n2".to_owned())),
         rsc: "web".into(),
         op: "monitor".into(),
         interval: Duration::from_secs(10),
@@ -51,6 +52,10 @@ fn requests_arrive_as_they_were_sent() {
             op: "monitor".into(),
             interval: Duration::from_secs(10),
         },
+        Request::Fail {
+            rsc: "web".to_owned(),
+            reason: "gone".to_owned(),
+        },
         Request::Forget { rsc: "web".into() },
         Request::List { after: None },
         Request::List {
@@ -82,6 +87,7 @@ fn reports_arrive_as_they_were_sent() {
         agent: "lsb:apache2".parse().unwrap(),
         history: vec![finished(1), finished(2)],
         pending: vec![Pending {
+            moved: Some(("n1".to_owned(), "n2".to_owned())),
             op: "start".into(),
             interval: Duration::ZERO,
             call_id: 12,
