@@ -3,6 +3,7 @@
 //! Heartbeat is modelled only as far as crmd can observe it: whether heartbeats arrive, whether a peer's crmd is signed
 //! on, and ordered delivery of messages while the link is up. All randomness derives from the seed.
 
+pub use crate::random::Random;
 use ha_base::ids::NodeName;
 use ha_base::msg::{Message, classic};
 use ha_base::time::{Duration, Instant};
@@ -17,28 +18,6 @@ pub const DEADTIME: u64 = 1000;
 pub const BOUND: u64 = DEADTIME + 3000;
 /// The largest message that heartbeat accepts from a client.
 const LARGEST: usize = 32 * 1024;
-
-/// SplitMix64.
-#[derive(Clone, Debug)]
-pub struct Random(u64);
-
-impl Random {
-    pub fn new(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    pub fn below(&mut self, n: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (z ^ (z >> 31)) % n
-    }
-
-    pub fn chance(&mut self, percent: u64) -> bool {
-        self.below(100) < percent
-    }
-}
 
 #[derive(Debug)]
 enum What {

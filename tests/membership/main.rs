@@ -9,10 +9,6 @@ mod faults;
 mod fencing;
 mod fencing_bed;
 mod partitions;
+mod random;
 
-/// The seeds to run: by default the first `usual` ones. `HA_TEST_COUNT` and `HA_TEST_SEED` override this.
-fn seeds(usual: u64) -> std::ops::Range<u64> {
-    let number = |name: &str| std::env::var(name).ok().and_then(|n| n.parse::<u64>().ok());
-    let first = number("HA_TEST_SEED").unwrap_or(0);
-    first..first + number("HA_TEST_COUNT").unwrap_or(usual)
-}
+use random::seeds;

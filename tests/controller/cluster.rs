@@ -1,0 +1,635 @@
+//! Machines that run the real controller and lrmd's real executor, on a virtual network and clock.
+
+use crate::network::{DEADTIME, KEEPALIVE, Link, Packet};
+use crate::random::Random;
+use crate::site::{Site, node_name, node_of};
+use crate::world::{Call, Role, World};
+use crate::{log_as, trace};
+use ha_base::ids::{ClientId, JobId};
+use ha_base::time::{Duration, Instant, Now, Wall};
+use ha_crm_model::agents::executor::{self, Ended, Executor};
+use ha_crm_model::agents::protocol::{Fencing, How, LrmEvent, Report, Request};
+use ha_crm_model::cib::Cib;
+use ha_crm_model::controller::{Action, Controller, Event, Setup, Tool, ToolRequest};
+use ha_crm_model::membership::{Configured, Mark, Settings};
+use ha_crm_model::protocol::Attribute;
+use ha_crm_model::transition::history::{self, Node};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Identifies one run of a process, or one connection between crmd and lrmd.
+type Life = u64;
+
+struct Crmd {
+    life: Life,
+    controller: Controller,
+    tick_at: u64,
+    connection: Option<Life>,
+    /// Whether heartbeat renews the lease of `ip`.
+    has_lease: bool,
+}
+
+#[derive(Default)]
+struct Machine {
+    /// `None` while the power is off.
+    boot: Option<Life>,
+    crmd: Option<Crmd>,
+    lrmd: Option<(Life, Executor)>,
+    /// The running agents, each with the lrmd that started it.
+    agents: BTreeMap<u64, (Life, JobId, Call)>,
+    disk: Option<(Cib, Mark)>,
+    /// The seconds by which its wall clock is ahead. `failure-timeout` requires this to be less than the timeout.
+    skew: u64,
+    is_shutting_down: bool,
+}
+
+/// Something that happens on a machine, unless it has lost power in the meantime.
+enum Due {
+    Heartbeat,
+    StartCrmd,
+    StartLrmd,
+    Connect(Life),
+    ToLrmd(Life, Request),
+    FromLrmd(Life, LrmEvent),
+    Written(Life, u64, Box<Cib>, Mark),
+    Halfway(u64),
+    AgentEnds(u64),
+    DeviceActs(Life, Fencing),
+    /// This happens only if the power is off.
+    Boot,
+}
+
+pub struct Cluster {
+    pub site: Site,
+    pub world: World,
+    pub random: Random,
+    pub now: u64,
+    /// Counts everything except idle traffic, so that a fault can be injected at any such event.
+    pub events: u64,
+    pub last_event_at: u64,
+    /// The nodes of the most recent one-shot operation and of the most recent migration.
+    pub busy: usize,
+    pub migration: [usize; 2],
+    /// The nodes that devices have switched off.
+    pub fenced: Vec<usize>,
+    /// The number of requests that the device will fail.
+    pub device_failures: u64,
+    /// The nodes that stay off after a shutdown or a fencing.
+    pub kept_off: BTreeSet<usize>,
+    machines: Vec<Machine>,
+    /// By sender and receiver.
+    pub links: BTreeMap<(usize, usize), Link>,
+    queue: BTreeMap<(u64, u64), (usize, Option<Life>, Due)>,
+    /// When the last entry of each kind is due on each machine, for those that must stay in order.
+    last_due: BTreeMap<(usize, u8), u64>,
+    last_number: u64,
+}
+
+impl Cluster {
+    /// All machines boot with an empty CIB.
+    pub fn new(site: Site, seed: u64) -> Self {
+        let (nodes, mut random) = (site.nodes, Random::new(seed));
+        let machine = |_| Machine {
+            skew: random.below(2) * random.below(20),
+            ..Machine::default()
+        };
+        let pairs = (0..nodes).flat_map(|a| (0..nodes).map(move |b| (a, b)));
+        let mut cluster = Self {
+            machines: (0..nodes).map(machine).collect(),
+            links: pairs
+                .filter(|(a, b)| a != b)
+                .map(|pair| (pair, Link::default()))
+                .collect(),
+            world: World::new(&site),
+            site,
+            random,
+            now: 1_000_000,
+            events: 0,
+            last_event_at: 1_000_000,
+            busy: 0,
+            migration: [0, 1],
+            fenced: Vec::new(),
+            device_failures: 0,
+            kept_off: BTreeSet::new(),
+            queue: BTreeMap::new(),
+            last_due: BTreeMap::new(),
+            last_number: 0,
+        };
+        (0..nodes).for_each(|node| cluster.boot(node));
+        cluster
+    }
+
+    fn number(&mut self) -> u64 {
+        self.last_number += 1;
+        self.last_number
+    }
+
+    /// Schedules something up to `most` milliseconds from now.
+    fn soon(&mut self, node: usize, most: u64, due: Due) {
+        let mut at = self.now + self.random.below(most + 1);
+        let channel = match due {
+            Due::ToLrmd(..) | Due::Connect(_) => Some(0),
+            Due::FromLrmd(..) => Some(1),
+            Due::Written(..) => Some(2),
+            _ => None,
+        };
+        if let Some(channel) = channel {
+            let last = self.last_due.entry((node, channel)).or_default();
+            *last = at.max(*last);
+            at = *last;
+        }
+        self.at(at, node, due);
+    }
+
+    fn at(&mut self, at: u64, node: usize, due: Due) {
+        let key = (at, self.number());
+        self.queue.insert(key, (node, self.machines[node].boot, due));
+    }
+
+    fn count_event(&mut self) {
+        self.events += 1;
+        self.last_event_at = self.now;
+    }
+
+    pub fn clock(&self, node: usize) -> Now {
+        Now {
+            mono: Instant::from_millis(self.now),
+            wall: Wall(1_800_000_000 + self.now / 1000 + self.machines[node].skew),
+        }
+    }
+
+    pub fn controller(&self, node: usize) -> Option<&Controller> {
+        self.machines[node].crmd.as_ref().map(|crmd| &crmd.controller)
+    }
+
+    pub fn is_shutting_down(&self) -> bool {
+        self.machines.iter().any(|machine| machine.is_shutting_down)
+    }
+
+    /// Runs until the condition holds, a rule is violated or `limit` milliseconds have passed. Returns the condition.
+    pub fn run_until(&mut self, limit: u64, done: impl Fn(&Self) -> bool) -> bool {
+        let until = self.now + limit;
+        while self.world.violation.is_none() && !done(self) && self.now < until {
+            self.step(until);
+        }
+        done(self)
+    }
+
+    fn step(&mut self, until: u64) {
+        let packet = self
+            .links
+            .iter()
+            .filter_map(|(pair, link)| Some((link.next_arrival()?, *pair)))
+            .min();
+        let machines = || self.machines.iter().enumerate();
+        let tick = machines()
+            .filter_map(|(n, m)| Some((m.crmd.as_ref()?.tick_at, n)))
+            .min();
+        let timer = machines()
+            .filter_map(|(n, m)| Some((m.lrmd.as_ref()?.1.deadline().as_millis(), n)))
+            .min();
+        let due = self.queue.first_key_value().map(|((at, _), _)| *at);
+        let times = [due, packet.map(|p| p.0), timer.map(|t| t.0), tick.map(|t| t.0)];
+        self.now = times.into_iter().flatten().fold(until, u64::min).max(self.now);
+        let now = self.now;
+        if due.is_some_and(|at| at <= now) {
+            let (node, boot, due) = self.queue.pop_first().expect("it is due").1;
+            if self.machines[node].boot == boot {
+                self.happen(node, due);
+            }
+        } else if let Some((_, (from, to))) = packet.filter(|p| p.0 <= now) {
+            self.deliver(from, to);
+        } else if let Some((_, node)) = timer.filter(|t| t.0 <= now) {
+            self.feed_lrmd(node, executor::Event::Timer);
+        } else if let Some((_, node)) = tick.filter(|t| t.0 <= now) {
+            self.renew_lease(node);
+            self.feed(node, Event::Tick);
+        }
+    }
+
+    fn happen(&mut self, node: usize, due: Due) {
+        let crmd = self.machines[node].crmd.as_ref();
+        let (life, connection) = (crmd.map(|c| c.life), crmd.and_then(|c| c.connection));
+        match due {
+            Due::Boot => self.boot(node),
+            Due::Heartbeat => self.heartbeat(node),
+            Due::StartCrmd => self.start_crmd(node),
+            Due::StartLrmd => self.start_lrmd(node),
+            Due::Connect(of) if life == Some(of) => self.connect(node, of),
+            Due::ToLrmd(to, request) if self.machines[node].lrmd.as_ref().is_some_and(|l| l.0 == to) => {
+                self.lrmd_request(node, request);
+            }
+            Due::FromLrmd(of, event) if life == Some(of) => {
+                self.count_event();
+                if event == LrmEvent::Gone {
+                    self.at(self.now + 500, node, Due::Connect(of));
+                }
+                self.lrm_event(node, event);
+            }
+            Due::Written(of, token, cib, mark) if life == Some(of) => {
+                self.machines[node].disk = Some((Cib::from_element(cib.stored()).expect("a CIB"), mark));
+                self.feed(node, Event::Stored { token, good: true });
+            }
+            Due::Halfway(id) => {
+                self.world
+                    .halfway(&mut self.machines[node].agents.get_mut(&id).expect("it is running").2);
+                self.count_event();
+            }
+            Due::AgentEnds(id) => self.agent_ends(node, id),
+            Due::DeviceActs(of, request) => self.device_acts(node, connection == Some(of), &request),
+            Due::Connect(_) | Due::ToLrmd(..) | Due::FromLrmd(..) | Due::Written(..) => {}
+        }
+    }
+}
+
+/// Machines and their network.
+impl Cluster {
+    pub fn boot(&mut self, node: usize) {
+        if self.machines[node].boot.is_some() || self.kept_off.contains(&node) {
+            return;
+        }
+        trace(self.now, node, "boots");
+        self.machines[node].boot = Some(self.number());
+        self.world.powered.insert(node);
+        for (_, link) in self.links.iter_mut().filter(|((_, to), _)| *to == node) {
+            link.reset(self.now);
+        }
+        self.soon(node, KEEPALIVE, Due::Heartbeat);
+        self.soon(node, 300, Due::StartLrmd);
+        self.soon(node, 300, Due::StartCrmd);
+        self.count_event();
+    }
+
+    pub fn power_off(&mut self, node: usize) {
+        trace(self.now, node, "loses power");
+        self.lose_last_packets(node);
+        let machine = &mut self.machines[node];
+        *machine = Machine {
+            disk: machine.disk.take(),
+            skew: machine.skew,
+            ..Machine::default()
+        };
+        self.world.power_off(node);
+        self.count_event();
+    }
+
+    pub fn reset(&mut self, node: usize) {
+        self.power_off(node);
+        let at = self.now + 1000 + self.random.below(12_000);
+        self.at(at, node, Due::Boot);
+    }
+
+    fn lose_last_packets(&mut self, node: usize) {
+        for (_, link) in self.links.iter_mut().filter(|((from, _), _)| *from == node) {
+            link.lose_last(&mut self.random);
+        }
+    }
+
+    fn heartbeat(&mut self, node: usize) {
+        self.at(self.now + KEEPALIVE, node, Due::Heartbeat);
+        for peer in (0..self.site.nodes).filter(|peer| *peer != node) {
+            let link = self.links.get_mut(&(peer, node)).expect("a link");
+            if let Some(alive) = link.heartbeat(self.now, self.world.powered.contains(&peer)) {
+                self.count_event();
+                self.feed(
+                    node,
+                    Event::NodeHeard {
+                        node: node_name(peer).parse().unwrap(),
+                        alive,
+                    },
+                );
+            }
+        }
+    }
+
+    fn send(&mut self, from: usize, to: Option<usize>, packet: &Packet) {
+        for ((sender, receiver), link) in &mut self.links {
+            if *sender == from && to.is_none_or(|to| to == *receiver) {
+                link.send(self.now, &mut self.random, packet.clone());
+            }
+        }
+    }
+
+    fn deliver(&mut self, from: usize, to: usize) {
+        let packet = self.links.get_mut(&(from, to)).expect("a link").receive();
+        let from = node_name(from).parse().unwrap();
+        match packet {
+            Packet::CrmdStarted => self.feed(to, Event::CrmdStarted(from)),
+            Packet::Message(message) => {
+                if message.kind() != "crm-state" {
+                    self.count_event();
+                }
+                self.feed(to, Event::Message { from, message });
+            }
+        }
+    }
+}
+
+/// crmd.
+impl Cluster {
+    fn start_crmd(&mut self, node: usize) {
+        let life = self.number();
+        let configured = |n| Configured {
+            name: node_name(n).parse().unwrap(),
+            uuid: Some(format!("uuid-{n}")),
+        };
+        let (cib, mark) = self.machines[node]
+            .disk
+            .clone()
+            .unwrap_or_else(|| (Cib::empty(), Mark::default()));
+        let setup = Setup {
+            me: configured(node).name,
+            uuid: format!("uuid-{node}"),
+            nodes: (0..self.site.nodes).map(configured).collect(),
+            settings: Settings {
+                keepalive: Duration::from_millis(KEEPALIVE),
+                deadtime: Duration::from_millis(DEADTIME),
+                stop_margin: Duration::from_secs(1),
+                life: self.clock(node).wall.0 * 1000 + self.now % 1000,
+            },
+            mark: Mark::parse(&mark.to_text()).expect("as written").for_cib(&cib),
+            cib,
+            seed: self.random.below(u64::MAX),
+            date: |seconds| seconds.to_string(),
+        };
+        let controller = Controller::new(self.clock(node), setup);
+        self.machines[node].crmd = Some(Crmd {
+            life,
+            controller,
+            tick_at: self.now,
+            connection: None,
+            has_lease: false,
+        });
+        for peer in (0..self.site.nodes).filter(|peer| *peer != node) {
+            let alive = self.links[&(peer, node)].is_alive;
+            self.feed(
+                node,
+                Event::NodeHeard {
+                    node: configured(peer).name,
+                    alive,
+                },
+            );
+        }
+        self.send(node, None, &Packet::CrmdStarted);
+        self.soon(node, 5, Due::Connect(life));
+    }
+
+    /// Heartbeat starts another crmd after `pause` milliseconds.
+    pub fn kill_crmd(&mut self, node: usize, pause: u64) {
+        if self.machines[node].crmd.take().is_none() {
+            return;
+        }
+        self.lose_last_packets(node);
+        match self.machines[node].is_shutting_down {
+            true => self.reset(node),
+            false => self.at(self.now + pause, node, Due::StartCrmd),
+        }
+    }
+
+    /// The machine reboots once crmd has exited.
+    pub fn shut_down(&mut self, node: usize) {
+        self.machines[node].is_shutting_down = self.controller(node).is_some();
+        self.feed(node, Event::Shutdown);
+    }
+
+    pub fn ask(&mut self, node: usize, request: ToolRequest) {
+        let tool = Tool {
+            client: ClientId(1),
+            word: "test",
+        };
+        self.feed(
+            node,
+            Event::Tool {
+                tool,
+                acl: None,
+                request,
+            },
+        );
+    }
+
+    fn feed(&mut self, node: usize, event: Event) {
+        let (now, is_tick) = (self.clock(node), matches!(event, Event::Tick));
+        let Some(crmd) = &mut self.machines[node].crmd else {
+            return;
+        };
+        log_as(self.now, node);
+        let actions = crmd.controller.handle(now, event);
+        crmd.tick_at = match is_tick {
+            true => crmd.controller.deadline().as_millis().max(self.now + 1),
+            false => self.now,
+        };
+        let (life, connection) = (crmd.life, crmd.connection);
+        for action in actions {
+            match action {
+                Action::Send { to, message } => self.send(node, to.as_deref().map(node_of), &Packet::Message(message)),
+                Action::Lrm(request) => {
+                    if let Some(lrmd) = connection {
+                        self.soon(node, 1, Due::ToLrmd(lrmd, request));
+                    }
+                }
+                Action::Store { token, cib, mark } => self.soon(node, 10, Due::Written(life, token, cib, mark)),
+                Action::PolicyInput(text) => crate::save_input(self.now, &text),
+                Action::Exit(_) => return self.reset(node),
+                Action::Answer { .. } | Action::Holdings(_) | Action::KeepAside { .. } => {}
+                Action::Changed { .. } | Action::Joined | Action::Leaving => {}
+            }
+        }
+    }
+
+    fn serves_ip(&self, node: usize) -> bool {
+        self.controller(node)
+            .is_some_and(|c| c.executor().served().any(|(rsc, ..)| rsc == "ip"))
+    }
+
+    /// As in crmd, a new process probes an address that has expired while it was away.
+    fn lrm_event(&mut self, node: usize, event: LrmEvent) {
+        let is_first = self.controller(node).is_some_and(|c| !c.executor().has_met_lrmd());
+        self.feed(node, Event::Lrm(event));
+        let is_missing = is_first && self.serves_ip(node) && self.world.role("ip", node) == Role::Stopped;
+        if is_missing && self.controller(node).is_some_and(|c| !c.executor().has_failed("ip")) {
+            self.feed(node, Event::Probe { rsc: "ip".to_owned() });
+        }
+    }
+
+    /// Heartbeat reports a leased address that has disappeared, once.
+    fn renew_lease(&mut self, node: usize) {
+        let (is_served, is_there) = (self.serves_ip(node), self.world.role("ip", node) > Role::Stopped);
+        let Some(crmd) = &mut self.machines[node].crmd else {
+            return;
+        };
+        if std::mem::replace(&mut crmd.has_lease, is_served && is_there) && is_served && !is_there {
+            self.feed(node, Event::AddressLost { rsc: "ip".to_owned() });
+        }
+    }
+}
+
+/// lrmd, its agents and its fence device.
+impl Cluster {
+    fn start_lrmd(&mut self, node: usize) {
+        self.machines[node].lrmd = Some((self.number(), Executor::default()));
+        let left: Vec<String> = self.machines[node]
+            .agents
+            .values()
+            .map(|(.., call)| call.order.rsc.clone())
+            .collect();
+        for rsc in left {
+            self.feed_lrmd(node, executor::Event::Left { rsc });
+        }
+    }
+
+    pub fn kill_lrmd(&mut self, node: usize) {
+        if self.machines[node].lrmd.take().is_none() {
+            return;
+        }
+        self.tell_crmd(node, LrmEvent::Gone);
+        self.machines[node]
+            .crmd
+            .iter_mut()
+            .for_each(|crmd| crmd.connection = None);
+        self.soon(node, 1500, Due::StartLrmd);
+    }
+
+    fn connect(&mut self, node: usize, life: Life) {
+        let Machine {
+            crmd: Some(crmd),
+            lrmd: Some((lrmd, executor)),
+            ..
+        } = &mut self.machines[node]
+        else {
+            return self.at(self.now + 500, node, Due::Connect(life));
+        };
+        crmd.connection = Some(*lrmd);
+        let known = executor.known(None).0;
+        self.tell_crmd(node, LrmEvent::Connected { known });
+    }
+
+    fn tell_crmd(&mut self, node: usize, event: LrmEvent) {
+        if let Some(life) = self.machines[node]
+            .crmd
+            .as_ref()
+            .and_then(|c| c.connection.map(|_| c.life))
+        {
+            self.soon(node, 1, Due::FromLrmd(life, event));
+        }
+    }
+
+    fn lrmd_request(&mut self, node: usize, request: Request) {
+        let event = match Request::from_message(&request.to_message()).expect("a request") {
+            Request::Exec(order) => executor::Event::Order(order),
+            Request::Cancel { rsc, op, interval } => executor::Event::Cancel { rsc, op, interval },
+            Request::Forget { rsc } => executor::Event::Forget { rsc },
+            Request::Fail { rsc, reason } => executor::Event::Fail { rsc, reason },
+            Request::Fence(request) => {
+                let lrmd = self.machines[node].lrmd.as_ref().expect("it has the request").0;
+                return self.soon(node, 3000, Due::DeviceActs(lrmd, request));
+            }
+            Request::List { .. } | Request::Meta { .. } => unreachable!("no tool asks for this"),
+        };
+        self.feed_lrmd(node, event);
+    }
+
+    fn feed_lrmd(&mut self, node: usize, event: executor::Event) {
+        let now = self.clock(node);
+        let Some((life, executor)) = &mut self.machines[node].lrmd else {
+            return;
+        };
+        let life = *life;
+        for action in executor.handle(now, event) {
+            match action {
+                executor::Action::Run { job, order } => self.agent_begins(node, life, job, order),
+                executor::Action::Tell(Report::Result(finished)) => self.tell_crmd(node, LrmEvent::Result(finished)),
+                executor::Action::Answer(Report::Refused { id, why }) => {
+                    self.tell_crmd(node, LrmEvent::Refused { id, why })
+                }
+                executor::Action::Tell(_) | executor::Action::Answer(_) => {}
+            }
+        }
+    }
+
+    fn agent_begins(&mut self, node: usize, lrmd: Life, job: JobId, order: ha_crm_model::agents::LrmOrder) {
+        let id = self.number();
+        let longest = if self.random.chance(30) && order.interval.is_zero() {
+            8000
+        } else {
+            20
+        };
+        let takes = 2 + self.random.below(longest);
+        if order.interval.is_zero() {
+            trace(self.now, node, &format!("{} {} begins", order.rsc, order.op));
+            self.busy = node;
+            self.count_event();
+        }
+        if order.op == "migrate_to" {
+            self.migration = [node, node_of(&order.params["CRM_meta_migrate_target"])];
+            self.soon(node, takes - 1, Due::Halfway(id));
+        }
+        let call = self.world.begin(node, order);
+        self.machines[node].agents.insert(id, (lrmd, job, call));
+        self.at(self.now + takes, node, Due::AgentEnds(id));
+    }
+
+    fn agent_ends(&mut self, node: usize, id: u64) {
+        let (lrmd, job, call) = self.machines[node].agents.remove(&id).expect("it is running");
+        let (rc, rsc) = (self.world.end(&call), call.order.rsc);
+        if call.order.interval.is_zero() {
+            trace(self.now, node, &format!("{rsc} {} ends with {rc}", call.order.op));
+            self.count_event();
+        }
+        if rsc == "db" && self.world.role("db", node) > Role::Stopped {
+            self.set_promotion_score(node);
+        }
+        let event = match self.machines[node].lrmd.as_ref().is_some_and(|l| l.0 == lrmd) {
+            true => executor::Event::Ended {
+                job,
+                ended: Ended { rc, ..Ended::default() },
+            },
+            false => executor::Event::LeftOver { rsc },
+        };
+        self.feed_lrmd(node, event);
+    }
+
+    fn set_promotion_score(&mut self, node: usize) {
+        let (name, of) = (
+            "master-db".to_owned(),
+            Node {
+                id: &format!("uuid-{node}"),
+                uname: "",
+            },
+        );
+        if self
+            .controller(node)
+            .is_some_and(|c| !history::attributes_of(c.cib(), of).contains_key(&name))
+        {
+            let value = Some("10".to_owned());
+            self.ask(
+                node,
+                ToolRequest::Attribute(Attribute {
+                    name,
+                    value,
+                    ..Attribute::default()
+                }),
+            );
+        }
+    }
+
+    fn device_acts(&mut self, node: usize, is_connected: bool, request: &Fencing) {
+        let target = request.node.as_deref().map(node_of);
+        let result = match (request.how, target) {
+            _ if self.device_failures > 0 => {
+                self.device_failures -= 1;
+                Err("the device does not respond".to_owned())
+            }
+            (How::Reboot | How::Off, Some(target)) => {
+                self.fenced.push(target);
+                match request.how {
+                    How::Reboot => self.reset(target),
+                    _ => self.power_off(target),
+                }
+                Ok(String::new())
+            }
+            _ => unreachable!("the host list is static, and there is a single device"),
+        };
+        if is_connected {
+            self.tell_crmd(node, LrmEvent::Fenced { id: request.id, result });
+        }
+    }
+}

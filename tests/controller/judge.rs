@@ -1,0 +1,193 @@
+//! What must hold once the cluster has come to rest. [`crate::world`] checks what must hold at every moment.
+
+use crate::cluster::Cluster;
+use crate::schedule::{Step, Who};
+use crate::site::{CLONES, MONITOR_SECONDS, Rule, Site, node_of};
+use crate::world::Role;
+use ha_crm_model::policy::input::Role as Shown;
+use ha_crm_model::policy::{history, unpack};
+use std::collections::BTreeMap;
+
+/// A cluster is at rest after this many milliseconds without an event. By then, every monitor has run.
+const AT_REST: u64 = 2 * MONITOR_SECONDS * 1000 + 2000;
+/// Longer than the escalation of a shutdown.
+const LONGEST: u64 = 40 * 60 * 1000;
+
+/// Runs a schedule, repairs everything, and judges the result.
+pub fn run(site: &Site, seed: u64, schedule: &[(u64, Step)]) -> Result<(), String> {
+    let mut cluster = Cluster::running(site.clone(), seed)?;
+    cluster.follow(schedule);
+    cluster.settle()?;
+    let steps = || schedule.iter().map(|(_, step)| *step);
+    // Without stickiness, the policy is free to rebalance while a history is missing.
+    let may_stop = site.stickiness == 0 || steps().any(Step::may_stop);
+    if let Some(outage) = cluster.world.outages.first().filter(|_| !may_stop) {
+        return Err(format!("{outage} has no cause"));
+    }
+    if let Some(node) = cluster.fenced.first().filter(|_| !steps().any(Step::may_fence)) {
+        return Err(format!("node{node} is fenced without a cause"));
+    }
+    cluster.recover()
+}
+
+impl Cluster {
+    /// A cluster that has loaded its configuration and started all resources.
+    pub fn running(site: Site, seed: u64) -> Result<Self, String> {
+        let mut cluster = Self::new(site, seed);
+        cluster.run_until(15_000, |_| false);
+        cluster.take(Step::Restore);
+        cluster.settle()?;
+        cluster.check_running()?;
+        cluster.world.outages.clear();
+        Ok(cluster)
+    }
+
+    /// Runs until nothing happens any more. A cluster that is cut apart or incomplete need not come to rest.
+    pub fn settle(&mut self) -> Result<(), String> {
+        let is_cut = self.links.values().any(|link| link.is_cut);
+        let is_whole = !is_cut && self.world.powered.len() + self.kept_off.len() == self.site.nodes;
+        let limit = if is_whole { LONGEST } else { 6 * AT_REST };
+        let has_settled = self.run_until(limit, |c| c.now > c.last_event_at + AT_REST && !c.is_shutting_down());
+        match self.world.violation.clone() {
+            Some(violation) => Err(violation),
+            None if is_whole && !has_settled => Err("the cluster does not come to rest".to_owned()),
+            None => Ok(()),
+        }
+    }
+
+    /// Boots the nodes that are off until all stay up.
+    fn boot_all(&mut self) -> Result<(), String> {
+        for _ in 0..=self.site.nodes {
+            (0..self.site.nodes).for_each(|node| self.boot(node));
+            self.settle()?;
+            if self.world.powered.len() + self.kept_off.len() == self.site.nodes {
+                return Ok(());
+            }
+        }
+        Err("nodes keep being fenced".to_owned())
+    }
+
+    /// Ends all faults and undoes the operator's changes. Everything must then run, at the latest after a cleanup.
+    pub fn recover(&mut self) -> Result<(), String> {
+        (self.device_failures, self.world.failing) = (0, Vec::new());
+        self.take(Step::Heal);
+        // One node may stay dead if the others can do without it.
+        let is_dispensable = self.site.nodes > 3 || self.site.nodes == 3 && self.site.rules.len() < 2;
+        let dead = (0..self.site.nodes).find(|node| !self.world.powered.contains(node));
+        self.boot_all_but(dead.filter(|_| is_dispensable && !self.site.has("shutdown-lock", "true")))?;
+        self.take(Step::Restore);
+        for node in 0..self.site.nodes {
+            self.take(Step::Standby(Who::Node(node), false));
+            self.take(Step::NodeMaintenance(Who::Node(node), false));
+        }
+        self.boot_all()?;
+        if self.world.has_failures {
+            self.check_status(false)?;
+            self.take(Step::Cleanup);
+            self.boot_all()?;
+        }
+        self.check_status(true)?;
+        self.check_running()
+    }
+
+    fn boot_all_but(&mut self, node: Option<usize>) -> Result<(), String> {
+        self.kept_off.extend(node);
+        self.boot_all()
+    }
+
+    /// What a node's CIB shows for each resource on each online node: its role, and whether it has failed or is blocked.
+    fn shown(&self, on: usize) -> BTreeMap<(String, usize), (Role, bool, bool)> {
+        let Some(controller) = self.controller(on) else {
+            return BTreeMap::new();
+        };
+        let mut input = unpack::unpack(controller.cib(), self.clock(on).wall);
+        let state = history::read(controller.cib(), &mut input);
+        let active = state
+            .on
+            .iter()
+            .filter(|((_, n), here)| input.nodes[*n].online && here.role != Shown::Stopped);
+        active
+            .map(|((r, n), here)| {
+                let role = if here.role == Shown::Master {
+                    Role::Promoted
+                } else {
+                    Role::Running
+                };
+                let place = (input.resources[*r].plain.clone(), node_of(&input.nodes[*n].uname));
+                (place, (role, here.failed, here.blocked))
+            })
+            .collect()
+    }
+
+    /// Notes the failures that block a resource, unless this step is a reason to lift the block.
+    pub fn note_blocks(&mut self, step: Step) {
+        let is_at_rest = self.now > self.last_event_at + 5000;
+        if !step.keeps_blocks() {
+            return self.world.blocked.clear();
+        }
+        for node in (0..self.site.nodes).filter(|_| is_at_rest) {
+            let blocked = self
+                .shown(node)
+                .into_iter()
+                .filter(|((_, on), (.., blocked))| *on == node && *blocked);
+            let places = blocked
+                .map(|(place, _)| place)
+                .filter(|(rsc, _)| self.site.blocking.contains(&&**rsc));
+            self.world.blocked.extend(places);
+        }
+    }
+
+    /// Every node shows the resources where they are. A copy that is shown as failed may be in any state.
+    fn check_status(&self, is_clean: bool) -> Result<(), String> {
+        for &on in &self.world.powered {
+            let shown = self.shown(on);
+            for (rsc, &node) in self
+                .site
+                .resources
+                .iter()
+                .flat_map(|rsc| self.world.powered.iter().map(move |n| (rsc, n)))
+            {
+                let (role, failed, _) =
+                    shown
+                        .get(&((*rsc).to_owned(), node))
+                        .copied()
+                        .unwrap_or((Role::Stopped, false, false));
+                let really = self.world.role(rsc, node);
+                if failed && is_clean || !failed && role != really {
+                    return Err(format!(
+                        "node{} shows {rsc} on node{node} as {role:?} (failed: {failed}), but it is {really:?}",
+                        on
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Every resource runs, and every constraint holds.
+    pub fn check_running(&self) -> Result<(), String> {
+        let nodes = |rsc| self.world.nodes_of(rsc, Role::Running);
+        for rsc in &self.site.resources {
+            let wanted = if CLONES.contains(rsc) {
+                self.world.powered.len()
+            } else {
+                1
+            };
+            if nodes(rsc).len() != wanted {
+                return Err(format!("{rsc} could run, but is only on the nodes {:?}", nodes(rsc)));
+            }
+        }
+        for rule in &self.site.rules {
+            let holds = match *rule {
+                Rule::Needs(rsc, on) => nodes(on).contains(&nodes(rsc)[0]),
+                Rule::NeedsPromoted(rsc, on) => self.world.nodes_of(on, Role::Promoted) == nodes(rsc),
+                Rule::Apart(one, other) => nodes(one) != nodes(other),
+                Rule::Banned(rsc, node) => nodes(rsc) != [node],
+            };
+            if !holds {
+                return Err(format!("{rule:?} does not hold"));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,166 @@
+//! Particular faults, each injected after every event of the operation that it interrupts.
+
+use crate::cluster::Cluster;
+use crate::schedule::Step::{self, *};
+use crate::schedule::Who::*;
+use crate::site::Site;
+use crate::world::Role;
+
+/// Three nodes and one resource that prefers node0, and otherwise node2.
+fn site(rsc: &'static str, on_fail: &str, properties: &[(&'static str, &'static str)]) -> Site {
+    let mut site = Site::new(3);
+    site.add(rsc, on_fail, "");
+    site.prefer(rsc, 0, 100);
+    site.prefer(rsc, 2, 50);
+    site.properties.extend(properties.iter().copied());
+    site
+}
+
+/// Takes each step when the cluster is at rest.
+fn after(site: &Site, seed: u64, steps: &[Step]) -> Cluster {
+    let mut cluster = Cluster::running(site.clone(), seed).unwrap();
+    crate::start_tracing();
+    for step in steps {
+        cluster.take(*step);
+        cluster
+            .settle()
+            .unwrap_or_else(|why| panic!("seed {seed}, after {step:?} of {steps:?}: {why}"));
+    }
+    cluster
+}
+
+/// Moves a resource to node1, and takes the steps at each event of that move. The resource must end up running.
+fn interrupt_move(site: &Site, steps: &[Step], check: impl Fn(&Cluster) -> bool) {
+    let rsc = site.resources[0];
+    let length = after(site, 1, &[Move(rsc, 1)]).events - after(site, 1, &[]).events;
+    for events in 0..length {
+        let mut cluster = after(site, 1, &[]);
+        let delays = [0, events].into_iter().chain(std::iter::repeat(0));
+        let schedule: Vec<_> = delays.zip([Move(rsc, 1)].iter().chain(steps).copied()).collect();
+        cluster.follow(&schedule);
+        assert_eq!(cluster.settle(), Ok(()), "{schedule:?}");
+        assert_eq!(cluster.world.nodes_of(rsc, Role::Running).len(), 1, "{schedule:?}");
+        assert!(check(&cluster), "{schedule:?}: {:?}", cluster.world.outages);
+    }
+}
+
+#[test]
+fn a_locked_resource_waits_for_its_node_and_then_runs_only_there() {
+    let mut cluster = after(
+        &site("fs", "restart", &[("shutdown-lock", "true")]),
+        1,
+        &[Reboot(Node(0))],
+    );
+    assert_eq!(cluster.world.nodes_of("fs", Role::Running), [0]);
+    assert_eq!(cluster.world.outages, ["fs stop on node0"]);
+    let nodes = cluster.controller(1).unwrap().cib().section("nodes").unwrap();
+    assert!(
+        nodes.children.len() == 3 && !nodes.to_bare().contains("shutdown-lock"),
+        "{nodes}"
+    );
+    cluster.recover().unwrap();
+}
+
+#[test]
+fn a_member_that_is_deleted_from_the_cib_keeps_its_resource() {
+    for step in [DeleteNode(Node(0)), DeleteState(Node(0))] {
+        let mut cluster = after(&site("fs", "restart", &[]), 1, &[step]);
+        assert_eq!(
+            (&*cluster.world.outages, &*cluster.fenced),
+            (&[][..], &[][..]),
+            "{step:?}"
+        );
+        cluster.recover().unwrap();
+    }
+}
+
+#[test]
+fn a_migration_that_loses_a_node_leaves_one_copy() {
+    for who in [Node(0), Node(1), Node(2)] {
+        for fault in [PowerOff(who), Isolate(who)] {
+            interrupt_move(&site("vm1", "restart", &[]), &[Unmove("vm1"), fault], |_| true);
+        }
+    }
+}
+
+#[test]
+fn a_migration_that_loses_a_daemon_or_a_history_leaves_one_copy() {
+    let each = |who| [KillCrmd(who, 50), KillLrmd(who), Refresh(Some(who))];
+    for fault in [
+        each(Node(0)),
+        each(Node(1)),
+        [KillCrmd(Dc, 50), KillEveryCrmd, Refresh(None)],
+    ]
+    .concat()
+    {
+        interrupt_move(&site("vm1", "restart", &[]), &[fault, Unmove("vm1")], |_| true);
+    }
+}
+
+#[test]
+fn neither_a_new_plan_nor_a_new_dc_restarts_a_migrating_resource() {
+    for step in [Unmove("vm1"), Standby(Node(1), true), KillCrmd(Dc, 50)] {
+        interrupt_move(&site("vm1", "restart", &[]), &[step], |cluster| {
+            cluster.world.outages.is_empty()
+        });
+    }
+}
+
+#[test]
+fn a_start_that_outlives_its_dc_is_not_repeated_elsewhere() {
+    interrupt_move(&site("fs", "restart", &[]), &[Unmove("fs"), KillCrmd(Dc, 0)], |_| true);
+}
+
+#[test]
+fn a_node_does_not_leave_before_it_has_been_probed() {
+    for events in 0..20 {
+        let mut cluster = after(&site("fs", "restart", &[]), events, &[]);
+        cluster.follow(&[(0, Refresh(None)), (events, Reboot(Node(0)))]);
+        cluster.settle().unwrap();
+        assert!(
+            cluster.world.outages.contains(&"fs stop on node0".to_owned()),
+            "after {events} events"
+        );
+    }
+}
+
+#[test]
+fn a_failure_that_the_lease_has_detected_outlasts_crmd() {
+    for (on_fail, nodes) in [("block", &[][..]), ("stop", &[]), ("standby", &[2])] {
+        for restart in [KillCrmd(Node(0), 50), KillEveryCrmd] {
+            let mut cluster = after(&site("ip", on_fail, &[]), 1, &[]);
+            cluster.take(Crash("ip"));
+            cluster.run_until(3000, |_| false);
+            cluster.take(restart);
+            cluster.settle().unwrap();
+            assert_eq!(
+                cluster.world.nodes_of("ip", Role::Running),
+                nodes,
+                "{on_fail}, {restart:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_restart_of_crmd_neither_fences_its_node_nor_moves_a_resource() {
+    for (seed, fencing) in (0..20).zip(["true", "false"].into_iter().cycle()) {
+        let site = site("fs", "restart", &[("stonith-enabled", fencing)]);
+        let cluster = after(&site, seed, &[KillCrmd(Node(0), 1000)]);
+        assert_eq!(
+            (&*cluster.world.outages, &*cluster.fenced),
+            (&[][..], &[][..]),
+            "seed {seed}"
+        );
+    }
+}
+
+#[test]
+fn a_cleared_history_is_probed_even_without_startup_probes() {
+    let mut site = site("fs", "restart", &[("enable-startup-probes", "false")]);
+    site.stickiness = 1000;
+    for step in [Refresh(None), KillLrmd(Node(1))] {
+        let cluster = after(&site, 1, &[Move("fs", 1), Unmove("fs"), step]);
+        assert_eq!(cluster.world.nodes_of("fs", Role::Running), [1], "{step:?}");
+    }
+}

@@ -1,0 +1,381 @@
+//! Faults and operator actions, and random sequences of them.
+
+use crate::cluster::Cluster;
+use crate::random::Random;
+use crate::site::{SWITCHES, Site, node_name, node_of};
+use crate::trace;
+use crate::world::Role;
+use ha_crm_model::cib::edit::Origin;
+use ha_crm_model::cib::{Edit, Element};
+use ha_crm_model::controller::ToolRequest;
+use ha_crm_model::language::draft::{Draft, Mode};
+
+/// A node, chosen when the step is taken.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Who {
+    Node(usize),
+    Dc,
+    /// The node of the most recent operation or crash.
+    Busy,
+    /// The nodes of the most recent migration.
+    Source,
+    Target,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Step {
+    PowerOff(Who),
+    Reset(Who),
+    /// With the milliseconds until the next crmd starts.
+    KillCrmd(Who, u64),
+    KillEveryCrmd,
+    KillLrmd(Who),
+    Isolate(Who),
+    /// One direction only.
+    Cut(Who, usize),
+    Heal,
+    DeviceFails,
+    /// The next call of this operation fails, after having its effect or without it.
+    AgentFails(&'static str, bool),
+    Crash(&'static str),
+    Reboot(Who),
+    /// To the node that is this many places further on.
+    Move(&'static str, usize),
+    Unmove(&'static str),
+    Cleanup,
+    Refresh(Option<Who>),
+    Standby(Who, bool),
+    NodeMaintenance(Who, bool),
+    Switch(&'static str, bool),
+    Disable(&'static str, bool),
+    ChangeParameter(&'static str),
+    /// Removes a resource with its constraints.
+    Delete(&'static str),
+    /// Removes a node's entry from the configuration, or from the status.
+    DeleteNode(Who),
+    DeleteState(Who),
+    /// Loads the original configuration again.
+    Restore,
+}
+
+/// Each step follows the one before after this many events, or once the cluster has been quiet for a while.
+pub type Schedule = Vec<(u64, Step)>;
+
+/// Long enough for the cluster to detect a lost node.
+const QUIET: u64 = 12_000;
+
+impl Step {
+    /// Whether the step is a reason to stop a healthy resource.
+    pub fn may_stop(self) -> bool {
+        !matches!(
+            self,
+            Self::Cleanup | Self::Refresh(_) | Self::KillLrmd(_) | Self::DeviceFails | Self::DeleteNode(_)
+        )
+    }
+
+    /// Whether a resource that a failure has blocked must stay blocked.
+    pub fn keeps_blocks(self) -> bool {
+        matches!(
+            self,
+            Self::KillCrmd(_, ..2000) | Self::KillEveryCrmd | Self::Move(..) | Self::Standby(..)
+        )
+    }
+
+    pub fn may_fence(self) -> bool {
+        use Step::*;
+        matches!(
+            self,
+            PowerOff(_)
+                | Reset(_)
+                | KillCrmd(..)
+                | KillEveryCrmd
+                | Isolate(_)
+                | Cut(..)
+                | AgentFails(..)
+                | Crash(_)
+                | Reboot(_)
+        )
+    }
+
+    /// Whether the site's properties promise safety if this step follows the earlier ones.
+    fn is_covered(self, site: &Site, earlier: &Schedule) -> bool {
+        use Step::*;
+        let trusts_absence = site.has("stonith-enabled", "false") || site.has("startup-fencing", "false");
+        let kills_crmd = |step: Step| matches!(step, KillCrmd(..) | KillEveryCrmd);
+        let follows = |kind: &dyn Fn(Step) -> bool| earlier.iter().any(|(_, step)| kind(*step));
+        let clears_history = |step: Step| matches!(step, KillLrmd(_) | Refresh(_) | Cleanup);
+        // Without probes, nothing is known of a new resource, or on a node where both crmd and lrmd have forgotten it.
+        let needs_probes = matches!(self, Delete(_))
+            || kills_crmd(self) && follows(&clears_history)
+            || clears_history(self) && follows(&kills_crmd);
+        let needs_fencing = match self {
+            KillCrmd(_, pause) => pause > 2000 || follows(&kills_crmd),
+            _ => matches!(self, Isolate(_) | Cut(..) | KillEveryCrmd),
+        };
+        !(needs_probes && site.has("enable-startup-probes", "false") || needs_fencing && trusts_absence)
+    }
+}
+
+fn pick<T: Copy>(random: &mut Random, all: &[T]) -> T {
+    all[random.below(all.len() as u64) as usize]
+}
+
+fn any_step(random: &mut Random, site: &Site) -> Step {
+    use Step::*;
+    let node = random.below(site.nodes as u64) as usize;
+    let who = pick(random, &[Who::Node(node), Who::Dc, Who::Busy, Who::Source, Who::Target]);
+    let (rsc, on) = (pick(random, &site.resources), random.chance(65));
+    let op = pick(
+        random,
+        &[
+            "start",
+            "stop",
+            "monitor",
+            "promote",
+            "demote",
+            "migrate_to",
+            "migrate_from",
+        ],
+    );
+    let further = 1 + random.below(site.nodes as u64 - 1) as usize;
+    let movable = match rsc {
+        "fs" | "ip" | "app" => "fs",
+        "db" | "disk" => "vm1",
+        other => other,
+    };
+    #[rustfmt::skip]
+    let steps = [
+        PowerOff(who), Reset(who), Reset(who), Reboot(who), Reboot(who),
+        KillCrmd(who, 50), KillCrmd(who, 1000), KillCrmd(who, 9000), KillEveryCrmd, KillLrmd(who), KillLrmd(who),
+        Isolate(who), Cut(who, node), Heal, Heal, DeviceFails, AgentFails(op, on), AgentFails(op, on), Crash(rsc), Crash(rsc),
+        Move("vm1", further), Move("vm1", further), Move("vm1", further), Move(movable, further), Move(movable, further),
+        Unmove("vm1"), Unmove(movable), Cleanup, Refresh(None), Refresh(Some(who)),
+        Standby(who, on), Standby(who, on), NodeMaintenance(who, on), Switch(pick(random, &SWITCHES), on),
+        Disable(rsc, on), ChangeParameter(rsc), Delete("vm1"), DeleteNode(who), Restore,
+    ];
+    pick(random, &steps)
+}
+
+pub fn generate(random: &mut Random, site: &Site) -> Schedule {
+    let (kind, further) = (random.below(10), 1 + random.below(site.nodes as u64 - 1) as usize);
+    let (mut schedule, delays): (Schedule, &[u64]) = match kind {
+        // Several steps within one migration.
+        1..=3 => (vec![(0, Step::Move("vm1", further))], &[5, 15, 40]),
+        // Steps after a failure, mostly at rest.
+        4 => (
+            vec![(
+                0,
+                Step::Crash(site.blocking.last().copied().unwrap_or(pick(random, &site.resources))),
+            )],
+            &[100, 2000, 2000],
+        ),
+        _ => (Vec::new(), &[5, 30, 30, 100, 2000]),
+    };
+    let length = 2 + random.below(10) as usize;
+    while schedule.len() < length {
+        let (step, most) = (any_step(random, site), pick(random, delays));
+        let fits_kind = match kind {
+            0 => !step.may_stop(),
+            4 => step.keeps_blocks(),
+            _ => true,
+        };
+        if fits_kind && step.is_covered(site, &schedule) {
+            schedule.push((random.below(most), step));
+        }
+    }
+    schedule
+}
+
+impl Cluster {
+    pub fn follow(&mut self, schedule: &[(u64, Step)]) {
+        for &(events, step) in schedule {
+            let (enough, since) = (self.events + events, self.now);
+            self.run_until(300_000, |c| {
+                c.events >= enough || c.now > c.last_event_at.max(since) + QUIET
+            });
+            self.take(step);
+        }
+    }
+
+    fn resolve(&self, who: Who) -> usize {
+        let dc = || (0..self.site.nodes).find_map(|node| self.controller(node)?.cluster().dc);
+        match who {
+            Who::Node(node) => node,
+            Who::Dc => dc().map_or(0, |name| node_of(&name)),
+            Who::Busy => self.busy,
+            Who::Source => self.migration[0],
+            Who::Target => self.migration[1],
+        }
+    }
+
+    /// The node on which the operator works.
+    fn console(&mut self) -> usize {
+        let (first, nodes) = (self.random.below(self.site.nodes as u64) as usize, self.site.nodes);
+        let mut all = (0..nodes).map(|n| (first + n) % nodes);
+        all.find(|n| self.controller(*n).is_some_and(|c| c.is_active()))
+            .unwrap_or(first)
+    }
+
+    fn apply(&mut self, node: usize, edits: Vec<Edit>) {
+        self.ask(
+            node,
+            ToolRequest::Apply {
+                edits,
+                origin: Origin::default(),
+            },
+        );
+    }
+
+    /// Changes the configuration as the crm shell does. A change that no longer fits the configuration is dropped.
+    fn configure(&mut self, change: impl FnOnce(&mut Draft) -> bool) {
+        let node = self.console();
+        let Some(controller) = self.controller(node) else {
+            return;
+        };
+        let mut draft = Draft::new(controller.cib().clone());
+        if change(&mut draft) {
+            self.apply(node, draft.edits());
+        }
+    }
+
+    fn load(&mut self, text: &str) {
+        self.configure(|draft| draft.load(text, Mode::Update).is_ok());
+    }
+
+    fn set_pair(&mut self, section: &str, owner: Element, set: &str, name: &str, value: &str) {
+        let id = format!("{}-{set}", owner.id());
+        let pair = Element::new("nvpair")
+            .with("id", format!("{id}-{name}"))
+            .with("name", name)
+            .with("value", value);
+        let xml = owner.holding(Element::new(set).with("id", id).holding(pair));
+        let node = self.console();
+        self.apply(
+            node,
+            vec![Edit::Modify {
+                section: section.to_owned(),
+                xml,
+                or_create: false,
+            }],
+        );
+    }
+
+    fn set_node(&mut self, who: Who, name: &str, on: bool) {
+        let owner = Element::new("node").with("id", format!("uuid-{}", self.resolve(who)));
+        self.set_pair("nodes", owner, "instance_attributes", name, &on.to_string());
+    }
+
+    fn set_resource(&mut self, rsc: &str, set: &str, name: &str, value: &str) {
+        self.set_pair("resources", Element::new("primitive").with("id", rsc), set, name, value);
+    }
+
+    /// Only a member is deleted. For any other node, this would be the operator's word that it is off.
+    fn delete(&mut self, section: &str, name: &str, who: Who) {
+        let node = self.resolve(who);
+        if self
+            .controller(node)
+            .is_some_and(|c| c.is_active() && c.cluster().members.len() == self.site.nodes)
+        {
+            let xml = Element::new(name).with("id", format!("uuid-{node}"));
+            self.apply(
+                node,
+                vec![Edit::Delete {
+                    section: section.to_owned(),
+                    xml,
+                }],
+            );
+        }
+    }
+
+    fn clean(&mut self, on: Option<Who>, only_failed: bool) {
+        self.world.blocked.clear();
+        let (console, node) = (self.console(), on.map(|who| node_name(self.resolve(who))));
+        self.ask(
+            console,
+            ToolRequest::Cleanup {
+                rsc: None,
+                node,
+                only_failed,
+            },
+        );
+    }
+
+    fn cut(&mut self, is_cut: bool, is_selected: impl Fn(usize, usize) -> bool) {
+        for (_, link) in self.links.iter_mut().filter(|((from, to), _)| is_selected(*from, *to)) {
+            link.is_cut = is_cut;
+        }
+    }
+
+    pub fn take(&mut self, step: Step) {
+        if self.world.violation.is_some() {
+            return;
+        }
+        trace(self.now, usize::MAX, &format!("{step:?}"));
+        self.note_blocks(step);
+        self.last_event_at = self.now;
+        match step {
+            Step::PowerOff(who) => self.power_off(self.resolve(who)),
+            Step::Reset(who) => self.reset(self.resolve(who)),
+            Step::KillCrmd(who, pause) => self.kill_crmd(self.resolve(who), pause),
+            Step::KillEveryCrmd => (0..self.site.nodes).for_each(|node| self.kill_crmd(node, 100)),
+            Step::KillLrmd(who) => self.kill_lrmd(self.resolve(who)),
+            Step::Isolate(who) => {
+                let node = self.resolve(who);
+                self.cut(true, |from, to| from == node || to == node);
+            }
+            Step::Cut(who, other) => {
+                let node = self.resolve(who);
+                self.cut(true, |from, to| from == node && to == other);
+            }
+            Step::Heal => self.cut(false, |_, _| true),
+            Step::DeviceFails => self.device_failures += 3,
+            Step::AgentFails(op, acts) => self.world.failing.push((op, acts)),
+            Step::Crash(rsc) => {
+                let nodes = self.world.nodes_of(rsc, Role::Running);
+                if !nodes.is_empty() {
+                    let node = pick(&mut self.random, &nodes);
+                    self.world.crash(rsc, node);
+                    self.busy = node;
+                }
+            }
+            Step::Reboot(who) => self.shut_down(self.resolve(who)),
+            Step::Move(rsc, further) => {
+                let here = self.world.nodes_of(rsc, Role::Running).first().copied().unwrap_or(0);
+                let target = node_name((here + further) % self.site.nodes);
+                self.load(&format!("location cli-prefer-{rsc} {rsc} inf: {target}"));
+            }
+            Step::Unmove(rsc) => {
+                self.configure(|d| d.delete(&[&format!("cli-prefer-{rsc}")], &|_| false).is_ok());
+            }
+            Step::Cleanup => self.clean(None, true),
+            Step::Refresh(on) => self.clean(on, false),
+            Step::Standby(who, on) => self.set_node(who, "standby", on),
+            Step::NodeMaintenance(who, on) => self.set_node(who, "maintenance", on),
+            Step::Switch(name, on) => self.load(&format!("property {name}={on}")),
+            Step::Disable(rsc, on) => {
+                self.set_resource(
+                    rsc,
+                    "meta_attributes",
+                    "target-role",
+                    if on { "Stopped" } else { "Started" },
+                );
+            }
+            Step::ChangeParameter(rsc) => self.set_resource(rsc, "instance_attributes", "level", &self.now.to_string()),
+            Step::Delete(rsc) => {
+                self.world.release(rsc);
+                self.configure(|draft| draft.delete(&[rsc], &|_| false).is_ok());
+            }
+            Step::DeleteNode(who) => self.delete("nodes", "node", who),
+            Step::DeleteState(who) => self.delete("status", "node_state", who),
+            Step::Restore => {
+                let text = self.site.text();
+                self.configure(|draft| {
+                    draft
+                        .load(&text, Mode::Exact)
+                        .map_err(|e| panic!("{e:?} in\n{text}"))
+                        .is_ok()
+                });
+            }
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Generated configurations, each with the rules that the world must obey under it.
+
+use crate::random::Random;
+use std::collections::BTreeMap;
+
+/// A mandatory constraint, stated independently of the policy.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Rule {
+    /// The first resource runs only while the second runs on the same node.
+    Needs(&'static str, &'static str),
+    NeedsPromoted(&'static str, &'static str),
+    Apart(&'static str, &'static str),
+    Banned(&'static str, usize),
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Site {
+    pub nodes: usize,
+    pub properties: BTreeMap<&'static str, &'static str>,
+    /// The resources and constraints, in the language of the crm shell.
+    pub objects: Vec<String>,
+    /// The primitives, except the fence device.
+    pub resources: Vec<&'static str>,
+    pub rules: Vec<Rule>,
+    pub stickiness: u64,
+    /// The resources whose monitor has `on-fail=block`.
+    pub blocking: Vec<&'static str>,
+}
+
+/// The resources that run on every node. `db` is promoted on one of them.
+pub const CLONES: [&str; 2] = ["disk", "db"];
+pub const MONITOR_SECONDS: u64 = 9;
+
+/// The values that are tried besides the default. [`SWITCHES`] are changed while the cluster runs instead.
+#[rustfmt::skip]
+pub const PROPERTIES: &[(&str, &[&str])] = &[
+    ("no-quorum-policy",         &["freeze", "ignore", "demote", "suicide"]),
+    ("symmetric-cluster",        &["false"]),
+    ("start-failure-is-fatal",   &["false"]),
+    ("enable-startup-probes",    &["false"]),
+    ("shutdown-lock",            &["true"]),
+    ("shutdown-lock-limit",      &["10s"]),
+    ("stonith-enabled",          &["false"]),
+    ("stonith-action",           &["off"]),
+    ("stonith-timeout",          &["20s"]),
+    ("concurrent-fencing",       &["true"]),
+    ("startup-fencing",          &["false"]),
+    ("priority-fencing-delay",   &["5s"]),
+    ("cluster-delay",            &["20s"]),
+    ("batch-limit",              &["1", "2"]),
+    ("stop-orphan-resources",    &["false"]),
+    ("stop-orphan-actions",      &["false"]),
+    ("node-health-strategy",     &["migrate-on-red", "progressive"]),
+    ("placement-strategy",       &["utilization", "balanced", "minimal"]),
+    ("cluster-recheck-interval", &["15s"]),
+    ("fence-reaction",           &["panic"]),
+    ("shutdown-escalation",      &["2min"]),
+];
+pub const SWITCHES: [&str; 2] = ["maintenance-mode", "stop-all-resources"];
+
+pub fn node_name(node: usize) -> String {
+    format!("node{node}")
+}
+
+pub fn node_of(name: &str) -> usize {
+    name["node".len()..].parse().expect("a node name")
+}
+
+impl Site {
+    /// Nodes with a fence device and no other resources.
+    pub fn new(nodes: usize) -> Self {
+        let hosts: Vec<String> = (0..nodes).map(node_name).collect();
+        let device = format!(
+            "primitive st stonith:fence_sim params pcmk_host_list=\"{}\"",
+            hosts.join(" ")
+        );
+        Self {
+            nodes,
+            objects: vec![device],
+            properties: (nodes == 2)
+                .then_some(("no-quorum-policy", "ignore"))
+                .into_iter()
+                .collect(),
+            ..Self::default()
+        }
+    }
+
+    /// `ip` is a virtual IP, and `vm1` and `vm2` migrate live.
+    pub fn add(&mut self, rsc: &'static str, on_fail: &str, meta: &str) {
+        let agent = match rsc {
+            "ip" => "ocf:heartbeat:IPaddr2 params ip=10.0.0.1",
+            _ => "ocf:test:Sim",
+        };
+        let migrates = rsc.starts_with("vm");
+        let promoted = if rsc == "db" {
+            "op monitor interval=7s role=Promoted"
+        } else {
+            ""
+        };
+        self.objects.push(format!(
+            "primitive {rsc} {agent} meta allow-migrate={migrates} {meta} \
+             op monitor interval={MONITOR_SECONDS}s on-fail={on_fail} {promoted}"
+        ));
+        self.resources.push(rsc);
+        self.blocking.extend((on_fail == "block").then_some(rsc));
+    }
+
+    pub fn prefer(&mut self, rsc: &str, node: usize, score: u64) {
+        self.objects.push(format!(
+            "location prefer-{rsc}-{node} {rsc} {score}: {}",
+            node_name(node)
+        ));
+    }
+
+    pub fn generate(random: &mut Random) -> Self {
+        let mut site = Self::new([2, 3, 3, 3, 4][random.below(5) as usize]);
+        for (name, values) in PROPERTIES {
+            if random.chance(15) {
+                site.properties
+                    .entry(name)
+                    .or_insert(values[random.below(values.len() as u64) as usize]);
+            }
+        }
+        for rsc in site.add_resources(random) {
+            for node in 0..site.nodes {
+                if random.chance(30) || site.has("symmetric-cluster", "false") {
+                    site.prefer(rsc, node, 1 + random.below(200));
+                }
+            }
+        }
+        site.stickiness = [0, 0, 50, 1000][random.below(4) as usize];
+        site
+    }
+
+    /// Returns the new resources that are not part of another.
+    fn add_resources(&mut self, random: &mut Random) -> Vec<&'static str> {
+        let mut add = |site: &mut Self, rsc| {
+            let on_fail = ["block", "block", "stop", "standby", "fence"].get(random.below(16) as usize);
+            let meta = [
+                "migration-threshold=1",
+                "migration-threshold=2 failure-timeout=30s",
+                "priority=5",
+            ];
+            let meta = meta.get(random.below(8) as usize);
+            site.add(rsc, on_fail.unwrap_or(&"restart"), meta.unwrap_or(&""));
+            random.below(100)
+        };
+        let (mut placed, mut lines) = (Vec::new(), Vec::new());
+        let shape = add(self, "vm1");
+        placed.push("vm1");
+        if shape % 2 == 0 {
+            let ban = [add(self, "fs"), add(self, "ip"), add(self, "app")][0];
+            lines.push("group g fs ip app".to_owned());
+            self.rules.extend([Rule::Needs("ip", "fs"), Rule::Needs("app", "ip")]);
+            placed.push("g");
+            if ban < 30 && self.nodes > 2 {
+                lines.push("location never g -inf: node0".to_owned());
+                self.rules.push(Rule::Banned("fs", 0));
+            }
+        }
+        if shape % 3 == 0 {
+            add(self, "disk");
+            lines.push("clone disks disk meta interleave=true".to_owned());
+            lines.push("order disk-first Mandatory: disks vm1".to_owned());
+            lines.push("colocation on-disk inf: vm1 disks".to_owned());
+            self.rules.push(Rule::Needs("vm1", "disk"));
+            placed.push("disks");
+        }
+        if shape % 5 < 2 {
+            add(self, "db");
+            add(self, "web");
+            lines.push("clone dbs db meta promotable=true notify=true".to_owned());
+            lines.push("order db-first Mandatory: dbs:promote web:start".to_owned());
+            lines.push("colocation on-db inf: web dbs:Promoted".to_owned());
+            self.rules.push(Rule::NeedsPromoted("web", "db"));
+            placed.extend(["dbs", "web"]);
+        }
+        if shape % 7 < 2 {
+            if add(self, "vm2") < 50 && self.nodes > 2 {
+                lines.push("colocation apart -inf: vm2 vm1".to_owned());
+                self.rules.push(Rule::Apart("vm2", "vm1"));
+            }
+            placed.push("vm2");
+        }
+        self.objects.extend(lines);
+        placed.push("st");
+        placed
+    }
+
+    pub fn has(&self, property: &str, value: &str) -> bool {
+        self.properties.get(property) == Some(&value)
+    }
+
+    pub fn text(&self) -> String {
+        let switches = SWITCHES.iter().map(|name| (name, &"false"));
+        let properties = self
+            .properties
+            .iter()
+            .chain(switches)
+            .map(|(name, value)| format!(" {name}={value}"));
+        let (objects, properties) = (self.objects.join("\n"), properties.collect::<String>());
+        format!(
+            "{objects}\nrsc_defaults resource-stickiness={}\nproperty{properties}\n",
+            self.stickiness
+        )
+    }
+}
