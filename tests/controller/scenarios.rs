@@ -164,3 +164,36 @@ fn a_cleared_history_is_probed_even_without_startup_probes() {
         assert_eq!(cluster.world.nodes_of("fs", Role::Running), [1], "{step:?}");
     }
 }
+
+#[test]
+fn a_new_dc_does_not_stop_what_depends_on_a_migrating_resource() {
+    let mut site = site("vm1", "restart", &[]);
+    site.add("vm2", "restart", "");
+    site.objects.push("group both vm1 vm2".to_owned());
+    site.objects.retain(|line| !line.starts_with("location"));
+    site.prefer("both", 0, 100);
+    interrupt_move(&site, &[KillCrmd(Dc, 50)], |cluster| cluster.world.outages.is_empty());
+}
+
+#[test]
+fn a_target_that_returns_before_it_is_fenced_stops_what_it_has_received() {
+    let site = site("vm1", "restart", &[]);
+    for events in 0..15 {
+        let mut cluster = after(&site, 1, &[]);
+        cluster.device_failures = 1000;
+        cluster.follow(&[(0, Move("vm1", 1)), (events, Isolate(Node(1)))]);
+        cluster.run_until(30_000, |_| false);
+        assert_eq!(cluster.recover(), Ok(()), "after {events} events");
+    }
+}
+
+#[test]
+fn a_new_crmd_does_not_recover_an_old_failure_again() {
+    let steps = [AgentFails("migrate_to", false), Move("vm1", 1), Unmove("vm1")];
+    let mut cluster = after(&site("vm1", "restart", &[]), 1, &steps);
+    assert!(cluster.world.has_failures);
+    cluster.world.outages.clear();
+    cluster.take(KillCrmd(Node(0), 50));
+    cluster.settle().unwrap();
+    assert_eq!(cluster.world.outages, [""; 0]);
+}

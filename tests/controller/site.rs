@@ -180,6 +180,9 @@ impl Site {
                 lines.push("colocation apart -inf: vm2 vm1".to_owned());
                 self.rules.push(Rule::Apart("vm2", "vm1"));
             }
+            if shape >= 50 {
+                lines.push("order vm1-first Mandatory: vm1 vm2".to_owned());
+            }
             placed.push("vm2");
         }
         self.objects.extend(lines);

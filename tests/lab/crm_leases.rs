@@ -218,9 +218,10 @@ fn a_blocked_address_stays_blocked_when_crmd_restarts() {
     let Some((crm, holder)) = pair("crm-lease-blocked") else {
         return;
     };
-    set_monitor(&crm, "on-fail='block'");
+    // Only the lease notices the loss.
+    set_monitor(&crm, "on-fail='block' interval='120s'");
     crm.c.shell(holder, "ip address del 10.77.0.100/24 dev eth0").good("ip");
-    crm.c.wait_log(holder, "vip monitor (2000 ms): failed");
+    crm.c.wait_log(holder, "vip monitor (120000 ms): failed");
     // The new crmd could join before lrmd has told it about the failure.
     let kill = "lrmd=$(pgrep -x lrmd); kill -STOP $lrmd; kill -9 $(pgrep -x crmd); sleep 1.5; kill -CONT $lrmd";
     crm.c.shell(holder, kill).good("kill");

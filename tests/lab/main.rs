@@ -33,6 +33,7 @@ mod crm_order;
 mod crm_partitions;
 mod crm_pcs;
 mod crm_quorum;
+mod crm_unique;
 mod differing;
 mod dopd;
 mod edits;

@@ -398,3 +398,22 @@ fn lines_of_history_share_acknowledgements_and_the_last_one_is_answered_too() {
     assert!(each < NODES as u64 - 1, "{each} messages for a line");
     bed.check_settled("done");
 }
+
+/// An answer that is lost leaves a gap in the numbers that the member repeats to the next DC.
+#[test]
+fn every_change_is_answered_after_losses_and_a_new_dc() {
+    for seed in 0..20 {
+        let mut bed = settled(seed, 3);
+        bed.loss = 30;
+        let changes: Vec<u64> = (0..8).map(|_| bed.create(0)).collect();
+        bed.run(1500 + seed * 50);
+        bed.loss = 0;
+        bed.power_off(2);
+        bed.run(3 * BOUND);
+        let fates: Vec<&Fate> = changes.iter().map(|change| fate(&bed, *change)).collect();
+        assert!(
+            fates.iter().all(|f| matches!(f, Fate::Committed { .. })),
+            "seed {seed}: {fates:?}"
+        );
+    }
+}

@@ -156,7 +156,11 @@ fn without_history<'a>(
 ) -> BTreeMap<IpAddr, String> {
     let mut found: BTreeMap<IpAddr, String> = addresses.map(|(ip, rsc)| (*ip, rsc.clone())).collect();
     if !found.is_empty() {
-        let recorded: BTreeSet<&str> = executor.histories().map(Element::id).collect();
+        let recorded: BTreeSet<&str> = executor
+            .histories()
+            .filter(|h| !h.children.is_empty())
+            .map(Element::id)
+            .collect();
         found.retain(|_, rsc| !recorded.contains(rsc.as_str()) && !executor.is_stopping(rsc));
     }
     found

@@ -318,7 +318,7 @@ impl Crmd {
                 }
                 self.heartbeat(relay::flush);
             }
-            Action::Exit(reaction) => drop(self.exit.get_or_insert(reaction)),
+            Action::Exit(reaction) => self.exit = Some(self.exit.flatten().or(reaction)),
         }
     }
 }

@@ -195,8 +195,15 @@ pub struct Pending {
     pub interval: Duration,
     pub call_id: u64,
     pub key: String,
+    pub digest: String,
     /// The source and target nodes of a migration.
     pub moved: Option<(String, String)>,
+}
+
+impl Pending {
+    pub fn changes_state(&self) -> bool {
+        !["monitor", "status", "notify"].contains(&&*self.op)
+    }
 }
 
 #[cfg(test)]

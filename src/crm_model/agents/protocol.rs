@@ -293,7 +293,10 @@ impl Report {
                     let p = put_ms(p, "interval", pending.interval).with("call_id", pending.call_id.to_string());
                     m.push(
                         "pending",
-                        Value::Struct(put_route(p.with("transition_key", &*pending.key), &pending.moved)),
+                        Value::Struct(put_route(
+                            p.with("transition_key", &*pending.key).with("digest", &*pending.digest),
+                            &pending.moved,
+                        )),
                     );
                 }
                 match &known.params {
@@ -337,6 +340,7 @@ impl Report {
                             interval: ms(p, "interval")?,
                             call_id: number(p, "call_id")?,
                             key: p.get("transition_key").unwrap_or("").to_owned(),
+                            digest: p.get("digest").unwrap_or("").to_owned(),
                             moved: read_route(p),
                         }),
                         _ => {}

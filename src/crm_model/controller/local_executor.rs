@@ -6,7 +6,7 @@
 use super::messages::{self, Reply};
 use super::results::{log_result, pending_record, record_of};
 use crate::agents::address::address_of;
-use crate::agents::operation::{is_own, own};
+use crate::agents::operation::{Pending, is_own, own};
 use crate::agents::protocol::{Fencing, LrmEvent, Request};
 use crate::agents::{Finished, Known, LrmOrder, Status, status};
 use crate::cib::{Cib, Edit, Element};
@@ -31,6 +31,9 @@ const MOST_ENDED: usize = 4096;
 
 /// The maximum number of operations that a plan has for one resource on one node.
 const OF_ONE_PLAN: usize = 8;
+
+/// The operations that have an entry in the history while they are in progress.
+const RECORDED_EARLY: [&str; 3] = ["start", "promote", "migrate_to"];
 
 /// A finished operation.
 #[derive(Debug)]
@@ -247,8 +250,9 @@ impl LocalExecutor {
     /// The history entry for a pending operation that may leave the resource running, here or on the target of
     /// a migration. It keeps a newly elected DC from starting the resource elsewhere.
     fn begun(&self, wall: Wall, operation: &Operation) -> Option<Edit> {
-        let may_start = ["start", "promote", "migrate_to"].contains(&&*operation.name);
-        may_start.then(|| self.pending_line(wall, operation.record()))
+        RECORDED_EARLY
+            .contains(&&*operation.name)
+            .then(|| self.pending_line(wall, operation.record()))
     }
 
     fn pending_line(&self, wall: Wall, record: Record) -> Edit {
@@ -259,7 +263,7 @@ impl LocalExecutor {
             at: wall,
             ..record
         };
-        history::line(self.node(), &record, record.id())
+        history::line(self.node(), &record, history::pending_id(&record))
     }
 
     /// Records the completion of an operation.
@@ -509,24 +513,25 @@ impl LocalExecutor {
         );
         (self.met, self.is_connected) = (true, true);
         let input = unpack(cib, wall);
-        let reliable = known.iter().filter(|known| is_reliable(&input, known));
-        let reliable: BTreeSet<String> = reliable.map(|known| known.rsc.clone()).collect();
+        let kept: BTreeMap<&str, &Known> = known
+            .iter()
+            .filter(|k| !needs_probe(&input, k))
+            .map(|k| (&*k.rsc, k))
+            .collect();
         let all = [&self.mirror, cib]
             .into_iter()
             .flat_map(|cib| histories(cib, self.node()))
             .map(Element::id);
         let all: BTreeSet<&str> = all.chain(known.iter().map(|known| &*known.rsc)).collect();
-        let unknown = all.into_iter().filter(|rsc| !reliable.contains(*rsc));
+        let unknown = all.into_iter().filter(|rsc| !kept.contains_key(rsc));
         let mut edits: Vec<Edit> = unknown
             .flat_map(|rsc| history::cleared(cib, self.node(), rsc))
             .collect();
+        edits.extend(kept.values().flat_map(|known| self.known_history(wall, cib, known)));
         for known in known {
-            self.agents.insert(known.rsc.clone(), known.agent.clone());
+            self.agents.insert(known.rsc.clone(), known.agent);
             // A restarted crmd must be able to stop a resource that is no longer configured.
-            if let Some(params) = known.params.clone() {
-                self.started_with.insert(known.rsc.clone(), params);
-            }
-            edits.extend(self.known_history(wall, cib, &known, reliable.contains(&known.rsc)));
+            self.started_with.extend(known.params.map(|params| (known.rsc, params)));
         }
         match edits.is_empty() {
             true => Vec::new(),
@@ -534,20 +539,22 @@ impl LocalExecutor {
         }
     }
 
-    /// Failures are kept even if the rest of the history is not.
-    fn known_history(&self, wall: Wall, cib: &Cib, known: &Known, is_reliable: bool) -> Vec<Edit> {
-        // A failure without the stop that followed it would be recovered again.
-        let has_recovered =
-            known.pending.is_empty() && known.history.iter().any(|f| record_of(f, &known.agent).is_failure());
+    fn known_history(&self, wall: Wall, cib: &Cib, known: &Known) -> Vec<Edit> {
+        let mut results: Vec<&Finished> = known.history.iter().filter(|f| f.op != messages::NOTIFY).collect();
+        // A later result replaces an earlier one with the same id.
+        results.sort_by_key(|finished| finished.call_id);
         let mut edits = Vec::new();
-        for finished in known.history.iter().filter(|f| f.op != messages::NOTIFY) {
+        for finished in results {
             let record = self.as_written(record_of(finished, &known.agent));
-            edits.extend((is_reliable || has_recovered).then(|| history::line(self.node(), &record, record.id())));
+            edits.push(history::line(self.node(), &record, record.id()));
             // The fail count has left with the previous crmd.
             edits.extend(history::failure(cib, self.node(), &record));
         }
-        // A probe on this node could not tell where a migration has taken the resource.
-        for pending in known.pending.iter().filter(|pending| pending.op == "migrate_to") {
+        for pending in known
+            .pending
+            .iter()
+            .filter(|pending| RECORDED_EARLY.contains(&&*pending.op))
+        {
             edits.push(self.pending_line(wall, pending_record(&known.rsc, &known.agent, pending)));
         }
         edits
@@ -559,16 +566,18 @@ fn agent_of(operation: &Operation) -> Result<Agent, ha_scripts::agent::BadAgent>
     Agent::new(&operation.class, provider, &operation.kind)
 }
 
-/// Whether lrmd's results show the state of a resource. If not, it must be probed.
-fn is_reliable(input: &Input, known: &Known) -> bool {
-    let is_changing = known
-        .pending
-        .iter()
-        .any(|p| !["monitor", "status", messages::NOTIFY].contains(&&*p.op));
+/// Whether a new crmd has a resource probed instead of reporting lrmd's results.
+fn needs_probe(input: &Input, known: &Known) -> bool {
+    // A probe would hide a failure, and could not tell where a migration has taken the resource.
+    let has_failed = known.history.iter().any(|f| record_of(f, &known.agent).is_failure());
+    if has_failed || known.pending.iter().any(|pending| pending.op == "migrate_to") {
+        return false;
+    }
+    let is_changing = known.pending.iter().any(Pending::changes_state);
     let is_stopped = |last: &Finished| last.op == "stop" || last.op == "monitor" && last.rc == NOT_RUNNING;
     // Another node may have sent it here.
     let may_have_arrived = |last| is_stopped(last) && input.resource(&known.rsc).is_some_and(|r| input.may_migrate(r));
-    !is_changing && known.history.first().is_some_and(|last| !may_have_arrived(last))
+    is_changing || known.history.first().is_none_or(may_have_arrived)
 }
 
 fn histories<'a>(cib: &'a Cib, node: Node<'_>) -> impl Iterator<Item = &'a Element> {

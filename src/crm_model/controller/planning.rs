@@ -4,7 +4,7 @@ use super::changes::{Submitter, node_id};
 use super::dc::Dc;
 use super::messages::{self, PeerOrder, Reply};
 use super::{Action, Controller, NAME, Work};
-use crate::cib::{Cib, words};
+use crate::cib::{Cib, Element, words};
 use crate::fencing::Order;
 use crate::membership::{Event, View};
 use crate::policy::nodes::{HAD_QUORUM, UNHEARD};
@@ -46,6 +46,13 @@ impl Planning {
     }
 }
 
+/// Whether no setting lets a resource start before every absent node has been fenced.
+fn starts_wait_for_fencing(cib: &Cib) -> bool {
+    let sets_requires = |e: &Element| e.get("name") == Some("requires") || e.get("requires").is_some();
+    cib.property("startup-fencing").and_then(words::truth) != Some(false)
+        && !cib.configuration().walk().any(sets_requires)
+}
+
 impl Controller {
     /// Passes an event to the scheduler, if this node is the DC.
     pub(super) fn with_dc(&mut self, event: impl FnOnce(&mut Dc, Instant, &Cib) -> Vec<Command>) {
@@ -81,7 +88,7 @@ impl Controller {
         // There is no reason to wait for lost nodes if the plan fences them, or if it starts nothing.
         let is_prompt = self.quorum.protection.mode().is_none()
             && match self.membership.has_quorum() {
-                true => self.has_fencing(),
+                true => self.has_fencing() && starts_wait_for_fencing(self.cib()),
                 false => !self
                     .cib()
                     .property("no-quorum-policy")

@@ -36,6 +36,7 @@ pub(super) fn pending_record(rsc: &str, agent: &Agent, pending: &Pending) -> Rec
         kind: agent.name.clone(),
         operation: pending.op.clone(),
         key: pending.key.clone(),
+        digest: pending.digest.clone(),
         moved: pending.moved.clone(),
         ..Record::default()
     }

@@ -61,6 +61,22 @@ struct Lane {
     results: BTreeMap<u64, Settled>,
 }
 
+impl Lane {
+    /// Passes on the held changes that are next in order. `of` is any change of this lane.
+    fn advance(&mut self, of: &ChangeId, waiting: &mut VecDeque<(ChangeId, Change)>) {
+        while let Some(change) = self.held.remove(&self.next) {
+            waiting.push_back((
+                ChangeId {
+                    number: self.next,
+                    ..of.clone()
+                },
+                change,
+            ));
+            self.next = self.next.saturating_add(1);
+        }
+    }
+}
+
 #[derive(Debug)]
 struct Logged {
     n: u64,
@@ -128,7 +144,7 @@ impl Coordinator {
 
     /// The time of the next retransmission.
     pub fn deadline(&self) -> Instant {
-        if self.is_open() && self.log.is_empty() {
+        if self.is_open() && self.log.is_empty() && self.first.is_none() {
             return Instant::NEVER;
         }
         self.again_at
@@ -524,7 +540,12 @@ impl Membership {
 
     /// Lets the DC begin its work in a new view.
     pub(super) fn activate_as_dc(&mut self) {
-        if !self.has_earlier_changes() {
+        // A member that cannot deliver them in the time that heartbeat allows it must not prevent a failover.
+        let is_overdue = self
+            .view
+            .as_ref()
+            .is_some_and(|v| self.now >= v.since + self.settings.deadtime);
+        if !is_overdue && !self.has_earlier_changes() {
             return;
         }
         let Some(coordinator) = self.coordinator() else { return };
@@ -614,6 +635,12 @@ impl Membership {
         let lane = coordinator.lanes.entry((id.node.clone(), id.life)).or_default();
         lane.next = lane.next.max(first);
         lane.results = lane.results.split_off(&first);
+        // The member no longer sends the changes that the held ones were waiting for.
+        lane.held = lane.held.split_off(&lane.next);
+        lane.advance(&id, &mut coordinator.waiting);
+        self.pump();
+        let Some(coordinator) = self.coordinator() else { return };
+        let lane = coordinator.lanes.entry((id.node.clone(), id.life)).or_default();
         if id.number < lane.next {
             if lane.results.get(&id.number).is_some_and(|s| s.after <= committed) {
                 self.tell_outcome(&id);
@@ -669,14 +696,7 @@ impl Membership {
                 lane.results.insert(id.number, settled);
             }
         }
-        while let Some(change) = lane.held.remove(&lane.next) {
-            let id = ChangeId {
-                number: lane.next,
-                ..id.clone()
-            };
-            lane.next = lane.next.saturating_add(1);
-            coordinator.waiting.push_back((id, change));
-        }
+        lane.advance(&id, &mut coordinator.waiting);
         self.pump();
     }
 

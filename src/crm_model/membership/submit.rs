@@ -24,17 +24,6 @@ pub(super) struct Pending {
     pub(super) sent: Option<Instant>,
 }
 
-impl Pending {
-    fn clear(&mut self) {
-        self.change = Change::default();
-        self.text = self.change.text();
-    }
-
-    fn is_placeholder(&self) -> bool {
-        self.id.is_none() && self.change.edits.is_empty()
-    }
-}
-
 impl Membership {
     // This node's own changes.
 
@@ -66,7 +55,8 @@ impl Membership {
     /// Replaces the change with an empty one, because the DC expects consecutive numbers.
     pub(super) fn withdraw(&mut self, id: u64) {
         if let Some(pending) = self.pending.iter_mut().find(|p| p.id == Some(id)) {
-            pending.clear();
+            pending.change = Change::default();
+            pending.text = pending.change.text();
         }
     }
 
@@ -146,22 +136,12 @@ impl Membership {
         }
     }
 
-    /// Fails the changes that have timed out. The last one stays as an empty change, because the DC may be waiting for
-    /// its number or a later one.
+    /// Fails the changes that have timed out.
     pub(super) fn give_up(&mut self, now: Instant) {
-        let is_late = |p: &Pending| now - p.since >= PATIENCE;
-        while self.pending.front().is_some_and(is_late) {
-            let is_last = self.pending.len() == 1;
-            let id = self.pending[0].id;
-            if !is_last {
-                self.pending.pop_front();
-            } else if self.pending[0].is_placeholder() {
-                return;
-            } else {
-                self.pending[0].id = None;
-                self.pending[0].clear();
-            }
-            let Some(id) = id else { continue };
+        while self.pending.front().is_some_and(|p| now - p.since >= PATIENCE) {
+            let Some(Pending { id: Some(id), .. }) = self.pending.pop_front() else {
+                continue;
+            };
             let text = format!(
                 "not all members have acknowledged it within {} s: the change may have been applied, or may be \
                  applied later",

@@ -87,6 +87,8 @@ pub(super) struct Act {
     pub gone: bool,
     /// Part of a live migration, for which other resources need not stop.
     pub live: bool,
+    /// The stop of a resource that has already migrated away, which does not restart the rest of its group.
+    pub left_over: bool,
     /// Ignored by acts that wait for its clone.
     pub unheeded: bool,
     /// The current role of its resource.
@@ -116,6 +118,7 @@ impl Act {
             again: false,
             gone: false,
             live: false,
+            left_over: false,
             unheeded: false,
             role: Role::Stopped,
             managed: true,
@@ -413,7 +416,7 @@ impl Graph {
         }
         if has(RESTART) {
             let (f, t) = (&self.acts[first], &self.acts[then]);
-            let (cannot, must) = (!t.runnable && t.managed && f.rsc == t.rsc, !t.optional);
+            let (cannot, must) = (!t.runnable && t.managed && f.rsc == t.rsc, !t.optional && !t.left_over);
             if (cannot || must) && f.optional {
                 let why = t.why.clone();
                 self.require(first, &why, changed);

@@ -8,9 +8,10 @@ use super::graph::{Act, Graph, Kind};
 use super::history::State;
 use super::input::{Input, NodeIndex, ResourceIndex, Role, Verb};
 use super::migration::Move;
+use super::plan::{Action, Task, What};
 use crate::cib::{Cib, Edit, Element};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const RECORD: &str = "migration";
 
@@ -28,6 +29,8 @@ enum Stage {
     Sending,
     /// The resource may be running on the target, although the target's history does not show that.
     InDoubt,
+    /// The same, but the target must be fenced instead of being stopped.
+    TargetLost,
     /// The histories are sufficient.
     Over,
 }
@@ -110,9 +113,16 @@ fn reconcile(
     } else if is_here && here.sent.is_none() && is_reachable(source) {
         // The migration has not begun.
         Stage::Over
+    } else if !is_here && !state.running_on(r).is_empty() {
+        // An administrator, or a DC of an earlier version, has dealt with it.
+        Stage::Over
     } else if !is_reachable(target) || is_superseded {
         here.failed |= is_here;
-        Stage::Over
+        if input.nodes[target].unclean {
+            Stage::TargetLost
+        } else {
+            Stage::Over
+        }
     } else {
         (there.role, there.failed) = (Role::Started, !is_sent && (is_here || is_recorded));
         there.known = true;
@@ -127,19 +137,38 @@ fn reconcile(
     stage
 }
 
-/// The state to plan with. A resource that is being sent is left alone on both nodes until the result arrives.
-pub(super) fn awaiting_results(state: &State) -> Cow<'_, State> {
-    let mut state = Cow::Borrowed(state);
-    for ((r, target), migration) in state.migrations.clone() {
-        for n in [migration.source, target]
-            .into_iter()
-            .filter(|_| migration.stage == Stage::Sending)
-        {
-            let here = state.to_mut().on.entry((r, n)).or_default();
-            (here.role, here.blocked) = (Role::Started, true);
-        }
+fn sending(state: &State) -> impl Iterator<Item = (ResourceIndex, NodeIndex, NodeIndex)> {
+    let all = state.migrations.iter().filter(|(_, m)| m.stage == Stage::Sending);
+    all.map(|(&(r, target), m)| (r, m.source, target))
+}
+
+/// The state to plan with, in which each running `migrate_to` has succeeded. See [`withhold`].
+pub(super) fn anticipate(state: &State) -> Cow<'_, State> {
+    let mut next = Cow::Borrowed(state);
+    for (r, source, target) in sending(state) {
+        let next = next.to_mut();
+        next.on.entry((r, source)).or_default().pending = None;
+        next.on.entry((r, target)).or_default().role = Role::Started;
+        next.moving.insert(r, (source, target));
     }
-    state
+    next
+}
+
+/// Removes the actions that must wait for the result of a running `migrate_to`, which causes a new plan.
+pub(super) fn withhold(state: &State, actions: &mut Vec<Action>) {
+    let awaited: BTreeSet<ResourceIndex> = sending(state).map(|(r, ..)| r).collect();
+    if awaited.is_empty() {
+        return;
+    }
+    // The new index of each action.
+    let mut kept: Vec<Option<usize>> = Vec::new();
+    for Action { what, after } in std::mem::take(actions) {
+        let waits = matches!(&what, What::Run { rsc, task, .. } if awaited.contains(rsc) && *task != Task::Probe);
+        let after: Option<Vec<usize>> = after.iter().map(|a| kept[*a]).collect();
+        let after = after.filter(|_| !waits);
+        kept.push(after.is_some().then_some(actions.len()));
+        actions.extend(after.map(|after| Action { what, after }));
+    }
 }
 
 /// Adds the acts that write and remove the records. The graph must be settled, and contain the steps of `moves`.
@@ -162,14 +191,24 @@ pub(super) fn add(input: &Input, state: &State, graph: &mut Graph, moves: &[Move
         if !is_recorded && stage != Stage::Over {
             let record = change(graph, r, target, Some(source));
             let arrival = done(graph, r, Kind::MigrateFrom(source), target);
+            let fence = graph.on_node(Kind::Fence, source);
             stops
                 .into_iter()
-                .chain([arrival])
+                .chain([arrival, fence])
                 .flatten()
                 .for_each(|step| graph.edge(record, step, 0));
         }
         match (stage, stops) {
+            // A new migration to the same target takes over the record.
+            _ if moves.iter().any(|m| (m.rsc, m.target) == (r, target)) => {}
             (Stage::Over, _) if is_recorded => removals.push((r, change(graph, r, target, None))),
+            (Stage::TargetLost, _) => {
+                if let Some(fence) = graph.on_node(Kind::Fence, target) {
+                    let removal = change(graph, r, target, None);
+                    graph.edge(fence, removal, 0);
+                    removals.push((r, removal));
+                }
+            }
             (Stage::InDoubt, [on_source, Some(on_target)]) => {
                 // The resource can arrive until the source has stopped sending it.
                 let fence = graph.on_node(Kind::Fence, source);

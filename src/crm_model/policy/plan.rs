@@ -116,7 +116,7 @@ pub struct Step {
 }
 
 pub fn plan(input: &Input, state: &State) -> Plan {
-    let state = &*migration_log::awaiting_results(state);
+    let state = &*migration_log::anticipate(state);
     let places = place(input, state);
     // Plan every permitted live migration, and replan without those that prove impossible.
     let mut cold = BTreeSet::new();
@@ -136,7 +136,8 @@ pub fn plan(input: &Input, state: &State) -> Plan {
     freeze::record(input, &mut graph);
     let mut complaints = input.complaints.clone();
     let steps = summary(&graph);
-    let actions = schedule::sorted(input, &graph, &mut complaints);
+    let mut actions = schedule::sorted(input, &graph, &mut complaints);
+    migration_log::withhold(state, &mut actions);
     Plan {
         places,
         steps,

@@ -34,7 +34,7 @@ pub(super) fn order(input: &Input, graph: &mut Graph) {
                 | Kind::Reload
                 | Kind::MigrateTo(_)
                 | Kind::MigrateFrom(_)
-                | Kind::Migration(_)
+                | Kind::Migration(None)
         )
     };
     for (act, family) in of(graph, changes) {

@@ -107,8 +107,6 @@ impl Replay<'_> {
             "migrate_to" => {
                 self.here.role = self.here.role.max(self.started);
                 self.here.sent = Some(sent(e, false));
-                // This entry has replaced that of the start which followed any earlier failure.
-                self.recovered();
             }
             _ => {}
         }
@@ -135,14 +133,8 @@ impl Replay<'_> {
             "demote" => self.done(e) && self.on_fail == Some(OnFail::Demote),
             _ => self.done(e),
         };
-        if clears {
-            self.recovered();
-        }
-    }
-
-    fn recovered(&mut self) {
         let passes = |f: OnFail| [OnFail::Ignore, OnFail::Demote, OnFail::Restart, OnFail::Block].contains(&f);
-        if self.on_fail.is_some_and(passes) {
+        if clears && self.on_fail.is_some_and(passes) {
             self.on_fail = None;
             self.here.unfit = false;
         }

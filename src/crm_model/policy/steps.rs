@@ -127,7 +127,7 @@ impl Steps<'_> {
             .filter(|(_, h)| h.left_over);
         for n in left.map(|((_, n), _)| *n).collect::<Vec<_>>() {
             let stop = self.act(r, Verb::Stop, Some(n), Role::Started, true, "");
-            self.graph.acts[stop].live = true;
+            (self.graph.acts[stop].live, self.graph.acts[stop].left_over) = (true, true);
             if place == Some(n) {
                 self.graph.edge(stop, start, 0);
             }

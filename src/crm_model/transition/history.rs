@@ -82,6 +82,9 @@ pub fn attributes_of(cib: &Cib, node: Node<'_>) -> BTreeMap<String, String> {
 pub fn over(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
     let mut edits = vec![line(node, record, record.id())];
     edits.extend(failure(cib, node, record));
+    if record.operation == "migrate_to" {
+        edits.push(delete(line_at(node, &record.rsc, &pending_id(record))));
+    }
     if ends_monitors(&record.operation) && record.rc == record.expected() && record.status == 0 {
         let recurring = lines_of(cib, node, &record.rsc).filter(|l| l.get("interval").is_some_and(|i| i != "0"));
         let failure = last_failure_id(&record.rsc);
@@ -112,6 +115,15 @@ pub fn line(node: Node<'_>, record: &Record, id: String) -> Edit {
     let mut resource = record.resource();
     resource.children.push(record.line(id, node.uname));
     modify(node.history(resource))
+}
+
+/// The id of the entry for an operation in progress. A migration leaves the last entry in place, because an earlier
+/// version would otherwise take the resource for stopped.
+pub fn pending_id(record: &Record) -> String {
+    match &*record.operation {
+        "migrate_to" => format!("{}_migrate_to_0", record.rsc),
+        _ => record.id(),
+    }
 }
 
 pub fn last_failure_id(rsc: &str) -> String {

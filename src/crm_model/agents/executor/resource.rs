@@ -154,15 +154,7 @@ impl Resource {
     /// Takes a failure that was detected elsewhere as the result of the most frequent monitor, so that the monitor does
     /// not report it again. Without a monitor, it is a result of its own with the id `call_id`.
     pub(super) fn fail(&mut self, now: Now, call_id: u64, reason: String, out: &mut Vec<Action>) {
-        if !self.waiting.is_empty()
-            || matches!(
-                &self.running,
-                Some(Running {
-                    work: Work::Once(_),
-                    ..
-                })
-            )
-        {
+        if self.known("").pending.iter().any(Pending::changes_state) {
             // The result of that operation is newer.
             return;
         }
@@ -247,6 +239,7 @@ impl Call {
             interval: self.order.interval,
             call_id: self.id,
             key: self.order.key.clone(),
+            digest: self.order.digest(),
             moved: route(&self.order.params),
         }
     }

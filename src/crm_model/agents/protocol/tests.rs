@@ -87,6 +87,7 @@ fn reports_arrive_as_they_were_sent() {
         agent: "lsb:apache2".parse().unwrap(),
         history: vec![finished(1), finished(2)],
         pending: vec![Pending {
+            digest: "d".to_owned(),
             moved: Some(("n1".to_owned(), "n2".to_owned())),
             op: "start".into(),
             interval: Duration::ZERO,
