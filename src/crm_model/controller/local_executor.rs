@@ -33,7 +33,7 @@ const MOST_ENDED: usize = 4096;
 const OF_ONE_PLAN: usize = 8;
 
 /// The operations that have an entry in the history while they are in progress.
-const RECORDED_EARLY: [&str; 3] = ["start", "promote", "migrate_to"];
+const RECORDED_EARLY: [&str; 5] = ["start", "stop", "promote", "demote", "migrate_to"];
 
 /// A finished operation.
 #[derive(Debug)]
@@ -247,8 +247,7 @@ impl LocalExecutor {
         out
     }
 
-    /// The history entry for a pending operation that may leave the resource running, here or on the target of
-    /// a migration. It keeps a newly elected DC from starting the resource elsewhere.
+    /// The history entry that tells a newly elected DC about an operation in progress.
     fn begun(&self, wall: Wall, operation: &Operation) -> Option<Edit> {
         RECORDED_EARLY
             .contains(&&*operation.name)
@@ -575,8 +574,8 @@ fn needs_probe(input: &Input, known: &Known) -> bool {
     }
     let is_changing = known.pending.iter().any(Pending::changes_state);
     let is_stopped = |last: &Finished| last.op == "stop" || last.op == "monitor" && last.rc == NOT_RUNNING;
-    // Another node may have sent it here.
-    let may_have_arrived = |last| is_stopped(last) && input.resource(&known.rsc).is_some_and(|r| input.may_migrate(r));
+    // Another node may have sent it here, even if it has been deleted since.
+    let may_have_arrived = |last| is_stopped(last) && input.resource(&known.rsc).is_none_or(|r| input.may_migrate(r));
     is_changing || known.history.first().is_none_or(may_have_arrived)
 }
 

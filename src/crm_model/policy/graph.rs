@@ -27,7 +27,7 @@ pub(super) const IMPLIES_FIRST_OF_MASTER: Bits = 32;
 
 /// The second is colocated with the first and does not start if the first is required but unrunnable. Implies no order.
 pub(super) const COLOCATED: Bits = 64;
-/// The second is blocked while the first, a failed primitive, cannot be stopped.
+/// The second is blocked while the first cannot be stopped, because it or a dependent has failed.
 pub(super) const KEEPS: Bits = 128;
 /// The order also holds across an act that is not executed: if B is idle, A before B before C puts A before C.
 pub(super) const CHAIN: Bits = 256;
@@ -96,6 +96,8 @@ pub(super) struct Act {
     pub managed: bool,
     /// Its resource has a failure that only the administrator can clear.
     pub blocked: bool,
+    /// A stop or demotion that is impossible because of a blocked dependent.
+    kept: bool,
     pub why: String,
     /// The acts, besides its members, that a collective act ends with: its notifications.
     pub epilogue: Vec<usize>,
@@ -123,6 +125,7 @@ impl Act {
             role: Role::Stopped,
             managed: true,
             blocked: false,
+            kept: false,
             why: String::new(),
             epilogue: Vec::new(),
             members: Vec::new(),
@@ -400,8 +403,10 @@ impl Graph {
             let why = unrunnable(self);
             self.forbid(then, &why, changed);
         }
-        let stuck = self.acts[first].blocked && !self.acts[first].runnable;
+        let f = &self.acts[first];
+        let stuck = !f.runnable && (f.blocked || f.kept && !f.optional);
         if has(KEEPS) && self.acts[then].runnable && stuck {
+            self.acts[then].kept = true;
             let why = unrunnable(self);
             self.forbid(then, &why, changed);
         }

@@ -154,18 +154,27 @@ pub(super) fn anticipate(state: &State) -> Cow<'_, State> {
     next
 }
 
-/// Removes the actions that must wait for the result of a running `migrate_to`, which causes a new plan.
-pub(super) fn withhold(state: &State, actions: &mut Vec<Action>) {
-    let awaited: BTreeSet<ResourceIndex> = sending(state).map(|(r, ..)| r).collect();
-    if awaited.is_empty() {
-        return;
-    }
+/// Removes the actions that must wait for a later plan. A resource waits for the result of a running `migrate_to`, and
+/// does not migrate back to a node before the stop that concludes its departure from there.
+pub(super) fn withhold(state: &State, moves: &[Move], actions: &mut Vec<Action>) {
+    let is_return = |m: &&Move| state.on.get(&(m.rsc, m.target)).is_some_and(|there| there.left_over);
+    let returns: BTreeSet<_> = moves.iter().filter(is_return).map(|m| (m.rsc, m.target)).collect();
+    let awaited: BTreeSet<_> = sending(state)
+        .map(|(r, ..)| r)
+        .chain(returns.iter().map(|(r, _)| *r))
+        .collect();
     // The new index of each action.
     let mut kept: Vec<Option<usize>> = Vec::new();
     for Action { what, after } in std::mem::take(actions) {
-        let waits = matches!(&what, What::Run { rsc, task, .. } if awaited.contains(rsc) && *task != Task::Probe);
-        let after: Option<Vec<usize>> = after.iter().map(|a| kept[*a]).collect();
-        let after = after.filter(|_| !waits);
+        let after = match &what {
+            What::Run {
+                rsc,
+                node,
+                task: Task::Stop,
+            } if returns.contains(&(*rsc, *node)) => Some(Vec::new()),
+            What::Run { rsc, task, .. } if awaited.contains(rsc) && *task != Task::Probe => None,
+            _ => after.iter().map(|a| kept[*a]).collect(),
+        };
         kept.push(after.is_some().then_some(actions.len()));
         actions.extend(after.map(|after| Action { what, after }));
     }

@@ -137,7 +137,7 @@ pub fn plan(input: &Input, state: &State) -> Plan {
     let mut complaints = input.complaints.clone();
     let steps = summary(&graph);
     let mut actions = schedule::sorted(input, &graph, &mut complaints);
-    migration_log::withhold(state, &mut actions);
+    migration_log::withhold(state, &moves, &mut actions);
     Plan {
         places,
         steps,

@@ -70,21 +70,26 @@ impl Steps<'_> {
         let many = running.iter().filter(counts).count() > 1;
         // A master whose next role is plain Started can only get there by a restart.
         let overdone = role == Role::Master && next == Role::Started;
-        let need_stop = moving || many || failed || changed || blocked || overdone;
+        // An earlier DC has ordered it, and the resource's dependents and prerequisites must wait for the result.
+        let is_in = |op| {
+            now.iter()
+                .any(|(n, _)| here(n).is_some_and(|h| h.pending.as_deref() == Some(op)))
+        };
+        let need_stop = is_in("stop") || moving || many || failed || changed || blocked || overdone;
         let keeps = (role <= next || overdone || changed) && role != Role::Stopped && !blocked;
         let why = if changed && !failed && !moving {
             "resource definition change"
         } else {
             ""
         };
+        let again =
+            role == Role::Master && (is_in("demote") || now.iter().any(|(n, _)| here(n).is_some_and(|h| h.again)));
         if role == Role::Master {
-            let again = now.iter().any(|(n, _)| here(n).is_some_and(|h| h.again));
             let must = need_stop || next != Role::Master || again;
             for (n, _) in now.iter().filter(|(_, role)| *role == Role::Master) {
                 self.act(r, Verb::Demote, Some(*n), role, must, why);
             }
         }
-        let again = role == Role::Master && now.iter().any(|(n, _)| here(n).is_some_and(|h| h.again));
         let must_stop = need_stop || next == Role::Stopped;
         for n in &running {
             let why = if next == Role::Stopped {

@@ -82,7 +82,7 @@ pub fn attributes_of(cib: &Cib, node: Node<'_>) -> BTreeMap<String, String> {
 pub fn over(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
     let mut edits = vec![line(node, record, record.id())];
     edits.extend(failure(cib, node, record));
-    if record.operation == "migrate_to" {
+    if KEEP_LAST.contains(&&*record.operation) {
         edits.push(delete(line_at(node, &record.rsc, &pending_id(record))));
     }
     if ends_monitors(&record.operation) && record.rc == record.expected() && record.status == 0 {
@@ -117,12 +117,14 @@ pub fn line(node: Node<'_>, record: &Record, id: String) -> Edit {
     modify(node.history(resource))
 }
 
-/// The id of the entry for an operation in progress. A migration leaves the last entry in place, because an earlier
-/// version would otherwise take the resource for stopped.
+/// While one of these operations is in progress, its entry stands beside the last one, which shows the role.
+const KEEP_LAST: [&str; 3] = ["stop", "demote", "migrate_to"];
+
+/// The id of the entry for an operation in progress.
 pub fn pending_id(record: &Record) -> String {
-    match &*record.operation {
-        "migrate_to" => format!("{}_migrate_to_0", record.rsc),
-        _ => record.id(),
+    match KEEP_LAST.contains(&&*record.operation) {
+        true => format!("{}_{}_0", record.rsc, record.operation),
+        false => record.id(),
     }
 }
 
