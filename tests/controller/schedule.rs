@@ -105,14 +105,18 @@ impl Step {
         let follows = |kind: &dyn Fn(Step) -> bool| earlier.iter().any(|(_, step)| kind(*step));
         let clears_history = |step: Step| matches!(step, KillLrmd(_) | Refresh(_) | Cleanup);
         // Without probes, nothing is known of a new resource, or on a node where both crmd and lrmd have forgotten it.
-        let needs_probes = matches!(self, Delete(_))
+        let needs_probes = matches!(self, Delete(_) | KillEveryCrmd)
             || kills_crmd(self) && follows(&clears_history)
             || clears_history(self) && follows(&kills_crmd);
         let needs_fencing = match self {
             KillCrmd(_, pause) => pause > 2000 || follows(&kills_crmd),
             _ => matches!(self, Isolate(_) | Cut(..) | KillEveryCrmd),
         };
-        !(needs_probes && site.has("enable-startup-probes", "false") || needs_fencing && trusts_absence)
+        // Two nodes can reset each other in turn. With more, the first victim can be back before the last is fenced.
+        let needs_quorum = site.nodes > 2 && matches!(self, Isolate(_) | Cut(..));
+        !(needs_probes && site.has("enable-startup-probes", "false")
+            || needs_fencing && trusts_absence
+            || needs_quorum && site.has("no-quorum-policy", "ignore"))
     }
 }
 

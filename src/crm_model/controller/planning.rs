@@ -82,6 +82,10 @@ impl Controller {
             self.with_dc(|dc, now, _| dc.node_lost(now, lost.node.as_str()));
         }
         self.abort_transition("the partition has changed");
+        // A node whose crmd has restarted may have rebooted, so its orders must not be repeated.
+        for node in &view.joined {
+            self.with_dc(|dc, now, _| dc.node_lost(now, node.as_str()));
+        }
     }
 
     pub(super) fn planning_view_active(&mut self, start_from: Instant) {

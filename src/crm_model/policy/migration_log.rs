@@ -116,13 +116,12 @@ fn reconcile(
     } else if !is_here && !state.running_on(r).is_empty() {
         // An administrator, or a DC of an earlier version, has dealt with it.
         Stage::Over
+    } else if input.nodes[target].unclean && !is_superseded {
+        (there.role, there.known, here.failed) = (Role::Started, true, is_here);
+        Stage::TargetLost
     } else if !is_reachable(target) || is_superseded {
         here.failed |= is_here;
-        if input.nodes[target].unclean {
-            Stage::TargetLost
-        } else {
-            Stage::Over
-        }
+        Stage::Over
     } else {
         (there.role, there.failed) = (Role::Started, !is_sent && (is_here || is_recorded));
         there.known = true;
