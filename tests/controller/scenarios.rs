@@ -197,3 +197,53 @@ fn a_new_crmd_does_not_recover_an_old_failure_again() {
     cluster.settle().unwrap();
     assert_eq!(cluster.world.outages, [""; 0]);
 }
+
+#[test]
+fn a_policy_that_cannot_decide_does_not_keep_a_resource_moving() {
+    let mut site = Site::new(3);
+    site.properties.insert("placement-strategy", "balanced");
+    site.add("vm1", "restart", "priority=5");
+    ["vm2", "fs", "app"]
+        .into_iter()
+        .for_each(|rsc| site.add(rsc, "restart", ""));
+    let lines = [
+        "group g fs app",
+        "location never g -inf: node0",
+        "colocation apart -inf: vm2 vm1",
+    ];
+    site.objects.extend(lines.map(str::to_owned));
+    for (rsc, node, score) in [("vm1", 0, 71), ("vm1", 2, 8), ("st", 1, 106)] {
+        site.prefer(rsc, node, score);
+    }
+    after(&site, 1, &[Standby(Node(1), true), Standby(Node(1), false)]);
+}
+
+#[test]
+fn a_blocked_instance_keeps_its_node_to_itself() {
+    let mut site = Site::new(3);
+    site.add("db", "block", "");
+    site.objects
+        .push("clone dbs db meta promotable=true promoted-max=0".to_owned());
+    for seed in 0..4 {
+        let cluster = after(&site, seed, &[Crash("db"), KillEveryCrmd]);
+        assert_eq!(cluster.world.nodes_of("db", Role::Running).len(), 2, "seed {seed}");
+        assert_eq!(cluster.world.outages, [""; 0], "seed {seed}");
+    }
+}
+
+#[test]
+fn no_master_replaces_one_whose_dependent_is_blocked() {
+    let mut site = Site::new(3);
+    site.add("db", "restart", "");
+    site.add("web", "block", "");
+    let lines = [
+        "clone dbs db meta promotable=true notify=true",
+        "order first Mandatory: dbs:promote web:start",
+    ];
+    site.objects.extend(lines.map(str::to_owned));
+    let mut cluster = after(&site, 1, &[Crash("web")]);
+    let master = cluster.world.nodes_of("db", Role::Promoted);
+    cluster.take(Standby(Node(master[0]), true));
+    cluster.settle().unwrap();
+    assert_eq!(cluster.world.nodes_of("db", Role::Promoted), master);
+}

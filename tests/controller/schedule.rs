@@ -110,6 +110,9 @@ impl Step {
             || clears_history(self) && follows(&kills_crmd);
         let needs_fencing = match self {
             KillCrmd(_, pause) => pause > 2000 || follows(&kills_crmd),
+            // A node leaves in the end, even if a failure has blocked its resources.
+            Reboot(_) => follows(&|step| matches!(step, AgentFails(..) | Crash(_))),
+            AgentFails(..) | Crash(_) => follows(&|step| matches!(step, Reboot(_))),
             _ => matches!(self, Isolate(_) | Cut(..) | KillEveryCrmd),
         };
         // Two nodes can reset each other in turn. With more, the first victim can be back before the last is fenced.

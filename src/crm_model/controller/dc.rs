@@ -4,12 +4,12 @@ use super::watch::{Change, Watch};
 use crate::cib::{Cib, Element, Reach, words};
 use crate::policy::history::{self, State, fail_count};
 use crate::policy::input::Input;
-use crate::policy::plan::{Plan, Task, What, plan};
+use crate::policy::plan::{Action, Plan, Task, What, plan};
 use crate::policy::rules::iso_time;
 use crate::policy::{locks, summary, unpack};
 use crate::transition::{Command, Event, Settings, Transition};
 use ha_base::time::{Duration, Instant, Wall};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Pacemaker's defaults.
 const BATCH_LIMIT: usize = 30;
@@ -46,6 +46,8 @@ pub struct Dc {
     /// The nodes that have been released to shut down.
     released: BTreeMap<String, Instant>,
     last: Last,
+    /// The actions of the plans that have begun since the last change from outside. Each has been completed.
+    completed: BTreeSet<String>,
     watch: Watch,
 }
 
@@ -69,6 +71,7 @@ impl Dc {
             recheck_at: Instant::NEVER,
             released: BTreeMap::new(),
             last: Last::default(),
+            completed: BTreeSet::new(),
         }
     }
 
@@ -94,7 +97,7 @@ impl Dc {
 
     /// Aborts the transition because of a change that its plan did not anticipate.
     pub fn changed(&mut self, now: Instant, why: &str) -> Vec<Command> {
-        self.plan_at = self.plan_at.min(now);
+        self.replan(now);
         self.event(now, Event::Abort(why.to_owned()))
     }
 
@@ -118,14 +121,14 @@ impl Dc {
 
     pub fn node_lost(&mut self, now: Instant, node: &str) -> Vec<Command> {
         self.released.remove(node);
-        self.plan_at = self.plan_at.min(now);
+        self.replan(now);
         self.event(now, Event::NodeLost(node.to_owned()))
     }
 
     /// Handles a new entry in a node's history.
     fn line(&mut self, now: Instant, node: String, line: Element) -> Vec<Command> {
         if self.transition.is_none() {
-            self.plan_at = self.plan_at.min(now);
+            self.replan(now);
         }
         self.event(now, Event::Line { node, line })
     }
@@ -134,7 +137,7 @@ impl Dc {
     /// plan follows it.
     fn gone(&mut self, now: Instant) -> Vec<Command> {
         if self.transition.is_none() {
-            self.plan_at = self.plan_at.min(now);
+            self.replan(now);
         }
         Vec::new()
     }
@@ -160,6 +163,12 @@ impl Dc {
         self.event(now, Event::Repeat)
     }
 
+    /// Asks for a plan because of something that the last one did not foresee.
+    fn replan(&mut self, now: Instant) {
+        self.plan_at = self.plan_at.min(now);
+        self.completed.clear();
+    }
+
     fn event(&mut self, now: Instant, event: Event) -> Vec<Command> {
         let Some(transition) = &mut self.transition else {
             return Vec::new();
@@ -177,6 +186,9 @@ impl Dc {
                     match why {
                         Some(why) => log::info!("transition {}: not finished: {why}", self.number),
                         None => log::info!("transition {}: done", self.number),
+                    }
+                    if why.is_some() {
+                        self.completed.clear();
                     }
                     self.transition = None;
                     self.plan_at = self.plan_at.min(now);
@@ -196,20 +208,28 @@ impl Dc {
         if self.transition.is_some() || now < self.plan_at.min(self.recheck_at) {
             return turn;
         }
+        if now >= self.recheck_at {
+            self.replan(now);
+        }
         let mut input = unpack::unpack(cib, wall);
         let state = history::read(cib, &mut input);
         let plan = plan(&input, &state);
         self.released.retain(|_, until| *until > now);
         self.plan_at = Instant::NEVER;
         self.recheck_at = next_check(now, cib, &input);
-        if plan.actions.iter().all(|a| self.changes_nothing(&input, &a.what)) {
+        let actions = summary::actions(&input, &plan);
+        // The policy can prefer each of two placements to the other. Probes and releases may have to be repeated.
+        let may_recur = |a: &Action| matches!(a.what, What::Run { task: Task::Probe, .. } | What::Shutdown(_));
+        let is_circular = self.completed.contains(&actions) && !plan.actions.iter().any(may_recur);
+        if is_circular || plan.actions.iter().all(|a| self.changes_nothing(&input, &a.what)) {
             self.last = Last::default();
             return turn;
         }
-        if let Some(pause) = self.pause(now, &input, &plan) {
+        if let Some(pause) = self.pause(now, actions.clone()) {
             self.plan_at = pause;
             return turn;
         }
+        self.completed.insert(actions);
         turn.planned = true;
         turn.commands.extend(self.begin(now, cib, &input, &state, &plan));
         turn
@@ -259,8 +279,7 @@ impl Dc {
     }
 
     /// When to resume a plan that has been executed repeatedly with no effect.
-    fn pause(&mut self, now: Instant, input: &Input, plan: &Plan) -> Option<Instant> {
-        let actions = summary::actions(input, plan);
+    fn pause(&mut self, now: Instant, actions: String) -> Option<Instant> {
         let again = actions == self.last.actions && now - self.last.at < IN_A_ROW;
         if !again {
             self.last = Last {

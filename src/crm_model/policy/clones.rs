@@ -120,7 +120,7 @@ fn distribute(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Clones) {
             if placed < clones.max
                 && placer.assigned[i].is_none()
                 && let Some(n) = current(placer, i)
-                && !failed(placer, i, n)
+                && (!failed(placer, i, n) || is_blocked(placer, i))
                 && one(placer, clone, i, Some(n), all, evenly, &mut counts)
             {
                 placed += 1;

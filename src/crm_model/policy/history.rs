@@ -27,8 +27,8 @@ pub struct State {
     pub numbered: BTreeMap<(String, NodeIndex), String>,
     /// Where a resource has any history entry.
     pub traces: BTreeSet<(String, NodeIndex)>,
-    /// Where a resource has a history without entries.
-    pub cleared: BTreeSet<(String, NodeIndex)>,
+    /// Where a resource has a history, even an empty one.
+    pub listed: BTreeSet<(String, NodeIndex)>,
     /// Nodes from which failures have banned a resource, with the reason. Keyed by history id.
     pub banned: BTreeMap<(String, NodeIndex), &'static str>,
     /// Where a resource or clone instance failed to stop.
@@ -193,10 +193,10 @@ impl Reader {
         }
         let left_alone = managed::is_left_alone(input, &self.state, pattern);
         let (mut here, verdicts) = replay(input, pattern, primitive, node, &entries, left_alone);
-        match entries.is_empty() {
-            true => self.state.cleared.insert((plain.clone(), node)),
-            false => self.state.traces.insert((plain.clone(), node)),
-        };
+        self.state.listed.insert((plain.clone(), node));
+        if !entries.is_empty() {
+            self.state.traces.insert((plain.clone(), node));
+        }
         if here.known {
             self.state.known.insert((plain.clone(), node));
         }

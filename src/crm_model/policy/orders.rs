@@ -62,9 +62,12 @@ impl Orders<'_> {
         for r in with_roles(true, false) {
             with_roles(false, true).for_each(|next| self.pair(graph, r, Verb::Demote, next, Verb::Promote, RUNNABLE));
         }
+        let plain = |r: ResourceIndex| &self.input.resources[r].plain;
         for &r in all.iter().filter(|_| !clones.unique) {
-            for n in state.running_on(r).into_iter().filter(|n| places.node[r] != Some(*n)) {
-                let is_next = |s: &&ResourceIndex| places.node[**s] == Some(n) && state.role(**s, n) == Role::Stopped;
+            for n in state.running_on(r) {
+                let is_next = |s: &&ResourceIndex| {
+                    places.node[**s] == Some(n) && state.role(**s, n) == Role::Stopped && plain(**s) == plain(r)
+                };
                 for &next in all.iter().filter(is_next) {
                     let steps = graph
                         .find(r, Kind::Do(Verb::Stop), n)

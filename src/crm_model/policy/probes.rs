@@ -67,7 +67,7 @@ fn families(input: &Input) -> PerResource<ResourceIndex> {
 
 impl Steps<'_> {
     /// Probes every resource on every node where its state is unknown. Without startup probes, this applies only where
-    /// a history has been cleared.
+    /// a history has been cleared or has expired.
     pub fn probes(&mut self) {
         let (input, state) = (self.input, self.state);
         // One probe per node covers all instances of an anonymous clone. Prefer the instance assigned to the node.
@@ -78,7 +78,7 @@ impl Steps<'_> {
             }
             for (n, node) in input.nodes.indexed() {
                 let there = node.online && !node.ping && !node.unclean;
-                let is_wanted = input.settings.probes || state.cleared.contains(&(rsc.plain.clone(), n));
+                let is_wanted = input.settings.probes || state.listed.contains(&(rsc.plain.clone(), n));
                 if !there || !is_wanted || state.knows(&rsc.plain, n) || self.is_surplus(r, n) {
                     continue;
                 }

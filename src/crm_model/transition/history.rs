@@ -85,7 +85,7 @@ pub fn over(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
     if KEEP_LAST.contains(&&*record.operation) {
         edits.push(delete(line_at(node, &record.rsc, &pending_id(record))));
     }
-    if ends_monitors(&record.operation) && record.rc == record.expected() && record.status == 0 {
+    if ends_monitors(&record.operation) {
         let recurring = lines_of(cib, node, &record.rsc).filter(|l| l.get("interval").is_some_and(|i| i != "0"));
         let failure = last_failure_id(&record.rsc);
         let gone = recurring.filter(|l| l.id() != failure);
