@@ -370,7 +370,8 @@ impl Cluster {
             );
         }
         self.send(node, None, &Packet::CrmdStarted);
-        self.soon(node, 5, Due::Connect(life));
+        let longest = if self.random.chance(20) { 3000 } else { 5 };
+        self.soon(node, longest, Due::Connect(life));
     }
 
     /// Heartbeat starts another crmd after `pause` milliseconds.

@@ -127,8 +127,8 @@ fn a_node_does_not_leave_before_it_has_been_probed() {
 #[test]
 fn a_failure_that_the_lease_has_detected_outlasts_crmd() {
     for (on_fail, nodes) in [("block", &[][..]), ("stop", &[]), ("standby", &[2])] {
-        for restart in [KillCrmd(Node(0), 50), KillEveryCrmd] {
-            let mut cluster = after(&site("ip", on_fail, &[]), 1, &[]);
+        for (seed, restart) in (0..12).zip([KillCrmd(Node(0), 50), KillEveryCrmd].into_iter().cycle()) {
+            let mut cluster = after(&site("ip", on_fail, &[]), seed, &[]);
             cluster.take(Crash("ip"));
             cluster.run_until(3000, |_| false);
             cluster.take(restart);
@@ -136,7 +136,7 @@ fn a_failure_that_the_lease_has_detected_outlasts_crmd() {
             assert_eq!(
                 cluster.world.nodes_of("ip", Role::Running),
                 nodes,
-                "{on_fail}, {restart:?}"
+                "{on_fail}, seed {seed}"
             );
         }
     }
@@ -232,18 +232,17 @@ fn a_blocked_instance_keeps_its_node_to_itself() {
 }
 
 #[test]
-fn no_master_replaces_one_whose_dependent_is_blocked() {
-    let mut site = Site::new(3);
+fn no_master_replaces_one_whose_dependent_cannot_be_stopped() {
+    let mut site = site("web", "restart", &[("stonith-enabled", "false")]);
     site.add("db", "restart", "");
-    site.add("web", "block", "");
     let lines = [
         "clone dbs db meta promotable=true notify=true",
         "order first Mandatory: dbs:promote web:start",
+        "colocation on-db inf: web dbs:Promoted",
     ];
     site.objects.extend(lines.map(str::to_owned));
-    let mut cluster = after(&site, 1, &[Crash("web")]);
-    let master = cluster.world.nodes_of("db", Role::Promoted);
-    cluster.take(Standby(Node(master[0]), true));
-    cluster.settle().unwrap();
+    let master = after(&site, 1, &[]).world.nodes_of("db", Role::Promoted);
+    let cluster = after(&site, 1, &[AgentFails("stop", false), Move("web", 1)]);
+    assert!(cluster.world.has_failures);
     assert_eq!(cluster.world.nodes_of("db", Role::Promoted), master);
 }

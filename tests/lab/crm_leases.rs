@@ -199,7 +199,7 @@ fn the_lease_is_renewed_while_a_refreshed_resource_waits_for_its_probe() {
 }
 
 #[test]
-fn a_refreshed_address_that_will_not_be_probed_expires() {
+fn a_refreshed_address_is_probed_and_stays_even_without_startup_probes() {
     let Some((crm, holder)) = pair("crm-lease-unprobed") else {
         return;
     };
@@ -209,8 +209,11 @@ fn a_refreshed_address_that_will_not_be_probed_expires() {
         format!("crm resource meta vip set resource-stickiness 200 && crm configure location l vip 100: {other}");
     crm.c.shell("node1", &prefer).good("crm");
     crm.wait_idle("node1");
-    let _refresh = crm.c.spawn("node1", &["crm_resource", "--refresh", "-r", "vip"]);
-    crm.wait_holders(&[other]);
+    crm.c.shell("node1", "crm_resource --refresh -r vip").good("refresh");
+    crm.wait_idle("node1");
+    stays("the address stays", Duration::from_secs(3), || {
+        crm.holders() == [holder]
+    });
 }
 
 #[test]

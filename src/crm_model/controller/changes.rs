@@ -128,7 +128,14 @@ impl Controller {
                 self.action_over(number, id, good);
             }
             (Submitter::Fencing { id }, _) => self.feed_fencer(fencing::Event::Recorded { id, good }),
-            (Submitter::Order { to, reply }, _) => self.tell(&to, Reply { good, ..reply }.to_message()),
+            (Submitter::Order { to, reply }, _) => self.tell(
+                &to,
+                Reply {
+                    good: good && reply.good,
+                    ..reply
+                }
+                .to_message(),
+            ),
             (Submitter::Tool(tool), Ok(_)) => self.answer(tool, Answer::Done(String::new())),
             (Submitter::Apply(tool), Ok(Committed { version, quorum })) => {
                 let warning = (!quorum).then(|| {

@@ -92,7 +92,20 @@ pub struct LocalExecutor {
 }
 
 impl LocalExecutor {
-    pub(super) fn new(id: &str, uname: &str) -> Self {
+    pub(super) fn new(id: &str, uname: &str, cib: &Cib) -> Self {
+        // Until lrmd has answered, the state of every resource is unknown.
+        let configured = cib
+            .section("resources")
+            .into_iter()
+            .flat_map(Element::walk)
+            .filter(|e| e.name == "primitive");
+        let edits: Vec<Edit> = configured
+            .flat_map(|e| history::cleared(cib, Node { id, uname }, e.id()))
+            .collect();
+        let mut mirror = Cib::empty();
+        mirror
+            .apply(&edits, &Default::default())
+            .expect("these edits of the status are never refused");
         Self {
             is_connected: false,
             id: id.to_owned(),
@@ -103,7 +116,7 @@ impl LocalExecutor {
             held: Vec::new(),
             agents: BTreeMap::new(),
             started_with: BTreeMap::new(),
-            mirror: Cib::empty(),
+            mirror,
             met: false,
             asked: BTreeSet::new(),
             stopped_again: BTreeMap::new(),
@@ -510,6 +523,9 @@ impl LocalExecutor {
             "connected to lrmd ({} registered)",
             ha_base::text::count(known.len(), "resource")
         );
+        if !self.met {
+            self.mirror = Cib::empty();
+        }
         (self.met, self.is_connected) = (true, true);
         let input = unpack(cib, wall);
         let kept: BTreeMap<&str, &Known> = known

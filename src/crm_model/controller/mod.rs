@@ -101,8 +101,8 @@ impl Controller {
             date,
         } = setup;
         let mut controller = Self {
+            local: LocalExecutor::new(&uuid, me.as_str(), &cib),
             membership: Membership::new(&me, &uuid, nodes, settings, cib, mark, now.mono),
-            local: LocalExecutor::new(&uuid, me.as_str()),
             planning: planning::Planning::new(seed),
             fence: fence::Fence::new(now, me.clone(), settings.deadtime, seed),
             quorum: quorum::Quorum::default(),

@@ -1,5 +1,6 @@
 //! Connects the executor to lrmd, the CIB and the DC.
 
+use super::changes::Submitter;
 use super::local_executor::Out;
 use super::{Action, Controller, Work};
 use crate::agents::protocol::{LrmEvent, Request};
@@ -14,11 +15,12 @@ impl Controller {
         match out {
             Out::Lrm(request) => self.out.push(Action::Lrm(request)),
             Out::Write(edits) => self.submit_history(edits),
-            Out::Reply(reply) => {
-                if let Some(dc) = self.membership.dc().cloned() {
-                    self.tell(&dc, reply.to_message());
-                }
-            }
+            Out::Reply(reply) => match self.membership.dc().cloned() {
+                Some(dc) if reply.good => self.tell(&dc, reply.to_message()),
+                // The DC plans again after a failure, so the reply must not overtake this node's history.
+                Some(to) => self.submit(Vec::new(), Submitter::Order { to, reply }),
+                None => {}
+            },
             Out::Meta { id, xml } => self.described(id, xml),
             Out::Fenced { id, result } => self.device_done(id, result),
         }
