@@ -137,26 +137,24 @@ impl Cluster {
         }
     }
 
-    /// Every node shows the resources where they are. A copy that is shown as failed may be in any state.
+    /// Every node shows the resources where they are. Before a cleanup, a copy that is shown as failed may be in any
+    /// state, and so may a machine whose migration a blocked resource may have left unfinished.
     fn check_status(&self, is_clean: bool) -> Result<(), String> {
         for &on in &self.world.powered {
             let shown = self.shown(on);
-            for (rsc, &node) in self
+            let is_blocked = shown.values().any(|(.., blocked)| *blocked);
+            let checked = self
                 .site
                 .resources
                 .iter()
-                .flat_map(|rsc| self.world.powered.iter().map(move |n| (rsc, n)))
-            {
-                let (role, failed, _) =
-                    shown
-                        .get(&((*rsc).to_owned(), node))
-                        .copied()
-                        .unwrap_or((Role::Stopped, false, false));
+                .filter(|rsc| is_clean || !is_blocked || !rsc.starts_with("vm"));
+            for (rsc, &node) in checked.flat_map(|rsc| self.world.powered.iter().map(move |n| (rsc, n))) {
+                let stopped = (Role::Stopped, false, false);
+                let (role, failed, _) = shown.get(&((*rsc).to_owned(), node)).copied().unwrap_or(stopped);
                 let really = self.world.role(rsc, node);
                 if failed && is_clean || !failed && role != really {
                     return Err(format!(
-                        "node{} shows {rsc} on node{node} as {role:?} (failed: {failed}), but it is {really:?}",
-                        on
+                        "node{on} shows {rsc} on node{node} as {role:?} (failed: {failed}), but it is {really:?}"
                     ));
                 }
             }

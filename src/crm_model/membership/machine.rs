@@ -415,7 +415,9 @@ impl Membership {
             self.together.insert(self.nodes.name(*n).clone(), now);
         }
         if self.active {
-            self.own = Some(node_state::report(&self.cib, &self.uuid, self.history.as_ref(), true));
+            // A change that only another member has received is not applied again after the report has replaced it.
+            let cib = self.cib_with_own_changes();
+            self.own = Some(node_state::report(&cib, &self.uuid, self.history.as_ref(), true));
         }
         self.active = false;
     }

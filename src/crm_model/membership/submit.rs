@@ -4,8 +4,10 @@ use super::change::{Change, ChangeId};
 use super::machine::Membership;
 use super::member::{AGAIN, ON_THE_WAY};
 use super::types::{Action, Committed, Refused};
+use crate::cib::Cib;
 use ha_base::msg::Message;
 use ha_base::time::{Duration, Instant};
+use std::borrow::Cow;
 
 /// The timeout for an unanswered change, so that its sender does not wait indefinitely.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -50,6 +52,16 @@ impl Membership {
             since: now,
             sent: None,
         });
+    }
+
+    /// The CIB as it will be once this node's unanswered changes have been applied.
+    pub(super) fn cib_with_own_changes(&self) -> Cow<'_, Cib> {
+        let mut cib = Cow::Borrowed(&self.cib);
+        for pending in &self.pending {
+            // The DC refuses such a change too.
+            let _ = cib.to_mut().apply(&pending.change.edits, &pending.change.origin);
+        }
+        cib
     }
 
     /// Replaces the change with an empty one, because the DC expects consecutive numbers.

@@ -95,6 +95,7 @@ fn reconcile(
     let on = |n| state.on.get(&(r, n)).cloned().unwrap_or_default();
     let (mut here, mut there) = (on(source), on(target));
     let is_reachable = |n: NodeIndex| input.nodes[n].online && !input.nodes[n].unclean;
+    let is_healthy = |n: NodeIndex| is_reachable(n) && !on(n).failed;
     let is_here = here.role != Role::Stopped;
     let is_sending = is_here && here.pending.as_deref() == Some("migrate_to");
     let is_sent = is_here && here.sent.is_some() && !is_sending && !here.failed;
@@ -110,10 +111,10 @@ fn reconcile(
             (here.role, here.left_over) = (Role::Stopped, true);
         }
         Stage::Over
-    } else if is_here && here.sent.is_none() && is_reachable(source) {
+    } else if is_here && here.sent.is_none() && !here.failed && is_reachable(source) {
         // The migration has not begun.
         Stage::Over
-    } else if !is_here && !state.running_on(r).is_empty() {
+    } else if !is_here && state.running_on(r).into_iter().any(is_healthy) {
         // An administrator, or a DC of an earlier version, has dealt with it.
         Stage::Over
     } else if input.nodes[target].unclean && !is_superseded {

@@ -158,9 +158,12 @@ impl Steps<'_> {
     ) -> usize {
         let mut act = Act::new(Kind::Do(verb), Some(r), node);
         let managed = self.places.managed(self.input, self.state, r);
+        let stopping = matches!(verb, Verb::Stop | Verb::Demote);
         act.role = role;
         act.managed = managed;
-        act.blocked = is_blocked(self.input, self.state, r);
+        // Maintenance of the other node of a migration does not release what the resource needs on this one.
+        let is_in_transit = self.state.migrations.keys().any(|(migrating, _)| *migrating == r);
+        act.blocked = is_blocked(self.input, self.state, r) || !managed && is_in_transit && stopping;
         // An unmanaged resource is neither started nor stopped.
         act.optional = !must || !managed;
         why.clone_into(&mut act.why);
@@ -169,7 +172,6 @@ impl Steps<'_> {
         if !runnable {
             reason.clone_into(&mut act.why);
         }
-        let stopping = matches!(verb, Verb::Stop | Verb::Demote);
         if !managed && stopping {
             act.runnable = false;
             "unmanaged".clone_into(&mut act.why);
