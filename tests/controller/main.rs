@@ -85,7 +85,7 @@ fn shrink(site: &Site, seed: u64, mut schedule: Schedule) -> Schedule {
 #[test]
 fn random_schedules_keep_resources_unique_and_running() {
     let mut failures = 0;
-    for seed in seeds(150) {
+    for seed in seeds(100) {
         let mut random = Random::new(seed);
         let site = Site::generate(&mut random);
         let schedule = schedule::generate(&mut random, &site);

@@ -78,7 +78,8 @@ def all_forms() -> list[Form]:
         Form("membership", "1,000 schedules for each membership test", seed_ranges("membership", "", 1000, 250)),
         Form("fencing", "10,000 membership schedules with fencing", seed_ranges("membership", fencing, 10_000, 2000)),
         Form("controller", "10,000 crm schedules with faults and operator actions",
-             seed_ranges("controller", "random_schedules_keep_resources_unique_and_running", 10_000, 1000)),
+             seed_ranges("controller", "random_schedules_keep_resources_unique_and_running", 10_000, 1000)
+             + [Test("controller", "", {"HA_TEST_STRIDE": 1})]),
         Form("leases", "600 random sequences of address leases", [Test("ha_address", leases, {"HA_TEST_COUNT": 600})], ("lab",)),
         Form("disks", "1,000 CIB changes while disks fill up and fail", [Test("lab", disks, {"CRM_DISKS": 1000})], ("lab",)),
         Form("kills", "200 kills of the DC, and 200 of its crmd",

@@ -4,6 +4,7 @@ use super::graph::{Act, CHAIN, COLOCATED, Edge, Graph, IMPLIES_THEN, Kind, WEAK}
 use super::history::State;
 use super::input::{Input, NodeIndex, ResourceIndex, Verb};
 use super::managed::{is_blocked, is_managed};
+use super::migration_log;
 use super::place::Places;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +24,8 @@ pub(super) fn of(input: &Input, state: &State, places: &Places, r: ResourceIndex
     let target = places.node[r]?;
     let (source, begun) = match (state.moving.get(&r), &running[..]) {
         (Some((source, to)), _) if *to == target => (*source, true),
-        (None, [source]) if *source != target => (*source, false),
+        // A resource that has not completed its arrival is not sent on.
+        (None, [source]) if *source != target && !migration_log::is_in_doubt(state, r, *source) => (*source, false),
         _ => return None,
     };
     let node = &input.nodes[source];

@@ -137,6 +137,13 @@ fn reconcile(
     stage
 }
 
+pub(super) fn is_in_doubt(state: &State, r: ResourceIndex, target: NodeIndex) -> bool {
+    state
+        .migrations
+        .get(&(r, target))
+        .is_some_and(|m| m.stage == Stage::InDoubt)
+}
+
 fn sending(state: &State) -> impl Iterator<Item = (ResourceIndex, NodeIndex, NodeIndex)> {
     let all = state.migrations.iter().filter(|(_, m)| m.stage == Stage::Sending);
     all.map(|(&(r, target), m)| (r, m.source, target))

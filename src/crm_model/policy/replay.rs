@@ -232,7 +232,7 @@ impl Replay<'_> {
                 _ => self.here.role.max(self.started),
             };
         }
-        if recurs && !e.is_last_failure {
+        if recurs {
             self.here.recurring.insert((e.operation.clone(), e.interval));
         }
     }

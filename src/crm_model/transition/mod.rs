@@ -281,7 +281,7 @@ impl Transition {
             return;
         }
         // The last-failure entry duplicates another entry.
-        if entry.is_last_failure {
+        if line.id().ends_with(crate::policy::record::LAST_FAILURE) {
             return;
         }
         let key = line.get("transition-key").unwrap_or_default();

@@ -1,0 +1,151 @@
+//! The process around the controller: its start and end, its connections, and the lease of `ip`.
+
+use super::{Cluster, Crmd, Due};
+use crate::log_as;
+use crate::network::{DEADTIME, KEEPALIVE, Packet};
+use crate::site::{node_name, node_of};
+use crate::world::Role;
+use ha_base::ids::ClientId;
+use ha_base::time::Duration;
+use ha_crm_model::agents::protocol::LrmEvent;
+use ha_crm_model::cib::Cib;
+use ha_crm_model::controller::{Action, Controller, Event, Setup, Tool, ToolRequest};
+use ha_crm_model::membership::{Configured, Mark, Settings};
+
+impl Cluster {
+    pub(super) fn start_crmd(&mut self, node: usize) {
+        let life = self.number();
+        let configured = |n| Configured {
+            name: node_name(n).parse().unwrap(),
+            uuid: Some(format!("uuid-{n}")),
+        };
+        let (cib, mark) = self.machines[node]
+            .disk
+            .clone()
+            .unwrap_or_else(|| (Cib::empty(), Mark::default()));
+        let setup = Setup {
+            me: configured(node).name,
+            uuid: format!("uuid-{node}"),
+            nodes: (0..self.site.nodes).map(configured).collect(),
+            settings: Settings {
+                keepalive: Duration::from_millis(KEEPALIVE),
+                deadtime: Duration::from_millis(DEADTIME),
+                stop_margin: Duration::from_secs(1),
+                life: self.clock(node).wall.0 * 1000 + self.now % 1000,
+            },
+            mark: Mark::parse(&mark.to_text()).expect("as written").for_cib(&cib),
+            cib,
+            seed: self.random.below(u64::MAX),
+            date: |seconds| seconds.to_string(),
+        };
+        let controller = Controller::new(self.clock(node), setup);
+        self.machines[node].crmd = Some(Crmd {
+            life,
+            controller,
+            tick_at: self.now,
+            connection: None,
+            has_lease: false,
+        });
+        for peer in (0..self.site.nodes).filter(|peer| *peer != node) {
+            let alive = self.links[&(peer, node)].is_alive;
+            self.feed(
+                node,
+                Event::NodeHeard {
+                    node: configured(peer).name,
+                    alive,
+                },
+            );
+        }
+        self.send(node, None, &Packet::CrmdStarted);
+        let longest = if self.random.chance(20) { 3000 } else { 5 };
+        self.soon(node, longest, Due::Connect(life));
+    }
+
+    /// Heartbeat starts another crmd after `pause` milliseconds.
+    pub fn kill_crmd(&mut self, node: usize, pause: u64) {
+        if self.machines[node].crmd.take().is_none() {
+            return;
+        }
+        self.lose_last_packets(node);
+        match self.machines[node].is_shutting_down {
+            true => self.reset(node),
+            false => self.at(self.now + pause, node, Due::StartCrmd),
+        }
+    }
+
+    /// The machine reboots once crmd has exited.
+    pub fn shut_down(&mut self, node: usize) {
+        self.machines[node].is_shutting_down = self.controller(node).is_some();
+        self.feed(node, Event::Shutdown);
+    }
+
+    pub fn ask(&mut self, node: usize, request: ToolRequest) {
+        let tool = Tool {
+            client: ClientId(1),
+            word: "test",
+        };
+        self.feed(
+            node,
+            Event::Tool {
+                tool,
+                acl: None,
+                request,
+            },
+        );
+    }
+
+    pub(super) fn feed(&mut self, node: usize, event: Event) {
+        let (now, is_tick) = (self.clock(node), matches!(event, Event::Tick));
+        let Some(crmd) = &mut self.machines[node].crmd else {
+            return;
+        };
+        log_as(self.now, node);
+        let actions = crmd.controller.handle(now, event);
+        crmd.tick_at = match is_tick {
+            true => crmd.controller.deadline().as_millis().max(self.now + 1),
+            false => self.now,
+        };
+        let (life, connection) = (crmd.life, crmd.connection);
+        for action in actions {
+            match action {
+                Action::Send { to, message } => self.send(node, to.as_deref().map(node_of), &Packet::Message(message)),
+                Action::Lrm(request) => {
+                    if let Some(lrmd) = connection {
+                        self.soon(node, 1, Due::ToLrmd(lrmd, request));
+                    }
+                }
+                Action::Store { token, cib, mark } => self.soon(node, 10, Due::Written(life, token, cib, mark)),
+                Action::PolicyInput(text) => crate::save_input(self.now, &text),
+                Action::Exit(_) => return self.reset(node),
+                Action::Answer { .. } | Action::Holdings(_) | Action::KeepAside { .. } => {}
+                Action::Changed { .. } | Action::Joined | Action::Leaving => {}
+            }
+        }
+    }
+
+    pub(super) fn serves_ip(&self, node: usize) -> bool {
+        self.controller(node)
+            .is_some_and(|c| c.executor().served().any(|(rsc, ..)| rsc == "ip"))
+    }
+
+    /// As in crmd, a new process probes an address that has expired while it was away.
+    pub(super) fn lrm_event(&mut self, node: usize, event: LrmEvent) {
+        let is_first = self.controller(node).is_some_and(|c| !c.executor().has_met_lrmd());
+        self.feed(node, Event::Lrm(event));
+        let is_missing = is_first && self.serves_ip(node) && self.world.role("ip", node) == Role::Stopped;
+        if is_missing && self.controller(node).is_some_and(|c| !c.executor().has_failed("ip")) {
+            self.feed(node, Event::Probe { rsc: "ip".to_owned() });
+        }
+    }
+
+    /// Heartbeat reports a leased address that has disappeared, once.
+    pub(super) fn renew_lease(&mut self, node: usize) {
+        let (is_served, is_there) = (self.serves_ip(node), self.world.role("ip", node) > Role::Stopped);
+        let Some(crmd) = &mut self.machines[node].crmd else {
+            return;
+        };
+        if std::mem::replace(&mut crmd.has_lease, is_served && is_there) && is_served && !is_there {
+            self.feed(node, Event::AddressLost { rsc: "ip".to_owned() });
+        }
+    }
+}

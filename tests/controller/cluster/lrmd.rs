@@ -1,0 +1,184 @@
+//! The process around lrmd's executor: its connection to crmd, its agents and its fence device.
+
+use super::{Cluster, Due, Life, Machine};
+use crate::site::node_of;
+use crate::trace;
+use crate::world::Role;
+use ha_base::ids::JobId;
+use ha_crm_model::agents::LrmOrder;
+use ha_crm_model::agents::executor::{self, Ended, Executor};
+use ha_crm_model::agents::protocol::{Fencing, How, LrmEvent, Report, Request};
+use ha_crm_model::controller::ToolRequest;
+use ha_crm_model::protocol::Attribute;
+use ha_crm_model::transition::history::{self, Node};
+
+impl Cluster {
+    pub(super) fn start_lrmd(&mut self, node: usize) {
+        self.machines[node].lrmd = Some((self.number(), Executor::default()));
+        let left: Vec<String> = self.machines[node]
+            .agents
+            .values()
+            .map(|(.., call)| call.order.rsc.clone())
+            .collect();
+        for rsc in left {
+            self.feed_lrmd(node, executor::Event::Left { rsc });
+        }
+    }
+
+    pub fn kill_lrmd(&mut self, node: usize) {
+        if self.machines[node].lrmd.take().is_none() {
+            return;
+        }
+        self.tell_crmd(node, LrmEvent::Gone);
+        self.machines[node]
+            .crmd
+            .iter_mut()
+            .for_each(|crmd| crmd.connection = None);
+        self.soon(node, 1500, Due::StartLrmd);
+    }
+
+    pub(super) fn connect(&mut self, node: usize, life: Life) {
+        let Machine {
+            crmd: Some(crmd),
+            lrmd: Some((lrmd, executor)),
+            ..
+        } = &mut self.machines[node]
+        else {
+            return self.at(self.now + 500, node, Due::Connect(life));
+        };
+        crmd.connection = Some(*lrmd);
+        let known = executor.known(None).0;
+        self.tell_crmd(node, LrmEvent::Connected { known });
+    }
+
+    pub(super) fn tell_crmd(&mut self, node: usize, event: LrmEvent) {
+        if let Some(life) = self.machines[node]
+            .crmd
+            .as_ref()
+            .and_then(|c| c.connection.map(|_| c.life))
+        {
+            self.soon(node, 1, Due::FromLrmd(life, event));
+        }
+    }
+
+    pub(super) fn lrmd_request(&mut self, node: usize, request: Request) {
+        let event = match Request::from_message(&request.to_message()).expect("a request") {
+            Request::Exec(order) => executor::Event::Order(order),
+            Request::Cancel { rsc, op, interval } => executor::Event::Cancel { rsc, op, interval },
+            Request::Forget { rsc } => executor::Event::Forget { rsc },
+            Request::Fail { rsc, reason } => executor::Event::Fail { rsc, reason },
+            Request::Fence(request) => {
+                let lrmd = self.machines[node].lrmd.as_ref().expect("it has the request").0;
+                return self.soon(node, 3000, Due::DeviceActs(lrmd, request));
+            }
+            Request::List { .. } | Request::Meta { .. } => unreachable!("no tool asks for this"),
+        };
+        self.feed_lrmd(node, event);
+    }
+
+    pub(super) fn feed_lrmd(&mut self, node: usize, event: executor::Event) {
+        let now = self.clock(node);
+        let Some((life, executor)) = &mut self.machines[node].lrmd else {
+            return;
+        };
+        let life = *life;
+        for action in executor.handle(now, event) {
+            match action {
+                executor::Action::Run { job, order } => self.agent_begins(node, life, job, order),
+                executor::Action::Tell(Report::Result(finished)) => self.tell_crmd(node, LrmEvent::Result(finished)),
+                executor::Action::Answer(Report::Refused { id, why }) => {
+                    self.tell_crmd(node, LrmEvent::Refused { id, why })
+                }
+                executor::Action::Tell(_) | executor::Action::Answer(_) => {}
+            }
+        }
+    }
+
+    pub(super) fn agent_begins(&mut self, node: usize, lrmd: Life, job: JobId, order: LrmOrder) {
+        let id = self.number();
+        let longest = if self.random.chance(30) && order.interval.is_zero() {
+            8000
+        } else {
+            20
+        };
+        let takes = 2 + self.random.below(longest);
+        if order.interval.is_zero() {
+            trace(self.now, node, &format!("{} {} begins", order.rsc, order.op));
+            self.busy = node;
+            self.count_event();
+        }
+        if order.op == "migrate_to" {
+            self.migration = [node, node_of(&order.params["CRM_meta_migrate_target"])];
+            self.soon(node, takes - 1, Due::Halfway(id));
+        }
+        let call = self.world.begin(node, order);
+        self.machines[node].agents.insert(id, (lrmd, job, call));
+        self.at(self.now + takes, node, Due::AgentEnds(id));
+    }
+
+    pub(super) fn agent_ends(&mut self, node: usize, id: u64) {
+        let (lrmd, job, call) = self.machines[node].agents.remove(&id).expect("it is running");
+        let (rc, rsc) = (self.world.end(&call), call.order.rsc);
+        if call.order.interval.is_zero() {
+            trace(self.now, node, &format!("{rsc} {} ends with {rc}", call.order.op));
+            self.count_event();
+        }
+        if rsc == "db" && self.world.role("db", node) > Role::Stopped {
+            self.set_promotion_score(node);
+        }
+        let event = match self.machines[node].lrmd.as_ref().is_some_and(|l| l.0 == lrmd) {
+            true => executor::Event::Ended {
+                job,
+                ended: Ended { rc, ..Ended::default() },
+            },
+            false => executor::Event::LeftOver { rsc },
+        };
+        self.feed_lrmd(node, event);
+    }
+
+    pub(super) fn set_promotion_score(&mut self, node: usize) {
+        let (name, of) = (
+            "master-db".to_owned(),
+            Node {
+                id: &format!("uuid-{node}"),
+                uname: "",
+            },
+        );
+        if self
+            .controller(node)
+            .is_some_and(|c| !history::attributes_of(c.cib(), of).contains_key(&name))
+        {
+            let value = Some("10".to_owned());
+            self.ask(
+                node,
+                ToolRequest::Attribute(Attribute {
+                    name,
+                    value,
+                    ..Attribute::default()
+                }),
+            );
+        }
+    }
+
+    pub(super) fn device_acts(&mut self, node: usize, is_connected: bool, request: &Fencing) {
+        let target = request.node.as_deref().map(node_of);
+        let result = match (request.how, target) {
+            _ if self.device_failures > 0 => {
+                self.device_failures -= 1;
+                Err("the device does not respond".to_owned())
+            }
+            (How::Reboot | How::Off, Some(target)) => {
+                self.fenced.push(target);
+                match request.how {
+                    How::Reboot => self.reset(target),
+                    _ => self.power_off(target),
+                }
+                Ok(String::new())
+            }
+            _ => unreachable!("the host list is static, and there is a single device"),
+        };
+        if is_connected {
+            self.tell_crmd(node, LrmEvent::Fenced { id: request.id, result });
+        }
+    }
+}
