@@ -22,6 +22,8 @@ pub struct Call {
     pub order: LrmOrder,
     /// The exit status, once it is certain.
     rc: Option<i32>,
+    /// The length of [`World::power_losses`] when it began.
+    since: usize,
 }
 
 #[derive(Debug, Default)]
@@ -33,6 +35,7 @@ pub struct World {
     /// The failures with `on-fail=block` that the cluster has shown and the operator has not dealt with.
     pub blocked: BTreeSet<Place>,
     pub powered: BTreeSet<usize>,
+    power_losses: Vec<usize>,
     /// The operations whose next call fails, before or after it has had its effect.
     pub failing: Vec<(&'static str, bool)>,
     /// An agent or a resource has failed, so the cluster may need a cleanup.
@@ -72,6 +75,7 @@ impl World {
 
     pub fn power_off(&mut self, node: usize) {
         self.powered.remove(&node);
+        self.power_losses.push(node);
         self.copies.retain(|(_, on), _| *on != node);
         self.broken.retain(|(_, on)| *on != node);
         self.blocked.retain(|(_, on)| *on != node);
@@ -173,7 +177,12 @@ impl World {
             self.mark_broken(rsc, node);
             rc = Some(FAILED);
         }
-        let mut call = Call { node, order, rc };
+        let mut call = Call {
+            node,
+            order,
+            rc,
+            since: self.power_losses.len(),
+        };
         if fails == Some(false) {
             // Nothing happens from here on.
             call.order.op.clear();
@@ -187,7 +196,8 @@ impl World {
             return;
         }
         let (rsc, target) = (&*call.order.rsc, node_of(&call.order.params["CRM_meta_migrate_target"]));
-        if self.role(rsc, call.node) == Role::Stopped || !self.powered.contains(&target) {
+        let is_connected = self.powered.contains(&target) && !self.power_losses[call.since..].contains(&target);
+        if self.role(rsc, call.node) == Role::Stopped || !is_connected {
             call.rc = Some(FAILED);
             return self.mark_broken(rsc, call.node);
         }

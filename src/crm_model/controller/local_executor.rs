@@ -558,10 +558,15 @@ impl LocalExecutor {
         let mut results: Vec<&Finished> = known.history.iter().filter(|f| f.op != messages::NOTIFY).collect();
         // A later result replaces an earlier one with the same id.
         results.sort_by_key(|finished| finished.call_id);
+        let one_shot = results.iter().filter(|finished| finished.interval.is_zero());
+        let last = one_shot.map(|finished| finished.call_id).max().unwrap_or(0);
         let mut edits = Vec::new();
         for finished in results {
             let record = self.as_written(record_of(finished, &known.agent));
-            edits.push(history::line(self.node(), &record, record.id()));
+            // A failure that has been dealt with stays only as the last failure, which can be cleared.
+            if !record.is_failure() || finished.call_id >= last {
+                edits.push(history::line(self.node(), &record, record.id()));
+            }
             // The fail count has left with the previous crmd.
             edits.extend(history::failure(cib, self.node(), &record));
         }
