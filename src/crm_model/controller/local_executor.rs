@@ -51,6 +51,8 @@ pub(super) enum Out {
     Write(Vec<Edit>),
     /// The reply to a request that has no history entry.
     Reply(Reply),
+    /// A reply that makes the DC plan again, and must not overtake the preceding edits.
+    ReplyAfterHistory(Reply),
     /// lrmd's reply to a meta-data request.
     Meta {
         id: u64,
@@ -167,6 +169,12 @@ impl LocalExecutor {
     pub(super) fn is_starting(&self) -> bool {
         let mut operations = self.running.values().map(|(_, operation)| operation).chain(&self.held);
         operations.any(|operation| operation.may_start() && operation.class != "stonith")
+    }
+
+    /// Declines an operation without recording a failure. It is not run if the DC repeats the request.
+    pub(super) fn reject(&mut self, operation: &Operation) -> Reply {
+        self.note_end(&operation.rsc, &operation.key, false);
+        Reply::to_key(&operation.key, false)
     }
 
     /// Fails an operation without running it.
@@ -380,7 +388,7 @@ impl LocalExecutor {
                 let is_outdated = !out.is_empty();
                 for operation in std::mem::take(&mut self.held) {
                     match is_outdated {
-                        true => out.push(Out::Reply(Reply::to_key(&operation.key, false))),
+                        true => out.push(Out::ReplyAfterHistory(self.reject(&operation))),
                         false => out.extend(self.run(wall, cib, operation)),
                     }
                 }
@@ -489,8 +497,7 @@ impl LocalExecutor {
 
     /// Handles a requested operation that will not run.
     fn cancelled(&mut self, cib: &Cib, operation: &Operation) -> Vec<Out> {
-        self.note_end(&operation.rsc, &operation.key, false);
-        let mut out = vec![Out::Reply(Reply::to_key(&operation.key, false))];
+        let mut out = vec![Out::Reply(self.reject(operation))];
         // Its entry shows it as pending. Without a history, the DC probes the resource.
         let pending = Status::Pending.code().to_string();
         let begun = history::lines_of(&self.mirror, self.node(), &operation.rsc)

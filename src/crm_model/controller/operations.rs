@@ -15,12 +15,16 @@ impl Controller {
         match out {
             Out::Lrm(request) => self.out.push(Action::Lrm(request)),
             Out::Write(edits) => self.submit_history(edits),
-            Out::Reply(reply) => match self.membership.dc().cloned() {
-                Some(dc) if reply.good => self.tell(&dc, reply.to_message()),
-                // The DC plans again after a failure, so the reply must not overtake this node's history.
-                Some(to) => self.submit(Vec::new(), Submitter::Order { to, reply }),
-                None => {}
-            },
+            Out::Reply(reply) => {
+                if let Some(dc) = self.membership.dc().cloned() {
+                    self.tell(&dc, reply.to_message());
+                }
+            }
+            Out::ReplyAfterHistory(reply) => {
+                if let Some(to) = self.membership.dc().cloned() {
+                    self.submit(Vec::new(), Submitter::Order { to, reply });
+                }
+            }
             Out::Meta { id, xml } => self.described(id, xml),
             Out::Fenced { id, result } => self.device_done(id, result),
         }

@@ -3,7 +3,7 @@
 
 use super::changes::Submitter;
 use super::local_executor::Out;
-use super::messages::{self, Reply};
+use super::messages;
 use super::shutdown::Shutdown;
 use super::{Action, Controller};
 use crate::fencing::machine::{self as fencing, Requester};
@@ -150,7 +150,7 @@ impl Controller {
                 }
                 Vec::new()
             }
-            Permit::Cancel if needs_permit => vec![Out::Reply(Reply::to_key(&operation.key, false))],
+            Permit::Cancel if needs_permit => vec![Out::Reply(self.local.reject(&operation))],
             Permit::Fail if needs_permit => self.local.refuse(wall, cib, &operation, "the watchdog is unusable"),
             _ => self.local.run(wall, cib, operation),
         };
@@ -162,8 +162,10 @@ impl Controller {
         self.quorum.fencing.clear();
         self.withdraw(|why| matches!(why, Submitter::SelfFenced { .. }));
         // The DC of the new view gives its own orders.
-        let cancelled = std::mem::take(&mut self.quorum.waiting).into_iter();
-        self.enqueue(cancelled.map(|op| Out::Reply(Reply::to_key(&op.key, false))).collect());
+        for operation in std::mem::take(&mut self.quorum.waiting) {
+            let reply = self.local.reject(&operation);
+            self.executor_result(Out::Reply(reply));
+        }
     }
 
     /// Carries out a fencing action of the DC's transition.
