@@ -25,7 +25,7 @@
 //! | `heartbeat_model/api/mod.rs`, `ipc/server.rs`, `command.rs`, `place.rs` | rejected client requests; FIFOs |
 //! | `heartbeat/monitor/mod.rs`, `heartbeat_model/checks.rs`, `heartbeat_model/ipfail/mod.rs`, `heartbeat/tools/manager.rs` | hb_monitor; ipfail; ResourceManager |
 //! | `scripts/runner.rs`, `time_limit.rs`, `left.rs` | `resource NAME start: ...`; timeouts; scripts inherited from a previous process |
-//! | `crm_model/controller/results.rs`, `planning.rs`, `dc.rs`, `fence.rs`, `shutdown.rs`, `crm/crmd/disk.rs`, `links.rs` | crmd: agent results; elections; transitions; fencing; CIB files; shutdown; dead interfaces |
+//! | `crm_model/controller/local_executor.rs`, `results.rs`, `changes.rs`, `planning.rs`, `dc.rs`, `fence.rs`, `shutdown.rs`, `crm/crmd/mod.rs`, `disk.rs`, `links.rs` | crmd: agent results; elections; transitions; fencing; CIB files; shutdown; dead interfaces |
 //! | `crm_model/fencing/operations.rs`, `attempt.rs`, `requests.rs` | fencing by the crm; device results; delegation to other members |
 //! | `crm/lrmd/mod.rs`, `devices.rs` | lrmd and its STONITH devices |
 //! | `drbd/dopd/machine.rs`, `drbd/dopd/run/drbdadm.rs` | dopd and its calls to drbdadm |
