@@ -2,7 +2,8 @@
  *
  * Two nodes want one group, and the third voter is the witness or a third node. Time passes in ticks, and only the watchdog is
  * ever forced to act, so the runs include every loss, cut, delay, frozen or killed daemon and hung stop. A voter may vote at
- * any time, which covers any policy of the witness. The checked property is that there are never two writers. */
+ * any time, which covers any policy of the witness. The checked property is that there are never two writers.
+ * change.pml adds changes of the settings and of the voters. */
 #ifndef T
 #define T 1			/* a vote is valid for T from its stamp */
 #endif
@@ -33,12 +34,15 @@ bit  feeding[2];	/* has checked the clock, but has not yet written to the device
 bit  mark[2], bye[2], waived[2];	/* i's leave marker; its goodbye in transit; i has a waiver */
 bit  manual[2];		/* i's waiver came from meatclient */
 bit  off[2];		/* the administrator keeps i from serving until the nodes can reach each other */
+bit  unable, known;	/* node 0 cannot self-fence, because its resources are unmanaged; node 1 has heard that */
+byte slewed;		/* the ticks until the clock of node 0 may lose another one */
 
-inline withdraw(i) { state[i] = IDLE; dog[i] = 0; feeding[i] = 0; asked[i] = 0; says[PEER(i)] = 0; bare[i] = 0 }
+inline withdraw(i) { unable = unable && i == 1; state[i] = IDLE; dog[i] = 0; feeding[i] = 0; asked[i] = 0; says[PEER(i)] = 0; bare[i] = 0 }
 inline forget(i) {	/* a new daemon: its old stamps are worthless, and it may have just made a promise */
 	wire[PEER(i)] = 0; wire[THIRD(i)] = 0; says[PEER(i)] = 0; says[THIRD(i)] = 0;
 	asked[i] = 0; bare[i] = 0; out[i] = 0; feeding[i] = 0; bye[1 - i] = 0;
 	if :: state[i] == CLAIMS -> state[i] = IDLE :: else fi;
+	if :: i == 1 -> known = 0 :: else fi;
 #ifdef NODE_FORGETS
 	promise[PEER(1 - i)] = 0
 #else
@@ -46,22 +50,25 @@ inline forget(i) {	/* a new daemon: its old stamps are worthless, and it may hav
 #endif
 }
 inline reset(i) { forget(i); lease[i] = 0; waived[i] = 0; manual[i] = 0; withdraw(i) }
-inline lapse(i) { if :: state[i] == RUNS && !LEASE(i) -> state[i] = STOPS :: else fi }
+#define GUARDED(i) (i == 1 || !unable)
+inline lapse(i) { if :: state[i] == RUNS && GUARDED(i) && !LEASE(i) -> state[i] = STOPS :: else fi }
 
 inline end_manual(i) { if :: manual[i] -> manual[i] = 0; waived[i] = 0 :: else fi }
 
 inline age(p) { DOWN(wire[p]); says[p] = says[p] && wire[p] > 0 }
-inline tick(i) {	/* everything that runs on the clock of node i */
+inline tick(i) {	/* everything that the daemon of node i times */
 	DOWN(lease[i]); DOWN(bare[i]); DOWN(out[i]); DOWN(promise[PEER(1 - i)]);
 #ifndef FROM_RECEIPT
 	age(PEER(i)); age(THIRD(i));
 #endif
 	if :: off[i] -> promise[PEER(1 - i)] = D :: else fi;	/* its daemon has not started yet */
 	asked[i] = asked[i] && wire[PEER(i)] > 0;
-	lapse(i);
+	lapse(i)
+}
+inline bark(i) {	/* the watchdog of node i */
 	if
 #ifndef NO_WATCHDOG
-	:: WRITES(i) && dog[i] == 0 -> reset(i)
+	:: WRITES(i) && GUARDED(i) && dog[i] == 0 -> reset(i)
 #endif
 	:: else -> DOWN(dog[i])
 	fi
@@ -78,8 +85,10 @@ inline receive(i, p, said) {
 
 #ifdef OWN_PROMISE_IGNORED
 #define FENCED(i) (out[i] > 0)
-#else
+#elif defined UNABLE_IGNORED
 #define FENCED(i) (out[i] > 0 && promise[PEER(1 - i)] == 0)
+#else
+#define FENCED(i) (out[i] > 0 && promise[PEER(1 - i)] == 0 && !(i == 1 && known))
 #endif
 #ifdef MARK_IGNORED
 #define MAY_START(i) (!off[i] && (bare[i] > 0 || FENCED(i) || waived[i]))
@@ -88,6 +97,8 @@ inline receive(i, p, said) {
 #endif
 #ifdef EARLY_WITHDRAWAL
 #define EMPTY(i) (state[i] == IDLE || state[i] == STOPS)
+#elif defined UNMANAGED_NOT_HELD
+#define EMPTY(i) (state[i] == IDLE || !GUARDED(i))
 #else
 #define EMPTY(i) (state[i] == IDLE)
 #endif
@@ -122,7 +133,8 @@ active [2] proctype node() {
 #endif
 		mark[i] = 0; off[i] = 0; end_manual(i)
 	}
-	:: d_step { wire[THIRD(i)] > 0 -> receive(i, THIRD(i), out[i]); end_manual(i) }
+	:: d_step { wire[THIRD(i)] > 0 -> receive(i, THIRD(i), out[i]) }
+	:: d_step { manual[i] && wire[THIRD(i)] > 0 -> receive(i, THIRD(i), out[i]); end_manual(i) }	/* it reports the peer */
 
 	:: d_step { state[i] == IDLE -> state[i] = CLAIMS }
 	:: d_step { state[i] == CLAIMS && LEASE(i) && MAY_START(i) -> state[i] = RUNS; dog[i] = W;
@@ -147,6 +159,15 @@ active [2] proctype node() {
 #endif
 	}
 #endif
+#ifdef UNABLE			/* a holder is released from self-fencing only after its peer has heard of it */
+	:: d_step { i == 0 && state[i] == RUNS -> known = 1 }
+	:: d_step { i == 0 && state[i] == RUNS && known -> unable = 1 }
+	:: d_step { i == 0 && !unable -> known = 0; promise[PEER(i)] = D }
+	:: d_step { i == 0 && unable && LEASE(i) -> unable = 0; dog[i] = W }
+#endif
+#ifdef UNABLE_UNHEARD
+	:: d_step { i == 0 && state[i] == RUNS -> unable = 1 }
+#endif
 #ifdef WAIVER
 	:: d_step { state[i] == IDLE -> reset(i); mark[i] = 1; bye[i] = 1 }	/* a clean shutdown */
 	:: d_step { bye[j] -> bye[j] = 0; waived[i] = 1; manual[i] = 0 }
@@ -165,9 +186,17 @@ active [2] proctype node() {
 
 active proctype world() {
 	do
-	:: d_step { tick(0); tick(1); DOWN(promise[THIRD(0)]); DOWN(promise[THIRD(1)]) }
+#define OTHERS tick(1); bark(1); DOWN(promise[THIRD(0)]); DOWN(promise[THIRD(1)])
+	:: d_step { tick(0); bark(0); OTHERS; DOWN(slewed) }
 #ifdef CLOCK_STOPS		/* a paused virtual machine, whose clock and watchdog stand still */
-	:: d_step { tick(1); DOWN(promise[THIRD(0)]); DOWN(promise[THIRD(1)]) }
+	:: d_step { OTHERS }
+#endif
+	/* The kernel slews a clock by up to 10 %, so two clocks differ by up to one tick in five. */
+#ifdef WATCHDOG_SLEWED
+	:: d_step { slewed == 0 -> slewed = 4; tick(0); OTHERS }
+#endif
+#ifdef LEASE_SLEWED
+	:: d_step { slewed == 0 -> slewed = 4; OTHERS }
 #endif
 #ifdef WITNESS_FORGETS
 	:: d_step { promise[THIRD(0)] = 0; promise[THIRD(1)] = 0 }
