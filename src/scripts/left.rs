@@ -123,7 +123,7 @@ impl Notes {
             title,
             whose,
             note: path.to_owned(),
-            limit: TimeLimit::new(at, limit),
+            limit: TimeLimit::new(ha_sys::from_boot_time(at), limit),
         })
     }
 }

@@ -87,8 +87,8 @@ pub fn spawn(program: &Path, args: &[String], env: &[(String, String)]) -> io::R
     spawn_with_input(program, args, env, None, None)
 }
 
-/// A record of a running script, for this process's successor. The file contains `PID MILLISECONDS` (the time since
-/// boot), followed by `text`. The child writes it before exec, and exits instead if its parent has died by then. No
+/// A record of a running script, for this process's successor. The file contains `PID MILLISECONDS` (by
+/// CLOCK_BOOTTIME), followed by `text`. The child writes it before exec, and exits instead if its parent has died by then. No
 /// script therefore runs without a record.
 #[derive(Clone, Debug)]
 pub struct Note {

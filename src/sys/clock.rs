@@ -2,10 +2,17 @@
 
 use ha_base::time::{Duration, Instant, Now, Wall};
 use nix::time::{ClockId, clock_gettime};
+use std::sync::atomic::{AtomicI64, Ordering};
 
-/// Reads CLOCK_BOOTTIME in milliseconds. Unlike std's monotonic clock, it keeps running during suspend.
+/// The time since the boot in milliseconds. It keeps running during suspend, and NTP cannot change its rate.
 pub fn now() -> Instant {
     Instant::from_millis(since_boot().as_millis() as u64)
+}
+
+/// Converts a recent reading of CLOCK_BOOTTIME, whose rate NTP changes by up to 10 %, to the clock of [`now`].
+pub fn from_boot_time(at: Instant) -> Instant {
+    let offset = (since_boot().as_nanos() as i64 - nanos(ClockId::CLOCK_BOOTTIME)) / 1_000_000;
+    Instant::from_millis(at.as_millis().saturating_add_signed(offset))
 }
 
 /// Returns the time until [`now`] reaches `moment`, with nanosecond precision.
@@ -13,10 +20,22 @@ pub(super) fn until(moment: Instant) -> Duration {
     Duration::from_millis(moment.as_millis()).saturating_sub(since_boot())
 }
 
-fn since_boot() -> Duration {
-    clock_gettime(ClockId::CLOCK_BOOTTIME)
-        .expect("CLOCK_BOOTTIME has been available since Linux 2.6.39")
-        .into()
+/// CLOCK_MONOTONIC_RAW plus the time in suspend, which the other two clocks differ by.
+pub(super) fn since_boot() -> Duration {
+    static SUSPENDED: AtomicI64 = AtomicI64::new(i64::MIN);
+    // A delay between the two readings makes the difference too small, so the largest one is the best.
+    let at_least = nanos(ClockId::CLOCK_BOOTTIME) - nanos(ClockId::CLOCK_MONOTONIC);
+    let suspended = SUSPENDED.fetch_max(at_least, Ordering::Relaxed).max(at_least);
+    Duration::from_nanos(
+        (nanos(ClockId::CLOCK_MONOTONIC_RAW) + suspended)
+            .try_into()
+            .unwrap_or(0),
+    )
+}
+
+fn nanos(clock: ClockId) -> i64 {
+    let time = clock_gettime(clock).expect("these clocks have been available since Linux 2.6.39");
+    Duration::from(time).as_nanos() as i64
 }
 
 /// Seconds since 1970.

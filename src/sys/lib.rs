@@ -46,4 +46,4 @@ pub mod udp;
 pub mod watch;
 pub mod watchdog;
 
-pub use clock::{clock, now, wall};
+pub use clock::{clock, from_boot_time, now, wall};

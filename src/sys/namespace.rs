@@ -24,11 +24,9 @@ pub(super) fn owned(result: libc::c_int) -> io::Result<OwnedFd> {
     Ok(unsafe { OwnedFd::from_raw_fd(fd) })
 }
 
-/// Reads CLOCK_BOOTTIME in microseconds. `sys::now` reads the same clock in milliseconds.
+/// Reads the clock of [`crate::now`] in microseconds.
 pub fn now_micros() -> u64 {
-    let t = nix::time::clock_gettime(nix::time::ClockId::CLOCK_BOOTTIME)
-        .expect("CLOCK_BOOTTIME has been available since Linux 2.6.39");
-    t.tv_sec() as u64 * 1_000_000 + t.tv_nsec() as u64 / 1000
+    crate::clock::since_boot().as_micros() as u64
 }
 
 /// Enters a new user namespace in which the caller is root. The process must be single-threaded.
