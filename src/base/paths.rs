@@ -202,7 +202,7 @@ pub fn leave_marker() -> PathBuf {
     state().join("hb_left")
 }
 
-/// The checksum of the witness settings that the peer last agreed to.
+/// The quorum settings that are in force.
 pub fn agreed_settings() -> PathBuf {
     state().join("hb_agreed")
 }

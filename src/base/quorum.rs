@@ -12,6 +12,10 @@ json_structs! {
     pub struct Holdings {
         /// Resources may be running, so the node must self-fence if it loses its lease.
         pub runs: bool,
+        /// They will not be stopped. The node need not self-fence once its peers have seen the round in which it said so.
+        pub is_unmanaged: bool,
+        /// The round in which a resource last became unmanaged.
+        pub unmanaged_since: u64,
         /// A start is waiting for the reports of the other nodes.
         pub claims: bool,
         /// What the other nodes compare with their own knowledge: a checksum of the claims, or of the crm's view.
@@ -28,8 +32,6 @@ json_structs! {
 
     /// What the quorum protocol allows at this moment.
     pub struct Standing {
-        /// False while a node has other settings. The cluster then behaves as if the protocol were not configured.
-        pub is_enforced: bool,
         /// These two repeat the holdings that this standing reflects.
         pub round: u64,
         pub runs: bool,
@@ -77,7 +79,12 @@ impl Standing {
         self.may_start && self.round >= round && self.peers.iter().all(|p| p.is_fenced || reported(p))
     }
 
+    pub fn peer(&self, name: &str) -> Option<&PeerStanding> {
+        self.peers.iter().find(|p| p.name == name)
+    }
+
+    /// A node that is not yet a voter cannot have had a lease.
     pub fn is_fenced(&self, name: &str) -> bool {
-        self.peers.iter().any(|p| p.is_fenced && p.name == name)
+        self.peer(name).is_none_or(|p| p.is_fenced)
     }
 }

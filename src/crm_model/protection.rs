@@ -38,6 +38,15 @@ pub enum Permit {
     Fail,
 }
 
+/// What may be running on this node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Activity {
+    Nothing,
+    Resources,
+    /// Only resources that this node will leave running, because it is in maintenance or is shutting down.
+    Unmanaged,
+}
+
 #[derive(Debug, Default)]
 pub struct Protection {
     standing: Option<Standing>,
@@ -54,10 +63,6 @@ pub struct Protection {
 impl Protection {
     pub fn standing(&self) -> Option<&Standing> {
         self.standing.as_ref()
-    }
-
-    fn enforced(&self) -> Option<&Standing> {
-        self.standing().filter(|standing| standing.is_enforced)
     }
 
     pub fn is_self_fencing(&self) -> bool {
@@ -95,6 +100,12 @@ impl Protection {
         self.holdings.round = (known + 1).max(now.as_millis());
     }
 
+    /// A peer that votes for a later round has been in contact since this change of the configuration.
+    pub fn resource_became_unmanaged(&mut self, now: Instant) {
+        self.next_round(now);
+        self.holdings.unmanaged_since = self.holdings.round;
+    }
+
     pub fn runs(&self) -> bool {
         self.holdings.runs
     }
@@ -105,13 +116,24 @@ impl Protection {
     }
 
     /// Returns the holdings if heartbeat must be told.
-    pub fn update(&mut self, now: Instant, runs: bool, has_waiting_start: bool, is_eager: bool) -> Option<&Holdings> {
+    pub fn update(
+        &mut self,
+        now: Instant,
+        activity: Activity,
+        has_waiting_start: bool,
+        is_eager: bool,
+    ) -> Option<&Holdings> {
         self.standing.as_ref()?;
-        let runs = runs || has_waiting_start || self.holdings.fault.is_some();
-        if runs && !self.holdings.runs {
+        let is_active = has_waiting_start || self.holdings.fault.is_some();
+        let (runs, is_unmanaged) = (
+            is_active || activity != Activity::Nothing,
+            !is_active && activity == Activity::Unmanaged,
+        );
+        if runs && (self.holdings.runs, self.holdings.is_unmanaged) != (runs, is_unmanaged) {
             self.next_round(now);
         }
-        (self.holdings.runs, self.holdings.claims, self.holdings.is_eager) = (runs, has_waiting_start, is_eager);
+        (self.holdings.runs, self.holdings.is_unmanaged) = (runs, is_unmanaged);
+        (self.holdings.claims, self.holdings.is_eager) = (has_waiting_start, is_eager);
         self.check();
         if self.told.as_ref() == Some(&self.holdings) {
             return None;
@@ -120,7 +142,7 @@ impl Protection {
     }
 
     fn check(&mut self) {
-        let Some(standing) = self.enforced().filter(|standing| standing.has_lease) else {
+        let Some(standing) = self.standing().filter(|standing| standing.has_lease) else {
             (self.is_cleared, self.is_granted) = (false, false);
             return;
         };
@@ -136,15 +158,15 @@ impl Protection {
         let agrees = |name: &str, r: &Report| if is_member(name) { r.digest == digest } else { !r.holds };
         let is_granted = standing.runs && standing.grants(round, agrees);
         self.is_cleared |= is_cleared;
-        self.is_granted = runs && (self.is_granted || is_granted);
+        self.is_granted = runs && !self.holdings.is_unmanaged && (self.is_granted || is_granted);
     }
 
-    /// `None` unless the protocol is enforced.
+    /// `None` unless the protocol is in force.
     pub fn mode(&self) -> Option<Mode> {
         if self.is_self_fencing() {
             return Some(Mode::SelfFence);
         }
-        Some(match self.enforced()? {
+        Some(match self.standing()? {
             _ if self.is_cleared => Mode::Full,
             standing if !standing.has_lease && self.members.len() == 1 => Mode::Stop,
             _ => Mode::Freeze,
@@ -152,7 +174,7 @@ impl Protection {
     }
 
     pub fn permit(&self) -> Permit {
-        match self.enforced() {
+        match self.standing() {
             _ if self.is_self_fencing() => Permit::Cancel,
             Some(_) if self.is_granted => Permit::Start,
             Some(standing) if standing.has_lease && !standing.may_start => Permit::Fail,
@@ -199,7 +221,6 @@ mod tests {
     /// Heartbeat has seen the current holdings, and node b has sent this report.
     fn hear(protection: &mut Protection, is_fenced: bool, report: Option<Report>) {
         protection.set_standing(Some(Standing {
-            is_enforced: true,
             round: protection.holdings.round,
             runs: protection.holdings.runs,
             has_lease: true,
@@ -218,7 +239,7 @@ mod tests {
         let mut protection = Protection::default();
         hear(&mut protection, false, None);
         protection.set_view(NOW, &view(1, members));
-        protection.update(NOW, false, true, true);
+        protection.update(NOW, Activity::Nothing, true, true);
         protection
     }
 
@@ -255,6 +276,25 @@ mod tests {
     }
 
     #[test]
+    fn unmanaged_resources_are_held_and_the_first_start_after_them_needs_a_new_grant() {
+        let mut protection = claiming(&["a"]);
+        hear(&mut protection, true, None);
+        let round = protection.holdings.round;
+        let told = protection.update(NOW, Activity::Unmanaged, false, true).unwrap();
+        assert!(told.runs && told.is_unmanaged && told.round > round);
+        hear(&mut protection, true, None);
+        assert!(
+            !protection
+                .update(NOW, Activity::Unmanaged, true, true)
+                .unwrap()
+                .is_unmanaged
+        );
+        assert_eq!(protection.permit(), Permit::Wait);
+        hear(&mut protection, true, None);
+        assert_eq!(protection.permit(), Permit::Start);
+    }
+
+    #[test]
     fn a_restart_needs_no_new_grant_unless_the_node_has_been_empty() {
         let mut protection = claiming(&["a"]);
         hear(&mut protection, true, None);
@@ -264,8 +304,8 @@ mod tests {
             (protection.mode(), protection.permit()),
             (Some(Mode::Freeze), Permit::Start)
         );
-        protection.update(NOW, false, false, true);
-        protection.update(NOW, false, true, true);
+        protection.update(NOW, Activity::Nothing, false, true);
+        protection.update(NOW, Activity::Nothing, true, true);
         assert_eq!(protection.permit(), Permit::Wait);
     }
 }

@@ -3,7 +3,8 @@
 use crate::groups::Task;
 use crate::groups::lease::{Found, Leased};
 use crate::groups::lookout::AddressEvent;
-use crate::messaging::quorum::QuorumAction;
+use crate::messaging::quorum::agreement::Agreement;
+use crate::messaging::quorum::{QuorumAction, WatchdogState};
 use crate::messaging::{Packet, Table};
 use ha_base::auth::Keyring;
 use ha_base::ids::{ClientId, Generation, JobId, MediumId};
@@ -96,9 +97,12 @@ pub enum Event {
     FromWitness {
         bytes: Vec<u8>,
     },
-    /// Why the watchdog is unfit for self-fencing, or `None` if it is fit.
-    WatchdogFault {
-        fault: Option<String>,
+    Watchdog {
+        state: WatchdogState,
+    },
+    /// This is on disk.
+    Stored {
+        agreement: Option<Box<Agreement>>,
     },
     /// All resources and client programs have stopped. See [`crate::Daemon::has_left`].
     Leave,

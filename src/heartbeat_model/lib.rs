@@ -220,14 +220,17 @@ impl Daemon {
             Event::Scripts { types } => self.notices.listen_to(types),
             Event::Generation { generation } => self.messaging.set_generation(now, generation),
             Event::FromWitness { bytes } => self.with_quorum(|quorum| quorum.hear_witness(now.mono, &bytes)),
-            Event::WatchdogFault { fault } => self.messaging.set_watchdog_fault(fault),
+            Event::Watchdog { state } => self.messaging.set_watchdog(state),
+            Event::Stored { agreement } => self.messaging.agreement_stored(now.mono, agreement),
             Event::Leave => self.with_quorum(|quorum| quorum.leave(now.mono)),
             Event::Marked => self.with_quorum(|quorum| quorum.marked(now.mono)),
             Event::Stop => self.groups.stop(now),
             Event::CaughtUp => self.groups.caught_up(now),
             Event::Timer => {
                 self.messaging.timer(now);
-                self.groups.check_leases(now);
+                if self.groups.check_leases(now) {
+                    self.with_quorum(|quorum| quorum.condemn(now.mono, "its master process is not responding"));
+                }
             }
         }
         self.settle(now);
@@ -477,7 +480,8 @@ fn is_news(event: &Event) -> bool {
         | Event::Logged { .. }
         | Event::Scripts { .. }
         | Event::Generation { .. }
-        | Event::WatchdogFault { .. }
+        | Event::Watchdog { .. }
+        | Event::Stored { .. }
         | Event::Stop => true,
     }
 }

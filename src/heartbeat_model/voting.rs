@@ -2,10 +2,11 @@
 
 use crate::messaging::quorum::Quorum;
 use crate::{Action, Daemon};
-use ha_base::json::Typed;
+use ha_base::json::{Json, Typed};
 use ha_base::msg::request::{self, field};
 use ha_base::msg::{Message, fields};
 use ha_base::time::{Instant, Now};
+use ha_conf::ha_cf::Witness;
 
 impl Daemon {
     /// Whether the watchdog may be fed at this moment.
@@ -18,6 +19,11 @@ impl Daemon {
         self.messaging.quorum().is_none_or(|quorum| quorum.has_left())
     }
 
+    /// The witness of the settings that are in force.
+    pub fn witness(&self) -> Option<&Witness> {
+        self.messaging.quorum()?.terms().settings.witness.as_ref()
+    }
+
     pub(crate) fn with_quorum(&mut self, change: impl FnOnce(&mut Quorum)) {
         if let Some(quorum) = self.messaging.quorum_mut() {
             change(quorum);
@@ -26,6 +32,7 @@ impl Daemon {
 
     /// Gives the resource manager the current standing.
     pub(crate) fn share_standing(&mut self, now: Now) {
+        self.messaging.negotiate(now.mono);
         let responds = self.messaging.quorum().is_some_and(|q| q.witness_responds(now.mono));
         self.news += u64::from(std::mem::replace(&mut self.witness_responds, responds) != responds);
         let standing = self.messaging.quorum().map(|quorum| quorum.standing(now.mono));
@@ -40,9 +47,14 @@ impl Daemon {
 
     pub(crate) fn tell_standing(&mut self, now: Now) {
         if self.messaging.cf().crm {
+            let mut standing = self.standing.to_json();
+            if let Json::Object(members) = &mut standing {
+                // A crmd of version 0.2.0 that has outlived its daemon ignores a standing without this.
+                members.push(("is_enforced".into(), true.to_json()));
+            }
             let event = Message::new(request::STANDING)
                 .with(fields::TO_ID, "crmd")
-                .with(field::JSON, self.standing.to_json().to_string());
+                .with(field::JSON, standing.to_string());
             self.tell_clients(now, &event);
         }
     }
@@ -57,16 +69,15 @@ impl Daemon {
         self.standing.as_ref() != Some(&quorum.standing(now.mono))
     }
 
-    /// Handles meatclient. Returns false if the protocol is not enforced.
+    /// Handles meatclient. Returns false if the node is not a voter.
     pub(crate) fn confirm_off(&mut self, now: Now, message: &Message) -> bool {
-        let is_enforced = self.standing.as_ref().is_some_and(|standing| standing.is_enforced);
-        let Some(quorum) = self.messaging.quorum_mut().filter(|_| is_enforced) else {
+        let name = message.get(fields::NODE).unwrap_or("");
+        let Some(result) = (self.messaging.quorum_mut()).and_then(|quorum| quorum.confirm_off(now.mono, name)) else {
             return false;
         };
-        let name = message.get(fields::NODE).unwrap_or("");
-        match quorum.confirm_off(now.mono, name) {
+        match result {
             Ok(()) => {
-                log::info!("node {name}: confirmed to be off; continuing without the witness");
+                log::info!("node {name}: confirmed to be off; continuing without its vote");
                 // This also spares the node a reset by a device. It fails if none was due.
                 let _ = self.groups.confirmed(name);
             }

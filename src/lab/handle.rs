@@ -284,7 +284,7 @@ impl Lab {
         }
     }
 
-    /// Whether the node has been powered off by its watchdog, and has not been booted since.
+    /// Whether the node has been reset while its watchdog was running, and has not been booted since.
     pub fn was_reset(&self, node: &str) -> io::Result<bool> {
         Ok(self
             .ask("status")?

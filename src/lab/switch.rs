@@ -275,7 +275,10 @@ impl Switch {
     fn notice_ended_keepers(&mut self) {
         for node in 0..self.running.len() {
             if self.running[node].as_ref().is_some_and(|r| r.keeper.has_ended()) {
-                self.running[node] = None;
+                // A daemon that resets its node has left the watchdog running.
+                let watchdog = self.running[node].take().and_then(|running| running.watchdog);
+                self.reset
+                    .extend(watchdog.filter(|w| w.fires_at != Instant::NEVER).map(|_| node));
                 self.switch_off(node);
             }
         }

@@ -38,8 +38,10 @@ pub fn open_device(path: &Path) -> io::Result<OwnedFd> {
 fn described(device: &Path) -> Option<PathBuf> {
     let device = fs::metadata(device).ok().filter(|d| d.file_type().is_char_device())?;
     match (major(device.rdev()), minor(device.rdev())) {
-        // /dev/watchdog is the legacy name of the first device.
-        (10, 130) => fs::canonicalize("/sys/class/watchdog/watchdog0").ok(),
+        // /dev/watchdog is the legacy name of the first device. ipmi_watchdog has only that name.
+        (10, 130) => ["/sys/class/watchdog/watchdog0", "/sys/module/ipmi_watchdog/parameters"]
+            .iter()
+            .find_map(|directory| fs::canonicalize(directory).ok()),
         (major, minor) => fs::canonicalize(format!("/sys/dev/char/{major}:{minor}")).ok(),
     }
 }
@@ -52,7 +54,8 @@ pub fn is_same(a: &Path, b: &Path) -> bool {
 
 /// Whether the watchdog cannot be stopped once it has been opened (nowayout).
 pub fn has_nowayout(device: &Path) -> bool {
-    described(device).is_some_and(|d| fs::read_to_string(d.join("nowayout")).is_ok_and(|text| text.trim() == "1"))
+    described(device)
+        .is_some_and(|d| fs::read_to_string(d.join("nowayout")).is_ok_and(|text| matches!(text.trim(), "1" | "Y")))
 }
 
 /// Sets the timeout, and returns the value that the device actually uses.
@@ -66,8 +69,31 @@ pub fn set_timeout(fd: BorrowedFd<'_>, seconds: i32) -> io::Result<i32> {
     Ok(value)
 }
 
-/// Returns the timeout in seconds, and whether the device keeps running when it is closed without a `V`.
-pub fn describe(fd: BorrowedFd<'_>) -> io::Result<(i32, bool)> {
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Description {
+    /// The driver's name for the device.
+    pub identity: String,
+    pub timeout_s: i32,
+    /// The device keeps running when it is closed without a `V`.
+    pub has_magic_close: bool,
+}
+
+impl Description {
+    /// `info` is a `struct watchdog_info`.
+    fn new(info: [u32; 10], timeout_s: i32) -> Self {
+        let bytes = info[2..].iter().flat_map(|word| word.to_ne_bytes());
+        let name: Vec<u8> = bytes.take_while(|byte| *byte != 0).collect();
+        let identity = String::from_utf8_lossy(&name).into_owned();
+        Self {
+            // ipmi_watchdog implements magic close, but reports no options.
+            has_magic_close: info[0] & WDIOF_MAGICCLOSE != 0 || identity == "IPMI",
+            identity,
+            timeout_s,
+        }
+    }
+}
+
+pub fn describe(fd: BorrowedFd<'_>) -> io::Result<Description> {
     let mut info = [0u32; 10];
     let mut seconds: libc::c_int = 0;
     // SAFETY: the first call writes a `struct watchdog_info` of 40 bytes, and the second writes one int.
@@ -78,7 +104,7 @@ pub fn describe(fd: BorrowedFd<'_>) -> io::Result<(i32, bool)> {
     if has_failed {
         return Err(io::Error::last_os_error());
     }
-    Ok((seconds, info[0] & WDIOF_MAGICCLOSE != 0))
+    Ok(Description::new(info, seconds))
 }
 
 /// Writes one byte without blocking.
@@ -86,5 +112,23 @@ pub fn write(fd: BorrowedFd<'_>, byte: u8) -> io::Result<()> {
     match nix::unistd::write(fd, &[byte]) {
         Ok(_) => Ok(()),
         Err(e) => Err(e.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_ipmi_watchdog_has_magic_close_although_it_does_not_say_so() {
+        for (options, name, expected) in [(0, b"IPMI", true), (0, b"w836", false), (0x8180, b"Soft", true)] {
+            let mut info = [0; 10];
+            (info[0], info[2]) = (options, u32::from_ne_bytes(*name));
+            let description = Description::new(info, 3);
+            assert_eq!(
+                (description.identity.as_bytes(), description.has_magic_close),
+                (&name[..], expected)
+            );
+        }
     }
 }

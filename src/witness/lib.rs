@@ -2,20 +2,30 @@
 //!
 //! With each vote, the witness promises not to declare that node expired for the fencing delay. It stores nothing, so it
 //! assumes that it made such a promise to every node just before it admitted the cluster.
+//!
+//! A key has two places, one for each node. While a promise is running, the nodes that have them exclude any other machine
+//! from their place, and any machine with another list of nodes from both.
 
 #![forbid(unsafe_code)]
 
 pub mod run;
 
 use ha_base::time::{Duration, Instant};
-use ha_base::wire::witness::{ClusterId, Key, Reply, Request, SIZE, Stamp, Wish, cluster_of};
+use ha_base::wire::witness::{Asker, ClusterId, Conflict, Key, Reply, Request, SIZE, Stamp, Wish, cluster_of};
 use std::collections::BTreeMap;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Node {
+    asker: Option<Asker>,
     promised_until: Instant,
     /// The node's latest fresh request.
     wish: Option<(Wish, Instant)>,
+}
+
+impl Node {
+    fn wish(&self, now: Instant, lease: Duration) -> Option<Wish> {
+        self.wish.filter(|(_, at)| now - *at < lease).map(|(wish, _)| wish)
+    }
 }
 
 #[derive(Debug)]
@@ -24,6 +34,8 @@ struct Cluster {
     key: Key,
     admitted: Instant,
     nodes: [Node; 2],
+    /// When a node was last refused.
+    refused: Option<Instant>,
 }
 
 /// Why a packet gets no reply.
@@ -62,6 +74,7 @@ impl Witness {
                     key,
                     admitted,
                     nodes,
+                    refused: None,
                 }
             });
         }
@@ -76,12 +89,40 @@ impl Witness {
 }
 
 impl Cluster {
+    fn excludes(&self, now: Instant, request: &Request) -> bool {
+        let Some(asker) = request.asker else { return false };
+        let is_promised = |node: &Node| now < node.promised_until;
+        let excludes = |(place, node): (usize, &Node)| {
+            let is_rival = |owner: Asker| {
+                owner.machine != asker.machine
+                    && (place == usize::from(request.is_second) || owner.nodes != asker.nodes)
+            };
+            node.asker.is_some_and(is_rival) && (is_promised(node) || node.wish(now, request.lease).is_some())
+        };
+        let own = &self.nodes[usize::from(request.is_second)];
+        let is_served = is_promised(own) && own.asker.is_some_and(|owner| owner.machine == asker.machine);
+        !is_served && self.nodes.iter().any(is_promised) && self.nodes.iter().enumerate().any(excludes)
+    }
+
     fn vote(&mut self, life: u64, now: Instant, request: &Request) -> Reply {
         let me = usize::from(request.is_second);
         let other = self.nodes[1 - me];
         let other_promise = other.promised_until.max(self.admitted + request.delay) - now;
         // A fresh quote shows that the request is not a replay, and that replies reach the node.
         let is_fresh = request.quote.is_fresh(life, now, request.lease);
+        let is_shared = self.refused.is_some_and(|at| now - at < request.lease);
+        let is_refused = self.excludes(now, request);
+        if is_fresh && is_refused {
+            if self.refused.is_none_or(|at| now - at > request.delay) {
+                log::warn!(
+                    "cluster {}: refusing a node of another cluster, or with another list of nodes; each cluster needs \
+                     its own key",
+                    self.name
+                );
+            }
+            self.refused = Some(now);
+        }
+        let is_fresh = is_fresh && !is_refused;
         let is_vote = match request.wish {
             Wish::Probe => false,
             Wish::VoteIfFree => is_fresh && other_promise == Duration::ZERO,
@@ -89,7 +130,7 @@ impl Cluster {
         };
         let node = &mut self.nodes[me];
         if is_fresh {
-            node.wish = Some((request.wish, now));
+            (node.asker, node.wish) = (request.asker, Some((request.wish, now)));
         }
         if is_vote {
             if node.promised_until <= now {
@@ -102,15 +143,18 @@ impl Cluster {
             node.promised_until = node.promised_until.max(now + request.delay);
         }
         Reply {
+            asker: request.asker,
             is_second: request.is_second,
             is_vote,
+            conflict: match (is_refused, is_shared) {
+                (true, _) => Conflict::Refused,
+                (false, true) => Conflict::Served,
+                (false, false) => Conflict::None,
+            },
             quote: request.stamp,
             stamp: Stamp { life, at: now },
             other_promise,
-            other_wish: other
-                .wish
-                .filter(|(_, at)| now - *at < request.lease)
-                .map(|(wish, _)| wish),
+            other_wish: other.wish(now, request.lease).filter(|_| !is_refused),
         }
     }
 }
@@ -137,6 +181,7 @@ mod tests {
 
     fn request(is_second: bool, wish: Wish, quoted: u64) -> Request {
         Request {
+            asker: None,
             is_second,
             wish,
             stamp: Stamp::default(),
@@ -152,7 +197,7 @@ mod tests {
     /// Whether the witness votes, and the seconds that remain of its promise to the other node.
     fn ask(witness: &mut Witness, cluster: u8, now: u64, request: Request) -> (bool, u64) {
         let reply = witness.answer(second(now), &request.seal(&key(cluster))).unwrap();
-        let reply = Reply::open(&reply, &key(cluster)).unwrap();
+        let reply = Reply::open(&reply, &key(cluster), request.asker).unwrap();
         (reply.is_vote, reply.other_promise.as_secs())
     }
 
@@ -175,6 +220,41 @@ mod tests {
         for (now, is_second, wish, quote, vote, promise) in steps {
             let result = ask(&mut witness, 0, now, request(is_second, wish, quote));
             assert_eq!(result, (vote, promise), "{now} s: {wish:?}");
+        }
+    }
+
+    #[test]
+    fn a_key_serves_one_pair_of_machines_with_one_list_of_nodes() {
+        let mut witness = witness(0..1);
+        #[rustfmt::skip]
+        let steps = [
+            // now machine list second wish              vote   conflict
+            (20,   2,      8,   false, Wish::Probe,      false, Conflict::None),
+            (20,   1,      7,   true,  Wish::Vote,       true,  Conflict::None),
+            (20,   1,      7,   true,  Wish::Vote,       true,  Conflict::None),
+            // A replacement that comes second in its own list, and one that comes first.
+            (21,   2,      8,   true,  Wish::VoteIfFree, false, Conflict::Refused),
+            (21,   2,      8,   false, Wish::Vote,       false, Conflict::Refused),
+            (22,   1,      7,   true,  Wish::Vote,       true,  Conflict::Served),
+            // The standby, and then a copy of the cluster.
+            (24,   3,      7,   false, Wish::Probe,      false, Conflict::None),
+            (25,   4,      7,   false, Wish::Vote,       false, Conflict::Refused),
+            (25,   5,      7,   true,  Wish::Vote,       false, Conflict::Refused),
+            // The owner's list has changed, and its old peer has gone.
+            (27,   1,      8,   true,  Wish::Vote,       true,  Conflict::None),
+            (27,   2,      8,   false, Wish::Vote,       true,  Conflict::None),
+            (35,   5,      8,   true,  Wish::Vote,       false, Conflict::Refused),
+            (36,   5,      8,   true,  Wish::VoteIfFree, true,  Conflict::Served),
+        ];
+        for (now, machine, nodes, is_second, wish, vote, conflict) in steps {
+            let asker = Some(Asker { machine, nodes });
+            let request = Request {
+                asker,
+                ..request(is_second, wish, now)
+            };
+            let reply = witness.answer(second(now), &request.seal(&key(0))).unwrap();
+            let reply = Reply::open(&reply, &key(0), asker).unwrap();
+            assert_eq!((reply.is_vote, reply.conflict), (vote, conflict), "{now} s: {machine}");
         }
     }
 

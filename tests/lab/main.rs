@@ -99,4 +99,5 @@ mod wait;
 mod watchdog;
 mod watching;
 mod witness;
+mod witness_operator;
 mod writers;

@@ -2,6 +2,8 @@
 
 use crate::cluster::{Cluster, Setup, VIP, skipped};
 use crate::crm::{Crm, TWO};
+use crate::witness::{self, Mode, WITNESS};
+use crate::witness_operator::wait_in_force;
 use ha::lab::{Config, verbs, vrrp};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -224,6 +226,64 @@ fn hb_vrrp_upgrades_from_each_release() {
             c.stop("node1");
             wait_holder(&c, address, "node2");
             c.stop("node2");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs the released commits; see tests/README.md"]
+fn a_cluster_with_a_witness_upgrades_one_host_at_a_time() {
+    let new = Version::current();
+    for (commit, old) in Version::released("hb_witness") {
+        for is_witness_first in [false, true] {
+            let test = format!("from-{commit}-{is_witness_first}");
+            let Some(c) = witness::cluster(&test, Mode::Haresources, &["a", "b"]) else {
+                return;
+            };
+            let start_witness = |version: &Version| {
+                c.lab.stop(WITNESS).unwrap();
+                let line = "hb_witness </dev/null >/dev/null 2>&1 & echo $! >/run/hb_witness.pid";
+                version.start(&c, WITNESS, line, "hb_witness");
+            };
+            let is_redundant = || {
+                for node in ["a", "b"] {
+                    let line = "cl_status status --prometheus | grep -c -e 'in_force 1' -e 'quorum_redundant 1'";
+                    new.wait_prints(&c, node, line, "2");
+                }
+            };
+            start_witness(if is_witness_first { &new } else { &old });
+            ["a", "b"]
+                .iter()
+                .for_each(|node| old.start(&c, node, "heartbeat", "heartbeat"));
+            witness::assert_turns(&c, &["a"]);
+            is_redundant();
+            new.run(&c, "b", "heartbeat -k");
+            new.start(&c, "b", "heartbeat", "heartbeat");
+            // The settings change while the versions differ, first on the new node and then on the old one.
+            for (first, second, change) in [("b", "a", "4/5"), ("a", "b", "5/4")] {
+                is_redundant();
+                for node in [first, second] {
+                    new.run(
+                        &c,
+                        node,
+                        &format!("sed -i '/^stop_within/s/{change}/' $HA_DIR/ha.cf; heartbeat -r"),
+                    );
+                }
+                wait_in_force(&c, "b");
+            }
+            // Each version takes over from the other, by the witness's vote.
+            for (owner, turns) in [("a", &["a", "b"][..]), ("b", &["a", "b", "a"])] {
+                is_redundant();
+                c.lab.cut_node(owner).unwrap();
+                witness::assert_turns(&c, turns);
+                c.lab.heal().unwrap();
+            }
+            is_redundant();
+            new.run(&c, "a", "heartbeat -k");
+            new.start(&c, "a", "heartbeat", "heartbeat");
+            start_witness(&new);
+            is_redundant();
+            witness::assert_turns(&c, &["a", "b", "a", "b"]);
         }
     }
 }

@@ -7,12 +7,12 @@ use ha::base::json::Typed;
 use ha::base::status::Status;
 use std::time::Duration;
 
-const WITNESS: &str = "witness";
+pub const WITNESS: &str = "witness";
 /// Longer than the fencing delay of 8.5 s.
-const LONG: Duration = Duration::from_secs(10);
+pub const LONG: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Mode {
+pub enum Mode {
     Haresources,
     Crm,
 }
@@ -33,6 +33,7 @@ macro_rules! in_both_modes {
         }
     )* };
 }
+pub(crate) use in_both_modes;
 
 in_both_modes!(
     the_loss_of_the_witness_alone_changes_nothing,
@@ -46,12 +47,11 @@ in_both_modes!(
     the_failed_service_of_an_unreachable_owner_fails_over,
     the_death_of_one_process_does_not_end_the_lease,
     three_nodes_need_no_witness,
-    the_protection_is_switched_on_and_off_without_an_outage,
-    a_reload_just_after_a_cut_does_not_end_the_protection,
+    a_hung_master_is_noticed_without_a_virtual_ip,
 );
 
 /// A cluster in which `db` prefers node a. heartbeat has not been started.
-fn cluster(test: &str, mode: Mode, nodes: &[&'static str]) -> Option<Cluster> {
+pub fn cluster(test: &str, mode: Mode, nodes: &[&'static str]) -> Option<Cluster> {
     let (suffix, crm, haresources) = match mode {
         Mode::Haresources => ("h", "", "a db\n"),
         Mode::Crm => ("c", "crm on\n", ""),
@@ -71,7 +71,7 @@ fn cluster(test: &str, mode: Mode, nodes: &[&'static str]) -> Option<Cluster> {
     Some(c)
 }
 
-fn started(test: &str, mode: Mode, nodes: &[&'static str]) -> Option<Cluster> {
+pub fn started(test: &str, mode: Mode, nodes: &[&'static str]) -> Option<Cluster> {
     let c = cluster(test, mode, nodes)?;
     nodes.iter().for_each(|node| c.start(node));
     c.all_active(nodes);
@@ -102,12 +102,12 @@ fn configure(c: &Cluster, service: &str, node: &str) {
         .good("configure");
 }
 
-fn status(c: &Cluster, node: &str) -> Status {
+pub fn status(c: &Cluster, node: &str) -> Status {
     Status::from_json(&c.status(node))
 }
 
 #[track_caller]
-fn wait_problem(c: &Cluster, node: &str, text: &str) {
+pub fn wait_problem(c: &Cluster, node: &str, text: &str) {
     c.wait(&format!("{node} reports \"{text}\""), || {
         status(c, node)
             .problems
@@ -116,17 +116,17 @@ fn wait_problem(c: &Cluster, node: &str, text: &str) {
     });
 }
 
-fn was_reset(c: &Cluster, node: &str) -> bool {
+pub fn was_reset(c: &Cluster, node: &str) -> bool {
     c.lab.was_reset(node).expect("the lab answers")
 }
 
 /// The process of the writer, which changes with each restart.
-fn writer(c: &Cluster, node: &str, service: &str) -> String {
+pub fn writer(c: &Cluster, node: &str, service: &str) -> String {
     std::fs::read_to_string(c.lab.files(node).run().join(format!("{service}.pid"))).unwrap_or_default()
 }
 
 #[track_caller]
-fn assert_undisturbed(c: &Cluster, before: &str) {
+pub fn assert_undisturbed(c: &Cluster, before: &str) {
     c.wait_writers("db", &["a"]);
     assert_eq!(
         (writer(c, "a", "db").as_str(), c.turns("db")),
@@ -137,13 +137,13 @@ fn assert_undisturbed(c: &Cluster, before: &str) {
 }
 
 #[track_caller]
-fn assert_turns(c: &Cluster, turns: &[&str]) {
+pub fn assert_turns(c: &Cluster, turns: &[&str]) {
     c.wait_writers("db", &turns[turns.len() - 1..]);
     assert_eq!(c.turns("db"), turns, "{}", c.lab.logs());
 }
 
 /// Replaces the `stop` of the service on one node.
-fn break_stop(c: &Cluster, node: &str, command: &str) {
+pub fn break_stop(c: &Cluster, node: &str, command: &str) {
     let script = std::fs::read_to_string(c.lab.files(node).ha_d().join("resource.d/db")).expect("the script");
     let script = script.replace("stop)\n", &format!("stop)\n\trunning && {{ {command}; }}\n"));
     c.lab.script(node, "ha.d/resource.d/db", &script).expect("written");
@@ -404,123 +404,26 @@ fn three_nodes_need_no_witness(mode: Mode) {
     assert_turns(&c, &["a", &heir, &c.turns("db")[2]]);
 }
 
-fn the_protection_is_switched_on_and_off_without_an_outage(mode: Mode) {
-    let Some(c) = started("switch", mode, &["a", "b"]) else {
+fn a_hung_master_is_noticed_without_a_virtual_ip(mode: Mode) {
+    let Some(c) = started("master", mode, &["a", "b"]) else {
         return;
     };
-    let before = writer(&c, "a", "db");
-    let edit = |node, script: &str| c.shell(node, &format!("cd $HA_DIR && {script} && heartbeat -r"));
-    let (off, on) = ("sed -i 's/^witness/#&/' ha.cf", "sed -i 's/^#witness/witness/' ha.cf");
-    let new_key = "sed -i s/1/2/ witness.key";
-    for (script, first, second) in [(off, "b", "a"), (on, "a", "b"), (new_key, "a", "b")] {
-        edit(first, script).good("reload");
-        wait_problem(&c, "a", "witness NOT IN FORCE: node b has different settings");
-        edit(second, script).good("reload");
-        c.wait("both nodes agree", || {
-            status(&c, "a").quorum.map_or(script == off, |q| q.in_force)
-        });
-        assert_undisturbed(&c, &before);
-    }
-    c.stop("b");
-    let refused = edit("a", off);
-    assert!(refused.err.contains("only while all nodes are alive"), "{refused:?}");
-    assert_undisturbed(&c, &before);
-}
-
-/// Cuts off node a and runs `reload` there, which must not lead to two writers. On a slow machine, b is already dead
-/// and the reload is refused, so this is repeated until a has recorded `evidence`.
-fn reload_after_a_cut(test: &str, mode: Mode, edit: &str, reload: impl Fn(u32) -> String, evidence: &str) {
-    let mut logs = String::new();
-    for attempt in 0..5 {
-        let Some(c) = started(&format!("{test}-{attempt}"), mode, &["a", "b"]) else {
-            return;
-        };
-        let script = reload(c.processes("a", "core process")[0]);
-        c.shell("a", edit).good("edit");
-        c.lab.cut_node("a").expect("cut");
-        c.shell("a", &script);
-        assert_turns(&c, &["a", "b"]);
-        // A reset can lose the end of the log, but its reason is saved in the state directory.
-        let state = std::fs::read_dir(c.lab.files("a").state()).expect("a directory");
-        let files = state.flatten().map(|entry| entry.path()).filter(|path| path.is_file());
-        let mut texts = files.filter_map(|path| std::fs::read_to_string(path).ok());
-        if c.log("a").contains(evidence) || texts.any(|text| text.contains(evidence)) {
-            return;
-        }
-        logs = c.lab.logs();
-    }
-    panic!("no attempt reached \"{evidence}\"\n{logs}");
-}
-
-const RELOAD_ACCEPTED: &str = "reload: the files have changed";
-
-fn a_reload_just_after_a_cut_does_not_end_the_protection(mode: Mode) {
-    let edit = "sed -i 's/^witness/#&/' $HA_DIR/ha.cf";
-    reload_after_a_cut("reload-cut", mode, edit, |_| "heartbeat -r".into(), RELOAD_ACCEPTED);
+    let master = c.processes("a", "master control process")[0];
+    c.shell("a", &format!("kill -STOP {master}")).good("kill");
+    assert_turns(&c, &["a", "b"]);
 }
 
 #[test]
-fn a_new_core_does_not_apply_a_reload_that_the_peer_has_not_heard_of() {
-    // The command only sends a signal, so the core is killed after the master has logged its decision.
-    let reload = |core| {
-        format!(
-            "heartbeat -r || exit
-            until grep -q -e '{RELOAD_ACCEPTED}' -e 'keeping the running' /var/log/ha-log; do sleep 0.01; done
-            kill -9 {core}"
-        )
-    };
-    let (edit, evidence) = (
-        "sed -i s/1/2/ $HA_DIR/witness.key",
-        "died during a change of the quorum settings",
-    );
-    reload_after_a_cut("reload-core", Mode::Haresources, edit, reload, evidence);
-}
-
-#[test]
-fn a_new_master_does_not_apply_settings_that_were_edited_but_not_reloaded() {
-    let Some(c) = started("edit-master", Mode::Haresources, &["a", "b"]) else {
+fn the_daemon_resets_its_node_if_the_watchdog_does_not() {
+    let Some(c) = started("no-bark", Mode::Haresources, &["a", "b"]) else {
         return;
     };
-    let before = writer(&c, "a", "db");
-    let (master, core) = (
-        c.processes("a", "master control process"),
-        c.processes("a", "core process"),
-    );
-    c.shell(
-        "a",
-        &format!("sed -i s/1/2/ $HA_DIR/witness.key; kill -9 {}", master[0]),
-    );
-    c.wait("the core is replaced", || {
-        c.processes("a", "core process").iter().any(|new| !core.contains(new))
-    });
-    c.wait("the protection is in force", || {
-        status(&c, "a").quorum.is_some_and(|q| q.in_force && q.lease)
-    });
-    assert_undisturbed(&c, &before);
-}
-
-#[test]
-fn a_node_that_boots_with_another_key_waits_for_its_peer() {
-    let Some(c) = started("new-key", Mode::Haresources, &["a", "b"]) else {
-        return;
-    };
-    let before = writer(&c, "a", "db");
-    let agreed = c.lab.files("b").state().join("hb_agreed");
-    c.wait("b has recorded its settings", || agreed.exists());
-    c.lab.stop(WITNESS).expect("stopped");
-    c.shell(WITNESS, "cd $HA_DIR/witness.d && sed s/1/2/ lab >new")
-        .good("key");
-    c.lab.start(WITNESS).expect("started");
-    c.shell("b", "sed -i s/1/2/ $HA_DIR/witness.key").good("key");
-    c.wait("the witness votes", || {
-        status(&c, "a").quorum.is_some_and(|q| q.essential.is_empty())
-    });
-    c.lab.cut("a", "b").expect("cut");
-    c.lab.power_off("b").expect("off");
-    c.start("b");
-    wait_problem(&c, "b", "or with other settings");
-    stays("only a writes", LONG, || c.turns("db") == ["a"]);
-    assert_undisturbed(&c, &before);
+    // This sets the timeout of the lab's watchdog.
+    std::fs::write(c.lab.files("a").watchdog(), "3600\n").expect("written");
+    break_stop(&c, "a", "sleep 600");
+    c.lab.cut_node("a").expect("cut");
+    assert_turns(&c, &["a", "b"]);
+    assert!(was_reset(&c, "a"));
 }
 
 #[test]

@@ -68,6 +68,7 @@ def all_forms() -> list[Form]:
         Form("schedules", "100,000 simulated fault schedules", schedules(100_000)),
         Form("fast-schedules", "10,000 schedules with short leases", schedules(10_000, SIM_KIND="fast")),
         Form("quorum", "20,000 schedules with a witness or quorum", schedules(20_000, SIM_KIND="quorum")),
+        Form("operator", "20,000 schedules with edits of the quorum settings", schedules(20_000, SIM_KIND="operator")),
         Form("processes", "10,000 schedules with killed processes", schedules(10_000, SIM_KIND="processes")),
         Form("lasting", "2,000 schedules with lasting faults", schedules(2_000, SIM_KIND="lasting")),
         Form("spin", "the quorum protocol in the spin model checker", list(map(spin_job, spin_variants())), ("spin",)),

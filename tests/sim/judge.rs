@@ -71,6 +71,12 @@ fn nothing_runs_twice_with_a_witness_or_quorum() {
 }
 
 #[test]
+fn nothing_runs_twice_when_the_quorum_settings_are_edited() {
+    let bad = run_schedules(0..200, Some(Kind::Operator), 1);
+    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+}
+
+#[test]
 fn invariants_hold_when_processes_are_killed_at_any_step() {
     let bad = run_schedules(0..150, Some(Kind::Processes), 1);
     assert!(bad.is_empty(), "{}", bad.join("\n\n"));
@@ -120,8 +126,9 @@ fn a_hundred_thousand_schedules() {
     let count = number("SIM_COUNT", 100_000);
     let only = std::env::var("SIM_KIND").ok();
     let only = only.map(|word| {
-        Kind::parse(&word)
-            .expect("SIM_KIND is anything, planned, fenced, classic, fast, links, quorum, processes or lasting")
+        Kind::parse(&word).expect(
+            "SIM_KIND is anything, planned, fenced, classic, fast, links, quorum, operator, processes or lasting",
+        )
     });
     let bad = run_schedules(first..first + count, only, number("SIM_ENOUGH", 20) as usize);
     assert!(bad.is_empty(), "{}", bad.join("\n\n"));

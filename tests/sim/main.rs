@@ -14,6 +14,7 @@ mod model;
 mod moves;
 mod node_changes;
 mod quorum;
+mod quorum_settings;
 mod regressions;
 mod relay;
 mod replay;

@@ -4,13 +4,13 @@ use crate::model::{Config, Fault, Sim};
 use ha_base::time::Duration;
 use ha_heartbeat_model::groups::Set;
 
-const T: Duration = Duration::from_secs(2);
-const D: Duration = Duration::from_secs(9);
+pub const T: Duration = Duration::from_secs(2);
+pub const D: Duration = Duration::from_secs(9);
 /// The latest start of a takeover, plus the scripts.
-const E: Duration = Duration::from_millis(9900);
-const LONG: Duration = Duration::from_secs(60);
+pub const E: Duration = Duration::from_millis(9900);
+pub const LONG: Duration = Duration::from_secs(60);
 
-fn config(nodes: usize) -> Config {
+pub fn config(nodes: usize) -> Config {
     Config {
         keepalive: Duration::from_millis(200),
         deadtime: T,
@@ -23,7 +23,7 @@ fn config(nodes: usize) -> Config {
     }
 }
 
-fn settled(seed: u64, config: Config) -> Sim {
+pub fn settled(seed: u64, config: Config) -> Sim {
     let mut sim = Sim::started(seed, config);
     wait(&mut sim, D * 2);
     assert_eq!(sim.owners(0), [0], "{}", sim.state());
@@ -31,15 +31,15 @@ fn settled(seed: u64, config: Config) -> Sim {
 }
 
 #[track_caller]
-fn wait(sim: &mut Sim, time: Duration) {
+pub fn wait(sim: &mut Sim, time: Duration) {
     sim.run_for(time).unwrap_or_else(|why| panic!("{why}"));
 }
 
-fn cut(from: usize, to: usize) -> Fault {
+pub fn cut(from: usize, to: usize) -> Fault {
     Fault::Cut { net: None, from, to }
 }
 
-fn isolate(node: usize) -> Vec<Fault> {
+pub fn isolate(node: usize) -> Vec<Fault> {
     let witness = |requests| Fault::WitnessCut {
         node,
         requests,
@@ -48,7 +48,7 @@ fn isolate(node: usize) -> Vec<Fault> {
     vec![cut(0, 1), cut(1, 0), witness(true), witness(false)]
 }
 
-fn apply(sim: &mut Sim, faults: impl IntoIterator<Item = Fault>) {
+pub fn apply(sim: &mut Sim, faults: impl IntoIterator<Item = Fault>) {
     faults.into_iter().for_each(|fault| sim.fault(fault));
 }
 
@@ -137,6 +137,88 @@ fn an_owner_that_cannot_stop_is_reset_even_if_its_votes_return() {
     sim.heal();
     wait(&mut sim, T * 2);
     assert_eq!(sim.resets(), 1, "{}", sim.state());
+}
+
+#[test]
+fn the_daemon_resets_a_machine_whose_watchdog_never_fires() {
+    let mut sim = settled(1, config(2));
+    sim.refuse_to_stop("db");
+    sim.fault(Fault::WatchdogDies(0));
+    apply(&mut sim, isolate(0));
+    wait(&mut sim, E);
+    assert_eq!((sim.owners(0), sim.resets()), (vec![1], 1), "{}", sim.state());
+}
+
+#[test]
+fn a_confirmation_is_refused_while_any_voter_is_in_contact_with_the_node() {
+    for nodes in [2, 3] {
+        let mut sim = settled(1, config(nodes));
+        apply(&mut sim, [cut(0, 1), cut(1, 0)]);
+        wait(&mut sim, D * 2);
+        sim.fault(Fault::Confirm { by: 1, node: 0 });
+        wait(&mut sim, LONG);
+        assert_eq!(sim.owners(0), [0], "{}", sim.state());
+    }
+}
+
+#[test]
+fn a_confirmation_lasts_until_the_node_returns() {
+    let mut sim = settled(1, config(2));
+    let stops = sim.stops();
+    sim.fault(Fault::PowerOff(1));
+    wait(&mut sim, T * 2);
+    for fault in [
+        Fault::Confirm { by: 0, node: 1 },
+        Fault::WitnessOff,
+        Fault::WitnessOn,
+        Fault::WitnessOff,
+    ] {
+        sim.fault(fault);
+        wait(&mut sim, D);
+    }
+    assert_eq!((sim.owners(0), sim.stops()), (vec![0], stops), "{}", sim.state());
+    // The node returns, and only the witness notices.
+    apply(&mut sim, [Fault::WitnessOn, cut(0, 1), cut(1, 0), Fault::Start(1)]);
+    wait(&mut sim, D * 2);
+    apply(&mut sim, isolate(0));
+    wait(&mut sim, E);
+    assert_eq!(sim.owners(0), [1], "{}", sim.state());
+}
+
+#[test]
+fn a_confirmation_ends_on_an_empty_node_when_the_witness_reports_the_peer() {
+    let mut sim = settled(1, config(2));
+    sim.fault(Fault::PowerOff(1));
+    wait(&mut sim, T * 2);
+    apply(&mut sim, [Fault::Confirm { by: 0, node: 1 }, Fault::Unplug(0)]);
+    wait(&mut sim, D * 2);
+    apply(&mut sim, [cut(0, 1), cut(1, 0), Fault::Start(1)]);
+    wait(&mut sim, LONG);
+    sim.fault(Fault::Plug(0));
+    wait(&mut sim, LONG);
+    assert_eq!(sim.owners(0), [1], "{}", sim.state());
+}
+
+#[test]
+fn the_last_of_three_nodes_runs_when_both_others_are_confirmed_to_be_off() {
+    let mut sim = settled(1, config(3));
+    apply(&mut sim, [Fault::PowerOff(0), Fault::PowerOff(1)]);
+    wait(&mut sim, T * 2);
+    for (node, owners) in [(0, vec![]), (1, vec![2])] {
+        sim.fault(Fault::Confirm { by: 2, node });
+        wait(&mut sim, D * 2);
+        assert_eq!(sim.owners(0), owners, "{}", sim.state());
+    }
+    let stops = sim.stops();
+    for node in [0, 1] {
+        sim.fault(Fault::Start(node));
+        wait(&mut sim, D * 2);
+    }
+    assert!(
+        sim.stops() <= stops + 2 && sim.owners(0) == [0],
+        "only a failback{}",
+        sim.state()
+    );
 }
 
 #[test]

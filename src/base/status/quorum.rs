@@ -14,12 +14,20 @@ json_structs! {
         pub stop_within_ms: u64,
         pub fencing_delay_ms: u64,
         pub witness: Option<Witness>,
-        /// The nodes with other settings, or with a release that lacks the protocol.
+        /// The other nodes that are voters.
+        pub peers: Vec<Peer>,
+        /// The nodes that obey other settings or none, or have a release that lacks the protocol.
         pub different: Vec<String>,
+        /// The settings in this node's ha.cf are not yet in force.
+        pub outdated: bool,
+        /// The nodes that are not known to have the same settings in ha.cf.
+        pub pending: Vec<String>,
         /// The nodes that have not yet confirmed the protection.
         pub unconfirmed: Vec<String>,
+        /// The device that is open, and its name.
+        pub watchdog: Option<String>,
         pub watchdog_fault: Option<String>,
-        /// This node has shut down cleanly or changed its settings, and has not been in contact with its peer since.
+        /// This node has shut down cleanly, and has not been in contact with its peer since.
         pub marked: bool,
         /// This node needs no votes, because its peer has shut down cleanly or was confirmed to be off.
         pub waiver: bool,
@@ -35,6 +43,20 @@ json_structs! {
         pub host: String,
         pub responds: bool,
         pub hears_peer: bool,
+        /// A node of another cluster, or one with another list of nodes, is using the same key.
+        pub shared: bool,
+        /// The witness serves that node, and not this one.
+        pub refuses: bool,
+    }
+
+    pub struct Peer {
+        pub node: String,
+        /// Who knows that it is alive: this node, the witness or another node.
+        pub in_contact: Option<String>,
+        /// It counts as fenced after the fencing delay.
+        pub self_fences: bool,
+        /// meatclient has confirmed that it is off, and it has not returned.
+        pub confirmed_off: bool,
     }
 
     pub struct Awaited {

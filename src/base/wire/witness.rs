@@ -1,5 +1,6 @@
 //! The packets between a node and hb_witness. Requests and replies have the same fixed size; see hb_witness(8).
 
+use crate::ids::NodeName;
 use crate::time::{Duration, Instant};
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest, Sha256};
@@ -78,8 +79,64 @@ pub enum Wish {
     Vote = 2,
 }
 
+/// Who is asking. It travels in the high bits of the node's stamp, which a witness of version 0.2.0 returns unread.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Asker {
+    /// A hash of the node's UUID.
+    pub machine: u32,
+    /// A hash of the names of the nodes.
+    pub nodes: u16,
+}
+
+impl Asker {
+    /// The bits that remain for the stamp.
+    pub const LIFE: u64 = u64::MAX >> 32;
+    const TIME: u64 = u64::MAX >> 16;
+
+    pub fn new(uuid: &[u8; 16], nodes: &[NodeName]) -> Self {
+        let names: Vec<&str> = nodes.iter().map(NodeName::as_str).collect();
+        Self {
+            machine: u32::from_be_bytes(field(&Sha256::digest(uuid), 0)),
+            nodes: u16::from_be_bytes(field(&Sha256::digest(names.join(" ")), 0)),
+        }
+    }
+
+    fn join(asker: Option<Self>, stamp: Stamp) -> Stamp {
+        asker.map_or(stamp, |asker| Stamp {
+            life: u64::from(asker.machine) << 32 | stamp.life & Self::LIFE,
+            at: Instant::from_millis(u64::from(asker.nodes) << 48 | stamp.at.as_millis() & Self::TIME),
+        })
+    }
+
+    fn split(stamp: Stamp, has_asker: bool) -> (Option<Self>, Stamp) {
+        if !has_asker {
+            return (None, stamp);
+        }
+        let asker = Self {
+            machine: (stamp.life >> 32) as u32,
+            nodes: (stamp.at.as_millis() >> 48) as u16,
+        };
+        let stamp = Stamp {
+            life: stamp.life & Self::LIFE,
+            at: Instant::from_millis(stamp.at.as_millis() & Self::TIME),
+        };
+        (Some(asker), stamp)
+    }
+}
+
+/// Whether nodes that do not belong together are using one key.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Conflict {
+    None = 0,
+    /// The witness serves this node, and has recently refused another.
+    Served = 1,
+    Refused = 2,
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Request {
+    /// Nodes of version 0.2.0 do not say.
+    pub asker: Option<Asker>,
     /// Whether the sender is the second of the two nodes in alphabetical order.
     pub is_second: bool,
     pub wish: Wish,
@@ -92,8 +149,10 @@ pub struct Request {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Reply {
+    pub asker: Option<Asker>,
     pub is_second: bool,
     pub is_vote: bool,
+    pub conflict: Conflict,
     /// The stamp of the request.
     pub quote: Stamp,
     pub stamp: Stamp,
@@ -107,6 +166,8 @@ pub struct Reply {
 struct Body {
     is_second: bool,
     flag: u8,
+    /// Version 0.2.0 sends 0, and ignores it.
+    extra: u8,
     of_node: Stamp,
     of_witness: Stamp,
     numbers: [u32; 2],
@@ -135,7 +196,7 @@ impl Body {
     fn seal(&self, kind: u8, key: &Key) -> [u8; SIZE] {
         let mut packet = [0; SIZE];
         packet[..4].copy_from_slice(MAGIC);
-        packet[4..7].copy_from_slice(&[kind, self.is_second.into(), self.flag]);
+        packet[4..8].copy_from_slice(&[kind, self.is_second.into(), self.flag, self.extra]);
         packet[8..24].copy_from_slice(&key.id);
         for (at, stamp) in [(24, self.of_node), (40, self.of_witness)] {
             packet[at..at + 8].copy_from_slice(&stamp.life.to_be_bytes());
@@ -161,6 +222,7 @@ impl Body {
         Some(Self {
             is_second: packet[5] == 1,
             flag: packet[6],
+            extra: packet[7],
             of_node: stamp(24),
             of_witness: stamp(40),
             numbers: [56, 60].map(|at| u32::from_be_bytes(field(packet, at))),
@@ -173,7 +235,8 @@ impl Request {
         let body = Body {
             is_second: self.is_second,
             flag: self.wish as u8,
-            of_node: self.stamp,
+            extra: self.asker.is_some().into(),
+            of_node: Asker::join(self.asker, self.stamp),
             of_witness: self.quote,
             numbers: [self.lease, self.delay].map(millis),
         };
@@ -183,10 +246,12 @@ impl Request {
     pub fn open(packet: &[u8], key: &Key) -> Option<Self> {
         let body = Body::open(packet, REQUEST, key)?;
         let [lease, delay] = body.numbers.map(|ms| Duration::from_millis(ms.into()));
+        let (asker, stamp) = Asker::split(body.of_node, body.extra == 1);
         (lease * 2 < delay && delay <= MAX_DELAY).then_some(Self {
+            asker,
             is_second: body.is_second,
             wish: wish(body.flag.into())?,
-            stamp: body.of_node,
+            stamp,
             quote: body.of_witness,
             lease,
             delay,
@@ -199,7 +264,8 @@ impl Reply {
         let body = Body {
             is_second: self.is_second,
             flag: self.is_vote.into(),
-            of_node: self.quote,
+            extra: self.conflict as u8,
+            of_node: Asker::join(self.asker, self.quote),
             of_witness: self.stamp,
             numbers: [
                 millis(self.other_promise),
@@ -209,12 +275,20 @@ impl Reply {
         body.seal(REPLY, key)
     }
 
-    pub fn open(packet: &[u8], key: &Key) -> Option<Self> {
+    /// Accepts only a reply to a request of this `asker`.
+    pub fn open(packet: &[u8], key: &Key, asker: Option<Asker>) -> Option<Self> {
         let body = Body::open(packet, REPLY, key)?;
-        Some(Self {
+        let (quoted, quote) = Asker::split(body.of_node, asker.is_some());
+        (quoted == asker).then_some(Self {
+            asker,
+            conflict: match body.extra {
+                1 => Conflict::Served,
+                2 => Conflict::Refused,
+                _ => Conflict::None,
+            },
             is_second: body.is_second,
             is_vote: body.flag == 1,
-            quote: body.of_node,
+            quote,
             stamp: body.of_witness,
             other_promise: Duration::from_millis(body.numbers[0].into()),
             other_wish: wish(body.numbers[1]),
@@ -227,6 +301,7 @@ mod tests {
     use super::*;
 
     const REQUEST: Request = Request {
+        asker: None,
         is_second: true,
         wish: Wish::Vote,
         stamp: Stamp {
@@ -254,11 +329,23 @@ mod tests {
     }
 
     #[test]
+    fn the_asker_survives_a_witness_that_knows_nothing_of_it() {
+        let (key, asker) = (Key::new(&[7; 32]), Some(Asker::new(&[1; 16], &[])));
+        let packet = Request { asker, ..REQUEST }.seal(&key);
+        assert_eq!(Request::open(&packet, &key), Some(Request { asker, ..REQUEST }));
+        let body = Body::open(&packet, super::REQUEST, &key).unwrap();
+        let echo = Body { extra: 0, ..body }.seal(REPLY, &key);
+        let reply = Reply::open(&echo, &key, asker).unwrap();
+        assert_eq!((reply.quote, reply.conflict), (REQUEST.stamp, Conflict::None));
+        assert_eq!(Reply::open(&echo, &key, Some(Asker::new(&[2; 16], &[]))), None);
+    }
+
+    #[test]
     fn only_an_unchanged_packet_of_the_right_kind_and_key_is_accepted() {
         let key = Key::new(&[7; 32]);
         let packet = REQUEST.seal(&key);
         assert_eq!(Request::open(&packet, &key), Some(REQUEST));
-        assert_eq!(Reply::open(&packet, &key), None);
+        assert_eq!(Reply::open(&packet, &key, None), None);
         assert_eq!(Request::open(&packet, &Key::new(&[8; 32])), None);
         for bit in 0..SIZE * 8 {
             let mut changed = packet;

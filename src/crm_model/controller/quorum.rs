@@ -11,7 +11,7 @@ use crate::fencing::{Order, edits};
 use crate::membership::{Event, View};
 use crate::policy::plan::UNFENCE;
 use crate::policy::{history, unpack};
-use crate::protection::{Mode, Permit, Protection, may_be_running};
+use crate::protection::{Activity, Mode, Permit, Protection, may_be_running};
 use crate::transition::operation::Operation;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
@@ -27,6 +27,7 @@ pub(super) struct Quorum {
     waiting: Vec<Operation>,
     /// The resources that may be running here. One whose history has been cleared stays until it has been probed.
     active: BTreeSet<String>,
+    unmanaged: BTreeSet<String>,
     /// `None` after a change of the configuration.
     configured: Option<Configured>,
     /// The targets of the fencing actions that a device is working on, by transition and action.
@@ -35,7 +36,9 @@ pub(super) struct Quorum {
 
 #[derive(Debug)]
 struct Configured {
-    managed: BTreeSet<String>,
+    /// The primitives other than fencing devices, and whether each is managed on this node.
+    services: BTreeMap<String, bool>,
+    is_in_maintenance: bool,
     is_standby: bool,
     has_device: bool,
 }
@@ -57,7 +60,7 @@ impl Controller {
         self.quorum.protection.set_standing(standing);
         if is_first && self.quorum.protection.standing().is_some_and(|standing| standing.runs) {
             // An earlier crmd has left resources running, and lrmd may not know them either.
-            self.quorum.active = self.configured().managed;
+            self.quorum.active = self.configured().services.into_keys().collect();
         }
     }
 
@@ -67,18 +70,16 @@ impl Controller {
         history::read(cib, &mut input);
         let me = input.node(self.me.as_str()).map(|n| &input.nodes[n]);
         let is_device = |r| input.primitive(r).is_some_and(|p| p.class == "stonith");
-        let is_managed = |r: &_| {
-            let rsc = &input.resources[*r];
+        let is_in_maintenance = input.settings.maintenance || me.is_some_and(|n| n.maintenance);
+        let service = |r| {
+            let rsc = &input.resources[r];
             let is_kept = rsc.orphan && !input.settings.stop_orphans;
-            input.primitive(*r).is_some()
-                && !is_device(*r)
-                && rsc.managed
-                && !is_kept
-                && !me.is_some_and(|n| n.maintenance)
+            (rsc.plain.clone(), rsc.managed && !is_kept && !is_in_maintenance)
         };
-        let managed = input.resources.indices().filter(is_managed);
+        let is_service = |r: &_| input.primitive(*r).is_some() && !is_device(*r);
         Configured {
-            managed: managed.map(|r| input.resources[r].plain.clone()).collect(),
+            services: input.resources.indices().filter(is_service).map(service).collect(),
+            is_in_maintenance,
             is_standby: me.is_some_and(|n| n.standby),
             has_device: input.resources.indices().any(is_device),
         }
@@ -112,8 +113,25 @@ impl Controller {
         }
     }
 
+    fn follow_configuration(&mut self) -> Configured {
+        let configured = self.configured();
+        let unmanaged = configured.services.iter().filter(|(_, is_managed)| !**is_managed);
+        let before = std::mem::replace(
+            &mut self.quorum.unmanaged,
+            unmanaged.map(|(id, _)| id.clone()).collect(),
+        );
+        if !self.quorum.unmanaged.is_subset(&before) {
+            self.quorum.protection.resource_became_unmanaged(self.now.mono);
+        }
+        configured
+    }
+
     fn tell_holdings(&mut self) {
-        let configured = self.quorum.configured.take().unwrap_or_else(|| self.configured());
+        let configured = self
+            .quorum
+            .configured
+            .take()
+            .unwrap_or_else(|| self.follow_configuration());
         let quorum = &mut self.quorum;
         for history in self.local.histories() {
             match may_be_running(history) {
@@ -129,14 +147,23 @@ impl Controller {
             && self.planning.dc.as_ref().is_some_and(|dc| !dc.is_idle())
             && self.shutdown == Shutdown::No
             && !quorum.protection.is_self_fencing();
-        let runs = is_restarting
-            || self.local.is_starting()
-            || quorum.active.iter().any(|id| configured.managed.contains(plain(id)));
+        // Whatever is active is held, because the other nodes may not know that it has become unmanaged.
+        let managed = || quorum.active.iter().filter_map(|id| configured.services.get(plain(id)));
+        let leaves_them = configured.is_in_maintenance || self.shutdown != Shutdown::No;
+        let activity = if self.local.is_starting() || managed().any(|is_managed| *is_managed) {
+            Activity::Resources
+        } else if managed().next().is_some() && leaves_them {
+            Activity::Unmanaged
+        } else if managed().next().is_some() || is_restarting {
+            Activity::Resources
+        } else {
+            Activity::Nothing
+        };
         let is_eager = !configured.is_standby && self.shutdown == Shutdown::No;
         quorum.configured = Some(configured);
         let holdings = quorum
             .protection
-            .update(self.now.mono, runs, !quorum.waiting.is_empty(), is_eager);
+            .update(self.now.mono, activity, !quorum.waiting.is_empty(), is_eager);
         self.out.extend(holdings.cloned().map(Action::Holdings));
     }
 

@@ -118,6 +118,7 @@ fn probe(address: SocketAddr, key: &Key, quorum: &Quorum) -> io::Result<bool> {
     socket.set_nonblocking(false)?;
     socket.set_read_timeout(Some(PROBE_TIMEOUT))?;
     let request = Request {
+        asker: None,
         is_second: false,
         wish: Wish::Probe,
         stamp: Stamp {
@@ -134,7 +135,7 @@ fn probe(address: SocketAddr, key: &Key, quorum: &Quorum) -> io::Result<bool> {
         let reply = socket
             .recv(&mut packet)
             .ok()
-            .and_then(|length| Reply::open(&packet[..length], key));
+            .and_then(|length| Reply::open(&packet[..length], key, None));
         if reply.is_some_and(|reply| reply.quote == request.stamp) {
             return Ok(true);
         }

@@ -158,7 +158,6 @@ fn ask_for(master: &mut End, medium: MediumId) {
 impl Driver {
     /// Opens the media, starts the state machine, and notifies the master.
     fn begin(&mut self, settings: Settings) -> io::Result<()> {
-        self.witness.follow(&settings.cf);
         let broken = self.open_all()?;
         let silent = match settings.is_replacement {
             true => self.last_heartbeat.age().unwrap_or_default(),
@@ -356,6 +355,7 @@ impl Driver {
         if self.daemon.as_ref().is_some_and(|d| now >= d.deadline()) {
             self.feed(Event::Timer);
         }
+        self.witness.follow(self.daemon.as_ref().and_then(Daemon::witness));
         if self.witness.take_due_look_up(now) {
             say::to_master(&mut self.master, &ToMaster::LookUpWitness);
         }
@@ -540,7 +540,15 @@ impl Driver {
                     std::process::exit(1);
                 }
             }
-            QuorumAction::ToWitness(packet) => self.witness.send(&packet),
+            QuorumAction::ToWitness(packet) => {
+                self.witness.follow(self.daemon.as_ref().and_then(Daemon::witness));
+                self.witness.send(&packet);
+            }
+            QuorumAction::Store(agreement) => {
+                let agreement = agreement.map(|a| a.to_string()).unwrap_or_default();
+                say::to_master(&mut self.master, &ToMaster::Store { agreement });
+            }
+            QuorumAction::Reset => say::to_master(&mut self.master, &ToMaster::Reset),
             QuorumAction::Mark(is_marked) => say::to_master(&mut self.master, &ToMaster::Mark { is_marked }),
             QuorumAction::Explain(reason) => say::to_master(&mut self.master, &ToMaster::Explain { reason }),
         }

@@ -6,6 +6,7 @@ use crate::groups::lease::{Found, Leased};
 use crate::groups::lookout::AddressEvent;
 use crate::groups::task::Task;
 use crate::messaging::Table;
+use crate::messaging::quorum::WatchdogState;
 use crate::supervisor::{Checkpoint, Circumstances, Configuration};
 use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
 use ha_base::raised::Row;
@@ -46,8 +47,9 @@ record! {
         Unchecked { groups: Vec<ResourceName> },
         /// The device accompanies the message. A message without a descriptor releases the watchdog.
         Watchdog,
-        /// Why the watchdog is unfit for self-fencing, or `None` if it is fit.
-        WatchdogFault { fault: Option<String> },
+        WatchdogIs { state: WatchdogState },
+        /// The answer to [`ToMaster::Store`], once that text is on disk.
+        Stored { agreement: String },
         /// The answer to [`ToMaster::LookUpWitness`].
         WitnessAt { host: String, address: IpAddr },
         /// The leave marker is on disk.
@@ -100,6 +102,10 @@ record! {
         Mark { is_marked: bool },
         /// Store or remove the reason for self-fencing.
         Explain { reason: Option<String> },
+        /// Store the quorum settings that are in force, or remove them if the text is empty.
+        Store { agreement: String },
+        /// Self-fencing has not stopped the resources in time.
+        Reset,
         Stopped,
     }
 }

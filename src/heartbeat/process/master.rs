@@ -3,7 +3,7 @@
 //!
 //! * `begin`: startup; `supervision`: the supervisor's orders; `messages`: the children's messages; `reload`: SIGHUP
 //! * `children`: the core, heir and lookout processes; `clients`: the `respawn` programs
-//! * `orders`: resource scripts and addresses; `media`: sockets and serial lines; `quorum`: self-fencing
+//! * `orders`: resource scripts and addresses; `media`: sockets and serial lines; `quorum`: self-fencing; `watching`: the watchdog
 //! * `run_files`: the lists in /run; `edit_watch`: files that were edited and not reloaded
 
 mod begin;
@@ -17,6 +17,7 @@ mod quorum;
 mod reload;
 mod run_files;
 mod supervision;
+mod watching;
 
 use self::begin::Beginning;
 use self::children::Children;
@@ -34,6 +35,7 @@ use super::status_file::StatusFile;
 use super::watchdog::Watchdog;
 use super::{lease, log_problems, quorum_files, systemd};
 use crate::check;
+use crate::messaging::quorum::record::Guard;
 use crate::supervisor::{Child, Input, Supervisor};
 use ha_base::paths;
 use ha_base::time::{Duration, Instant};
@@ -243,8 +245,10 @@ impl Master {
         }
         self.leases.finish();
         lease::clear();
-        let is_guarded = quorum_files::record().needs_watchdog();
-        if !is_guarded {
+        let record = quorum_files::record();
+        let is_guarded = record.needs_watchdog();
+        // Otherwise the next daemon must know that resources may be running.
+        if record.guard == Guard::Idle {
             quorum_files::remove();
         }
         let checkpoint = self.supervisor.checkpoint();

@@ -1,10 +1,7 @@
 //! The file with the quorum lease. The master opens it, and the core writes it through that descriptor.
 
-use crate::check::Loaded;
-use crate::messaging::quorum::checksum;
 use crate::messaging::quorum::record::Record;
 use ha_base::paths;
-use ha_conf::{Complaint, HaCf, Severity};
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
@@ -33,8 +30,8 @@ pub fn write(file: &File, record: &Record) -> io::Result<()> {
 pub fn read(file: &File) -> Record {
     let mut bytes = [0; Record::LENGTH];
     let mut read = || {
-        file.read_exact_at(&mut bytes, 0).ok()?;
-        Record::parse(std::str::from_utf8(&bytes).ok()?)
+        let length = file.read_at(&mut bytes, 0).ok()?;
+        Record::parse(std::str::from_utf8(&bytes[..length]).ok()?, ha_sys::from_boot_time)
     };
     // A read that overlaps a write may see parts of two records.
     read().or_else(&mut read).unwrap_or_default()
@@ -47,23 +44,3 @@ pub fn record() -> Record {
 pub fn remove() {
     let _ = fs::remove_file(paths::quorum_lease());
 }
-
-/// Why the running daemon cannot change from `old` to `new` at this moment.
-pub fn refusal(old: &HaCf, new: &HaCf) -> Option<&'static str> {
-    let is_changed = old.quorum.is_some() && (old.quorum != new.quorum || old.watchdog != new.watchdog);
-    (is_changed && record().is_locked).then_some(LOCKED)
-}
-
-/// The same for the command, which knows the running settings only by their checksum.
-pub fn complaint(new: &Loaded) -> Option<Complaint> {
-    let (record, settings) = (record(), new.cf.as_ref()?.quorum.as_ref().map(checksum));
-    (record.is_locked && settings != Some(record.settings)).then(|| Complaint {
-        file: paths::ha_cf(),
-        line: 0,
-        severity: Severity::Error,
-        message: LOCKED.to_owned(),
-        is_risk: false,
-    })
-}
-
-const LOCKED: &str = "witness, witness.key, quorum, stop_within, deadtime, watchdog and node can be changed only while all nodes are alive";

@@ -34,7 +34,8 @@ fn for_core(said: &ToCore) -> Waits {
         ToCore::Debug { .. } => Waits::Newest("debug"),
         ToCore::Renewed { .. } => Waits::Newest("renewed"),
         ToCore::Watchdog => Waits::Newest("watchdog"),
-        ToCore::WatchdogFault { .. } => Waits::Newest("watchdog fault"),
+        ToCore::WatchdogIs { .. } => Waits::Newest("watchdog state"),
+        ToCore::Stored { .. } => Waits::Newest("stored"),
         ToCore::WitnessAt { .. } => Waits::Newest("witness"),
         ToCore::Stop | ToCore::End | ToCore::Marked => Waits::Once,
         // These are bounded by the core's requests.
@@ -62,7 +63,8 @@ fn for_master(said: &ToMaster) -> Waits {
         ToMaster::Status { .. } => Waits::Newest("status"),
         ToMaster::Mark { .. } => Waits::Newest("mark"),
         ToMaster::Explain { .. } => Waits::Newest("explain"),
-        ToMaster::Wake { .. } | ToMaster::Open { .. } | ToMaster::LookUpWitness => Waits::Once,
+        ToMaster::Store { .. } => Waits::Newest("store"),
+        ToMaster::Wake { .. } | ToMaster::Open { .. } | ToMaster::LookUpWitness | ToMaster::Reset => Waits::Once,
         // Sent only to a master that is reading.
         ToMaster::Notice { .. } => Waits::Each,
         // Sent once per process.

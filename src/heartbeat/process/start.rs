@@ -1,8 +1,8 @@
 //! The `heartbeat` command: check, start, stop, reload and status. Its output and exit codes are those of heartbeat
 //! 3.0.6, except that it reports errors where 3.0.6 is silent.
 
+use super::reload_report;
 use super::role::{FOREGROUND, MASTER_TITLE, READY, ROLE};
-use super::{quorum_files, reload_report};
 use crate::check;
 use ha_address::lease_filter::LeaseFilter;
 use ha_base::ids::NodeName;
@@ -211,7 +211,6 @@ pub fn reload() -> ExitCode {
     };
     let mut loaded = check::load(&me);
     loaded.complaints.extend(check::stops_all(runs_groups(), &loaded));
-    loaded.complaints.extend(quorum_files::complaint(&loaded));
     complain(&check::report(&loaded.warnings()));
     if !loaded.is_usable() {
         check::refusals::tell_of_reload(&loaded);

@@ -3,9 +3,9 @@
 //! disarmed (`V`) only when every resource has been released, so a hung shutdown also causes a reset, unlike in
 //! heartbeat 3.0.6.
 
+use crate::messaging::quorum::WatchdogState;
 use ha_base::problem::Condition;
 use ha_base::time::Duration;
-use ha_conf::ha_cf::quorum::watchdog_timeout;
 use ha_sys::{files, watchdog};
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -25,18 +25,18 @@ pub struct Watchdog {
 /// Set by hb_lab, whose watchdogs are FIFOs. They take their timeout as decimal digits and a newline.
 const IN_LAB: &str = "HA_LAB_WATCHDOG";
 
-fn limit(deadtime: Duration) -> i32 {
-    i32::try_from(watchdog_timeout(deadtime).as_secs()).unwrap_or(i32::MAX)
+fn limit(timeout: Duration) -> i32 {
+    i32::try_from(timeout.as_secs()).unwrap_or(i32::MAX)
 }
 
 impl Watchdog {
-    pub fn open(path: &Path, deadtime: Duration) -> io::Result<Self> {
+    pub fn open(path: &Path, timeout: Duration) -> io::Result<Self> {
         let device = watchdog::open_device(path)?;
         let opened = Self {
             path: path.to_owned(),
             device,
         };
-        opened.set_limit(deadtime);
+        opened.set_limit(timeout);
         Ok(opened)
     }
 
@@ -51,8 +51,8 @@ impl Watchdog {
         Self { path, device }
     }
 
-    pub fn set_limit(&self, deadtime: Duration) {
-        let (path, seconds) = (self.path.display(), limit(deadtime));
+    pub fn set_limit(&self, timeout: Duration) {
+        let (path, seconds) = (self.title(), limit(timeout));
         let result = match self.is_simulated() {
             true => format!("{seconds}\n")
                 .bytes()
@@ -75,19 +75,34 @@ impl Watchdog {
         std::env::var_os(IN_LAB).is_some_and(|path| self.path == path)
     }
 
-    /// Why the quorum protocol cannot rely on this device.
-    pub fn fault(&self, deadtime: Duration) -> Option<String> {
-        let (path, most) = (self.path.display(), limit(deadtime));
-        match watchdog::describe(self.device.as_fd()) {
+    /// Names the device, and says whether the quorum protocol can rely on it.
+    pub fn state(&self, timeout: Duration) -> WatchdogState {
+        const SOFTDOG: &str =
+            "load softdog and name its device in ha.cf (wdctl /dev/watchdog1 shows whether that is it)";
+        let (path, most) = (self.path.display(), limit(timeout));
+        let description = watchdog::describe(self.device.as_fd());
+        let fault = match &description {
             Err(_) if self.is_simulated() => None,
             Err(_) => Some(format!("{path} is not a watchdog device")),
-            Ok((_, false)) if !watchdog::has_nowayout(&self.path) => Some(format!(
-                "{path} stops when heartbeat is killed (no magic close); use softdog"
+            Ok(it) if !it.has_magic_close && !watchdog::has_nowayout(&self.path) => Some(format!(
+                "{path} stops when heartbeat is killed (no magic close); {SOFTDOG}"
             )),
-            Ok((seconds, _)) if seconds > most => Some(format!(
-                "{path} has a timeout of {seconds} s instead of {most} s; raise deadtime or use softdog"
+            Ok(it) if it.timeout_s > most => Some(format!(
+                "{path} has a timeout of {} s instead of {most} s; raise deadtime, or {SOFTDOG}",
+                it.timeout_s
             )),
             Ok(_) => None,
+        };
+        WatchdogState {
+            device: Some(self.title()),
+            fault,
+        }
+    }
+
+    fn title(&self) -> String {
+        match watchdog::describe(self.device.as_fd()) {
+            Ok(it) => format!("{} ({})", self.path.display(), ha_base::text::line(&it.identity)),
+            Err(_) => self.path.display().to_string(),
         }
     }
 

@@ -1,8 +1,9 @@
 //! meatclient: an operator confirms that a node is powered off, so that its groups can be taken over.
 
-use ha_base::json::Json;
+use ha_base::json::{Json, Typed};
 use ha_base::msg::request::{self, field};
 use ha_base::msg::{Message, fields};
+use ha_base::status::quorum::Quorum;
 use ha_base::time::Duration;
 use ha_ipc::client::{Client, ClientError};
 use ha_ipc::command::send_command_to;
@@ -79,7 +80,10 @@ pub fn run(args: &[String], state: &Path, input: &mut dyn BufRead, out: &mut dyn
 fn confirm(node: &str, ask: bool, state: &Path, input: &mut dyn BufRead, out: &mut dyn Write) -> Result<bool, Failure> {
     let id = std::process::id().to_string();
     let mut client = Client::connect_as(state, &id, TIMEOUT)?;
-    let (name, waits) = check(&mut client, node)?;
+    let (name, waits) = check(&mut client, node)?.ok_or_else(|| Failure {
+        code: 1,
+        text: format!("node {node} is not in ha.cf"),
+    })?;
     if !waits {
         return Err(Failure {
             code: 1,
@@ -104,7 +108,8 @@ fn confirm(node: &str, ask: bool, state: &Path, input: &mut dyn BufRead, out: &m
     send_command_to(&state.join("fifo"), &message)?;
     let end = ha_sys::now() + WITHIN;
     while ha_sys::now() < end {
-        if !check(&mut client, &name)?.1 {
+        // The confirmation may complete a change that removes the node.
+        if check(&mut client, &name)?.is_none_or(|(_, waits)| !waits) {
             return Ok(true);
         }
         std::thread::sleep(CHECK_EVERY);
@@ -115,19 +120,30 @@ fn confirm(node: &str, ask: bool, state: &Path, input: &mut dyn BufRead, out: &m
     })
 }
 
-/// The node's name as heartbeat spells it, and whether the node is waiting to be fenced.
-fn check(client: &mut Client, node: &str) -> Result<(String, bool), Failure> {
+/// The node's name as heartbeat spells it, and whether the node is waiting to be fenced. `None` if it is unknown.
+fn check(client: &mut Client, node: &str) -> Result<Option<(String, bool)>, Failure> {
     let answer = client.ask_one(&request::of(request::GETSTATUS))?;
     let status = Json::parse(answer.get(field::JSON).unwrap_or("")).map_err(|e| Failure {
         code: 1,
         text: e.to_string(),
     })?;
+    // A voter that has been removed from ha.cf is no longer among the nodes.
+    let voters = Quorum::from_json(status.get("quorum")).peers;
+    if let Some(voter) = voters.into_iter().find(|voter| voter.node.eq_ignore_ascii_case(node)) {
+        return match voter.in_contact {
+            Some(who) => Err(Failure {
+                code: 1,
+                text: format!(
+                    "node {} is alive: {who} is in contact with it; power it off first",
+                    voter.node
+                ),
+            }),
+            None => Ok(Some((voter.node, !voter.confirmed_off || !voter.self_fences))),
+        };
+    }
     let nodes = status.get("nodes").items();
     let Some(found) = nodes.iter().find(|n| n.get("name").text().eq_ignore_ascii_case(node)) else {
-        return Err(Failure {
-            code: 1,
-            text: format!("node {node} is not in ha.cf"),
-        });
+        return Ok(None);
     };
     let state = found.get("fencing").get("state").text();
     let (name, quorum) = (found.get("name").text(), status.get("quorum"));
@@ -136,9 +152,8 @@ fn check(client: &mut Client, node: &str) -> Result<(String, bool), Failure> {
         .items()
         .iter()
         .any(|a| a.get("node").text() == name);
-    let waits = match quorum.get("enforced").is_true() {
-        true => is_awaited && found.get("status").text() == "dead" && *quorum.get("witness") != Json::Null,
-        false => matches!(state, "needed" | "running" | "failed"),
-    };
-    Ok((name.to_owned(), waits))
+    // A daemon of version 0.2.0 lists no voters.
+    let waits =
+        (is_awaited && found.get("status").text() == "dead") || matches!(state, "needed" | "running" | "failed");
+    Ok(Some((name.to_owned(), waits)))
 }

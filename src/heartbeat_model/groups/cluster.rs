@@ -63,7 +63,7 @@ pub(super) struct Cluster {
     pub phase: Phase,
     /// When this node became active.
     pub serving_since: Instant,
-    /// `None` unless the quorum protocol is configured.
+    /// `None` unless the quorum protocol is in force.
     pub standing: Option<Standing>,
     /// All normal nodes in the order of ha.cf.
     pub order: Vec<NodeName>,
@@ -143,11 +143,10 @@ impl Cluster {
 
     pub fn set_standing(&mut self, standing: Option<Standing>) {
         self.standing = standing;
-        self.scripts.needs_grants = self.enforced().is_some();
-        let enforced = self.standing.as_ref().filter(|s| s.is_enforced);
+        self.scripts.needs_grants = self.standing.is_some();
         for peer in self.peers.values_mut() {
-            let mut standings = enforced.iter().flat_map(|s| &s.peers);
-            peer.is_barred = standings.any(|p| peer.name == *p.name && (p.is_fenced || !p.is_ready));
+            let is_able = |s: &Standing| s.peer(peer.name.as_str()).is_some_and(|p| p.is_ready && !p.is_fenced);
+            peer.is_barred = !self.standing.as_ref().is_none_or(is_able);
         }
     }
 
@@ -318,14 +317,9 @@ impl Cluster {
         }
     }
 
-    /// The standing, if the quorum protocol is enforced.
-    pub fn enforced(&self) -> Option<&Standing> {
-        self.standing.as_ref().filter(|s| s.is_enforced)
-    }
-
     /// Whether an unreachable peer is asking the witness for its vote.
     pub fn has_rival(&self) -> bool {
-        self.enforced().is_some_and(|s| s.has_rival) && !self.has_live_peer()
+        self.standing.as_ref().is_some_and(|s| s.has_rival) && !self.has_live_peer()
     }
 
     pub fn is_self_fencing(&self) -> bool {
@@ -333,7 +327,8 @@ impl Cluster {
     }
 
     pub fn has_self_fenced(&self, node: &NodeName) -> bool {
-        self.enforced()
+        self.standing
+            .as_ref()
             .is_some_and(|s| s.has_lease && s.is_fenced(node.as_str()))
     }
 

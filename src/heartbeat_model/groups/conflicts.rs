@@ -11,7 +11,7 @@ use ha_conf::AutoFailback;
 pub(super) fn resolve(cluster: &mut Cluster) {
     let fails_back = cluster.mode != AutoFailback::Off;
     let mut is_repeat_useful = false;
-    let is_enforced = cluster.enforced().is_some();
+    let is_enforced = cluster.standing.is_some();
     let heard_by_no_peer = cluster.peers.values().all(|p| !p.alive || p.hears != Hears::Us);
     for i in 0..cluster.groups.len() {
         let Some(mine) = cluster.groups[i].claim().filter(|_| cluster.groups[i].is_wanted_here()) else {

@@ -188,15 +188,16 @@ impl Groups {
         }
     }
 
-    /// Abandons the groups if the master's reply is overdue. Call this after reading the master's messages.
-    pub fn check_leases(&mut self, now: Now) {
+    /// Abandons the groups if the master's reply is overdue, unless the quorum protocol is in force. Returns true if
+    /// it is overdue. Call this after reading the master's messages.
+    pub fn check_leases(&mut self, now: Now) -> bool {
         self.cluster.set_time(now);
         let Some(until) = self.leases.give_up_if_overdue(now) else {
-            return;
+            return false;
         };
         self.cluster.touch();
-        if self.cluster.enforced().is_some() {
-            return self.quorum.master_hangs();
+        if self.cluster.standing.is_some() {
+            return true;
         }
         for group in self
             .cluster
@@ -206,6 +207,7 @@ impl Groups {
         {
             group.lose(&mut self.cluster.scripts, until);
         }
+        true
     }
 
     /// Call this before [`Groups::settle`].

@@ -389,7 +389,7 @@ impl Fencing {
 
     /// Why this node must not take any group, if a node that it cannot reach may hold it.
     pub(super) fn obstacle(&self, cluster: &Cluster) -> Option<Obstacle> {
-        if cluster.enforced().is_some_and(|standing| !standing.is_ready()) {
+        if cluster.standing.as_ref().is_some_and(|standing| !standing.is_ready()) {
             return Some(Obstacle::Quorum);
         }
         match cluster.peers.values().find(|p| p.alive && p.may_fence_us) {

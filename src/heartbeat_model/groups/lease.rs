@@ -5,7 +5,8 @@
 //! address. A missing address is treated as lost, as if the lookout process had reported it (see `lookout`).
 //!
 //! A master that does not reply for half a lease can neither renew nor stop anything. This node then withdraws its
-//! claims, and the peers may take the groups as soon as the leases must have expired.
+//! claims, and the peers may take the groups as soon as the leases must have expired. Under the quorum protocol it
+//! self-fences instead, so a node with resources asks for renewals even if it has no address.
 
 use super::cluster::{Cluster, GroupOrder};
 use super::group::{ADDRESS_SCRIPTS, Group};
@@ -66,7 +67,8 @@ ha_base::record!(for enum Found { Renewed, Gone, Permanent });
 #[derive(Debug)]
 struct Request {
     number: u64,
-    at: Instant,
+    /// When the master counts as hung.
+    due: Instant,
     /// The addresses whose start the renewal may overtake.
     busy: Set<String>,
 }
@@ -120,9 +122,15 @@ impl Leases {
         let is_last = self.asked_at.is_some() && renewing;
         // Without leases, have the master remove any lease that remains from before a reload.
         let settled = |a: &Leased| self.found.get(a).is_some_and(|f| *f != Found::Gone);
-        if addresses.is_empty() && !is_last || !renewing && addresses.iter().all(settled) {
+        let is_watched = cluster.standing.as_ref().is_some_and(|standing| standing.runs);
+        if !is_watched && (addresses.is_empty() && !is_last || !renewing && addresses.iter().all(settled)) {
             return self.forget_renewals();
         }
+        let due = match self.length.filter(|_| is_last || !addresses.is_empty()) {
+            Some(length) => now.mono + length.lifetime / 2,
+            None if is_watched => now.mono + cluster.deadtime,
+            None => Instant::NEVER,
+        };
         let number = self.number + 1;
         self.number = number;
         self.asked_at = Some(now.mono).filter(|_| !addresses.is_empty());
@@ -131,7 +139,7 @@ impl Leases {
             now.mono,
             busy.flat_map(Group::addresses_up).map(str::to_owned).collect(),
         );
-        self.unanswered.push_back(Request { number, at, busy });
+        self.unanswered.push_back(Request { number, due, busy });
         cluster.task(Task::Renew { number, at, addresses });
     }
 
@@ -224,25 +232,27 @@ impl Leases {
         lost
     }
 
-    /// The time at which the master will have been silent for half a lease.
+    /// The time at which the master counts as hung.
     pub(super) fn answer_due(&self) -> Instant {
-        match (self.length, self.unanswered.front()) {
-            (Some(length), Some(request)) => request.at + length.lifetime / 2,
-            (Some(_) | None, _) => Instant::NEVER,
-        }
+        self.unanswered.front().map_or(Instant::NEVER, |request| request.due)
     }
 
     /// Gives up waiting if the master's reply is overdue. Returns the time by which the addresses will have expired.
     pub fn give_up_if_overdue(&mut self, now: Now) -> Option<Instant> {
-        let length = self.length.filter(|_| now.mono >= self.answer_due())?.lifetime;
-        let last = self.asked_at.unwrap_or(now.mono);
+        if now.mono < self.answer_due() {
+            return None;
+        }
+        let last = self.asked_at.filter(|_| self.length.is_some());
         self.forget_renewals();
-        log::error!(
-            "CRIT: the master process has not renewed this node's addresses for {} ms; its resources are lost, and \
-             other nodes may take them over once the kernel has removed the addresses",
-            (length / 2).as_millis()
-        );
-        Some(last + length + KERNEL_LATE)
+        let length = self.length.map_or(Duration::ZERO, |length| length.lifetime);
+        if last.is_some() {
+            log::error!(
+                "CRIT: the master process has not renewed this node's addresses for {} ms; its resources are lost, and \
+                 other nodes may take them over once the kernel has removed the addresses",
+                (length / 2).as_millis()
+            );
+        }
+        Some(last.unwrap_or(now.mono) + length + KERNEL_LATE)
     }
 
     /// Ignores the replies to all earlier renewals.

@@ -13,8 +13,6 @@ pub(super) const SELF_FENCING: &str = "this node is self-fencing";
 #[derive(Debug, Default)]
 pub(super) struct QuorumState {
     holdings: Option<Holdings>,
-    /// The master did not answer. This is cleared when nothing is running any more.
-    has_hung_master: bool,
 }
 
 /// A checksum of a set of groups, in any order.
@@ -45,7 +43,6 @@ impl QuorumState {
         if !cluster.groups.iter().any(|g| g.awaited_grant().is_some()) {
             return;
         }
-        let enforced = cluster.standing.as_ref().filter(|s| s.is_enforced);
         let peers: Vec<(&Peer, u64)> = cluster.peers.values().map(|peer| (peer, believed(peer))).collect();
         for group in &mut cluster.groups {
             let Some((round, since)) = group.awaited_grant() else {
@@ -56,17 +53,13 @@ impl QuorumState {
                     |(p, sum): &(&Peer, u64)| p.name == *name && *sum == report.digest && !p.holds(group.key());
                 !report.holds || peers.iter().any(is_free)
             };
-            if enforced.is_none_or(|s| s.grants(round, agrees)) {
+            if cluster.standing.as_ref().is_none_or(|s| s.grants(round, agrees)) {
                 group.grant();
             } else if cluster.clock.has_passed(since + cluster.deadtime) {
                 // Two nodes that cannot reach each other would otherwise block each other with their claims.
                 group.release(&mut cluster.scripts, &Obstacle::NoGrant.to_string());
             }
         }
-    }
-
-    pub(super) fn master_hangs(&mut self) {
-        self.has_hung_master = true;
     }
 
     pub(super) fn take_holdings(&mut self) -> Option<Holdings> {
@@ -79,15 +72,11 @@ impl QuorumState {
         }
         let held = || cluster.groups.iter().filter(|g| g.claim().is_some_and(|c| c.holds()));
         let runs = held().any(Group::may_be_running);
-        self.has_hung_master &= runs;
         let would_start =
             |g: &Group| g.held_back.is_none() && (!g.has_failed() || g.failures.is_retry_due(&cluster.clock));
         let stuck = held()
             .find(|g| g.cannot_stop())
             .map(|g| format!("group {} cannot be stopped", g.key()));
-        let hung = self
-            .has_hung_master
-            .then(|| "its master process is not responding".to_owned());
         self.holdings = Some(Holdings {
             runs,
             claims: held().any(|g| !g.may_be_running() || g.awaited_grant().is_some()),
@@ -95,7 +84,8 @@ impl QuorumState {
             round: cluster.scripts.round,
             is_eager: cluster.phase == Phase::Serving && !is_isolated && cluster.groups.iter().any(would_start),
             is_unreachable: is_unplugged,
-            fault: stuck.or(hung),
+            fault: stuck,
+            ..Holdings::default()
         });
     }
 }
@@ -137,7 +127,6 @@ mod tests {
                 report: Some(Report { round, holds, digest }),
             };
             cluster.set_standing(Some(Standing {
-                is_enforced: true,
                 round: 1,
                 runs: false,
                 has_lease: true,

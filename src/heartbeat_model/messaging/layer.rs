@@ -203,7 +203,7 @@ impl Messaging {
             events: VecDeque::new(),
         };
         messaging.lay_out(now.mono);
-        messaging.configure_quorum(now.mono, Some(settings.quorum.clone()));
+        messaging.begin_voting(now.mono, &settings.quorum);
         messaging.recall(now, &settings.remembered, settings.is_replacement);
         if settings.is_replacement {
             // The previous process's ping results are unknown. Assume recent answers; the peers' timing shows if that
@@ -293,7 +293,7 @@ impl Messaging {
         self.cf = cf;
         self.keys = keys;
         self.lay_out(now.mono);
-        self.configure_quorum(now.mono, None);
+        self.propose_settings(now.mono);
         // Packets verified with the old keys are no longer known to be authentic.
         self.sent.clear();
         for node in &mut self.nodes {
@@ -416,10 +416,7 @@ impl Messaging {
         let initdead = self.cf.initdead.max(self.cf.deadtime);
         let mut at = self.next_heartbeat.min(self.phase.deadline()).min(self.probe_due());
         at = at.min(self.tail_due()).min(self.relay_request_due());
-        at = at.min(
-            self.quorum()
-                .map_or(Instant::NEVER, |quorum| quorum.deadline(self.last_turn)),
-        );
+        at = at.min(self.voting_due());
         for node in &self.nodes {
             if node.name != self.me {
                 at = at

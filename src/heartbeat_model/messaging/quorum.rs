@@ -5,23 +5,29 @@
 //!   has just started assumes that it has made such a promise to every node.
 //! * A node has a *lease* while a majority has voted for stamps that it made less than deadtime ago.
 //! * If the lease of a node with resources expires, the node *self-fences*: it stops them, or its watchdog resets it.
-//! * A node counts another as *fenced* when its own promise and those of a majority have expired.
+//! * A node counts another as *fenced* when its own promise and those of a majority have expired. A promise does not expire
+//!   while its node may not self-fence under these settings.
 //! * One of two nodes that shuts down cleanly stores a *leave marker* and says goodbye. That gives its peer a *waiver*.
+//! * A node that the administrator has *confirmed* to be off is fenced, and is no voter, until it is known to be alive.
 
+pub mod agreement;
 mod ballot;
-mod change;
+pub(super) mod change;
 mod peer;
 pub mod record;
 mod status;
 mod witness;
 
+pub(super) use status::not_in_force;
+
+use agreement::{Agreement, Terms};
 use ballot::{Ballot, Entry, Flags};
 use ha_base::ids::NodeName;
 use ha_base::problem::IN_STATE;
 use ha_base::quorum::{Holdings, PeerStanding, Standing};
 use ha_base::sorted;
 use ha_base::time::{Duration, Instant};
-use ha_base::wire::witness::{SIZE, Stamp, Wish};
+use ha_base::wire::witness::{Asker, Key, SIZE, Stamp, Wish};
 use ha_conf::ha_cf::Quorum as Settings;
 use peer::Peer;
 use record::{Guard, Record, Waiver};
@@ -36,8 +42,26 @@ const LEAVE_WITHIN: Duration = Duration::from_secs(1);
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Inherited {
     pub record: Record,
+    pub agreement: Option<Agreement>,
     pub is_marked: bool,
     pub last_reset: Option<String>,
+}
+
+/// This node, and its present core process.
+#[derive(Debug)]
+pub(super) struct Identity {
+    pub name: NodeName,
+    pub uuid: [u8; 16],
+    pub life: u64,
+}
+
+ha_base::record! {
+    pub struct WatchdogState {
+        /// The device that is open, and its driver's name for it.
+        pub device: Option<String>,
+        /// Why the protocol cannot rely on it.
+        pub fault: Option<String>,
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,8 +69,12 @@ pub enum QuorumAction {
     /// Must be stored before any other action of the same event is carried out.
     Keep(Record),
     ToWitness([u8; SIZE]),
-    /// Store the leave marker, which is answered with [`Quorum::marked`], or remove it and record the settings as agreed.
+    /// Store the leave marker, which is answered with [`Quorum::marked`], or remove it.
     Mark(bool),
+    /// Store or remove the agreement. This is answered with [`crate::Event::Stored`].
+    Store(Option<Box<Agreement>>),
+    /// The time to stop is over. The watchdog is needed only if the daemon cannot do this.
+    Reset,
     /// Store or remove the reason for self-fencing, for the next boot.
     Explain(Option<String>),
 }
@@ -54,6 +82,10 @@ pub enum QuorumAction {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Leaving {
     No,
+    /// Unmanaged resources are still running, and the peers have yet to hear that.
+    Abandoning {
+        until: Instant,
+    },
     Marking {
         until: Instant,
     },
@@ -83,24 +115,25 @@ impl Leaving {
 
 #[derive(Debug)]
 pub struct Quorum {
-    settings: Settings,
+    terms: Terms,
     /// This node's position among the nodes.
     index: usize,
     life: u64,
+    asker: Asker,
     peers: Vec<Peer>,
+    /// Absent without a witness, and while witness.key is not the key of these settings.
     witness: Option<WitnessLink>,
     holdings: Holdings,
     record: Record,
     kept: Record,
     /// Why this node is self-fencing.
     reason: String,
+    /// When the machine is reset, unless that has already been ordered.
+    reset_at: Instant,
     is_marked: bool,
-    /// The peer has voted under these settings.
-    is_agreed: bool,
-    /// When a reload began to wait for the peers.
-    changing_since: Option<Instant>,
     last_reset: Option<String>,
-    watchdog_fault: Option<String>,
+    /// `None` until the master has reported.
+    watchdog: Option<WatchdogState>,
     leaving: Leaving,
     /// Until this time, an empty node only probes the witness, so that its promise expires and the peer can take over.
     yields_until: Instant,
@@ -110,83 +143,163 @@ pub struct Quorum {
     out: Vec<QuorumAction>,
 }
 
-/// A checksum of the settings that must be the same on all nodes.
-pub fn checksum(settings: &Settings) -> u64 {
-    static CRC: crc::Crc<u64, crc::NoTable> = crc::Crc::<u64, crc::NoTable>::new(&crc::CRC_64_XZ);
-    let mut crc = CRC.digest();
-    for time in [settings.lease, settings.stop_within, settings.delay] {
-        crc.update(&time.as_millis().to_be_bytes());
-    }
-    for node in &settings.nodes {
-        crc.update(format!("{node} ").as_bytes());
-    }
-    if let Some(witness) = &settings.witness {
-        crc.update(format!("{} {}", witness.host, witness.port).as_bytes());
-        crc.update(&witness.key.as_ref().map(|key| key.id()).unwrap_or_default());
-    }
-    crc.finalize()
-}
-
 /// The interval at which unanswered requests are repeated.
 fn retry(lease: Duration) -> Duration {
     (lease / 20).max(Duration::from_millis(4))
 }
 
 impl Quorum {
-    pub(super) fn new(now: Instant, settings: Settings, me: &NodeName, life: u64, inherited: Inherited) -> Self {
-        let index = settings.nodes.iter().position(|node| node == me).unwrap_or(0);
-        let others = settings.nodes.iter().enumerate().filter(|(i, _)| *i != index);
+    pub(super) fn new(now: Instant, terms: Terms, me: &Identity, inherited: &Inherited) -> Self {
+        let settings = &terms.settings;
+        let index = settings.nodes.iter().position(|node| *node == me.name).unwrap_or(0);
         let mut record = inherited.record;
-        if record.settings != checksum(&settings) {
-            record = Record {
-                settings: checksum(&settings),
-                guard: record.guard.min(Guard::Unprotected),
-                ..Record::default()
-            };
+        if std::mem::replace(&mut record.settings, terms.checksum) != terms.checksum {
+            (record.waiver, record.confirmed, record.unreliable) = (Waiver::None, 0, 0);
         }
+        let others = settings.nodes.iter().enumerate().filter(|(i, _)| *i != index);
+        let peers = others.map(|(i, name)| {
+            let mut peer = Peer::new(name.clone(), i, now + settings.delay);
+            peer.is_confirmed = record.waiver == Waiver::Manual || record.confirmed >> i & 1 == 1;
+            peer.is_unreliable = record.unreliable >> i & 1 == 1;
+            peer
+        });
         Self {
             index,
-            life,
-            peers: others
-                .map(|(i, name)| Peer::new(name.clone(), i, now + settings.delay))
-                .collect(),
-            witness: WitnessLink::new(now, &settings, index == 1),
+            life: me.life,
+            asker: Asker::new(&me.uuid, &settings.nodes),
+            peers: peers.collect(),
+            witness: None,
             holdings: Holdings {
                 runs: record.guard != Guard::Idle,
+                is_unmanaged: record.guard == Guard::Unprotected,
                 ..Holdings::default()
             },
             record,
             kept: inherited.record,
             reason: "the previous core process had started self-fencing".to_owned(),
+            reset_at: match record.guard {
+                Guard::SelfFencing => record.until + settings.stop_within,
+                Guard::Idle | Guard::Unprotected | Guard::Protected => Instant::NEVER,
+            },
             is_marked: inherited.is_marked && settings.witness.is_some(),
-            is_agreed: false,
-            changing_since: None,
-            last_reset: inherited.last_reset,
-            watchdog_fault: None,
+            last_reset: inherited.last_reset.clone(),
+            watchdog: None,
             leaving: Leaving::No,
             yields_until: now + settings.delay,
             sent: (now, Flags::default()),
             must_send: false,
             out: Vec::new(),
-            settings,
+            terms,
         }
     }
 
-    fn is_enforced(&self) -> bool {
-        !self.peers.iter().any(|peer| peer.is_different)
+    /// Continues under other settings. No peer counts on this node to self-fence, so a lease lasts until they have voted.
+    pub(super) fn under(self, now: Instant, terms: Terms, me: &Identity) -> Self {
+        let inherited = Inherited {
+            record: self.record,
+            agreement: None,
+            is_marked: self.is_marked,
+            last_reset: self.last_reset,
+        };
+        let mut new = Self::new(now, terms, me, &inherited);
+        if self.record.has_lease(now) {
+            new.record.until = now + new.settings().lease;
+        }
+        for old in self.peers {
+            if let Some(peer) = new.peers.iter_mut().find(|peer| peer.name == old.name) {
+                (peer.promised_until, peer.heard_until) = (old.promised_until, old.heard_until);
+                peer.is_confirmed = old.is_confirmed;
+            }
+        }
+        (new.holdings, new.leaving, new.kept, new.out) = (self.holdings, self.leaving, self.kept, self.out);
+        new.update(now);
+        new
     }
 
+    pub fn terms(&self) -> &Terms {
+        &self.terms
+    }
+
+    fn settings(&self) -> &Settings {
+        &self.terms.settings
+    }
+
+    fn has_witness(&self) -> bool {
+        self.settings().witness.is_some()
+    }
+
+    pub(super) fn offer_key(&mut self, now: Instant, key: &Key) {
+        if self.witness.is_none() && self.terms.has_key(key) {
+            let link = WitnessLink::new(now, self.settings(), key.clone(), self.index == 1, self.asker);
+            self.witness = Some(link);
+            self.update(now);
+        }
+    }
+
+    /// Marks the peers that are known to obey other settings.
+    pub(super) fn distrust(&mut self, differs: impl Fn(&NodeName) -> bool) {
+        for peer in &mut self.peers {
+            peer.is_unreliable |= differs(&peer.name);
+        }
+    }
+
+    pub(super) fn set_parties(&mut self, now: Instant, parties: &[NodeName]) {
+        let until = now + self.settings().delay;
+        for peer in &mut self.peers {
+            if peer.party_since.is_some() {
+                peer.promise(until);
+            }
+            peer.party_since = parties.contains(&peer.name).then_some(now);
+        }
+    }
+
+    /// Whether each party has voted since it could have heard of this node's goal.
+    pub(super) fn parties_have_voted(&self, now: Instant) -> bool {
+        let lease = self.settings().lease;
+        let has_voted = |p: &Peer| (p.party_since).is_none_or(|at| p.vote(now).is_some_and(|v| v.until > at + lease));
+        self.peers.iter().all(|p| has_voted(p) || self.is_absent(now, p))
+    }
+
+    /// The peers that are not certain to start nothing.
+    pub(super) fn present(&self, now: Instant) -> impl Iterator<Item = &NodeName> {
+        let present = self.peers.iter().filter(move |peer| !self.is_absent(now, peer));
+        present.map(|peer| &peer.name)
+    }
+
+    /// One of two nodes that is merely fenced can return and get the witness's vote, without meeting this node.
+    fn is_absent(&self, now: Instant, peer: &Peer) -> bool {
+        self.is_fenced(now, peer) && (!self.has_witness() || self.record.waiver != Waiver::None)
+    }
+
+    pub(super) fn has_lease(&self, now: Instant) -> bool {
+        self.record.has_lease(now)
+    }
+
+    pub(super) fn is_self_fencing(&self) -> bool {
+        self.record.guard == Guard::SelfFencing
+    }
+
+    fn watchdog_fault(&self) -> Option<&String> {
+        self.watchdog.as_ref()?.fault.as_ref()
+    }
+
+    fn has_watchdog(&self) -> bool {
+        self.watchdog.is_some() && self.watchdog_fault().is_none()
+    }
+
+    /// Whether this node would self-fence.
     fn confirms(&self) -> bool {
-        self.is_enforced() && self.record.guard != Guard::Unprotected && self.watchdog_fault.is_none()
+        self.record.guard != Guard::Unprotected && !self.holdings.is_unmanaged && self.watchdog_fault().is_none()
     }
 
     /// The votes that a majority needs besides this node's own.
     fn votes_needed(&self) -> usize {
-        (self.settings.nodes.len() + usize::from(self.settings.witness.is_some())) / 2
+        let voters = self.peers.iter().filter(|peer| !peer.is_confirmed).count() + usize::from(self.has_witness());
+        voters.div_ceil(2)
     }
 
     fn asks(&self) -> bool {
-        self.record.guard != Guard::SelfFencing && self.leaving == Leaving::No
+        !self.is_self_fencing() && matches!(self.leaving, Leaving::No | Leaving::Abandoning { .. })
     }
 
     fn holds(&self) -> bool {
@@ -199,10 +312,25 @@ impl Quorum {
             .iter()
             .filter(|p| p.index != peer.index)
             .filter_map(|p| p.vote(now));
-        let by_nodes = votes.filter(|vote| vote.expired[peer.index]).count();
+        let by_nodes = votes.filter(|vote| vote.entries[peer.index].is_expired).count();
         let by_witness = self.witness.iter().filter(|w| now < w.peer_expired_until).count();
-        self.record.waiver != Waiver::None
-            || (now >= peer.promised_until && by_nodes + by_witness >= self.votes_needed())
+        let is_excused = peer.is_confirmed || self.record.waiver != Waiver::None;
+        (is_excused && !peer.is_unreliable) || (peer.has_expired(now) && by_nodes + by_witness >= self.votes_needed())
+    }
+
+    /// Who has been in contact with the peer within the last lease time.
+    fn in_contact(&self, now: Instant, peer: &Peer) -> Option<String> {
+        let hears_it = |other: &&Peer| other.vote(now).is_some_and(|vote| vote.entries[peer.index].is_heard);
+        if now < peer.heard_until {
+            Some("this node".to_owned())
+        } else if self.witness.as_ref().is_some_and(|w| w.peer_wish(now).is_some()) {
+            Some("the witness".to_owned())
+        } else {
+            self.peers
+                .iter()
+                .find(hears_it)
+                .map(|other| format!("node {}", other.name))
+        }
     }
 
     pub fn standing(&self, now: Instant) -> Standing {
@@ -214,12 +342,11 @@ impl Quorum {
             report: peer.vote(now).map(|vote| vote.report.clone()),
         });
         Standing {
-            is_enforced: self.is_enforced(),
             round: self.holdings.round,
             runs: self.holdings.runs,
             has_lease,
-            may_start: has_lease && !self.is_marked && self.watchdog_fault.is_none() && self.leaving == Leaving::No,
-            is_self_fencing: self.record.guard == Guard::SelfFencing,
+            may_start: has_lease && !self.is_marked && self.has_watchdog() && self.leaving == Leaving::No,
+            is_self_fencing: self.is_self_fencing(),
             has_rival: self.witness.as_ref().and_then(|w| w.peer_wish(now)) == Some(Wish::VoteIfFree),
             peers: peers.collect(),
         }
@@ -227,60 +354,60 @@ impl Quorum {
 
     /// Whether the watchdog may be fed at this moment.
     pub fn may_feed(&self, now: Instant) -> bool {
-        let grace = self.settings.stop_within - self.settings.watchdog;
+        let grace = self.settings().stop_within - self.settings().watchdog;
         !self.record.needs_watchdog() || self.record.has_lease(now) || now < self.record.until + grace
     }
 
     pub fn set_holdings(&mut self, now: Instant, holdings: Holdings) {
         if self.holdings.runs && !holdings.runs {
-            self.yields_until = now + self.settings.delay + self.settings.lease;
+            self.yields_until = now + self.settings().delay + self.settings().lease;
         }
         self.must_send |= holdings.round != self.holdings.round;
         self.holdings = holdings;
         self.update(now);
     }
 
-    pub fn set_watchdog_fault(&mut self, fault: Option<String>) {
-        self.watchdog_fault = fault;
+    pub(super) fn set_watchdog(&mut self, watchdog: Option<WatchdogState>) {
+        self.watchdog = watchdog;
     }
 
     /// Handles the newest heartbeat of a node.
     pub(super) fn hear(&mut self, now: Instant, from: &NodeName, field: Option<&str>) {
-        let Settings { lease, delay, .. } = self.settings;
+        let Settings { lease, delay, .. } = *self.settings();
+        let (has_witness, count) = (self.has_witness(), self.settings().nodes.len());
         let Some(peer) = self.peers.iter_mut().find(|peer| peer.name == *from) else {
             return;
         };
-        let is_alike = |b: &Ballot| b.settings == self.record.settings && b.entries.len() == self.settings.nodes.len();
-        let ballot = field.and_then(Ballot::parse).filter(is_alike);
-        peer.heard_until = now + lease;
-        peer.is_different = ballot.is_none();
-        let Some(ballot) = ballot else {
-            self.record.waiver = Waiver::None;
+        let ballot = field.and_then(Ballot::parse);
+        let is_alike = |b: &Ballot| b.settings == self.terms.checksum && b.entries.len() == count;
+        if peer.is_unreliable {
+            peer.promise(now + delay);
+        }
+        peer.take_heartbeat(
+            now + lease,
+            ballot.as_ref().map(|b| (b.flags, is_alike(b))),
+            has_witness,
+        );
+        let Some(ballot) = ballot.filter(is_alike) else {
             return self.update(now);
         };
         let mine = ballot.entries[self.index];
         // A fresh quote shows that the heartbeat is not a replay, and that the peer hears this node.
         let is_fresh = mine.stamp.is_fresh(self.life, now, lease);
-        peer.is_different = is_fresh && ballot.flags.is_changing;
-        peer.knows_of_change = is_fresh && self.changing_since.is_some_and(|since| mine.stamp.at > since);
         if is_fresh && mine.is_vote {
             peer.take_vote(&ballot, &mine, lease);
             // A peer that is leaving still votes. It stays marked until this node votes for it, so its goodbye stands.
-            if ballot.flags.asks || self.record.waiver == Waiver::Manual {
+            if std::mem::take(&mut peer.is_confirmed) || ballot.flags.asks {
                 self.record.waiver = Waiver::None;
             }
-            if self.leaving == Leaving::No && self.changing_since.is_none() {
-                if std::mem::take(&mut self.is_marked) {
-                    // Until now, the peer may have been running under its waiver.
-                    peer.promise(now + delay);
-                }
-                if !std::mem::replace(&mut self.is_agreed, true) && self.witness.is_some() {
-                    self.out.push(QuorumAction::Mark(false));
-                }
+            if self.leaving == Leaving::No && std::mem::take(&mut self.is_marked) {
+                // Until now, the peer may have been running under its waiver.
+                peer.promise(now + delay);
+                self.out.push(QuorumAction::Mark(false));
             }
         }
-        if is_fresh && ballot.flags.says_goodbye && self.witness.is_some() {
-            self.record.waiver = Waiver::Goodbye;
+        if is_fresh && ballot.flags.says_goodbye && has_witness {
+            (self.record.waiver, peer.is_confirmed) = (Waiver::Goodbye, false);
         }
         let votes = is_fresh && ballot.flags.asks && self.record.waiver == Waiver::None;
         if votes {
@@ -294,28 +421,31 @@ impl Quorum {
     }
 
     pub fn hear_witness(&mut self, now: Instant, packet: &[u8]) {
-        let is_vote = self.witness.as_mut().is_some_and(|w| w.receive(now, self.life, packet));
-        if is_vote && self.record.waiver == Waiver::Manual {
-            self.record.waiver = Waiver::None;
+        let Some(witness) = &mut self.witness else { return };
+        witness.receive(now, self.life, packet);
+        if self.record.waiver == Waiver::Manual && witness.peer_wish(now).is_some() {
+            self.peers.iter_mut().for_each(|peer| peer.is_confirmed = false);
+            // This reply need not be a vote.
+            if !self.is_self_fencing() {
+                self.record.until = now + self.settings().lease;
+            }
         }
         self.update(now);
     }
 
-    /// The administrator confirms that a node is off, and will stay off until the nodes can reach each other.
-    pub fn confirm_off(&mut self, now: Instant, name: &str) -> Result<(), &'static str> {
-        let is_silent = |peer: &Peer| peer.name.as_str().eq_ignore_ascii_case(name) && now >= peer.heard_until;
-        if self.witness.is_none() {
-            return Err("with `quorum on`, only a majority of the nodes can declare a node fenced");
+    /// The administrator confirms that a node is off, and will stay off until it can reach this node. Returns `None` if it
+    /// is not a voter.
+    pub fn confirm_off(&mut self, now: Instant, name: &str) -> Option<Result<(), String>> {
+        let i = (self.peers.iter()).position(|peer| peer.name.as_str().eq_ignore_ascii_case(name))?;
+        if let Some(who) = self.in_contact(now, &self.peers[i]) {
+            return Some(Err(format!("{who} is in contact with it")));
         }
-        if !self.peers.iter().any(is_silent) {
-            return Err("it is not a dead peer");
-        }
-        self.record.waiver = Waiver::Manual;
+        (self.peers[i].is_confirmed, self.peers[i].is_unreliable) = (true, false);
         if std::mem::take(&mut self.is_marked) {
             self.out.push(QuorumAction::Mark(false));
         }
         self.update(now);
-        Ok(())
+        Some(Ok(()))
     }
 
     /// Begins the last step of a clean shutdown.
@@ -326,9 +456,11 @@ impl Quorum {
         let until = now + LEAVE_WITHIN;
         // A peer whose vote has not arrived yet may already have given up its waiver.
         let is_alone = self.record.waiver != Waiver::None || self.peers.iter().all(|p| now >= p.heard_until);
-        self.leaving = if self.holds() || !self.is_enforced() || is_alone {
+        self.leaving = if self.holdings.is_unmanaged && self.record.guard == Guard::Protected {
+            Leaving::Abandoning { until }
+        } else if self.holds() || is_alone {
             Leaving::Left { after_goodbye: false }
-        } else if self.witness.is_some() {
+        } else if self.has_witness() {
             self.out.push(QuorumAction::Mark(true));
             Leaving::Marking { until }
         } else {
@@ -355,42 +487,82 @@ impl Quorum {
         }
     }
 
+    /// Makes a node with resources self-fence despite its lease.
+    pub fn condemn(&mut self, now: Instant, reason: &str) {
+        if self.record.guard == Guard::Protected {
+            self.record.until = now;
+            self.self_fence(reason.to_owned());
+        }
+    }
+
     fn self_fence(&mut self, reason: String) {
-        let seconds = self.settings.stop_within.as_secs();
+        let seconds = self.settings().stop_within.as_secs();
         log::error!(
             target: IN_STATE,
             "CRIT: this node is self-fencing because {reason}; it will be reset unless all resources stop within {seconds} s"
         );
         self.record.guard = Guard::SelfFencing;
+        self.reset_at = self.record.until + self.settings().stop_within;
         self.out.push(QuorumAction::Explain(Some(reason.clone())));
         self.reason = reason;
     }
 
+    fn count_votes(&mut self, now: Instant) {
+        let bits =
+            |is_set: fn(&Peer) -> bool| (self.peers.iter()).fold(0, |bits, p| bits | u128::from(is_set(p)) << p.index);
+        (self.record.confirmed, self.record.unreliable) = (bits(|p| p.is_confirmed), bits(|p| p.is_unreliable));
+        if self.peers.iter().all(|peer| peer.is_confirmed) {
+            self.record.waiver = Waiver::Manual;
+        } else if self.record.waiver == Waiver::Manual {
+            self.record.waiver = Waiver::None;
+        }
+        if self.is_self_fencing() {
+            return;
+        }
+        let of_nodes = self.peers.iter().filter_map(|peer| Some(peer.vote(now)?.until));
+        let mut votes: Vec<Instant> = of_nodes.chain(self.witness.iter().map(|w| w.vote_until)).collect();
+        sorted::sort_by(&mut votes, |a, b| b.cmp(a));
+        let last = self.votes_needed().checked_sub(1).and_then(|i| votes.get(i));
+        self.record.until = self.record.until.max(last.copied().unwrap_or_default());
+    }
+
+    /// Whether no peer would take over from this node. A live peer must have heard that this node does not self-fence, and
+    /// a silent one that its resources are unmanaged.
+    fn is_released(&self, now: Instant) -> bool {
+        let needed = |peer: &Peer| match now < peer.heard_until {
+            true => self.holdings.round,
+            false => self.holdings.unmanaged_since,
+        };
+        let knows = |peer: &Peer| peer.voted_round().is_some_and(|round| round >= needed(peer));
+        self.holdings.is_unmanaged && self.peers.iter().all(|peer| knows(peer) || self.is_absent(now, peer))
+    }
+
     /// Counts the votes, and moves to the state that follows from them and from the holdings.
     fn update(&mut self, now: Instant) {
-        if self.record.guard != Guard::SelfFencing {
-            let of_nodes = self.peers.iter().filter_map(|peer| Some(peer.vote(now)?.until));
-            let mut votes: Vec<Instant> = of_nodes.chain(self.witness.iter().map(|w| w.vote_until)).collect();
-            sorted::sort_by(&mut votes, |a, b| b.cmp(a));
-            let until = votes.get(self.votes_needed() - 1).copied().unwrap_or_default();
-            self.record.until = self.record.until.max(until);
-        }
+        self.count_votes(now);
         match (self.record.guard, self.holdings.fault.clone()) {
-            (Guard::SelfFencing, _) if self.holdings.runs => {}
+            (Guard::SelfFencing, _) if self.holdings.runs => {
+                if now >= self.reset_at {
+                    self.reset_at = Instant::NEVER;
+                    self.out.push(QuorumAction::Reset);
+                }
+            }
             (Guard::SelfFencing, _) => {
                 log::info!("self-fencing is complete: all resources have stopped");
-                self.record.guard = Guard::Idle;
+                (self.record.guard, self.reset_at) = (Guard::Idle, Instant::NEVER);
                 self.out.push(QuorumAction::Explain(None));
             }
             _ if !self.holdings.runs => self.record.guard = Guard::Idle,
-            _ if !self.is_enforced() => self.record.guard = Guard::Unprotected,
             (_, Some(fault)) => {
                 self.record.until = now;
                 self.self_fence(fault);
             }
-            _ if self.record.has_lease(now) => self.record.guard = Guard::Protected,
-            (Guard::Protected, None) => self.check_clock(now),
-            (Guard::Idle | Guard::Unprotected, None) => self.record.guard = Guard::Unprotected,
+            (Guard::Protected, None) if !self.is_released(now) => self.check_clock(now),
+            _ if self.record.has_lease(now) && !self.holdings.is_unmanaged => self.record.guard = Guard::Protected,
+            _ => self.record.guard = Guard::Unprotected,
+        }
+        if matches!(self.leaving, Leaving::Abandoning { .. }) && self.record.guard != Guard::Protected {
+            self.leaving.finish();
         }
         let wish = self.wish(now);
         if let Some(witness) = &mut self.witness {
@@ -398,9 +570,15 @@ impl Quorum {
         }
     }
 
+    /// Whether the peers must answer before their next regular heartbeat, whatever the lease.
+    fn is_in_a_hurry(&self) -> bool {
+        matches!(self.leaving, Leaving::Goodbye { .. } | Leaving::Abandoning { .. })
+            || (self.asks() && (self.holdings.claims || self.peers.iter().any(|peer| peer.party_since.is_some())))
+    }
+
     /// A node that would not use a vote does not ask for it, because the witness's promise would block the peer.
     fn wish(&self, now: Instant) -> Wish {
-        let would_start = self.holdings.is_eager && !self.is_marked && self.watchdog_fault.is_none();
+        let would_start = self.holdings.is_eager && !self.is_marked && self.has_watchdog();
         if !self.asks() || self.holdings.is_unreachable {
             Wish::Probe
         } else if self.holds() {
@@ -414,7 +592,7 @@ impl Quorum {
 
     /// From this time on, the regular heartbeats do not suffice to keep the lease.
     fn low_from(&self) -> Instant {
-        let half = (self.settings.lease / 2).as_millis() as u64;
+        let half = (self.settings().lease / 2).as_millis() as u64;
         Instant::from_millis(self.record.until.as_millis().saturating_sub(half))
     }
 
@@ -423,17 +601,17 @@ impl Quorum {
             let is_current = peer.vote(now).is_some_and(|v| v.report.round >= self.holdings.round);
             now < peer.heard_until && !peer.is_different && !is_current
         };
-        let needs_votes = self.holdings.claims || now >= self.low_from() || self.peers.iter().any(is_behind);
+        let needs_votes = now >= self.low_from() || self.peers.iter().any(is_behind);
         let says_goodbye = self.leaving.says_goodbye();
         Flags {
             asks: self.asks(),
-            is_urgent: says_goodbye || self.changing_since.is_some() || (self.asks() && needs_votes),
+            is_urgent: says_goodbye || self.is_in_a_hurry() || (self.asks() && needs_votes),
             holds: self.holds(),
             is_ready: self.standing(now).is_ready(),
             confirms: self.confirms(),
             says_goodbye,
             has_waiver: self.record.waiver == Waiver::Goodbye,
-            is_changing: self.changing_since.is_some(),
+            is_changing: false,
         }
     }
 
@@ -459,21 +637,14 @@ impl Quorum {
 
     /// When an extra heartbeat is due.
     pub(super) fn ballot_due(&self, now: Instant) -> Instant {
-        let again = self.sent.0 + retry(self.settings.lease);
+        let again = self.sent.0 + retry(self.settings().lease);
         if self.must_send {
             now
-        } else if !self
-            .peers
-            .iter()
-            .any(|peer| now < peer.heard_until && !peer.is_different)
-        {
+        } else if self.peers.iter().all(|peer| now >= peer.heard_until) {
             Instant::NEVER
-        } else if self.sent.1.is_ready != self.standing(now).is_ready() {
+        } else if self.sent.1.is_ready != self.standing(now).is_ready() || self.sent.1.confirms != self.confirms() {
             now
-        } else if (self.holdings.claims && self.asks())
-            || self.changing_since.is_some()
-            || matches!(self.leaving, Leaving::Goodbye { .. })
-        {
+        } else if self.is_in_a_hurry() {
             again
         } else if self.asks() && now < self.record.until {
             again.max(self.low_from())
@@ -489,19 +660,16 @@ impl Quorum {
         self.update(now);
         let stamp = self.stamp(now);
         if let Some(witness) = self.witness.as_mut().filter(|w| now >= w.ask_at) {
-            let request = witness.ask(stamp);
-            // After a reload, it might reach another witness than the peer's.
-            self.out.extend(
-                self.changing_since
-                    .is_none()
-                    .then_some(QuorumAction::ToWitness(request)),
-            );
+            self.out.push(QuorumAction::ToWitness(witness.ask(stamp)));
         }
     }
 
     fn leaves_at(&self) -> Instant {
         match self.leaving {
-            Leaving::Marking { until } | Leaving::Goodbye { until } | Leaving::Lingering { until } => until,
+            Leaving::Abandoning { until }
+            | Leaving::Marking { until }
+            | Leaving::Goodbye { until }
+            | Leaving::Lingering { until } => until,
             Leaving::No | Leaving::Left { .. } => Instant::NEVER,
         }
     }
@@ -524,17 +692,15 @@ impl Quorum {
         let changes = changes
             .chain([self.record.until, self.yields_until])
             .filter(|at| *at > now);
-        let sends = self
-            .witness
-            .iter()
-            .map(|w| w.ask_at)
-            .chain([self.ballot_due(now), self.leaves_at()]);
+        let sends =
+            self.witness
+                .iter()
+                .map(|w| w.ask_at)
+                .chain([self.ballot_due(now), self.leaves_at(), self.reset_at]);
         changes.chain(sends).min().unwrap_or(Instant::NEVER)
     }
 
-    pub(super) fn take_actions(&mut self, now: Instant) -> Vec<QuorumAction> {
-        let is_silent = self.record.waiver != Waiver::None || self.peers.iter().any(|peer| now >= peer.heard_until);
-        self.record.is_locked = (self.is_enforced() && is_silent) || self.record.guard == Guard::SelfFencing;
+    pub(super) fn take_actions(&mut self) -> Vec<QuorumAction> {
         if std::mem::replace(&mut self.kept, self.record) != self.record {
             self.out.insert(0, QuorumAction::Keep(self.record));
         }

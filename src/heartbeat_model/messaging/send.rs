@@ -46,9 +46,7 @@ impl Messaging {
             .with(fields::PROTOCOL, "1");
         self.add_relay_request(now.mono, &mut message);
         self.add_acknowledgements(&mut message);
-        if let Some(quorum) = self.quorum_mut() {
-            message.set(super::quorum::FIELD, quorum.ballot(now.mono));
-        }
+        self.add_ballot(now.mono, &mut message);
         let message = self.complete(now, message);
         self.transmit(&message, None);
         self.history.keep(&message);

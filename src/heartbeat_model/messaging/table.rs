@@ -227,6 +227,13 @@ impl Messaging {
     /// reason for a refusal.
     pub fn node_command(&mut self, now: Now, message: &Message) -> Result<String, String> {
         let outcome = match message.kind() {
+            "addnode" | "delnode" if self.has_voters() => {
+                return Err(
+                    "with `witness` or `quorum on`, every node is a voter; edit the node lines in ha.cf and run \
+                            heartbeat -r on each node, as hb_quorum(7) describes"
+                        .to_owned(),
+                );
+            }
             "addnode" => self.command_add(now, message)?,
             "delnode" => self.command_delete(message)?,
             _ => self.apply_mark(message)?,

@@ -1,28 +1,24 @@
-//! The message layer's part in the quorum protocol: it owns the state machine, and its heartbeats carry the ballots.
+//! The message layer's part in the quorum protocol: it owns the state machines, and its heartbeats carry their fields.
 
 use super::layer::Messaging;
+use super::quorum::agreement::{Agreement, Terms};
+use super::quorum::change::{self, Negotiation, Position, Step};
 use super::quorum::record::{Guard, Record};
-use super::quorum::{FIELD, Inherited, Quorum, QuorumAction};
+use super::quorum::{FIELD, Identity, Inherited, Quorum, QuorumAction, WatchdogState};
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
+use ha_base::status::quorum as shown;
 use ha_base::time::{Instant, Now};
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Voting {
-    pub quorum: Option<Quorum>,
-    watchdog_fault: Option<String>,
-    /// The protocol has been switched off, and its record has not been cleared yet.
-    has_ended: bool,
-}
-
-impl Default for Voting {
-    fn default() -> Self {
-        Self {
-            quorum: None,
-            watchdog_fault: Some("it has not been opened".to_owned()),
-            has_ended: false,
-        }
-    }
+    /// Present while settings are in force.
+    quorum: Option<Quorum>,
+    negotiation: Negotiation,
+    /// The field about a change in the last heartbeat.
+    sent: Option<String>,
+    watchdog: Option<WatchdogState>,
+    out: Vec<QuorumAction>,
 }
 
 impl Messaging {
@@ -34,62 +30,174 @@ impl Messaging {
         self.voting.quorum.as_mut()
     }
 
-    /// Starts, changes or ends the protocol according to `cf`. `inherited` is `None` after a reload.
-    pub(super) fn configure_quorum(&mut self, now: Instant, inherited: Option<Inherited>) {
-        if let Some(old) = &mut self.voting.quorum
-            && !old.announce(now, self.cf.quorum.as_ref())
-        {
-            return;
+    fn identity(&mut self) -> Identity {
+        Identity {
+            name: self.me.clone(),
+            uuid: self.uuid,
+            // The generation makes the life unique even if the seed is not.
+            life: self.random.draw() ^ self.generation.0,
         }
+    }
+
+    pub(super) fn begin_voting(&mut self, now: Instant, inherited: &Inherited) {
+        let agreed = inherited.agreement.as_ref();
+        let terms = agreed.map(|agreement| agreement.in_force(inherited.record.settings).clone());
+        self.voting.negotiation = Negotiation::new(agreed.cloned());
+        if let Some(terms) = terms.or_else(|| self.cf.quorum.as_ref().map(Terms::of)) {
+            let quorum = Quorum::new(now, terms, &self.identity(), inherited);
+            self.install(now, quorum);
+        } else if inherited.record != Record::default() {
+            self.voting.out.push(QuorumAction::Keep(Record::default()));
+        }
+        self.propose_settings(now);
+        self.voting.sent = self.change_field();
+    }
+
+    /// Call this when `cf` has changed.
+    pub(super) fn propose_settings(&mut self, now: Instant) {
+        self.voting.negotiation.wanted = self.cf.quorum.as_ref().map(Terms::of);
+        self.offer_key(now);
+    }
+
+    fn offer_key(&mut self, now: Instant) {
+        let key = (self.cf.quorum.as_ref()).and_then(|settings| settings.witness.as_ref()?.key.as_ref());
+        if let Some((quorum, key)) = self.voting.quorum.as_mut().zip(key) {
+            quorum.offer_key(now, key);
+        }
+    }
+
+    fn install(&mut self, now: Instant, mut quorum: Quorum) {
+        let Voting { negotiation, .. } = &self.voting;
+        let terms = quorum.terms().clone();
+        quorum.set_watchdog(self.voting.watchdog.clone());
+        quorum.set_parties(now, negotiation.agreement().map_or(&[], Agreement::parties));
+        quorum.distrust(|node| negotiation.differs(now, node, &terms));
+        self.voting.quorum = Some(quorum);
+        self.offer_key(now);
+    }
+
+    /// Takes the steps of a change that have become possible.
+    pub fn negotiate(&mut self, now: Instant) {
+        while let Some(step) = self.voting.negotiation.step(now, self.voting.quorum.as_ref()) {
+            match step {
+                Step::Store(agreement) => self.voting.out.push(QuorumAction::Store(agreement)),
+                Step::Obey(terms) => self.obey(now, terms),
+            }
+        }
+    }
+
+    fn obey(&mut self, now: Instant, terms: Option<Terms>) {
         let old = self.voting.quorum.take();
-        let Some(settings) = self.cf.quorum.clone() else {
-            self.voting.has_ended |= old.is_some();
-            return;
+        let Some(terms) = terms else {
+            log::info!("quorum: the protocol is not in force");
+            return self.voting.out.push(QuorumAction::Keep(Record::default()));
         };
-        // The generation makes the life unique even if the seed is not.
-        let life = self.random.draw() ^ self.generation.0;
-        let mut quorum = match (old, inherited) {
-            (Some(old), _) => old.reconfigured(now, settings, &self.me, life),
-            (None, Some(inherited)) => Quorum::new(now, settings, &self.me, life, inherited),
-            (None, None) => {
+        log::info!("quorum: the settings in ha.cf are in force");
+        let me = self.identity();
+        let quorum = match old {
+            Some(old) => old.under(now, terms, &me),
+            None => {
                 // Anything may be running until the resource manager has reported.
                 let mut inherited = Inherited::default();
                 inherited.record.guard = Guard::Unprotected;
-                Quorum::new(now, settings, &self.me, life, inherited).switched_on()
+                Quorum::new(now, terms, &me, &inherited)
             }
         };
-        quorum.set_watchdog_fault(self.voting.watchdog_fault.clone());
-        self.voting.quorum = Some(quorum);
+        self.install(now, quorum);
     }
 
-    /// Handles the ballot in the newest heartbeat of a node.
+    /// The answer to [`QuorumAction::Store`].
+    pub fn agreement_stored(&mut self, now: Instant, agreement: Option<Box<Agreement>>) {
+        if !self.voting.negotiation.stored(agreement) {
+            return;
+        }
+        match (self.voting.negotiation.agreement(), &mut self.voting.quorum) {
+            (Some(agreement), Some(quorum)) => quorum.set_parties(now, agreement.parties()),
+            _ => self.obey(now, None),
+        }
+    }
+
+    /// Handles the newest heartbeat of a node.
     pub(super) fn take_ballot(&mut self, now: Instant, from: &NodeName, heartbeat: &Message) {
-        let Some(quorum) = &mut self.voting.quorum else { return };
-        quorum.hear(now, from, heartbeat.get(FIELD));
-        if quorum.may_change() {
-            self.configure_quorum(now, None);
+        if *from == self.me {
+            return;
+        }
+        let position = Position::read(heartbeat.get(FIELD), heartbeat.get(change::FIELD), &self.me);
+        self.voting.negotiation.hear(from, position, now + self.cf.deadtime);
+        if let Some(quorum) = &mut self.voting.quorum {
+            quorum.hear(now, from, heartbeat.get(FIELD));
         }
     }
 
-    pub fn set_watchdog_fault(&mut self, fault: Option<String>) {
-        if let Some(quorum) = &mut self.voting.quorum {
-            quorum.set_watchdog_fault(fault.clone());
+    fn change_field(&self) -> Option<String> {
+        self.voting.negotiation.field(self.quorum())
+    }
+
+    pub(super) fn add_ballot(&mut self, now: Instant, heartbeat: &mut Message) {
+        if let Some(quorum) = self.quorum_mut() {
+            heartbeat.set(FIELD, quorum.ballot(now));
         }
-        self.voting.watchdog_fault = fault;
+        self.voting.sent = self.change_field();
+        if let Some(field) = &self.voting.sent {
+            heartbeat.set(change::FIELD, field.as_str());
+        }
+    }
+
+    pub fn set_watchdog(&mut self, watchdog: WatchdogState) {
+        if let Some(quorum) = &mut self.voting.quorum {
+            quorum.set_watchdog(Some(watchdog.clone()));
+        }
+        self.voting.watchdog = Some(watchdog);
+    }
+
+    /// Each heartbeat feeds the watchdog, and the keepalive in ha.cf may be too long for the settings in force.
+    fn feeding_due(&self) -> Instant {
+        let timeout = self.voting.negotiation.agreement().map(Agreement::watchdog);
+        let is_shorter = |timeout: &_| *timeout < ha_conf::ha_cf::quorum::watchdog_timeout(self.cf.deadtime);
+        (timeout.filter(is_shorter)).map_or(Instant::NEVER, |timeout| self.last_heartbeat + timeout / 4)
+    }
+
+    pub(super) fn voting_due(&self) -> Instant {
+        let of_quorum = self.quorum().map_or(Instant::NEVER, |q| q.deadline(self.last_turn));
+        of_quorum
+            .min(self.voting.negotiation.deadline())
+            .min(self.feeding_due())
     }
 
     /// Also sends an extra heartbeat if the protocol needs one.
     pub fn take_quorum_actions(&mut self, now: Now) -> Vec<QuorumAction> {
-        if self
-            .quorum()
-            .is_some_and(|quorum| now.mono >= quorum.ballot_due(now.mono))
-        {
+        let ballot_due = self.quorum().map_or(Instant::NEVER, |q| q.ballot_due(now.mono));
+        if now.mono >= ballot_due.min(self.feeding_due()) || self.voting.sent != self.change_field() {
             self.heartbeat(now);
         }
-        match &mut self.voting.quorum {
-            Some(quorum) => quorum.take_actions(now.mono),
-            None if std::mem::take(&mut self.voting.has_ended) => vec![QuorumAction::Keep(Record::default())],
-            None => Vec::new(),
-        }
+        let mut actions = std::mem::take(&mut self.voting.out);
+        actions.extend(self.quorum_mut().map(Quorum::take_actions).unwrap_or_default());
+        actions
+    }
+
+    /// Whether the protocol is configured or in force.
+    pub(super) fn has_voters(&self) -> bool {
+        self.cf.quorum.is_some() || self.quorum().is_some()
+    }
+
+    pub fn quorum_status(&self, now: Instant) -> Option<shown::Quorum> {
+        let negotiation = &self.voting.negotiation;
+        let Some(quorum) = self.quorum() else {
+            let dissenters = negotiation.dissenters().map(ToString::to_string).collect();
+            return Some(super::quorum::not_in_force(self.cf.quorum.as_ref()?, dissenters));
+        };
+        let is_outdated = negotiation.wanted.as_ref() != Some(quorum.terms());
+        let others = self.nodes.iter().filter(|n| !n.is_ping() && n.name != self.me);
+        let is_behind = |node: &&NodeName| {
+            !negotiation.wants_the_same(now, node) && (is_outdated || negotiation.is_alive(now, node))
+        };
+        let mut pending: Vec<&NodeName> = others.map(|node| &node.name).filter(is_behind).collect();
+        let removed: Vec<&NodeName> = quorum.present(now).filter(|n| !pending.contains(n)).collect();
+        pending.extend(removed.into_iter().filter(is_behind));
+        Some(shown::Quorum {
+            outdated: is_outdated,
+            pending: pending.iter().map(ToString::to_string).collect(),
+            ..quorum.status(now)
+        })
     }
 }

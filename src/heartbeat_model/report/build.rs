@@ -56,7 +56,7 @@ impl Daemon {
             file_faults: self.file_faults.clone(),
             transitions: self.transitions.list().into_iter().map(transition).collect(),
             crm: (cf.crm).then(|| self.clients.crm(now.mono).as_deref().cloned().unwrap_or_default()),
-            quorum: messaging.quorum().map(|quorum| quorum.status(now.mono)),
+            quorum: messaging.quorum_status(now.mono),
             ..Status::default()
         };
         self.findings.add_to(&mut status, now);

@@ -6,6 +6,7 @@ use crate::Settings;
 use crate::groups::inheritance::Inheritance;
 use crate::messaging::Table;
 use crate::messaging::quorum::Inherited;
+use crate::messaging::quorum::agreement::Agreement;
 use crate::texts::Texts;
 use ha_base::auth::Keyring;
 use ha_base::ids::{Generation, NodeName};
@@ -61,6 +62,8 @@ record! {
         pub has_lease_filter: bool,
         /// The leave marker of the quorum protocol is set.
         pub is_marked: bool,
+        /// The text of the stored [`Agreement`], if there is one.
+        pub agreement: String,
     }
 }
 
@@ -123,6 +126,7 @@ impl Checkpoint {
             groups: self.groups.clone(),
             quorum: Inherited {
                 record,
+                agreement: Agreement::parse(&circumstances.agreement, &self.me),
                 is_marked: circumstances.is_marked,
                 last_reset: self.last_reset.clone(),
             },

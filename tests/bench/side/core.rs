@@ -64,6 +64,7 @@ pub fn run(command: &[String], seconds: u64) -> io::Result<()> {
             seed: 1,
             has_lease_filter: false,
             is_marked: false,
+            agreement: String::new(),
         },
     };
     link.send(begin.encode(), None);

@@ -66,6 +66,7 @@ fn load(bench: &Bench, witness: &mut Child) -> io::Result<()> {
         let (key, is_second) = (&keys[(n % nodes / 2) as usize], n % 2 == 1);
         let (life, at) = (1, ha::sys::now());
         let request = Request {
+            asker: None,
             is_second,
             wish: Wish::Vote,
             stamp: Stamp { life, at },
@@ -76,7 +77,7 @@ fn load(bench: &Bench, witness: &mut Child) -> io::Result<()> {
         socket.send(&request.seal(key))?;
         while socket.recv(&mut packet).is_ok() {
             let key = cluster_of(&packet).and_then(|id| by_id.get(&id));
-            if let Some((key, reply)) = key.and_then(|key| Some((key, Reply::open(&packet, key)?))) {
+            if let Some((key, reply)) = key.and_then(|key| Some((key, Reply::open(&packet, key, None)?))) {
                 quotes.insert((key.id(), reply.is_second), reply.stamp);
                 votes += u32::from(reply.is_vote);
             }

@@ -19,10 +19,12 @@ pub fn witness(data: &[u8]) {
         let request = Request::open(packet, &key);
         let answer = witness.answer(Instant::from_millis(1000), packet).ok();
         assert!(answer.is_none_or(|answer| answer.len() <= packet.len()));
-        let reply = answer.map(|answer| Reply::open(&answer, &key).expect("a valid reply"));
+        let reply = answer.map(|answer| {
+            Reply::open(&answer, &key, Request::open(packet, &key).and_then(|r| r.asker)).expect("a valid reply")
+        });
         assert_eq!(reply.map(|reply| reply.quote), request.map(|request| request.stamp));
-        if let Some(reply) = Reply::open(packet, &key) {
-            assert_eq!(Reply::open(&reply.seal(&key), &key), Some(reply));
+        if let Some(reply) = Reply::open(packet, &key, None) {
+            assert_eq!(Reply::open(&reply.seal(&key), &key, None), Some(reply));
         }
     }
 }

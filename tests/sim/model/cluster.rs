@@ -92,6 +92,11 @@ enum What {
         node: usize,
         resource: ResourceName,
     },
+    /// The master carries out the core's order.
+    Reset {
+        node: usize,
+        life: u64,
+    },
     /// A new core has loaded, unless another fault has hit it meanwhile.
     CoreLoaded {
         node: usize,
@@ -635,6 +640,8 @@ impl Sim {
                 is_request,
                 packet,
             } => self.deliver(node, is_request, &packet),
+            What::Reset { node, life } if self.machines[node].life == life => self.judge_and_reset(node),
+            What::Reset { .. } => {}
             What::Watchdog { node } => self.check_watchdog(node),
             What::LeaseEnds { node, resource } => self.lease_ends(node, &resource),
             What::CoreLoaded { node, life } => {

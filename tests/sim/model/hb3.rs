@@ -172,7 +172,8 @@ impl Hb3 {
             | Event::Edited { .. }
             | Event::Generation { .. }
             | Event::FromWitness { .. }
-            | Event::WatchdogFault { .. }
+            | Event::Watchdog { .. }
+            | Event::Stored { .. }
             | Event::Leave
             | Event::Marked
             | Event::CaughtUp => {}

@@ -1,6 +1,6 @@
 //! An incident is a fault or an administrator action, together with its end. Failing plans are shrunk by incident.
 
-use super::plan::{ALL_KILLED, Config, Fault, Kind, Victim};
+use super::plan::{ALL_KILLED, Config, Fault, Kind, QuorumEdit, Victim};
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat_model::groups::Set;
 use ha_heartbeat_model::messaging::random::Random;
@@ -68,6 +68,69 @@ impl Incident {
         self
     }
 
+    /// An edit of the quorum settings or an override. In two cases of three, a fault follows within milliseconds.
+    fn of_operator(
+        r: &mut Random,
+        config: &Config,
+        (node, other): (usize, usize),
+        at: Instant,
+        lasting: Duration,
+    ) -> Self {
+        use QuorumEdit::*;
+        let mut it = match r.below(3) {
+            0 => Self::random(r, config, Kind::Quorum, ALL_KINDS, at, lasting),
+            1 => Self::random(r, config, Kind::Processes, ALL_KINDS, at, lasting),
+            _ => Self {
+                at,
+                lasting,
+                begin: Vec::new(),
+                end: Vec::new(),
+            },
+        };
+        let edits = [
+            Original,
+            HalfDeadtime,
+            SlowTimers,
+            LongStop,
+            OtherKey,
+            Off,
+            WithoutLastNode,
+            LastNodeAsReplacement,
+        ];
+        let edit = edits[r.below(if config.nodes > 2 { 8 } else { 6 }) as usize];
+        let nodes = match r.below(8) {
+            0 => {
+                it.begin.push((
+                    Duration::from_millis(r.below(lasting.as_millis() as u64 + 1)),
+                    Fault::Override { by: node, node: other },
+                ));
+                return it;
+            }
+            // If every node wanted that, the protection would end.
+            _ if edit == Off => vec![0],
+            1 | 2 => vec![node],
+            _ => (0..config.nodes).collect(),
+        };
+        let spread = [1, 8, 3000][r.below(3) as usize];
+        let mut edits = Vec::new();
+        for node in nodes {
+            let (after, reloads) = (Duration::from_millis(r.below(spread)), r.below(6) > 0);
+            edits.push((after, Fault::Settings { node, edit, reloads }));
+            if !reloads {
+                edits.push((
+                    after,
+                    [Fault::Stop(node), Fault::PowerOff(node)][r.below(2) as usize].clone(),
+                ));
+                it.end.push(Fault::Start(node));
+            }
+        }
+        let delay = edits.iter().map(|(after, _)| *after).max().unwrap_or_default() + Duration::from_millis(r.below(6));
+        it.begin.iter_mut().for_each(|(after, _)| *after += delay);
+        it.begin.splice(..0, edits);
+        it.lasting += delay;
+        it
+    }
+
     pub fn random(r: &mut Random, config: &Config, kind: Kind, kinds: u64, at: Instant, lasting: Duration) -> Self {
         let n = config.nodes as u64;
         let node = r.below(n) as usize;
@@ -77,6 +140,8 @@ impl Incident {
         let has_options = config.groups[0].1.len() > 2 || config.ping || !config.monitors.is_empty();
         let lasting_kinds = [2, 6, 6, 8, 9, 10, 19, 21, 28, 28, 29, 29, 30, 30, 31, 31, 32, 33];
         let what = match kind {
+            Kind::Operator if r.below(2) == 0 => return Self::of_operator(r, config, (node, other), at, lasting),
+            Kind::Operator => return Self::random(r, config, Kind::Quorum, kinds, at, lasting),
             Kind::Lasting => lasting_kinds[r.below(lasting_kinds.len() as u64) as usize],
             _ if has_options && kind != Kind::Planned && r.below(5) == 0 => 28 + r.below(6),
             Kind::Processes if r.below(3) == 0 => ALL_KINDS + 8,

@@ -1,6 +1,7 @@
 //! One machine: its daemon, its running scripts and its resources.
 
 use super::cluster::clients::Clients;
+use super::plan::QuorumEdit;
 use super::plan::{Config, Victim};
 use super::program::Program;
 use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
@@ -116,6 +117,12 @@ pub struct Machine {
     pub drift: i64,
     /// The files of the quorum protocol.
     pub quorum: Inherited,
+    /// The quorum settings in ha.cf.
+    pub settings: QuorumEdit,
+    /// The administrator has confirmed that it is off, and starts it only when everything has been repaired.
+    pub is_kept_off: bool,
+    /// Its watchdog accepts everything and never fires.
+    pub has_dead_watchdog: bool,
     pub is_leaving: bool,
     /// The heartbeat after which the watchdog was last considered, and when it fires.
     pub fed: u64,
@@ -160,6 +167,9 @@ impl Machine {
             silent: None,
             drift: 0,
             quorum: Inherited::default(),
+            settings: QuorumEdit::Original,
+            is_kept_off: false,
+            has_dead_watchdog: false,
             is_leaving: false,
             fed: 0,
             reset_at: Instant::NEVER,

@@ -66,6 +66,23 @@ pub struct Config {
     pub keeps_trace: bool,
 }
 
+/// A version of the quorum settings in ha.cf.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum QuorumEdit {
+    Original,
+    HalfDeadtime,
+    /// Three times the deadtime, and a keepalive that is too long for the original watchdog timeout.
+    SlowTimers,
+    LongStop,
+    /// The witness serves this key independently, so it is as good as another witness.
+    OtherKey,
+    /// The last node is not listed. Three nodes become two with a witness.
+    WithoutLastNode,
+    /// The last node takes the place of the one before it, which `WithoutLastNode` lists.
+    LastNodeAsReplacement,
+    Off,
+}
+
 /// A restart delay with this value means that all processes of the daemon were killed.
 pub const ALL_KILLED: Duration = Duration::from_secs(100_000);
 
@@ -189,16 +206,20 @@ impl Config {
 
     /// The contents of a node's ha.cf. `variant` changes with a reload.
     pub fn ha_cf(&self, node: usize, variant: usize) -> String {
-        let keepalive = if variant % 2 == 1 {
-            self.keepalive / 2
-        } else {
-            self.keepalive
+        self.edited_ha_cf(node, variant, QuorumEdit::Original)
+    }
+
+    pub fn edited_ha_cf(&self, node: usize, variant: usize, edit: QuorumEdit) -> String {
+        let (keepalive, deadtime, initdead) = match edit {
+            QuorumEdit::HalfDeadtime => (self.keepalive / 2, self.deadtime / 2, self.initdead),
+            QuorumEdit::SlowTimers => (self.deadtime * 7 / 5, self.deadtime * 3, self.initdead * 3),
+            _ => (self.keepalive, self.deadtime, self.initdead),
         };
         let mut text = format!(
             "keepalive {}ms\ndeadtime {}ms\ninitdead {}ms\nresource_timeout {}ms\nauto_failback {}\nmsgfmt netstring\nbcast",
-            keepalive.as_millis(),
-            self.deadtime.as_millis(),
-            self.initdead.as_millis(),
+            (keepalive / (1 + variant as u32 % 2)).as_millis(),
+            deadtime.as_millis(),
+            initdead.as_millis(),
             self.resource_timeout.as_millis(),
             self.auto_failback
         );
@@ -206,7 +227,13 @@ impl Config {
             let _ = write!(text, " eth{n}");
         }
         let members = self.members.get(variant).copied().filter(|members| node < *members);
-        for i in 0..members.unwrap_or(self.nodes) {
+        let omitted = match edit {
+            QuorumEdit::WithoutLastNode => Some(self.nodes - 1),
+            QuorumEdit::LastNodeAsReplacement => Some(self.nodes - 2),
+            _ => None,
+        };
+        let omitted = omitted.filter(|omitted| *omitted != node);
+        for i in (0..members.unwrap_or(self.nodes)).filter(|i| Some(*i) != omitted) {
             let _ = write!(text, "\nnode {}", Self::node_name(i));
         }
         text.push('\n');
@@ -220,12 +247,15 @@ impl Config {
             text += "vip_lease off\n";
         }
         if self.quorum {
-            text += if self.nodes == 2 {
-                "witness 10.0.0.253"
-            } else {
-                "quorum on"
+            text += match (edit, self.nodes - omitted.iter().count()) {
+                (QuorumEdit::Off, _) => "",
+                (_, 2) => "witness 10.0.0.253",
+                _ => "quorum on",
             };
             text += "\nwatchdog /dev/watchdog\n";
+        }
+        if edit == QuorumEdit::LongStop {
+            let _ = writeln!(text, "stop_within {}ms", (deadtime * 4).as_millis());
         }
         if self.ping {
             let _ = writeln!(text, "ping {PING}");
@@ -393,6 +423,18 @@ pub enum Fault {
         by: usize,
         node: usize,
     },
+    /// The same at any time. If the confirmation is accepted, the node is powered off and stays off until `Repair`.
+    Override {
+        by: usize,
+        node: usize,
+    },
+    /// The quorum settings in a node's ha.cf are edited, and reloaded or not.
+    Settings {
+        node: usize,
+        edit: QuorumEdit,
+        reloads: bool,
+    },
+    WatchdogDies(usize),
     /// The wall clock of a node is set forward or back.
     ClockStep {
         node: usize,
@@ -435,12 +477,14 @@ pub enum Kind {
     /// Any fault, and moves of named groups. Half of them kill one process at a random step. Two seeds in
     /// three have fencing or quorum.
     Processes,
+    /// As `Quorum`, and the administrator edits the quorum settings and overrides the protocol at any time.
+    Operator,
     /// Few and long faults of services, links and machines, so that the cluster has to cope with each of them.
     Lasting,
 }
 
 impl Kind {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::Anything,
         Self::Planned,
         Self::Fenced,
@@ -449,6 +493,7 @@ impl Kind {
         Self::Links,
         Self::Quorum,
         Self::Processes,
+        Self::Operator,
         Self::Lasting,
     ];
 
@@ -462,6 +507,7 @@ impl Kind {
             Self::Links => "links",
             Self::Quorum => "quorum",
             Self::Processes => "processes",
+            Self::Operator => "operator",
             Self::Lasting => "lasting",
         }
     }
@@ -524,10 +570,13 @@ impl Draft {
         };
         config.auto_failback = ["on", "off", "on", "off", "legacy"][r.below(5) as usize];
         config.nets = 1 + r.below(2) as usize;
-        if nodes >= 3 {
+        if kind == Kind::Operator {
+            // haresources must not name a node that may be removed, and the invariant on leases knows only one deadtime.
+            (config.groups[1].0, config.has_leases) = (0, false);
+        } else if nodes >= 3 {
             config.groups.push((2, &["10.0.0.4", "files"]));
         }
-        if nodes >= 5 {
+        if nodes >= 5 && kind != Kind::Operator {
             config.groups.push((4, &["10.0.0.5"]));
         }
         config.script.1 = Duration::from_millis([50, 400, 3000][r.below(3) as usize]);
@@ -550,7 +599,7 @@ impl Draft {
             config.fencing = "external/sim";
             config.fence_fails = [0, 300][r.below(2) as usize];
         }
-        if kind == Kind::Quorum
+        if matches!(kind, Kind::Quorum | Kind::Operator)
             || (kind == Kind::Processes && seed % 3 == 2)
             || (kind == Kind::Lasting && seed % 7 == 2)
         {

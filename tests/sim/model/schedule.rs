@@ -52,7 +52,7 @@ impl Schedule {
         let nodes = match kind {
             Kind::Hb3 => 2,
             Kind::Links => 2 + (n % 4) as usize,
-            Kind::Quorum => [2, 2, 2, 3, 2, 3, 2, 4, 2, 5][(n % 10) as usize],
+            Kind::Quorum | Kind::Operator => [2, 2, 2, 3, 2, 3, 2, 4, 2, 5][(n % 10) as usize],
             Kind::Lasting => [2, 2, 3][(n % 3) as usize],
             Kind::Fast | Kind::Processes => 2 + (n / 2 % 2) as usize,
             Kind::Anything | Kind::Planned | Kind::Fenced => NODES[(n / 10 % 20) as usize],

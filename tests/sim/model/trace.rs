@@ -143,6 +143,11 @@ fn line_of_action(action: &Action) -> Option<Line> {
         Action::Quorum(QuorumAction::Explain(reason)) => {
             Line::Note(format!("sets the reset marker to {}", reason.is_some()))
         }
+        Action::Quorum(QuorumAction::Store(agreement)) => {
+            let text = agreement.as_ref().map(ToString::to_string).unwrap_or_default();
+            Line::Note(format!("stores the agreement {text:?}"))
+        }
+        Action::Quorum(QuorumAction::Reset) => Line::Note("orders a reset".to_owned()),
         Action::RememberNodes { table } => {
             Line::Routine(format!("saves {:?}", [&table.nodes, &table.deleted, &table.peers]))
         }

@@ -2,7 +2,7 @@
 
 use super::machine::Machine;
 use super::net::Net;
-use super::plan::{Config, is_on_side_link};
+use super::plan::{Config, QuorumEdit, is_on_side_link};
 use ha_base::ids::ResourceName;
 use ha_base::time::Instant;
 
@@ -45,10 +45,23 @@ impl World<'_> {
             .collect();
         let is_connected = |a: &usize| heard.iter().all(|b| a == b || net.best_loss(*a, *b) == Some(0));
         let has_votes = match heard[..] {
-            [only] => net.witness_loss(only) == Some(0) && !machines[only].quorum.is_marked,
+            [only] if machines.len() == 2 => net.witness_loss(only) == Some(0) && !machines[only].quorum.is_marked,
             _ => heard.len() * 2 > machines.len(),
         };
+        // The time limits are those of the original settings.
+        let is_original = |m: &Machine| {
+            let first = &machines[0].quorum.agreement;
+            m.settings == QuorumEdit::Original
+                && m.quorum.agreement.as_ref().is_none_or(|agreement| {
+                    let settings = &agreement.terms.settings;
+                    agreement.change.is_none()
+                        && first.as_ref().is_none_or(|first| first == agreement)
+                        && (settings.lease, settings.stop_within, settings.nodes.len())
+                            == (self.config.deadtime, settings.watchdog, machines.len())
+                })
+        };
         has_votes
+            && machines.iter().all(is_original)
             && heard
                 .iter()
                 .all(|i| is_connected(i) && machines[*i].active && !net.unplugged[*i])

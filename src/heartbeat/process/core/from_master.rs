@@ -3,6 +3,7 @@
 use super::{Driver, ask_for};
 use crate::Event;
 use crate::groups::readiness;
+use crate::messaging::quorum::agreement::Agreement;
 use crate::process::link::ToCore;
 use crate::process::watchdog;
 use crate::supervisor::Configuration;
@@ -92,7 +93,11 @@ impl Driver {
             }
             ToCore::Observed { seen } => self.feed(Event::Observed { seen }),
             ToCore::Generation { generation } => self.feed(Event::Generation { generation }),
-            ToCore::WatchdogFault { fault } => self.feed(Event::WatchdogFault { fault }),
+            ToCore::WatchdogIs { state } => self.feed(Event::Watchdog { state }),
+            ToCore::Stored { agreement } => {
+                let agreement = Agreement::parse(&agreement, &self.me).map(Box::new);
+                self.feed(Event::Stored { agreement });
+            }
             ToCore::WitnessAt { host, address } => self.witness.resolved(&host, address),
             ToCore::Marked => self.feed(Event::Marked),
             ToCore::End => {
@@ -109,7 +114,6 @@ impl Driver {
             return;
         };
         log::set_max_level(log_pipe::filter(cf.debug));
-        self.witness.follow(&cf);
         let fresh = self.ports.follow(&cf.media, cf.deadtime);
         self.feed(Event::Reload {
             cf: Box::new(cf),

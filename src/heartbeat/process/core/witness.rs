@@ -2,7 +2,7 @@
 
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::witness::SIZE;
-use ha_conf::HaCf;
+use ha_conf::ha_cf::Witness;
 use ha_sys::poll::Want;
 use ha_sys::udp;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -15,7 +15,7 @@ const PACKETS_PER_TURN: usize = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct WitnessSocket {
-    /// The host and port in ha.cf.
+    /// The host and port of the settings in force.
     named: Option<(String, u16)>,
     address: Option<IpAddr>,
     socket: Option<UdpSocket>,
@@ -23,13 +23,11 @@ pub(super) struct WitnessSocket {
 }
 
 impl WitnessSocket {
-    pub fn follow(&mut self, cf: &HaCf) {
-        let witness = cf.quorum.as_ref().and_then(|quorum| quorum.witness.as_ref());
-        let named = witness.map(|w| (w.host.clone(), w.port));
-        if named != self.named {
+    pub fn follow(&mut self, witness: Option<&Witness>) {
+        if witness.map(|w| (&w.host, w.port)) != self.named.as_ref().map(|(host, port)| (host, *port)) {
             *self = Self {
                 address: witness.and_then(|w| w.host.parse().ok()),
-                named,
+                named: witness.map(|w| (w.host.clone(), w.port)),
                 ..Self::default()
             };
         }

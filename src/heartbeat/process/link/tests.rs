@@ -45,6 +45,7 @@ fn every_message_round_trips() {
                 seed: u64::MAX,
                 has_lease_filter: true,
                 is_marked: false,
+                agreement: "settings".to_owned(),
             },
         },
         ToCore::Opened {

@@ -136,7 +136,7 @@ impl Beginning {
             watchdog: (self.watchdog)
                 .map(|device| Watchdog::keep(device, cf.watchdog.as_deref()))
                 .ok_or_else(|| "it has not been opened".to_owned()),
-            quorum: QuorumFiles::open(&cf, Arc::clone(&state_writer), Arc::clone(&file_faults))?,
+            quorum: QuorumFiles::open(&me, &cf, Arc::clone(&state_writer), Arc::clone(&file_faults))?,
             last_heartbeat: self.last_heartbeat.map_or_else(Mark::new, Ok)?,
             fifos: [
                 CommandFifo::create(&paths::fifo())?,

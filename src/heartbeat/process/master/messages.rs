@@ -4,6 +4,7 @@ use super::{Master, media};
 use crate::check;
 use crate::groups::Task;
 use crate::groups::lookout::AddressEvent;
+use crate::messaging::quorum::agreement::Agreement;
 use crate::process::link::{ToCore, ToMaster};
 use crate::process::{access, node_files};
 use crate::supervisor::{Child, FromCore, Input};
@@ -85,7 +86,15 @@ impl Master {
                 let (pid, link) = (self.children.pid(Child::Core), self.children.link_to_core());
                 self.quorum.look_up_witness(&self.cf, pid, link);
             }
-            ToMaster::Mark { is_marked } => self.quorum.mark(is_marked, &self.cf, self.children.link_to_core()),
+            ToMaster::Mark { is_marked } => self.quorum.mark(is_marked, self.children.link_to_core()),
+            ToMaster::Store { agreement } => {
+                let parsed = Agreement::parse(&agreement, &self.supervisor.checkpoint().me);
+                if self.quorum.store(parsed) {
+                    self.watch();
+                    self.children.tell_core(&ToCore::Stored { agreement });
+                }
+            }
+            ToMaster::Reset => self.quorum.reset_if_self_fencing(),
             ToMaster::Explain { reason } => self.quorum.explain_self_fencing(reason),
             ToMaster::NeedGeneration { above } => self.feed(Input::Core(FromCore::NeedGeneration(above))),
             ToMaster::Active => self.feed(Input::Core(FromCore::Active)),
@@ -108,12 +117,10 @@ impl Master {
     }
 
     fn core_ready(&mut self, working: usize, broken: &[String]) {
-        let open = self.watchdog.as_ref().ok().map(|w| &w.path);
-        if working > 0 && open != self.cf.watchdog.as_ref() {
+        if working > 0 || self.watchdog.is_ok() {
             self.reset_unless_leased();
             self.watch();
         }
-        self.report_watchdog();
         self.publish_files();
         let Some(mut ready) = self.ready.take() else { return };
         if working == 0 {

@@ -1,29 +1,35 @@
 //! The master's part in the quorum protocol: the files, the name of the witness, and the reset of a machine without a lease.
 
-use crate::messaging::quorum::checksum;
+use crate::messaging::quorum::agreement::{Agreement, Terms};
+use crate::messaging::quorum::record::Guard;
 use crate::process::file_faults::FileFaults;
 use crate::process::link::ToCore;
 use crate::process::quorum_files;
 use crate::process::state_writer::StateWriter;
+use ha_base::ids::NodeName;
 use ha_base::paths;
 use ha_base::record::Record;
 use ha_base::time::Duration;
 use ha_conf::HaCf;
 use ha_conf::ha_cf::Witness;
+use ha_conf::ha_cf::quorum::watchdog_timeout;
 use ha_ipc::log_pipe;
 use ha_sys::pair::End;
 use ha_sys::{files, reboot};
 use std::io;
 use std::net::{IpAddr, ToSocketAddrs};
 use std::os::fd::{AsFd, BorrowedFd};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 const RESOLVER_STACK: usize = 256 * 1024;
+const LARGEST_AGREEMENT: u64 = 128 * 1024;
 
 #[derive(Debug)]
 pub(super) struct QuorumFiles {
     lease: std::fs::File,
     is_marked: bool,
+    /// What is on disk.
+    agreement: Arc<Mutex<Option<Agreement>>>,
     /// The name and address of the witness, and the core that last asked for them.
     resolved: Arc<Mutex<Option<(String, IpAddr)>>>,
     resolved_for: Option<u32>,
@@ -32,15 +38,11 @@ pub(super) struct QuorumFiles {
 }
 
 impl QuorumFiles {
-    pub fn open(cf: &HaCf, state_writer: Arc<StateWriter>, faults: Arc<FileFaults>) -> io::Result<Self> {
-        let is_marked = match agreed_text(cf) {
-            // A peer with the previous settings may be getting the votes of another witness, or for another key.
-            Some(text) => {
-                let has_changed = files::read_note(&paths::agreed_settings()).is_ok_and(|agreed| agreed != text);
-                // If the disk cannot be read, assume that the marker exists.
-                has_changed || paths::leave_marker().try_exists().unwrap_or(true)
-            }
-            None => {
+    pub fn open(me: &NodeName, cf: &HaCf, state_writer: Arc<StateWriter>, faults: Arc<FileFaults>) -> io::Result<Self> {
+        let text = files::read_plain(&paths::agreed_settings(), LARGEST_AGREEMENT).unwrap_or_default();
+        let agreement = Agreement::parse(&text, me);
+        let is_marked = match (&agreement, &cf.quorum) {
+            (None, None) => {
                 // On a frozen file system, even removing a file that does not exist blocks.
                 for file in [paths::leave_marker(), paths::agreed_settings()] {
                     if has_booted() && file.exists() {
@@ -49,10 +51,15 @@ impl QuorumFiles {
                 }
                 false
             }
+            // Version 0.2.0 stored only a checksum. A peer with those settings may be getting the votes of another witness.
+            (None, Some(wanted)) if !text.is_empty() && text != format!("{:x}\n", Terms::of(wanted).checksum) => true,
+            // If the disk cannot be read, assume that the marker exists.
+            _ => paths::leave_marker().try_exists().unwrap_or(true),
         };
         Ok(Self {
             lease: quorum_files::open()?,
             is_marked,
+            agreement: Arc::new(Mutex::new(agreement)),
             resolved: Arc::default(),
             resolved_for: None,
             state_writer,
@@ -68,28 +75,66 @@ impl QuorumFiles {
         self.is_marked
     }
 
+    pub fn agreement_text(&self) -> String {
+        lock(&self.agreement)
+            .as_ref()
+            .map(ToString::to_string)
+            .unwrap_or_default()
+    }
+
+    /// The settings that the core obeys, or would obey.
+    fn in_force(&self, cf: &HaCf) -> Option<Terms> {
+        let recorded = quorum_files::read(&self.lease).settings;
+        let agreed = lock(&self.agreement).as_ref().map(|a| a.in_force(recorded).clone());
+        agreed.or_else(|| cf.quorum.as_ref().map(Terms::of))
+    }
+
+    /// The timeout that the agreement requires, if there is one.
+    pub fn agreed_timeout(&self) -> Option<Duration> {
+        lock(&self.agreement).as_ref().map(Agreement::watchdog)
+    }
+
+    pub fn watchdog_timeout(&self, cf: &HaCf) -> Duration {
+        self.agreed_timeout().unwrap_or_else(|| watchdog_timeout(cf.deadtime))
+    }
+
+    /// Returns true if the agreement is on disk. Otherwise the core asks again.
+    pub fn store(&mut self, agreement: Option<Agreement>) -> bool {
+        if *lock(&self.agreement) != agreement {
+            let (file, stored, new) = (paths::agreed_settings(), self.agreement.clone(), agreement.clone());
+            self.state_writer.write("agreed settings", file.clone(), move || {
+                put_or_remove(&file, new.as_ref().map(ToString::to_string))?;
+                *lock(&stored) = new;
+                Ok(())
+            });
+        }
+        let is_stored = *lock(&self.agreement) == agreement;
+        if is_stored && agreement.is_none() && self.is_marked {
+            self.mark(false, None);
+        }
+        is_stored
+    }
+
     /// Resets the machine if a previous daemon has left resources without a lease. Opening the watchdog would feed it.
     pub fn reset_unless_leased(&self, cf: &HaCf) {
-        let settings = cf.quorum.as_ref().map(checksum);
+        let settings = self.in_force(cf).map(|terms| terms.checksum);
         if !quorum_files::record().demands_reset(ha_sys::now(), settings) {
             return;
         }
         log::error!("CRIT: a previous heartbeat process left resources without a quorum lease; resetting this node");
-        self.reset("heartbeat was killed and its quorum lease expired");
+        self.explain_self_fencing(Some("heartbeat was killed and its quorum lease expired".to_owned()));
+        Self::reset();
     }
 
-    /// Resets the machine if a new core would apply settings that the peers have not acknowledged. They still count on
-    /// this node to self-fence under the old ones.
-    pub fn reset_if_change_is_pending(&self, cf: &HaCf) {
-        let record = quorum_files::record();
-        if record.needs_watchdog() && cf.quorum.as_ref().map(checksum) != Some(record.settings) {
-            log::error!("CRIT: heartbeat died during a change of the quorum settings; resetting this node");
-            self.reset("heartbeat died during a change of the quorum settings");
+    /// The core is exposed to the network, so its word alone does not reset the machine.
+    pub fn reset_if_self_fencing(&self) {
+        if quorum_files::read(&self.lease).guard == Guard::SelfFencing {
+            log::error!("CRIT: self-fencing has not stopped all resources in time; resetting this node");
+            Self::reset();
         }
     }
 
-    fn reset(&self, reason: &str) -> ! {
-        self.explain_self_fencing(Some(reason.to_owned()));
+    fn reset() -> ! {
         log_pipe::settle(Duration::from_millis(100));
         let error = reboot::without_notice();
         log::error!("CRIT: cannot reset this node ({error}); exiting so that the watchdog does");
@@ -98,17 +143,11 @@ impl QuorumFiles {
     }
 
     /// `core` is told when the marker is on disk.
-    pub fn mark(&mut self, is_marked: bool, cf: &HaCf, core: Option<End>) {
+    pub fn mark(&mut self, is_marked: bool, core: Option<End>) {
         self.is_marked = is_marked;
         let content = is_marked.then(|| "This node has shut down cleanly. See hb_quorum(7).\n".to_owned());
         let (file, faults) = (paths::leave_marker(), self.faults.clone());
         let link = core.filter(|_| is_marked);
-        if let Some(text) = agreed_text(cf).filter(|_| !is_marked) {
-            let file = paths::agreed_settings();
-            self.state_writer.write("agreed settings", file.clone(), move || {
-                put_or_remove(&file, Some(text))
-            });
-        }
         self.state_writer.ask("leave marker", move || {
             let result = put_or_remove(&file, content);
             faults.note(&file, &result);
@@ -127,7 +166,7 @@ impl QuorumFiles {
 
     /// Gives a new core the last address. A core that asks again has had no reply, and gets the next address of the name.
     pub fn look_up_witness(&mut self, cf: &HaCf, core: Option<u32>, link: Option<End>) {
-        let witness = cf.quorum.as_ref().and_then(|quorum| quorum.witness.clone());
+        let witness = self.in_force(cf).and_then(|terms| terms.settings.witness);
         let (Some(Witness { host, port, .. }), Some(mut link)) = (witness, link) else {
             return;
         };
@@ -136,8 +175,7 @@ impl QuorumFiles {
         let resolver = std::thread::Builder::new().stack_size(RESOLVER_STACK);
         // After any failure, the core asks again.
         let _ = resolver.spawn(move || {
-            let lock = || resolved.lock().unwrap_or_else(PoisonError::into_inner);
-            let last = lock()
+            let last = lock(&resolved)
                 .clone()
                 .filter(|(name, _)| *name == host)
                 .map(|(_, address)| address);
@@ -147,16 +185,15 @@ impl QuorumFiles {
                 all.get(after.map_or(0, |i| (i + 1) % all.len())).copied()
             };
             if let Some(address) = last.filter(|_| is_new_core).or_else(next) {
-                *lock() = Some((host.clone(), address));
+                *lock(&resolved) = Some((host.clone(), address));
                 link.send(ToCore::WitnessAt { host, address }.encode(), None);
             }
         });
     }
 }
 
-fn agreed_text(cf: &HaCf) -> Option<String> {
-    let settings = cf.quorum.as_ref().filter(|quorum| quorum.witness.is_some())?;
-    Some(format!("{:x}\n", checksum(settings)))
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn put_or_remove(file: &std::path::Path, content: Option<String>) -> io::Result<()> {

@@ -64,7 +64,6 @@ impl Master {
         let priority = self.cf.realtime.then_some(self.cf.rtprio);
         match child {
             Child::Core => {
-                self.quorum.reset_if_change_is_pending(&self.cf);
                 let [fifo, register, old_fifo, old_register] = self.fifos.each_ref().map(AsFd::as_fd);
                 let fds = [
                     fifo,
@@ -121,6 +120,7 @@ impl Master {
                 seed: u64::from_ne_bytes(seed),
                 has_lease_filter: self.cf.has_lease_filter,
                 is_marked: self.quorum.is_marked(),
+                agreement: self.quorum.agreement_text(),
             },
         });
         if !is_replacement {

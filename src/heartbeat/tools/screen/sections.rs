@@ -14,6 +14,7 @@ pub(super) fn all(status: &Status, face: &Face) -> Vec<Section> {
         real_servers(status.vrrp_daemon.as_ref().map_or(&[], |daemon| &daemon.real_servers)),
         nodes(status),
         fencing(status),
+        self_fencing(status),
         ping_nodes(status),
         media(status),
         programs(status),
@@ -24,6 +25,15 @@ pub(super) fn all(status: &Status, face: &Face) -> Vec<Section> {
 
 fn bad_if(is_bad: bool) -> Style {
     if is_bad { Style::Bad } else { Style::Plain }
+}
+
+fn self_fencing(status: &Status) -> Section {
+    let rows = status.quorum.iter().filter(|quorum| quorum.enforced).map(|quorum| {
+        let (stop, delay) = (span(quorum.stop_within_ms), span(quorum.fencing_delay_ms));
+        let device = quorum.watchdog.as_deref().unwrap_or("NONE");
+        Row::new(bad_if(quorum.watchdog_fault.is_some()), [device, &stop, &delay])
+    });
+    Section::of(["WATCHDOG", "TIME TO STOP", "FENCING DELAY"], rows.collect(), 1)
 }
 
 fn groups(status: &Status, face: &Face) -> Section {

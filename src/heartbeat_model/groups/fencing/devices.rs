@@ -12,7 +12,7 @@ use ha_scripts::job::{Exit, FenceCommand, FenceVerb, Outcome};
 
 impl Fencing {
     pub(in crate::groups) fn follow_quorum(&mut self, cluster: &Cluster) {
-        let is_on = cluster.enforced().is_some();
+        let is_on = cluster.standing.is_some();
         if std::mem::replace(&mut self.is_self_fencing, is_on) == is_on {
             return;
         }

@@ -15,12 +15,12 @@ pub struct Flags {
     pub is_urgent: bool,
     pub holds: bool,
     pub is_ready: bool,
-    /// The sender enforces the protocol.
+    /// The sender would self-fence.
     pub confirms: bool,
     /// The sender has stopped everything and stored its leave marker.
     pub says_goodbye: bool,
     pub has_waiver: bool,
-    /// The sender will change its settings as soon as its peers have stopped relying on the protocol.
+    /// The sender runs version 0.2.0, and stops obeying its settings as soon as its peers have heard this.
     pub is_changing: bool,
 }
 
@@ -33,6 +33,8 @@ pub struct Entry {
     pub is_vote: bool,
     /// The sender's promise to that node has expired.
     pub is_expired: bool,
+    /// The sender is receiving that node's heartbeats.
+    pub is_heard: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -71,12 +73,13 @@ impl Ballot {
             return None;
         };
         let entry = |words: &[&str]| {
-            let ([is_vote, is_expired], (stamp, round)) = (flags(words[0])?, stamp(words.get(1)?)?);
+            let ([is_vote, is_expired, is_heard], (stamp, round)) = (flags(words[0])?, stamp(words.get(1)?)?);
             Some(Entry {
                 stamp,
                 round,
                 is_vote,
                 is_expired,
+                is_heard,
             })
         };
         let [
@@ -130,7 +133,7 @@ impl fmt::Display for Ballot {
             write!(
                 f,
                 " {:x} {}",
-                bits(&[entry.is_vote, entry.is_expired]),
+                bits(&[entry.is_vote, entry.is_expired, entry.is_heard]),
                 stamp(entry.stamp, entry.round)
             )?;
         }

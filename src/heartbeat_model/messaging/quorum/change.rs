@@ -1,53 +1,212 @@
-//! Changing the settings of a running node. Its peers may be counting on it to self-fence, so it obeys the old settings
-//! until each of them has heard of the change.
+//! How the settings in ha.cf come into force. `tests/witness/change.pml` is the model.
+//!
+//! A node obeys its [`Agreement`], whatever ha.cf says. A node is *present* unless it is certain to start nothing.
+//!
+//! 1. When all present nodes want the same new settings, each stores them as its goal. The others become its *parties*,
+//!    and its promises to them do not expire.
+//! 2. When all present nodes have stored that goal with it as a party, a node obeys the goal.
+//! 3. When its parties have voted under the new settings, the change is complete.
+//!
+//! The protocol is switched off in one step, when no present node wants it. A node that has never had a lease has no
+//! agreement. It obeys ha.cf, unless a peer is running without the protocol.
 
-use super::{Inherited, Quorum, Settings};
+use super::Quorum;
+use super::agreement::{Agreement, Change, Terms};
 use ha_base::ids::NodeName;
-use ha_base::time::Instant;
+use ha_base::sorted::Map;
+use ha_base::time::{Duration, Instant};
 
-impl Quorum {
-    /// Announces a change to `settings`, or cancels the announcement if they are the current ones. Returns true if
-    /// they can be applied now.
-    pub(in crate::messaging) fn announce(&mut self, now: Instant, settings: Option<&Settings>) -> bool {
-        if settings == Some(&self.settings) {
-            self.changing_since = None;
-            return true;
+/// The heartbeat field with `WANTED GOAL PARTY...`. It is omitted while both are the settings in force.
+pub(in crate::messaging) const FIELD: &str = "hb_change";
+/// The checksum that stands for no protocol.
+const OFF: u64 = 0;
+/// The interval at which an agreement is sent to the disk until it has been stored.
+const STORE_EVERY: Duration = Duration::from_secs(2);
+
+/// The checksums of a node's settings.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Position {
+    in_force: u64,
+    wanted: u64,
+    goal: u64,
+    /// It names this node as a party.
+    names_me: bool,
+}
+
+impl Position {
+    /// Reads the two fields of a heartbeat.
+    pub fn read(ballot: Option<&str>, change: Option<&str>, me: &NodeName) -> Self {
+        let word = |text: Option<&str>, i| u64::from_str_radix(text?.split(' ').nth(i)?, 16).ok();
+        let in_force = word(ballot, 0).unwrap_or(OFF);
+        Self {
+            in_force,
+            wanted: word(change, 0).unwrap_or(in_force),
+            goal: word(change, 1).unwrap_or(in_force),
+            names_me: change.is_some_and(|text| text.split(' ').skip(2).any(|name| name == me.as_str())),
         }
-        if self.changing_since.is_none() {
-            (self.changing_since, self.must_send) = (Some(now), true);
-            self.peers.iter_mut().for_each(|peer| peer.knows_of_change = false);
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Step {
+    /// This is answered with [`Negotiation::stored`].
+    Store(Option<Box<Agreement>>),
+    Obey(Option<Terms>),
+}
+
+impl Step {
+    fn store(terms: &Terms, change: Option<Change>) -> Self {
+        let terms = terms.clone();
+        Self::Store(Some(Box::new(Agreement { terms, change })))
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Negotiation {
+    /// The settings in ha.cf.
+    pub wanted: Option<Terms>,
+    agreement: Option<Agreement>,
+    /// What is on its way to the disk, and when it is sent again.
+    storing: Option<(Option<Box<Agreement>>, Instant)>,
+    /// Each node's last position, and until when the node counts as alive.
+    positions: Map<NodeName, (Position, Instant)>,
+}
+
+fn checksum(terms: Option<&Terms>) -> u64 {
+    terms.map_or(OFF, |terms| terms.checksum)
+}
+
+impl Negotiation {
+    pub fn new(agreement: Option<Agreement>) -> Self {
+        Self {
+            agreement,
+            ..Self::default()
         }
-        self.may_change()
     }
 
-    /// Whether an announced change can be applied.
-    pub(in crate::messaging) fn may_change(&self) -> bool {
-        self.changing_since.is_some() && (!self.is_enforced() || self.peers.iter().all(|peer| peer.knows_of_change))
+    pub fn agreement(&self) -> Option<&Agreement> {
+        self.agreement.as_ref()
     }
 
-    /// Starts afresh if the settings have changed. No promise is shortened.
-    pub(in crate::messaging) fn reconfigured(self, now: Instant, settings: Settings, me: &NodeName, life: u64) -> Self {
-        if settings == self.settings {
-            return self;
+    /// This node's [`FIELD`].
+    pub fn field(&self, quorum: Option<&Quorum>) -> Option<String> {
+        let (in_force, wanted) = (checksum(quorum.map(Quorum::terms)), checksum(self.wanted.as_ref()));
+        let goal = self.agreement().map_or(in_force, |a| a.goal().checksum);
+        let parties = self.agreement().into_iter().flat_map(Agreement::parties);
+        ([wanted, goal] != [in_force; 2])
+            .then(|| parties.fold(format!("{wanted:x} {goal:x}"), |text, party| format!("{text} {party}")))
+    }
+
+    pub fn hear(&mut self, node: &NodeName, position: Position, until: Instant) {
+        match self.positions.get_mut(node) {
+            Some(known) => *known = (position, until),
+            None => drop(self.positions.insert(node.clone(), (position, until))),
         }
-        let inherited = Inherited {
-            record: self.record,
-            is_marked: self.is_marked,
-            last_reset: self.last_reset,
+    }
+
+    fn live(&self, now: Instant, node: &NodeName) -> Option<Position> {
+        let (position, until) = self.positions.get(node)?;
+        (now < *until).then_some(*position)
+    }
+
+    pub fn is_alive(&self, now: Instant, node: &NodeName) -> bool {
+        self.live(now, node).is_some()
+    }
+
+    /// Whether the node is alive, and obeys something else than `terms`.
+    pub fn differs(&self, now: Instant, node: &NodeName, terms: &Terms) -> bool {
+        self.live(now, node).is_some_and(|p| p.in_force != terms.checksum)
+    }
+
+    /// Whether the node is alive and has the same settings in ha.cf.
+    pub fn wants_the_same(&self, now: Instant, node: &NodeName) -> bool {
+        (self.live(now, node)).is_some_and(|p| p.wanted == checksum(self.wanted.as_ref()))
+    }
+
+    /// The nodes that were last heard without the protocol, and without these settings in ha.cf.
+    pub fn dissenters(&self) -> impl Iterator<Item = &NodeName> {
+        let dissents = |wanted: &Terms, node| {
+            (self.positions.get(node)).is_some_and(|(p, _)| p.in_force == OFF && p.wanted != wanted.checksum)
         };
-        let mut new = Self::new(now, settings, me, life, inherited);
-        for peer in &mut new.peers {
-            let old = self.peers.iter().find(|old| old.name == peer.name);
-            peer.promise(old.map_or(now, |old| old.promised_until));
-        }
-        (new.holdings, new.leaving) = (self.holdings, self.leaving);
-        new.switched_on()
+        (self.wanted.iter()).flat_map(move |wanted| wanted.settings.nodes.iter().filter(move |n| dissents(wanted, n)))
     }
 
-    /// After a reload, the new settings are not enforced until all peers have been heard with them.
-    pub(in crate::messaging) fn switched_on(mut self) -> Self {
-        self.peers.iter_mut().for_each(|peer| peer.is_different = true);
-        self.must_send = true;
-        self
+    /// Whether enough nodes are ready for a lease under `terms`, without a witness that has never been tried.
+    fn has_majority(&self, now: Instant, terms: &Terms, is_ready: impl Fn(Position) -> bool) -> bool {
+        let nodes = &terms.settings.nodes;
+        let others = nodes.iter().filter(|node| self.live(now, node).is_some_and(&is_ready));
+        others.count() >= nodes.len() / 2
+    }
+
+    /// What is to be done next. `quorum` obeys the settings that are in force.
+    pub fn step(&mut self, now: Instant, quorum: Option<&Quorum>) -> Option<Step> {
+        let step = match (&self.storing, &self.agreement, quorum) {
+            (Some((agreement, again)), ..) => (now >= *again).then(|| Step::Store(agreement.clone())),
+            (None, _, Some(quorum)) if quorum.is_self_fencing() => None,
+            (None, Some(agreement), Some(quorum)) => {
+                (self.finish(now, agreement, quorum)).or_else(|| self.begin(now, agreement, quorum))
+            }
+            (None, ..) => self.follow_ha_cf(now, quorum),
+        };
+        if let Some(Step::Store(agreement)) = &step {
+            self.storing = Some((agreement.clone(), now + STORE_EVERY));
+        }
+        step
+    }
+
+    fn follow_ha_cf(&self, now: Instant, quorum: Option<&Quorum>) -> Option<Step> {
+        let terms = self.wanted.as_ref().filter(|_| self.dissenters().next().is_none());
+        if terms != quorum.map(Quorum::terms) {
+            return Some(Step::Obey(terms.cloned()));
+        }
+        Some(Step::store(
+            quorum.filter(|quorum| quorum.has_lease(now))?.terms(),
+            None,
+        ))
+    }
+
+    /// Rule 1.
+    fn begin(&self, now: Instant, agreement: &Agreement, quorum: &Quorum) -> Option<Step> {
+        let wanted = self.wanted.as_ref();
+        let is_due = wanted != Some(agreement.goal())
+            || (wanted != Some(quorum.terms()) && quorum.present(now).any(|n| !agreement.parties().contains(n)));
+        if !is_due || !quorum.present(now).all(|node| self.wants_the_same(now, node)) {
+            return None;
+        }
+        let Some(terms) = wanted else {
+            return Some(Step::Store(None));
+        };
+        // A party is present until it is known to start nothing, so an earlier change loses none of its parties.
+        let change = Change {
+            terms: terms.clone(),
+            parties: quorum.present(now).cloned().collect(),
+        };
+        (self.has_majority(now, terms, |p| p.wanted == terms.checksum))
+            .then(|| Step::store(quorum.terms(), Some(change)))
+    }
+
+    /// Rules 2 and 3.
+    fn finish(&self, now: Instant, agreement: &Agreement, quorum: &Quorum) -> Option<Step> {
+        let Change { terms, parties } = agreement.change.as_ref()?;
+        if terms == quorum.terms() {
+            return quorum.parties_have_voted(now).then(|| Step::store(terms, None));
+        }
+        let has_stored = |p: Position| p.goal == terms.checksum && (p.names_me || p.in_force == p.goal);
+        let is_ready = |node| parties.contains(node) && self.live(now, node).is_some_and(has_stored);
+        (quorum.present(now).all(is_ready) && self.has_majority(now, terms, has_stored))
+            .then(|| Step::Obey(Some(terms.clone())))
+    }
+
+    /// Returns false unless this is the answer to the last [`Step::Store`].
+    pub fn stored(&mut self, agreement: Option<Box<Agreement>>) -> bool {
+        let is_awaited = self.storing.take_if(|(asked, _)| *asked == agreement).is_some();
+        if is_awaited {
+            self.agreement = agreement.map(|agreement| *agreement);
+        }
+        is_awaited
+    }
+
+    pub fn deadline(&self) -> Instant {
+        self.storing.as_ref().map_or(Instant::NEVER, |(_, again)| *again)
     }
 }

@@ -11,8 +11,8 @@ use ha_base::wire::witness::Stamp;
 pub(super) struct Vote {
     pub until: Instant,
     pub report: Report,
-    /// For each node, whether the peer's promise to it has expired.
-    pub expired: Vec<bool>,
+    /// What the peer says about each node.
+    pub entries: Vec<Entry>,
 }
 
 #[derive(Debug)]
@@ -22,8 +22,12 @@ pub(super) struct Peer {
     pub index: usize,
     /// Its last heartbeat had other settings, or none. A node that was never heard counts as configured alike.
     pub is_different: bool,
-    /// It has heard that this node is changing its settings.
-    pub knows_of_change: bool,
+    /// According to its last heartbeat, it may run resources without a lease under these settings.
+    pub is_unreliable: bool,
+    /// It is a party to a change of the settings, which this node stored at this time.
+    pub party_since: Option<Instant>,
+    /// The administrator has confirmed that it is off.
+    pub is_confirmed: bool,
     pub heard_until: Instant,
     pub flags: Flags,
     /// Its latest stamp and round, and whether this node has voted for them.
@@ -42,7 +46,9 @@ impl Peer {
             name,
             index,
             is_different: false,
-            knows_of_change: false,
+            is_unreliable: false,
+            party_since: None,
+            is_confirmed: false,
             heard_until: Instant::default(),
             flags: Flags::default(),
             stamp: Stamp::default(),
@@ -58,8 +64,29 @@ impl Peer {
         self.vote.as_ref().filter(|vote| now < vote.until)
     }
 
+    /// The round of this node in the peer's last vote, even if that is no longer valid.
+    pub fn voted_round(&self) -> Option<u64> {
+        self.vote.as_ref().map(|vote| vote.report.round)
+    }
+
     pub fn promise(&mut self, until: Instant) {
         self.promised_until = self.promised_until.max(until);
+    }
+
+    pub fn has_expired(&self, now: Instant) -> bool {
+        now >= self.promised_until && !self.is_unreliable && self.party_since.is_none()
+    }
+
+    /// `ballot` is the heartbeat's flags, and whether it has the settings of this node.
+    pub fn take_heartbeat(&mut self, heard_until: Instant, ballot: Option<(Flags, bool)>, has_witness: bool) {
+        self.heard_until = heard_until;
+        self.is_different = !ballot.is_some_and(|(_, is_alike)| is_alike);
+        self.is_unreliable = match ballot {
+            None => true,
+            Some((flags, true)) => flags.is_changing || (flags.holds && !flags.confirms),
+            // An empty node is outvoted by a majority of the nodes, but one of two could get a vote from its own witness.
+            Some((flags, false)) => has_witness || flags.holds || !flags.confirms,
+        };
     }
 
     /// Takes the peer's vote for the stamp in `mine`.
@@ -71,7 +98,7 @@ impl Peer {
                 holds: ballot.flags.holds,
                 digest: ballot.digest,
             },
-            expired: ballot.entries.iter().map(|entry| entry.is_expired).collect(),
+            entries: ballot.entries.clone(),
         });
     }
 
@@ -93,7 +120,8 @@ impl Peer {
             stamp: self.stamp,
             round: self.round,
             is_vote: self.is_voted,
-            is_expired: now >= self.promised_until,
+            is_expired: self.has_expired(now),
+            is_heard: now < self.heard_until,
         }
     }
 }

@@ -8,7 +8,7 @@ words! {
     pub enum Guard {
         /// Nothing is running.
         Idle = "idle",
-        /// Resources were running before the protocol was enforced, and there has been no lease since.
+        /// Resources are unmanaged, or were found running before there was a lease. The peers do not take over.
         Unprotected = "unprotected",
         Protected = "protected",
         SelfFencing = "self-fencing",
@@ -20,7 +20,7 @@ words! {
     pub enum Waiver {
         None = "none",
         Goodbye = "goodbye",
-        /// From meatclient.
+        /// All peers are confirmed to be off.
         Manual = "manual",
     }
 }
@@ -33,13 +33,15 @@ pub struct Record {
     /// The end of the lease. It does not change during self-fencing.
     pub until: Instant,
     pub waiver: Waiver,
-    /// A node is silent or this one is self-fencing, so the settings must not change.
-    pub is_locked: bool,
+    /// The nodes that are confirmed to be off, as one bit for each position.
+    pub confirmed: u128,
+    /// Likewise, the nodes that may not self-fence.
+    pub unreliable: u128,
 }
 
 impl Record {
     /// All records have this length, so that a single write replaces the previous one.
-    pub const LENGTH: usize = 80;
+    pub const LENGTH: usize = 128;
 
     pub fn has_lease(&self, now: Instant) -> bool {
         self.guard != Guard::SelfFencing && (self.waiver != Waiver::None || now < self.until)
@@ -56,22 +58,41 @@ impl Record {
     }
 
     pub fn to_text(&self) -> String {
-        let (until, locked) = (self.until.as_millis(), u8::from(self.is_locked));
-        let line = format!("1 {:x} {} {until} {} {locked}", self.settings, self.guard, self.waiver);
+        let Self {
+            settings,
+            guard,
+            until,
+            waiver,
+            confirmed,
+            unreliable,
+        } = self;
+        let line = format!(
+            "2 {settings:x} {guard} {} {waiver} {confirmed:x} {unreliable:x}",
+            until.as_millis()
+        );
         format!("{line:<0$}\n", Self::LENGTH - 1)
     }
 
-    pub fn parse(text: &str) -> Option<Self> {
-        let ["1", settings, guard, until, waiver, locked] = text.split_ascii_whitespace().collect::<Vec<_>>()[..]
-        else {
+    /// Version 1 counts with another clock, which `from_boot_time` converts, and its last word is obsolete.
+    pub fn parse(text: &str, from_boot_time: impl Fn(Instant) -> Instant) -> Option<Self> {
+        let words: Vec<&str> = text.split_ascii_whitespace().collect();
+        let [version, settings, guard, until, waiver, rest @ ..] = &words[..] else {
             return None;
+        };
+        let until = Instant::from_millis(until.parse().ok()?);
+        let nodes = |word| u128::from_str_radix(word, 16).ok();
+        let (until, confirmed, unreliable) = match (*version, rest) {
+            ("1", [_]) => (from_boot_time(until), 0, 0),
+            ("2", [confirmed, unreliable]) => (until, nodes(confirmed)?, nodes(unreliable)?),
+            _ => return None,
         };
         Some(Self {
             settings: u64::from_str_radix(settings, 16).ok()?,
             guard: Guard::parse(guard)?,
-            until: Instant::from_millis(until.parse().ok()?),
+            until,
             waiver: Waiver::parse(waiver)?,
-            is_locked: locked == "1",
+            confirmed,
+            unreliable,
         })
     }
 }
@@ -81,19 +102,27 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_record_of_version_1_is_converted() {
+        let record = Record::parse("1 7 protected 1000 manual 1   \n", |at| {
+            at + ha_base::time::Duration::from_secs(1)
+        });
+        assert_eq!(record.unwrap().to_text().trim_end(), "2 7 protected 2000 manual 0 0");
+    }
+
+    #[test]
     fn a_new_daemon_resets_a_machine_whose_resources_have_no_lease() {
         #[rustfmt::skip]
         let table = [
-            ("1 7 protected 1001 none 0",       false),
-            ("1 7 protected 1000 none 0",       true),
-            ("1 8 protected 1001 none 0",       true),
-            ("1 7 protected 0 goodbye 1",       false),
-            ("1 7 self-fencing 1001 goodbye 1", true),
-            ("1 7 unprotected 0 none 0",        false),
-            ("1 7 idle 0 none 0",               false),
+            ("2 7 protected 1001 none 0 0",       false),
+            ("2 7 protected 1000 none 0 0",       true),
+            ("2 8 protected 1001 none 0 0",       true),
+            ("2 7 protected 0 goodbye 1 0",       false),
+            ("2 7 self-fencing 1001 goodbye 1 0", true),
+            ("2 7 unprotected 0 none 0 0",        false),
+            ("2 7 idle 0 none 0 0",               false),
         ];
         for (text, expected) in table {
-            let record = Record::parse(text).unwrap();
+            let record = Record::parse(text, |at| at).unwrap();
             assert_eq!(
                 record.demands_reset(Instant::from_millis(1000), Some(7)),
                 expected,

@@ -1,7 +1,7 @@
 //! This node's requests to the witness, and what it has learned from the replies.
 
 use ha_base::time::{Duration, Instant};
-use ha_base::wire::witness::{Key, Reply, Request, SIZE, Stamp, Wish};
+use ha_base::wire::witness::{Asker, Conflict, Key, Reply, Request, SIZE, Stamp, Wish};
 use ha_conf::ha_cf::Quorum as Settings;
 
 #[derive(Debug)]
@@ -18,13 +18,15 @@ pub(super) struct WitnessLink {
     /// When the witness's promise to the peer expires, unless it is renewed.
     pub peer_expires: Instant,
     peer_wish: Option<Wish>,
+    pub conflict: Conflict,
 }
 
 impl WitnessLink {
-    pub fn new(now: Instant, settings: &Settings, is_second: bool) -> Option<Self> {
-        Some(Self {
-            key: settings.witness.as_ref()?.key.clone()?,
+    pub fn new(now: Instant, settings: &Settings, key: Key, is_second: bool, asker: Asker) -> Self {
+        Self {
+            key,
             request: Request {
+                asker: Some(asker),
                 is_second,
                 wish: Wish::Probe,
                 stamp: Stamp::default(),
@@ -38,7 +40,8 @@ impl WitnessLink {
             peer_expired_until: Instant::default(),
             peer_expires: Instant::default(),
             peer_wish: None,
-        })
+            conflict: Conflict::None,
+        }
     }
 
     pub fn set_wish(&mut self, now: Instant, wish: Wish) {
@@ -52,21 +55,25 @@ impl WitnessLink {
         let lease = self.request.lease;
         let is_recent = self.answered.is_some_and(|at| stamp.at - at < lease * 2);
         self.ask_at = stamp.at + if is_recent { super::retry(lease) } else { lease / 4 };
+        let stamp = Stamp {
+            life: stamp.life & Asker::LIFE,
+            ..stamp
+        };
         Request { stamp, ..self.request }.seal(&self.key)
     }
 
-    /// Returns true if the packet is a vote.
-    pub fn receive(&mut self, now: Instant, life: u64, packet: &[u8]) -> bool {
+    pub fn receive(&mut self, now: Instant, life: u64, packet: &[u8]) {
         let Request { lease, quote, .. } = self.request;
-        let is_new = |r: &Reply| r.quote.is_fresh(life, now, lease) && Some(r.quote.at) >= self.answered;
-        let reply = Reply::open(packet, &self.key).filter(|r| r.is_second == self.request.is_second);
+        let is_new = |r: &Reply| r.quote.is_fresh(life & Asker::LIFE, now, lease) && Some(r.quote.at) >= self.answered;
+        let reply = Reply::open(packet, &self.key, self.request.asker);
+        let reply = reply.filter(|r| r.is_second == self.request.is_second);
         let Some(reply) = reply.filter(is_new) else {
-            return false;
+            return;
         };
         self.answered = Some(reply.quote.at);
         self.request.quote = reply.stamp;
         self.peer_expires = now + reply.other_promise;
-        self.peer_wish = reply.other_wish;
+        (self.peer_wish, self.conflict) = (reply.other_wish, reply.conflict);
         let peer_has_expired = reply.other_promise == Duration::ZERO;
         if reply.is_vote {
             self.vote_until = reply.quote.at + lease;
@@ -78,7 +85,6 @@ impl WitnessLink {
             true if peer_has_expired => reply.quote.at + lease / 4,
             true => self.peer_expires.min(reply.quote.at + lease / 4),
         };
-        reply.is_vote
     }
 
     pub fn responds_until(&self) -> Instant {

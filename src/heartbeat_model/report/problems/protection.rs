@@ -14,15 +14,33 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
     if let Some(why) = &quorum.self_fencing {
         bad(Kind::NoQuorum, format!("this node is SELF-FENCING because {why}"));
     }
-    for node in &quorum.different {
+    settings(quorum, name, &mut bad);
+    if !status.active || !quorum.enforced {
+        return;
+    }
+    for node in status
+        .members()
+        .filter(|n| n.name != status.node && n.status != NodeState::Dead)
+    {
+        if !quorum.peers.iter().any(|peer| peer.node == node.name) {
+            let text = format!("node {} is not a voter yet, so it gets no resources", node.name);
+            bad(Kind::Protection, text);
+        }
+    }
+    for peer in quorum.peers.iter().filter(|peer| peer.confirmed_off) {
         let text = format!(
-            "{name} NOT IN FORCE: node {node} has different settings (deadtime, stop_within, witness, witness.key or nodes), \
-             or an older heartbeat"
+            "OVERRIDE: node {} was confirmed to be off, so its vote is not needed; keep it off until it can reach this node",
+            peer.node
         );
         bad(Kind::Protection, text);
     }
-    if !status.active {
-        return;
+    if let Some(witness) = quorum.witness.as_ref().filter(|w| w.shared) {
+        let whom = if witness.refuses { "this node" } else { "that cluster" };
+        let text = format!(
+            "witness {} refuses {whom}: another cluster, or a node with another list of nodes, uses the same witness.key",
+            witness.host
+        );
+        bad(Kind::Protection, text);
     }
     if let Some(why) = &quorum.watchdog_fault {
         bad(
@@ -34,14 +52,14 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
     }
     if let Some(witness) = quorum.witness.as_ref().filter(|w| !w.responds) {
         let effect = match &quorum.essential[..] {
-            [peer] if quorum.enforced => format!("if {peer} or this node fails now, all resources stop"),
+            [peer] => format!("if {peer} or this node fails now, all resources stop"),
             _ => "is hb_witness running there, with this cluster's key and an open UDP port?".to_owned(),
         };
         bad(
             Kind::Protection,
             format!("witness {} is not responding: {effect}", witness.host),
         );
-    } else if quorum.enforced && !quorum.essential.is_empty() {
+    } else if !quorum.essential.is_empty() {
         let voters = quorum.essential.join(" or ");
         bad(
             Kind::Protection,
@@ -55,10 +73,12 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
         let mut nodes = status.members();
         nodes.any(|n| n.name == **node && n.status == NodeState::Active && n.since_ms >= status.deadtime_ms)
     };
-    for node in quorum.unconfirmed.iter().filter(has_waited).filter(|_| quorum.enforced) {
+    for node in quorum.unconfirmed.iter().filter(has_waited) {
         bad(
             Kind::Protection,
-            format!("{name} NOT IN FORCE on node {node}; see the status there"),
+            format!(
+                "{name} NOT IN FORCE on node {node}, which has no usable watchdog or is in maintenance; see the status there"
+            ),
         );
     }
     let is_recent = status
@@ -73,24 +93,66 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
     }
 }
 
+fn settings(quorum: &Quorum, name: &str, bad: &mut impl FnMut(Kind, String)) {
+    const WHICH: &str = "(deadtime, stop_within, witness, witness.key or nodes)";
+    for node in &quorum.different {
+        let text = match quorum.enforced {
+            true => format!(
+                "node {node} obeys different settings {WHICH}, or runs an older heartbeat; give all nodes the same, and reload"
+            ),
+            false => format!("{name} NOT IN FORCE: node {node} has different settings {WHICH}, or an older heartbeat"),
+        };
+        bad(Kind::Protection, text);
+    }
+    let pending: Vec<&str> = (quorum.pending.iter().filter(|node| !quorum.different.contains(node)))
+        .map(String::as_str)
+        .collect();
+    let text = match (quorum.outdated, pending.join(", ")) {
+        (false, nodes) if nodes.is_empty() => return,
+        (true, nodes) if nodes.is_empty() => {
+            format!("the new {name} settings are not in force yet: they are being stored on each node")
+        }
+        (true, nodes) => format!(
+            "the previous {name} settings stay in force until ha.cf has the same ones {WHICH} on {nodes}; if a node is gone for good, see hb_quorum(7)"
+        ),
+        (false, nodes) => {
+            format!("ha.cf has other {name} settings {WHICH} on {nodes}; they come into force when all nodes have them")
+        }
+    };
+    bad(Kind::Protection, text);
+}
+
 fn waiting(quorum: &Quorum, awaited: &Awaited) -> String {
     let node = &awaited.node;
     let remedy = format!("if {node} is powered off, run meatclient -c {node}");
-    match (awaited.fenced_in_ms, &quorum.witness) {
-        _ if quorum.marked => format!(
-            "waiting for node {node}, which may be running without the witness or with other settings; {remedy}"
-        ),
+    let peer = quorum.peers.iter().find(|peer| peer.node == *node);
+    match (awaited.fenced_in_ms, peer.and_then(|peer| peer.in_contact.as_ref())) {
+        (_, None) if quorum.marked => {
+            format!("waiting for node {node}, which may be running without the witness; {remedy}")
+        }
         (Some(ms), _) => format!(
             "waiting for node {node} to self-fence: takeover possible in {} s",
             ms.div_ceil(1000)
         ),
-        (None, Some(witness)) if witness.hears_peer => {
-            format!("node {node} is unreachable, but the witness is in contact with it: no resources are taken over")
+        (None, Some(who)) => format!(
+            "node {node} is {}, but {who} is in contact with it: no resources are taken over",
+            if quorum.different.contains(node) {
+                "not voting"
+            } else {
+                "unreachable"
+            }
+        ),
+        (None, None) if peer.is_some_and(|peer| !peer.self_fences) => {
+            format!("node {node} is unreachable and may not self-fence: no resources are taken over; {remedy}")
         }
-        (None, Some(_)) => format!("NO QUORUM: neither node {node} nor the witness responds; {remedy}"),
         (None, None) if quorum.lease => {
-            format!("node {node} is unreachable, but other nodes are in contact with it: no resources are taken over")
+            format!(
+                "node {node} is unreachable, but other voters may be in contact with it: no resources are taken over"
+            )
         }
-        (None, None) => format!("NO QUORUM: node {node} does not respond"),
+        (None, None) if quorum.witness.is_some() => {
+            format!("NO QUORUM: neither node {node} nor the witness responds; {remedy}")
+        }
+        (None, None) => format!("NO QUORUM: node {node} does not respond; {remedy}"),
     }
 }

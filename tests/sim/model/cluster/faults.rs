@@ -1,7 +1,7 @@
 //! Machine faults, network faults and administrator actions.
 
 use super::{SICK_FOR, Sim};
-use crate::model::plan::{ALL_KILLED, Fault};
+use crate::model::plan::{ALL_KILLED, Fault, QuorumEdit};
 use ha_base::ids::{MediumId, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::status::GroupState;
@@ -90,7 +90,7 @@ impl Sim {
             Fault::Kill { node, victim, steps } => self.doom(node, victim, steps),
             Fault::Stop(node) => self.signal_master(node, Input::Stop),
             Fault::Start(node) => {
-                if self.machines[node].daemon.is_none() {
+                if self.machines[node].daemon.is_none() && !self.machines[node].is_kept_off {
                     self.start(node);
                 }
             }
@@ -132,8 +132,19 @@ impl Sim {
                 let message = Message::new("meatware").with(fields::NODE, self.names[node].as_str());
                 self.handle(by, Event::Local { message });
             }
+            Fault::Override { by, node } => self.confirm_if_accepted(by, node),
+            Fault::Settings { node, edit, reloads } => {
+                self.machines[node].settings = edit;
+                if reloads {
+                    self.reload(node, self.machines[node].variant);
+                }
+            }
+            Fault::WatchdogDies(node) => self.machines[node].has_dead_watchdog = true,
             Fault::ClockStep { node, seconds } => self.machines[node].skew += seconds,
-            Fault::StateLost(node) => (self.machines[node].written, self.machines[node].nodes) = Default::default(),
+            Fault::StateLost(node) => {
+                let m = &mut self.machines[node];
+                (m.written, m.nodes, m.quorum) = Default::default();
+            }
             Fault::DiskFails(node) => self.machines[node].disk_fails = true,
             Fault::DiskRecovers(node) => self.machines[node].disk_fails = false,
             Fault::Repair => self.repair(),
@@ -207,6 +218,10 @@ impl Sim {
         for node in 0..self.machines.len() {
             (self.machines[node].disk_fails, self.machines[node].doomed) = (false, None);
             self.thaw(node);
+            self.machines[node].is_kept_off = false;
+            if std::mem::replace(&mut self.machines[node].settings, QuorumEdit::Original) != QuorumEdit::Original {
+                self.reload(node, self.machines[node].variant);
+            }
             self.set_carrier(node, Some(true), Some(true));
             self.machines[node].unstartable.clear();
             for net in 0..self.net.nets() {

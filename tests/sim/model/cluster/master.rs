@@ -1,16 +1,17 @@
 //! The master and heir processes. The decisions are those of the real [`Supervisor`], whose orders are carried out here.
 
-use super::quorum::{KEY, undrifted};
+use super::quorum::{KEY, OTHER_KEY, undrifted};
 use super::{Sim, What};
 use crate::model::hb3::Hb3;
 use crate::model::machine::{Master, Resource};
-use crate::model::plan::Victim;
+use crate::model::plan::{QuorumEdit, Victim};
 use crate::model::program::Program;
 use crate::model::trace::Line;
 use ha_base::ids::{Generation, MediumId};
 use ha_base::record::Record;
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat_model::groups::inheritance::{HeldGroup, Inheritance};
+use ha_heartbeat_model::messaging::quorum::WatchdogState;
 use ha_heartbeat_model::supervisor::{
     Checkpoint, Child, Circumstances, Configuration, FromCore, Input, Order, Supervisor,
 };
@@ -65,13 +66,14 @@ impl Sim {
         self.tell_clients(node, super::clients::Input::Reload);
     }
 
-    fn read_files(&self, node: usize) -> Configuration {
-        let variant = self.machines[node].variant;
+    pub(super) fn read_files(&self, node: usize) -> Configuration {
+        let (variant, edit) = (self.machines[node].variant, self.machines[node].settings);
+        let key = if edit == QuorumEdit::OtherKey { OTHER_KEY } else { KEY };
         let texts = Texts {
-            ha_cf: format!("{}# {}\n", self.config.ha_cf(node, variant), self.reloads),
+            ha_cf: format!("{}# {}\n", self.config.edited_ha_cf(node, variant, edit), self.reloads),
             haresources: self.config.haresources(variant),
             authkeys: self.config.keys.get(variant).unwrap_or(&"auth 1\n1 crc\n").to_string(),
-            witness_key: KEY.map(|byte| format!("{byte:02x}")).concat(),
+            witness_key: key.map(|byte| format!("{byte:02x}")).concat(),
         };
         Configuration {
             texts,
@@ -199,6 +201,7 @@ impl Sim {
             seed: self.random.draw(),
             has_lease_filter: self.config.has_lease_filter,
             is_marked: m.quorum.is_marked,
+            agreement: m.quorum.agreement.as_ref().map(ToString::to_string).unwrap_or_default(),
         };
         let settings = checkpoint.settings(&circumstances, m.quorum.record);
         let settings = settings.expect("the files of the simulator are valid");
@@ -211,7 +214,11 @@ impl Sim {
             let (mut daemon, mut actions) = Daemon::new(now, settings);
             actions.extend(daemon.was_silent(now, silent));
             if self.config.quorum {
-                actions.extend(daemon.handle(now, Event::WatchdogFault { fault: None }));
+                let state = WatchdogState {
+                    device: None,
+                    fault: None,
+                };
+                actions.extend(daemon.handle(now, Event::Watchdog { state }));
             }
             if self.config.doubtful {
                 daemon.verify_idle();

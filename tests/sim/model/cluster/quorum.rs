@@ -2,14 +2,19 @@
 
 use super::{Sim, What};
 use crate::model::machine::Machine;
+use crate::model::plan::Fault;
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::witness::{Key, SIZE};
+use ha_conf::HaCf;
 use ha_conf::ha_cf::Quorum;
+use ha_conf::ha_cf::quorum::watchdog_timeout;
 use ha_heartbeat_model::Event;
-use ha_heartbeat_model::messaging::quorum::{QuorumAction, checksum};
+use ha_heartbeat_model::messaging::quorum::QuorumAction;
+use ha_heartbeat_model::messaging::quorum::agreement::{Agreement, Terms};
 use ha_witness::Witness;
 
 pub const KEY: [u8; 32] = [7; 32];
+pub const OTHER_KEY: [u8; 32] = [8; 32];
 
 /// Converts the simulation's time to that of a clock that gains `drift` per thousand.
 pub fn drifted(at: Instant, drift: i64) -> Instant {
@@ -30,9 +35,12 @@ impl Sim {
     }
 
     pub(super) fn start_witness(&mut self) {
-        if self.witness.is_none() && self.quorum().is_some_and(|quorum| quorum.witness.is_some()) {
+        if self.witness.is_none() && self.config.quorum {
             let mut witness = Witness::new(self.random.draw());
-            witness.admit(self.witness_clock(), [("sim".to_owned(), Key::new(&KEY))]);
+            witness.admit(
+                self.witness_clock(),
+                [KEY, OTHER_KEY].map(|key| ("sim".to_owned(), Key::new(&key))),
+            );
             self.witness = Some(witness);
             self.net.witness_is_up = true;
         }
@@ -46,7 +54,21 @@ impl Sim {
         let machine = &mut self.machines[node];
         match action {
             QuorumAction::Keep(record) => machine.quorum.record = record,
-            QuorumAction::Mark(_) if machine.disk_fails => {}
+            QuorumAction::Mark(_) | QuorumAction::Store(_) if machine.disk_fails => {}
+            QuorumAction::Store(agreement) => {
+                machine.quorum.is_marked &= agreement.is_some();
+                let before = self.timeout(node);
+                self.machines[node].quorum.agreement = agreement.as_deref().cloned();
+                self.watch.changed();
+                if self.timeout(node) != before {
+                    self.feed(node);
+                }
+                return Some(Event::Stored { agreement });
+            }
+            QuorumAction::Reset => {
+                let life = machine.life;
+                self.push(self.now, What::Reset { node, life });
+            }
             QuorumAction::Mark(is_marked) => {
                 machine.quorum.is_marked = is_marked;
                 self.watch.changed();
@@ -96,34 +118,86 @@ impl Sim {
         }
     }
 
-    pub(super) fn feed(&mut self, node: usize) {
-        let Some(timeout) = self.quorum().map(|quorum| quorum.watchdog) else {
-            return;
+    /// The ha.cf that the daemon has loaded, or is loading.
+    fn cf(&self, node: usize) -> HaCf {
+        let master = self.machines[node].master.as_ref();
+        let loaded = master.map(|master| master.supervisor.checkpoint().configuration.texts.clone());
+        let texts = loaded.unwrap_or_else(|| self.read_files(node).texts);
+        texts.parse_ha_cf(&self.names[node]).expect("a valid ha.cf")
+    }
+
+    /// The quorum settings that a node obeys.
+    pub fn terms(&self, node: usize) -> Option<Terms> {
+        let files = &self.machines[node].quorum;
+        let agreed = files
+            .agreement
+            .as_ref()
+            .map(|a| a.in_force(files.record.settings).clone());
+        agreed.or_else(|| self.cf(node).quorum.as_ref().map(Terms::of))
+    }
+
+    fn timeout(&self, node: usize) -> Duration {
+        let m = &self.machines[node];
+        let deadtime = || {
+            m.ours()
+                .map_or_else(|| self.cf(node).deadtime, |daemon| daemon.cf().deadtime)
         };
-        let at = undrifted(self.clock(node).mono + timeout, self.machines[node].drift);
-        if std::mem::replace(&mut self.machines[node].reset_at, at) == Instant::NEVER {
+        (m.quorum.agreement.as_ref()).map_or_else(|| watchdog_timeout(deadtime()), Agreement::watchdog)
+    }
+
+    pub(super) fn feed(&mut self, node: usize) {
+        if !self.config.quorum || self.machines[node].has_dead_watchdog {
+            return;
+        }
+        let at = undrifted(self.clock(node).mono + self.timeout(node), self.machines[node].drift);
+        if at < std::mem::replace(&mut self.machines[node].reset_at, at) {
             self.push(at, What::Watchdog { node });
         }
     }
 
     pub(super) fn check_watchdog(&mut self, node: usize) {
         let Machine {
-            reset_at, excused_at, ..
+            reset_at,
+            has_dead_watchdog,
+            ..
         } = self.machines[node];
-        if reset_at == Instant::NEVER {
+        if reset_at == Instant::NEVER || has_dead_watchdog {
             return;
         }
         if self.now < reset_at {
             return self.push(reset_at, What::Watchdog { node });
         }
-        let quorum = self.quorum().expect("only then is there a watchdog");
-        let is_excused = excused_at.is_some_and(|at| self.now <= at + quorum.delay + self.config.resource_timeout);
+        self.judge_and_reset(node);
+    }
+
+    /// The only causes of a reset are a daemon that is dead or frozen, and a stop that fails or is too slow.
+    pub(super) fn judge_and_reset(&mut self, node: usize) {
+        let terms = self.terms(node);
+        let quorum = terms.as_ref().map(|terms| &terms.settings).or(self.quorum());
+        let quorum = quorum.expect("only then is there a watchdog");
+        let is_excused = (self.machines[node].excused_at)
+            .is_some_and(|at| self.now <= at + quorum.delay + self.config.resource_timeout);
         // Allow for an aborted script, and a stop for each resource of the longest group.
         let stops_in_time = self.config.script.1 * 5 + self.config.keepalive < quorum.stop_within;
         if self.machines[node].listens() && stops_in_time && !is_excused {
             self.broken(format!("{} is reset although it stops in time", self.names[node]));
         }
         self.reset(node);
+    }
+
+    pub(super) fn confirm_if_accepted(&mut self, by: usize, node: usize) {
+        if !self.machines[by].listens() {
+            return;
+        }
+        self.suffer(Fault::Confirm { by, node });
+        let status = self.machines[by]
+            .ours()
+            .and_then(|daemon| daemon.status(self.clock(by)).quorum);
+        let mut peers = status.into_iter().flat_map(|quorum| quorum.peers);
+        if peers.any(|peer| peer.confirmed_off && self.names[node] == *peer.node) {
+            self.machines[node].power_off();
+            self.machines[node].is_kept_off = true;
+        }
     }
 
     fn reset(&mut self, node: usize) {
@@ -139,7 +213,12 @@ impl Sim {
 
     /// A daemon that is started from scratch opens the watchdog, or resets the machine. Returns false in that case.
     pub(super) fn open_watchdog(&mut self, node: usize) -> bool {
-        let settings = self.quorum().map(checksum);
+        let settings = self
+            .config
+            .quorum
+            .then(|| self.terms(node))
+            .flatten()
+            .map(|terms| terms.checksum);
         if self.machines[node]
             .quorum
             .record
