@@ -11,7 +11,7 @@ use ha_conf::ha_cf::Witness;
 impl Daemon {
     /// Whether the watchdog may be fed at this moment.
     pub fn may_feed(&self, now: Instant) -> bool {
-        self.messaging.quorum().is_none_or(|quorum| quorum.may_feed(now))
+        self.messaging.may_feed(now)
     }
 
     /// Whether [`crate::Event::Leave`] has been carried out, so that the process may exit.

@@ -188,15 +188,23 @@ fn a_confirmation_lasts_until_the_node_returns() {
 #[test]
 fn a_confirmation_ends_on_an_empty_node_when_the_witness_reports_the_peer() {
     let mut sim = settled(1, config(2));
-    sim.fault(Fault::PowerOff(1));
+    let unstartable = |fails| Fault::Unstartable {
+        node: 0,
+        group: 0,
+        fails,
+    };
+    sim.fault(Fault::Standby(0, Set::ALL));
+    wait(&mut sim, T);
+    apply(&mut sim, [unstartable(true), Fault::PowerOff(1)]);
     wait(&mut sim, T * 2);
-    apply(&mut sim, [Fault::Confirm { by: 0, node: 1 }, Fault::Unplug(0)]);
-    wait(&mut sim, D * 2);
+    sim.fault(Fault::Confirm { by: 0, node: 1 });
+    wait(&mut sim, T);
     apply(&mut sim, [cut(0, 1), cut(1, 0), Fault::Start(1)]);
-    wait(&mut sim, LONG);
-    sim.fault(Fault::Plug(0));
-    wait(&mut sim, LONG);
-    assert_eq!(sim.owners(0), [1], "{}", sim.state());
+    wait(&mut sim, T);
+    assert!(sim.status(0).quorum.is_some_and(|q| !q.waiver), "{}", sim.state());
+    sim.fault(unstartable(false));
+    wait(&mut sim, LONG * 6);
+    assert_eq!(sim.owners(0).len(), 1, "{}", sim.state());
 }
 
 #[test]

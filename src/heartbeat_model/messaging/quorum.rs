@@ -352,9 +352,9 @@ impl Quorum {
         }
     }
 
-    /// Whether the watchdog may be fed at this moment.
-    pub fn may_feed(&self, now: Instant) -> bool {
-        let grace = self.settings().stop_within - self.settings().watchdog;
+    /// Whether a watchdog with this timeout may be fed at this moment.
+    pub(super) fn may_feed(&self, now: Instant, timeout: Duration) -> bool {
+        let grace = self.settings().stop_within.saturating_sub(timeout);
         !self.record.needs_watchdog() || self.record.has_lease(now) || now < self.record.until + grace
     }
 

@@ -8,7 +8,8 @@ use super::quorum::{FIELD, Identity, Inherited, Quorum, QuorumAction, WatchdogSt
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
 use ha_base::status::quorum as shown;
-use ha_base::time::{Instant, Now};
+use ha_base::time::{Duration, Instant, Now};
+use ha_conf::ha_cf::quorum::watchdog_timeout;
 
 #[derive(Debug, Default)]
 pub(super) struct Voting {
@@ -150,11 +151,22 @@ impl Messaging {
         self.voting.watchdog = Some(watchdog);
     }
 
+    /// The timeout that the master gives the watchdog.
+    fn watchdog_timeout(&self) -> Duration {
+        (self.voting.negotiation.agreement()).map_or_else(|| watchdog_timeout(self.cf.deadtime), Agreement::watchdog)
+    }
+
+    pub fn may_feed(&self, now: Instant) -> bool {
+        self.quorum()
+            .is_none_or(|quorum| quorum.may_feed(now, self.watchdog_timeout()))
+    }
+
     /// Each heartbeat feeds the watchdog, and the keepalive in ha.cf may be too long for the settings in force.
     fn feeding_due(&self) -> Instant {
-        let timeout = self.voting.negotiation.agreement().map(Agreement::watchdog);
-        let is_shorter = |timeout: &_| *timeout < ha_conf::ha_cf::quorum::watchdog_timeout(self.cf.deadtime);
-        (timeout.filter(is_shorter)).map_or(Instant::NEVER, |timeout| self.last_heartbeat + timeout / 4)
+        match self.watchdog_timeout() {
+            timeout if timeout < watchdog_timeout(self.cf.deadtime) => self.last_heartbeat + timeout / 4,
+            _ => Instant::NEVER,
+        }
     }
 
     pub(super) fn voting_due(&self) -> Instant {

@@ -68,7 +68,7 @@ impl Incident {
         self
     }
 
-    /// An edit of the quorum settings or an override. In two cases of three, a fault follows within milliseconds.
+    /// An edit of the quorum settings or an override. In three cases of four, a fault follows within milliseconds.
     fn of_operator(
         r: &mut Random,
         config: &Config,
@@ -77,7 +77,8 @@ impl Incident {
         lasting: Duration,
     ) -> Self {
         use QuorumEdit::*;
-        let mut it = match r.below(3) {
+        let fault = r.below(4);
+        let mut it = match fault {
             0 => Self::random(r, config, Kind::Quorum, ALL_KINDS, at, lasting),
             1 => Self::random(r, config, Kind::Processes, ALL_KINDS, at, lasting),
             _ => Self {
@@ -87,6 +88,14 @@ impl Incident {
                 end: Vec::new(),
             },
         };
+        if fault == 2 {
+            // Only a partition that outlasts the fencing delay shows what an unfinished change allows.
+            it.lasting += config.deadtime * 8;
+            for to in (0..config.nodes).filter(|i| *i != node) {
+                it.cut(None, (node, to));
+                it.cut(None, (to, node));
+            }
+        }
         let edits = [
             Original,
             HalfDeadtime,
@@ -124,7 +133,7 @@ impl Incident {
                 it.end.push(Fault::Start(node));
             }
         }
-        let delay = edits.iter().map(|(after, _)| *after).max().unwrap_or_default() + Duration::from_millis(r.below(6));
+        let delay = edits.iter().map(|(after, _)| *after).max().unwrap_or_default() + Duration::from_millis(r.below(4));
         it.begin.iter_mut().for_each(|(after, _)| *after += delay);
         it.begin.splice(..0, edits);
         it.lasting += delay;

@@ -584,6 +584,10 @@ impl Draft {
         for i in 0..nodes {
             begin.push((Instant::from_millis(r.below(4) * 1000), Fault::Start(i)));
         }
+        if kind == Kind::Operator {
+            // A change may be waiting for a node that was still shutting down when it was to be started.
+            begin.extend((0..nodes).map(|i| (until + config.resource_timeout * 3, Fault::Start(i))));
+        }
         if kind == Kind::Planned {
             config.strict = true;
             config.deadtime = Duration::from_secs(20);

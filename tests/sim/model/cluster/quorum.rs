@@ -189,12 +189,16 @@ impl Sim {
         if !self.machines[by].listens() {
             return;
         }
+        let is_voter = |sim: &Self| {
+            let status = sim.machines[by]
+                .ours()
+                .and_then(|daemon| daemon.status(sim.clock(by)).quorum);
+            let mut peers = status.into_iter().flat_map(|quorum| quorum.peers);
+            peers.any(|peer| !peer.confirmed_off && sim.names[node] == *peer.node)
+        };
+        let was_voter = is_voter(self);
         self.suffer(Fault::Confirm { by, node });
-        let status = self.machines[by]
-            .ours()
-            .and_then(|daemon| daemon.status(self.clock(by)).quorum);
-        let mut peers = status.into_iter().flat_map(|quorum| quorum.peers);
-        if peers.any(|peer| peer.confirmed_off && self.names[node] == *peer.node) {
+        if was_voter && !is_voter(self) {
             self.machines[node].power_off();
             self.machines[node].is_kept_off = true;
         }
