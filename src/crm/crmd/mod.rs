@@ -58,6 +58,8 @@ const STOP_MARGIN: Duration = Duration::from_secs(1);
 struct Crmd {
     controller: Controller,
     me: NodeName,
+    /// The other voters in the last standing.
+    voters: Option<Vec<String>>,
     /// The connection to heartbeat, or the error that ended it.
     client: Result<Client, ClientError>,
     lrm: Lrm,
@@ -148,6 +150,7 @@ impl Crmd {
             links: Links::new(settings.keepalive, settings.deadtime),
             alerts: Alerts::new(),
             exit: None,
+            voters: None,
         };
         program.heard(heard);
         Ok(Some(program))
@@ -289,7 +292,20 @@ impl Crmd {
             self.publish_links();
             self.handle(Event::AddressLost { rsc });
         } else if let Some(event) = event_of(&self.me, message) {
+            if let Event::Standing(standing) = &event {
+                self.follow_voters(standing.iter().flat_map(|s| &s.peers).map(|p| p.name.clone()).collect());
+            }
             self.handle(event);
+        }
+    }
+
+    /// Reads the node list again when the voters have changed, which happens on all nodes together.
+    fn follow_voters(&mut self, voters: Vec<String>) {
+        let has_changed = self.voters.as_ref().is_some_and(|known| *known != voters);
+        self.voters = Some(voters);
+        if has_changed && let Some((nodes, heard)) = self.heartbeat(nodes_of) {
+            self.handle(Event::Reconnected(nodes));
+            self.heard(heard);
         }
     }
 

@@ -48,7 +48,7 @@ pub enum Event {
     },
     /// The state of the quorum protocol, if it is configured.
     Standing(Option<Standing>),
-    /// The connection to heartbeat was lost and is back, with this node list. Messages may have been lost.
+    /// The node list, after the voters have changed or the connection to heartbeat was lost. Messages may be missing.
     Reconnected(Vec<Configured>),
     /// The result of [`Action::Store`].
     Stored {
