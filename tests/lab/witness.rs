@@ -72,24 +72,27 @@ pub fn cluster(test: &str, mode: Mode, nodes: &[&'static str]) -> Option<Cluster
 }
 
 pub fn started(test: &str, mode: Mode, nodes: &[&'static str]) -> Option<Cluster> {
-    let c = cluster(test, mode, nodes)?;
+    cluster(test, mode, nodes).inspect(|c| start(c, mode, nodes))
+}
+
+/// Starts these nodes, and waits until `db` is running on a and is protected.
+pub fn start(c: &Cluster, mode: Mode, nodes: &[&'static str]) {
     nodes.iter().for_each(|node| c.start(node));
     c.all_active(nodes);
     if mode == Mode::Crm {
         c.wait("all nodes are online", || {
-            status(&c, "a")
+            status(c, "a")
                 .crm
                 .is_some_and(|crm| crm.nodes.iter().filter(|n| n.online).count() == nodes.len())
         });
-        configure(&c, "db", "a");
+        configure(c, "db", "a");
     }
     c.wait_writers("db", &["a"]);
     for node in nodes {
         c.wait("the protection is in force", || {
-            status(&c, node).quorum.is_some_and(|q| q.in_force && q.lease)
+            status(c, node).quorum.is_some_and(|q| q.in_force && q.lease)
         });
     }
-    Some(c)
 }
 
 /// Fencing stays enabled, although there is no device.

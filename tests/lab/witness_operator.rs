@@ -3,9 +3,10 @@
 use crate::cluster::Cluster;
 use crate::crm::stays;
 use crate::witness::{
-    LONG, Mode, WITNESS, assert_turns, assert_undisturbed, break_stop, in_both_modes, started, status, wait_problem,
-    was_reset, writer,
+    LONG, Mode, WITNESS, assert_turns, assert_undisturbed, break_stop, cluster, in_both_modes, start, started, status,
+    wait_problem, was_reset, writer,
 };
+use ha::heartbeat::messaging::quorum::agreement::Agreement;
 
 const OFF: &str = "sed -i 's/^witness/#&/' ha.cf";
 const ON: &str = "sed -i 's/^#witness/witness/' ha.cf";
@@ -16,6 +17,7 @@ in_both_modes!(
     a_reload_on_an_isolated_owner_does_not_end_the_protection,
     meatclient_is_refused_while_the_witness_is_in_contact_with_the_node,
     the_last_of_three_nodes_runs_when_the_others_are_confirmed_to_be_off,
+    a_new_node_replaces_a_dead_one_and_takes_over,
 );
 
 fn edit(c: &Cluster, node: &str, script: &str) {
@@ -115,9 +117,12 @@ fn a_node_that_boots_with_other_settings_during_a_cut_starts_nothing() {
     c.lab.cut("a", "b").expect("cut");
     // Version 0.2.0 stored only the checksum.
     let text = std::fs::read_to_string(&agreed).expect("the settings");
-    let of_release = format!("{}\n", text.split(' ').nth(1).expect("a checksum"));
+    let of_release = format!(
+        "{:x}\n",
+        Agreement::parse(&text, &"b".parse().unwrap()).unwrap().terms.checksum
+    );
     for (script, stored, problem) in [
-        (OFF.to_owned(), &text, "the previous witness settings stay in force"),
+        (OFF.to_owned(), &text, "but the witness is in contact with it"),
         (
             format!("{ON}; {NEW_KEY}"),
             &of_release,
@@ -173,6 +178,30 @@ fn the_voters_are_not_changed_by_hb_addnode_or_hb_delnode() {
     wait_in_force(&c, "a");
     assert_eq!(status(&c, "a").quorum.map(|q| q.peers.len()), Some(1));
     assert_undisturbed(&c, &before);
+}
+
+fn a_new_node_replaces_a_dead_one_and_takes_over(mode: Mode) {
+    let Some(c) = cluster("replace", mode, &["a", "b", "c", "d"]) else {
+        return;
+    };
+    let list = |nodes: &str| format!("sed -i '/^node /d' ha.cf && echo node {nodes} >>ha.cf");
+    for (node, nodes) in [("a", "a b c"), ("b", "a b c"), ("c", "a b c"), ("d", "a b d")] {
+        c.shell(node, &format!("cd $HA_DIR && {}", list(nodes))).good("edit");
+    }
+    start(&c, mode, &["a", "b", "c"]);
+    let before = writer(&c, "a", "db");
+    c.lab.power_off("c").expect("off");
+    ["a", "b"].iter().for_each(|node| edit(&c, node, &list("a b d")));
+    c.start("d");
+    wait_in_force(&c, "d");
+    c.all_active(&["a", "b", "d"]);
+    assert_undisturbed(&c, &before);
+    let command = match mode {
+        Mode::Haresources => "hb_takeover all",
+        Mode::Crm => "crm resource migrate db d",
+    };
+    c.wait("the move is accepted", || c.shell("d", command).code == Some(0));
+    assert_turns(&c, &["a", "d"]);
 }
 
 fn meatclient_is_refused_while_the_witness_is_in_contact_with_the_node(mode: Mode) {

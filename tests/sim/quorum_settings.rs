@@ -78,13 +78,7 @@ fn the_previous_settings_protect_the_cluster_until_all_nodes_have_the_new_ones()
         assert_eq!(sim.owners(0), [0], "{edit:?} on {edited}{}", sim.state());
         apply(&mut sim, isolate(0));
         wait(&mut sim, E + T * 3);
-        // A node that has booted without the key of those settings cannot ask the witness.
-        let expected = if matches!((edit, edited), (OtherKey | Off, 1)) {
-            vec![]
-        } else {
-            vec![1]
-        };
-        assert_eq!(sim.owners(0), expected, "{edit:?} on {edited}{}", sim.state());
+        assert_eq!(sim.owners(0), [1], "{edit:?} on {edited}{}", sim.state());
     }
 }
 

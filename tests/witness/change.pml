@@ -9,7 +9,7 @@
 #define NODES 2
 #endif
 #define KINDS (NODES == 2 -> 3 : 2)	/* the number of different settings */
-#define CHANGES (NODES == 2 -> 6 : (NODES == 3 -> 4 : 3))
+#define CHANGES (NODES == 2 -> 6 : 5)
 #define BIT(j) (1 << (j))
 #define ALL (BIT(NODES) - 1)
 #define VOTERS(s) (NODES == 4 -> (s == 0 -> 7 : 11) : ALL)
@@ -20,7 +20,7 @@
 byte obeys[NODES], next[NODES];	/* the settings in force, and those that are stored as the goal of a change */
 byte first[NODES];		/* the settings that are in force after a boot */
 byte parties[NODES];		/* stored with the goal; not 0 during a change */
-byte saw_goal[NODES];		/* the nodes whose last heartbeat named the same goal, and this node as a party */
+byte saw_goal[NODES];		/* the nodes whose last heartbeat named the same goal */
 byte told[NODES];		/* the nodes that have heard this one since it last stored a goal */
 byte voted[NODES];		/* those of them that have voted for it under its goal */
 bit  writes[NODES];
@@ -35,13 +35,20 @@ inline clear() { k = 0; fenced = 0; present = 0; count = 0 }
 #define EXPIRED(i, j) !(parties[i] & BIT(j))
 #endif
 
+#ifdef VOTES_FOR_ALL
+#define VOTES(j, i) 1
+#else
+#define VOTES(j, i) (parties[j] == 0 || (parties[j] & BIT(i)))
+#endif
+
 /* The most nodes that i could count as fenced at this moment. Three voters need the statement of one other. */
 inline find_fenced(i) {
 	fenced = 0;
 	EACH(j, PEERS(i))
 		count = (NODES == 2);
 		for (k : 0 .. NODES - 1) {
-			count = count || ((PEERS(i) & BIT(k)) && k != j && obeys[k] == obeys[i] && EXPIRED(k, j))
+			count = count || ((PEERS(i) & BIT(k)) && k != j && obeys[k] == obeys[i] &&
+				VOTES(k, i) && EXPIRED(k, j))
 		};
 		if :: count && EXPIRED(i, j) && !(writes[j] && obeys[j] == obeys[i]) -> fenced = fenced | BIT(j) :: else fi
 	END
@@ -69,27 +76,19 @@ inline store(i, goal, absent) {
 	clear()
 }
 
-inline switch(i, absent) {
-	find_present(i, absent);
+inline switch(i) {
 #ifndef SWITCH_AT_ONCE
-	if :: (present & parties[i] & saw_goal[i]) == present -> obeys[i] = next[i] :: else fi;
+	if :: saw_goal[i] == parties[i] -> obeys[i] = next[i] :: else fi
 #else
-	obeys[i] = next[i];
+	obeys[i] = next[i]
 #endif
-	clear()
 }
-
-#ifdef ANY_PARTIES
-#define WAITS_FOR(j, i) 1
-#else
-#define WAITS_FOR(j, i) (obeys[j] == next[j] || (parties[j] & BIT(i)))
-#endif
 
 /* i receives a heartbeat of j. */
 inline hear(i, j) {
 	if
 	:: i != j && j < NODES ->
-		saw_goal[i] = (next[j] == next[i] && (parties[i] & BIT(j)) && WAITS_FOR(j, i) -> saw_goal[i] | BIT(j) : saw_goal[i] & ~BIT(j));
+		saw_goal[i] = (next[j] == next[i] && (parties[i] & BIT(j)) -> saw_goal[i] | BIT(j) : saw_goal[i] & ~BIT(j));
 		if :: parties[j] & BIT(i) -> told[j] = told[j] | BIT(i) :: else fi;
 #ifdef OLD_VOTES_COUNT
 		if :: obeys[j] == obeys[i] -> voted[i] = voted[i] | BIT(j) :: else fi
@@ -113,21 +112,19 @@ active [NODES] proctype node() {
 	:: d_step { changes < CHANGES -> store(i, 1, BIT(2)) }
 	:: d_step { changes < CHANGES -> store(i, 0, BIT(0)) }
 	:: d_step { changes < CHANGES -> store(i, 1, BIT(0)) }
-	:: d_step { obeys[i] != next[i] -> switch(i, BIT(2)) }
-	:: d_step { obeys[i] != next[i] -> switch(i, BIT(0)) }
 #else
 	:: d_step { changes < CHANGES -> store(i, 2, 0) }
 #endif
 	:: d_step { changes < CHANGES -> store(i, 0, 0) }
 	:: d_step { changes < CHANGES -> store(i, 1, 0) }
-	:: d_step { obeys[i] != next[i] -> switch(i, 0) }
+	:: d_step { obeys[i] != next[i] -> switch(i) }
 	:: d_step { parties[i] && obeys[i] == next[i] && (voted[i] & parties[i]) == parties[i] ->	/* it is complete */
 		first[i] = obeys[i]; parties[i] = 0; saw_goal[i] = 0; told[i] = 0; voted[i] = 0
 	}
 	:: d_step { !writes[i] ->	/* a start needs each other voter to be fenced, or to report that it is empty */
 		find_fenced(i);
 		writes[i] = 1;
-		EACH(j, PEERS(i) & ~fenced) writes[i] = writes[i] && obeys[j] == obeys[i] && !writes[j] END;
+		EACH(j, PEERS(i) & ~fenced) writes[i] = writes[i] && obeys[j] == obeys[i] && VOTES(j, i) && !writes[j] END;
 		EACH(j, PEERS(i) & ~fenced) if :: writes[i] -> hear(i, j) :: else fi END;	/* a report is part of a heartbeat */
 		EACH(j, ALL & ~BIT(i)) assert(!(writes[i] && writes[j])) END;
 #ifdef SHOW_CHANGE

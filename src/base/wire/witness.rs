@@ -21,6 +21,7 @@ pub type ClusterId = [u8; 16];
 
 #[derive(Clone)]
 pub struct Key {
+    secret: [u8; 32],
     id: ClusterId,
     mac: Hmac<Sha256>,
 }
@@ -29,9 +30,15 @@ impl Key {
     pub fn new(secret: &[u8; 32]) -> Self {
         let hash = Sha256::new_with_prefix("heartbeat witness").chain_update(secret);
         Self {
+            secret: *secret,
             id: field(&hash.finalize(), 0),
             mac: Hmac::new_from_slice(secret).expect("HMAC takes keys of any length"),
         }
+    }
+
+    /// The digits of the key file.
+    pub fn to_text(&self) -> String {
+        self.secret.iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
     pub fn id(&self) -> ClusterId {

@@ -293,7 +293,7 @@ impl Messaging {
         self.cf = cf;
         self.keys = keys;
         self.lay_out(now.mono);
-        self.propose_settings(now.mono);
+        self.propose_settings();
         // Packets verified with the old keys are no longer known to be authentic.
         self.sent.clear();
         for node in &mut self.nodes {

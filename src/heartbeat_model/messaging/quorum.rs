@@ -13,6 +13,7 @@
 pub mod agreement;
 mod ballot;
 pub(super) mod change;
+mod leaving;
 mod peer;
 pub mod record;
 mod status;
@@ -20,15 +21,16 @@ mod witness;
 
 pub(super) use status::not_in_force;
 
-use agreement::{Agreement, Terms};
+use agreement::{Agreement, Change, Terms};
 use ballot::{Ballot, Entry, Flags};
 use ha_base::ids::NodeName;
 use ha_base::problem::IN_STATE;
 use ha_base::quorum::{Holdings, PeerStanding, Standing};
 use ha_base::sorted;
 use ha_base::time::{Duration, Instant};
-use ha_base::wire::witness::{Asker, Key, SIZE, Stamp, Wish};
+use ha_base::wire::witness::{Asker, SIZE, Stamp, Wish};
 use ha_conf::ha_cf::Quorum as Settings;
+use leaving::Leaving;
 use peer::Peer;
 use record::{Guard, Record, Waiver};
 use witness::WitnessLink;
@@ -79,49 +81,13 @@ pub enum QuorumAction {
     Explain(Option<String>),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Leaving {
-    No,
-    /// Unmanaged resources are still running, and the peers have yet to hear that.
-    Abandoning {
-        until: Instant,
-    },
-    Marking {
-        until: Instant,
-    },
-    Goodbye {
-        until: Instant,
-    },
-    /// Still voting, for the nodes that are taking over.
-    Lingering {
-        until: Instant,
-    },
-    Left {
-        /// A last heartbeat without the goodbye would make an older peer drop its waiver.
-        after_goodbye: bool,
-    },
-}
-
-impl Leaving {
-    fn says_goodbye(self) -> bool {
-        matches!(self, Self::Goodbye { .. } | Self::Left { after_goodbye: true })
-    }
-
-    fn finish(&mut self) {
-        let after_goodbye = self.says_goodbye();
-        *self = Self::Left { after_goodbye };
-    }
-}
-
 #[derive(Debug)]
 pub struct Quorum {
     terms: Terms,
     /// This node's position among the nodes.
     index: usize,
     life: u64,
-    asker: Asker,
     peers: Vec<Peer>,
-    /// Absent without a witness, and while witness.key is not the key of these settings.
     witness: Option<WitnessLink>,
     holdings: Holdings,
     record: Record,
@@ -166,9 +132,8 @@ impl Quorum {
         Self {
             index,
             life: me.life,
-            asker: Asker::new(&me.uuid, &settings.nodes),
             peers: peers.collect(),
-            witness: None,
+            witness: WitnessLink::new(now, settings, index == 1, Asker::new(&me.uuid, &settings.nodes)),
             holdings: Holdings {
                 runs: record.guard != Guard::Idle,
                 is_unmanaged: record.guard == Guard::Unprotected,
@@ -228,14 +193,6 @@ impl Quorum {
         self.settings().witness.is_some()
     }
 
-    pub(super) fn offer_key(&mut self, now: Instant, key: &Key) {
-        if self.witness.is_none() && self.terms.has_key(key) {
-            let link = WitnessLink::new(now, self.settings(), key.clone(), self.index == 1, self.asker);
-            self.witness = Some(link);
-            self.update(now);
-        }
-    }
-
     /// Marks the peers that are known to obey other settings.
     pub(super) fn distrust(&mut self, differs: impl Fn(&NodeName) -> bool) {
         for peer in &mut self.peers {
@@ -243,13 +200,14 @@ impl Quorum {
         }
     }
 
-    pub(super) fn set_parties(&mut self, now: Instant, parties: &[NodeName]) {
+    pub(super) fn set_change(&mut self, now: Instant, change: Option<&Change>) {
         let until = now + self.settings().delay;
         for peer in &mut self.peers {
             if peer.party_since.is_some() {
                 peer.promise(until);
             }
-            peer.party_since = parties.contains(&peer.name).then_some(now);
+            peer.party_since = change.filter(|change| change.parties.contains(&peer.name)).map(|_| now);
+            peer.is_eligible = change.is_none() || peer.party_since.is_some();
         }
     }
 
@@ -409,7 +367,7 @@ impl Quorum {
         if is_fresh && ballot.flags.says_goodbye && has_witness {
             (self.record.waiver, peer.is_confirmed) = (Waiver::Goodbye, false);
         }
-        let votes = is_fresh && ballot.flags.asks && self.record.waiver == Waiver::None;
+        let votes = is_fresh && ballot.flags.asks && peer.is_eligible && self.record.waiver == Waiver::None;
         if votes {
             peer.promise(now + delay);
         }
@@ -654,23 +612,13 @@ impl Quorum {
     }
 
     pub(super) fn timer(&mut self, now: Instant) {
-        if now >= self.leaves_at() {
+        if now >= self.leaving.ends_at() {
             self.leaving.finish();
         }
         self.update(now);
         let stamp = self.stamp(now);
         if let Some(witness) = self.witness.as_mut().filter(|w| now >= w.ask_at) {
             self.out.push(QuorumAction::ToWitness(witness.ask(stamp)));
-        }
-    }
-
-    fn leaves_at(&self) -> Instant {
-        match self.leaving {
-            Leaving::Abandoning { until }
-            | Leaving::Marking { until }
-            | Leaving::Goodbye { until }
-            | Leaving::Lingering { until } => until,
-            Leaving::No | Leaving::Left { .. } => Instant::NEVER,
         }
     }
 
@@ -696,7 +644,7 @@ impl Quorum {
             self.witness
                 .iter()
                 .map(|w| w.ask_at)
-                .chain([self.ballot_due(now), self.leaves_at(), self.reset_at]);
+                .chain([self.ballot_due(now), self.leaving.ends_at(), self.reset_at]);
         changes.chain(sends).min().unwrap_or(Instant::NEVER)
     }
 

@@ -50,31 +50,22 @@ impl Messaging {
         } else if inherited.record != Record::default() {
             self.voting.out.push(QuorumAction::Keep(Record::default()));
         }
-        self.propose_settings(now);
+        self.propose_settings();
         self.voting.sent = self.change_field();
     }
 
     /// Call this when `cf` has changed.
-    pub(super) fn propose_settings(&mut self, now: Instant) {
+    pub(super) fn propose_settings(&mut self) {
         self.voting.negotiation.wanted = self.cf.quorum.as_ref().map(Terms::of);
-        self.offer_key(now);
-    }
-
-    fn offer_key(&mut self, now: Instant) {
-        let key = (self.cf.quorum.as_ref()).and_then(|settings| settings.witness.as_ref()?.key.as_ref());
-        if let Some((quorum, key)) = self.voting.quorum.as_mut().zip(key) {
-            quorum.offer_key(now, key);
-        }
     }
 
     fn install(&mut self, now: Instant, mut quorum: Quorum) {
         let Voting { negotiation, .. } = &self.voting;
         let terms = quorum.terms().clone();
         quorum.set_watchdog(self.voting.watchdog.clone());
-        quorum.set_parties(now, negotiation.agreement().map_or(&[], Agreement::parties));
+        quorum.set_change(now, negotiation.agreement().and_then(|a| a.change.as_ref()));
         quorum.distrust(|node| negotiation.differs(now, node, &terms));
         self.voting.quorum = Some(quorum);
-        self.offer_key(now);
     }
 
     /// Takes the steps of a change that have become possible.
@@ -82,7 +73,7 @@ impl Messaging {
         while let Some(step) = self.voting.negotiation.step(now, self.voting.quorum.as_ref()) {
             match step {
                 Step::Store(agreement) => self.voting.out.push(QuorumAction::Store(agreement)),
-                Step::Obey(terms) => self.obey(now, terms),
+                Step::Obey(terms) => self.obey(now, terms.map(|terms| *terms)),
             }
         }
     }
@@ -113,7 +104,7 @@ impl Messaging {
             return;
         }
         match (self.voting.negotiation.agreement(), &mut self.voting.quorum) {
-            (Some(agreement), Some(quorum)) => quorum.set_parties(now, agreement.parties()),
+            (Some(agreement), Some(quorum)) => quorum.set_change(now, agreement.change.as_ref()),
             _ => self.obey(now, None),
         }
     }
@@ -123,7 +114,7 @@ impl Messaging {
         if *from == self.me {
             return;
         }
-        let position = Position::read(heartbeat.get(FIELD), heartbeat.get(change::FIELD), &self.me);
+        let position = Position::read(heartbeat.get(FIELD), heartbeat.get(change::FIELD));
         self.voting.negotiation.hear(from, position, now + self.cf.deadtime);
         if let Some(quorum) = &mut self.voting.quorum {
             quorum.hear(now, from, heartbeat.get(FIELD));
@@ -199,13 +190,15 @@ impl Messaging {
             return Some(super::quorum::not_in_force(self.cf.quorum.as_ref()?, dissenters));
         };
         let is_outdated = negotiation.wanted.as_ref() != Some(quorum.terms());
-        let others = self.nodes.iter().filter(|n| !n.is_ping() && n.name != self.me);
         let is_behind = |node: &&NodeName| {
             !negotiation.wants_the_same(now, node) && (is_outdated || negotiation.is_alive(now, node))
         };
-        let mut pending: Vec<&NodeName> = others.map(|node| &node.name).filter(is_behind).collect();
-        let removed: Vec<&NodeName> = quorum.present(now).filter(|n| !pending.contains(n)).collect();
-        pending.extend(removed.into_iter().filter(is_behind));
+        let mut pending: Vec<&NodeName> = quorum.present(now).filter(is_behind).collect();
+        if pending.is_empty() {
+            // The new settings may lack a majority without the nodes that they add.
+            let listed = self.cf.quorum.iter().flat_map(|settings| &settings.nodes);
+            pending.extend(listed.filter(|node| **node != self.me).filter(is_behind));
+        }
         Some(shown::Quorum {
             outdated: is_outdated,
             pending: pending.iter().map(ToString::to_string).collect(),

@@ -103,7 +103,7 @@ impl QuorumFiles {
         if *lock(&self.agreement) != agreement {
             let (file, stored, new) = (paths::agreed_settings(), self.agreement.clone(), agreement.clone());
             self.state_writer.write("agreed settings", file.clone(), move || {
-                put_or_remove(&file, new.as_ref().map(ToString::to_string))?;
+                put_or_remove(&file, new.as_ref().map(ToString::to_string), 0o600)?;
                 *lock(&stored) = new;
                 Ok(())
             });
@@ -149,7 +149,7 @@ impl QuorumFiles {
         let (file, faults) = (paths::leave_marker(), self.faults.clone());
         let link = core.filter(|_| is_marked);
         self.state_writer.ask("leave marker", move || {
-            let result = put_or_remove(&file, content);
+            let result = put_or_remove(&file, content, 0o644);
             faults.note(&file, &result);
             if let Some(mut link) = link.filter(|_| result.is_ok()) {
                 link.send(ToCore::Marked.encode(), None);
@@ -160,8 +160,9 @@ impl QuorumFiles {
     pub fn explain_self_fencing(&self, reason: Option<String>) {
         let file = paths::self_fenced();
         let content = reason.map(|reason| format!("{reason}\n"));
-        self.state_writer
-            .write("self-fencing", file.clone(), move || put_or_remove(&file, content));
+        self.state_writer.write("self-fencing", file.clone(), move || {
+            put_or_remove(&file, content, 0o644)
+        });
     }
 
     /// Gives a new core the last address. A core that asks again has had no reply, and gets the next address of the name.
@@ -196,9 +197,9 @@ fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn put_or_remove(file: &std::path::Path, content: Option<String>) -> io::Result<()> {
+fn put_or_remove(file: &std::path::Path, content: Option<String>, mode: u32) -> io::Result<()> {
     match content {
-        Some(text) => files::put(file, text.as_bytes(), 0o644, true),
+        Some(text) => files::put(file, text.as_bytes(), mode, true),
         None => std::fs::remove_file(file).or_else(|e| match e.kind() {
             io::ErrorKind::NotFound => Ok(()),
             _ => Err(e),

@@ -2,14 +2,12 @@
 
 use ha_base::ids::NodeName;
 use ha_base::time::Duration;
-use ha_base::wire::witness::Key;
 use ha_conf::ha_cf::{Quorum as Settings, Witness};
+use ha_conf::witness_key;
 use std::fmt;
 
-/// Settings without the witness's key, which is never stored.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Terms {
-    /// It covers the key, and is the same on all nodes that have these settings.
     pub checksum: u64,
     pub settings: Settings,
 }
@@ -28,7 +26,7 @@ pub struct Agreement {
     pub change: Option<Change>,
 }
 
-fn checksum(settings: &Settings, key: Option<&Key>) -> u64 {
+fn checksum(settings: &Settings) -> u64 {
     static CRC: crc::Crc<u64, crc::NoTable> = crc::Crc::<u64, crc::NoTable>::new(&crc::CRC_64_XZ);
     let mut crc = CRC.digest();
     for time in [settings.lease, settings.stop_within, settings.delay] {
@@ -39,7 +37,7 @@ fn checksum(settings: &Settings, key: Option<&Key>) -> u64 {
     }
     if let Some(witness) = &settings.witness {
         crc.update(format!("{} {}", witness.host, witness.port).as_bytes());
-        crc.update(&key.map(Key::id).unwrap_or_default());
+        crc.update(&witness.key.as_ref().map(|key| key.id()).unwrap_or_default());
     }
     crc.finalize()
 }
@@ -50,31 +48,29 @@ impl Terms {
         for time in [&mut settings.lease, &mut settings.stop_within, &mut settings.delay] {
             *time = Duration::from_millis(time.as_millis() as u64);
         }
-        let key = settings.witness.as_mut().and_then(|witness| witness.key.take());
         Self {
-            checksum: checksum(&settings, key.as_ref()),
+            checksum: checksum(&settings),
             settings,
         }
     }
 
-    pub(super) fn has_key(&self, key: &Key) -> bool {
-        self.settings.witness.is_some() && checksum(&self.settings, Some(key)) == self.checksum
-    }
-
     fn parse(text: &str) -> Option<Self> {
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
-        let [checksum, lease, watchdog, stop_within, delay, host, port, nodes @ ..] = &words[..] else {
+        let [lease, watchdog, stop_within, delay, host, port, key, nodes @ ..] = &words[..] else {
             return None;
         };
         let time = |word: &str| word.parse::<u32>().ok().filter(|ms| *ms > 0);
         let time = |word| Some(Duration::from_millis(time(word)?.into()));
-        let witness = Witness {
-            host: (*host).to_owned(),
-            port: port.parse().ok()?,
-            key: None,
+        let witness = match *host {
+            "-" => None,
+            _ => Some(Witness {
+                host: (*host).to_owned(),
+                port: port.parse().ok()?,
+                key: Some(witness_key::parse("hb_agreed".as_ref(), key).value?),
+            }),
         };
         let settings = Settings {
-            witness: Some(witness).filter(|witness| witness.port != 0),
+            witness,
             nodes: names(nodes.iter().copied())?,
             lease: time(lease)?,
             watchdog: time(watchdog)?,
@@ -87,10 +83,7 @@ impl Terms {
         } else {
             (3..=128).contains(&count)
         };
-        (has_voters && settings.watchdog <= settings.stop_within).then_some(Self {
-            checksum: u64::from_str_radix(checksum, 16).ok()?,
-            settings,
-        })
+        (has_voters && settings.watchdog <= settings.stop_within).then(|| Self::of(&settings))
     }
 }
 
@@ -101,12 +94,19 @@ fn names<'a>(words: impl Iterator<Item = &'a str>) -> Option<Vec<NodeName>> {
 impl fmt::Display for Terms {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let settings = &self.settings;
-        write!(f, "{:x}", self.checksum)?;
         for time in [settings.lease, settings.watchdog, settings.stop_within, settings.delay] {
-            write!(f, " {}", time.as_millis())?;
+            write!(f, "{} ", time.as_millis())?;
         }
-        let (host, port) = settings.witness.as_ref().map_or(("-", 0), |w| (&w.host, w.port));
-        write!(f, " {host} {port}")?;
+        match &settings.witness {
+            Some(Witness { host, port, key }) => {
+                write!(
+                    f,
+                    "{host} {port} {}",
+                    key.as_ref().map(|key| key.to_text()).unwrap_or_default()
+                )?;
+            }
+            None => f.write_str("- - -")?,
+        }
         settings.nodes.iter().try_for_each(|node| write!(f, " {node}"))
     }
 }
@@ -122,10 +122,6 @@ impl Agreement {
     /// The terms that are in force when the change is complete.
     pub fn goal(&self) -> &Terms {
         self.change.as_ref().map_or(&self.terms, |change| &change.terms)
-    }
-
-    pub fn parties(&self) -> &[NodeName] {
-        self.change.as_ref().map_or(&[], |change| &change.parties)
     }
 
     /// A watchdog timeout that is short enough before and after the change.
@@ -165,28 +161,33 @@ impl fmt::Display for Agreement {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_format_is_stable() {
-        let settled = "settings ab 2000 3000 4000 10000 w.example 6940 a b\n";
-        let changing = format!("{settled}next cd 1000 2000 2000 6000 - 0 a b c\nparties b\n");
-        let me = "a".parse().unwrap();
-        for text in [settled, &changing] {
-            assert_eq!(Agreement::parse(text, &me).unwrap().to_string(), text);
-        }
-        let agreement = Agreement::parse(&changing, &me).unwrap();
-        let in_force = [0, 0xab, 0xcd].map(|recorded| agreement.in_force(recorded).checksum);
-        assert_eq!((in_force, agreement.watchdog().as_secs()), ([0xab, 0xab, 0xcd], 2));
+    fn parse(text: &str) -> Option<Agreement> {
+        Agreement::parse(&text.replace("KEY", &"5a".repeat(32)), &"a".parse().unwrap())
     }
 
     #[test]
-    fn settings_from_ha_cf_are_read_back_unchanged() {
-        let text =
-            "bcast eth0\nkeepalive 200ms\nwatchdog /dev/watchdog\nnode a b\nwitness 2001:db8::1\ndeadtime 1.0005";
-        let me = "a".parse().unwrap();
-        let cf = ha_conf::ha_cf::parse("ha.cf".as_ref(), text, &me).value.unwrap();
-        let (terms, change) = (Terms::of(&cf.quorum.unwrap()), None);
+    fn the_format_is_stable() {
+        let settled = format!("settings 2000 3000 4000 10000 w.example 6940 {} a b\n", "5a".repeat(32));
+        let changing = format!("{settled}next 1000 2000 2000 6000 - - - a b c\nparties b\n");
+        for text in [&settled, &changing] {
+            assert_eq!(parse(text).unwrap().to_string(), *text);
+        }
+        let agreement = parse(&changing).unwrap();
+        let (old, new) = (agreement.terms.checksum, agreement.goal().checksum);
+        let in_force = [0, old, new].map(|recorded| agreement.in_force(recorded).checksum);
+        assert_eq!((in_force, agreement.watchdog().as_secs()), ([old, old, new], 2));
+    }
+
+    #[test]
+    fn a_fraction_of_a_millisecond_does_not_change_settings_that_are_read_back() {
+        let mut settings = parse("settings 1000 2000 2000 6000 2001:db8::1 1 KEY a b")
+            .unwrap()
+            .terms
+            .settings;
+        settings.lease += Duration::from_micros(500);
+        let (terms, change) = (Terms::of(&settings), None);
         let agreement = Agreement { terms, change };
-        assert_eq!(Agreement::parse(&agreement.to_string(), &me), Some(agreement));
+        assert_eq!(parse(&agreement.to_string()), Some(agreement));
     }
 
     #[test]
@@ -194,13 +195,14 @@ mod tests {
         for text in [
             "",
             "ab\n",
-            "settings ab 2000 3000 4000 10000 w 6940 b c\n",
-            "settings ab 2000 3000 4000 10000 - 0 a b\n",
-            "settings ab 0 3000 4000 10000 w 6940 a b\n",
-            "settings ab 2000 3000 2000 10000 w 6940 a b\n",
-            "settings ab 2000 3000 4000 10000 w 6940 a b\nnext cd 2000 3000 4000 10000 w 6940 a b\n",
+            "settings 2000 3000 4000 10000 w 6940 KEY b c\n",
+            "settings 2000 3000 4000 10000 w 6940 5a a b\n",
+            "settings 2000 3000 4000 10000 - - - a b\n",
+            "settings 0 3000 4000 10000 w 6940 KEY a b\n",
+            "settings 2000 3000 2000 10000 w 6940 KEY a b\n",
+            "settings 2000 3000 4000 10000 w 6940 KEY a b\nnext 2000 3000 4000 10000 w 6940 KEY a b\n",
         ] {
-            assert_eq!(Agreement::parse(text, &"a".parse().unwrap()), None, "{text}");
+            assert_eq!(parse(text), None, "{text}");
         }
     }
 }

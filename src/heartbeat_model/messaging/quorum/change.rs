@@ -3,8 +3,8 @@
 //! A node obeys its [`Agreement`], whatever ha.cf says. A node is *present* unless it is certain to start nothing.
 //!
 //! 1. When all present nodes want the same new settings, each stores them as its goal. The others become its *parties*,
-//!    and its promises to them do not expire.
-//! 2. When all present nodes have stored that goal with it as a party, a node obeys the goal.
+//!    and its promises to them do not expire. It votes for no other node, because a reboot would undo its next step.
+//! 2. When its parties have stored that goal, a node obeys it.
 //! 3. When its parties have voted under the new settings, the change is complete.
 //!
 //! The protocol is switched off in one step, when no present node wants it. A node that has never had a lease has no
@@ -16,7 +16,7 @@ use ha_base::ids::NodeName;
 use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 
-/// The heartbeat field with `WANTED GOAL PARTY...`. It is omitted while both are the settings in force.
+/// The heartbeat field with `WANTED GOAL`. It is omitted while both are the settings in force.
 pub(in crate::messaging) const FIELD: &str = "hb_change";
 /// The checksum that stands for no protocol.
 const OFF: u64 = 0;
@@ -29,20 +29,17 @@ pub struct Position {
     in_force: u64,
     wanted: u64,
     goal: u64,
-    /// It names this node as a party.
-    names_me: bool,
 }
 
 impl Position {
     /// Reads the two fields of a heartbeat.
-    pub fn read(ballot: Option<&str>, change: Option<&str>, me: &NodeName) -> Self {
+    pub fn read(ballot: Option<&str>, change: Option<&str>) -> Self {
         let word = |text: Option<&str>, i| u64::from_str_radix(text?.split(' ').nth(i)?, 16).ok();
         let in_force = word(ballot, 0).unwrap_or(OFF);
         Self {
             in_force,
             wanted: word(change, 0).unwrap_or(in_force),
             goal: word(change, 1).unwrap_or(in_force),
-            names_me: change.is_some_and(|text| text.split(' ').skip(2).any(|name| name == me.as_str())),
         }
     }
 }
@@ -51,7 +48,7 @@ impl Position {
 pub enum Step {
     /// This is answered with [`Negotiation::stored`].
     Store(Option<Box<Agreement>>),
-    Obey(Option<Terms>),
+    Obey(Option<Box<Terms>>),
 }
 
 impl Step {
@@ -92,9 +89,7 @@ impl Negotiation {
     pub fn field(&self, quorum: Option<&Quorum>) -> Option<String> {
         let (in_force, wanted) = (checksum(quorum.map(Quorum::terms)), checksum(self.wanted.as_ref()));
         let goal = self.agreement().map_or(in_force, |a| a.goal().checksum);
-        let parties = self.agreement().into_iter().flat_map(Agreement::parties);
-        ([wanted, goal] != [in_force; 2])
-            .then(|| parties.fold(format!("{wanted:x} {goal:x}"), |text, party| format!("{text} {party}")))
+        ([wanted, goal] != [in_force; 2]).then(|| format!("{wanted:x} {goal:x}"))
     }
 
     pub fn hear(&mut self, node: &NodeName, position: Position, until: Instant) {
@@ -157,7 +152,7 @@ impl Negotiation {
     fn follow_ha_cf(&self, now: Instant, quorum: Option<&Quorum>) -> Option<Step> {
         let terms = self.wanted.as_ref().filter(|_| self.dissenters().next().is_none());
         if terms != quorum.map(Quorum::terms) {
-            return Some(Step::Obey(terms.cloned()));
+            return Some(Step::Obey(terms.cloned().map(Box::new)));
         }
         Some(Step::store(
             quorum.filter(|quorum| quorum.has_lease(now))?.terms(),
@@ -168,9 +163,7 @@ impl Negotiation {
     /// Rule 1.
     fn begin(&self, now: Instant, agreement: &Agreement, quorum: &Quorum) -> Option<Step> {
         let wanted = self.wanted.as_ref();
-        let is_due = wanted != Some(agreement.goal())
-            || (wanted != Some(quorum.terms()) && quorum.present(now).any(|n| !agreement.parties().contains(n)));
-        if !is_due || !quorum.present(now).all(|node| self.wants_the_same(now, node)) {
+        if wanted == Some(agreement.goal()) || !quorum.present(now).all(|node| self.wants_the_same(now, node)) {
             return None;
         }
         let Some(terms) = wanted else {
@@ -191,10 +184,10 @@ impl Negotiation {
         if terms == quorum.terms() {
             return quorum.parties_have_voted(now).then(|| Step::store(terms, None));
         }
-        let has_stored = |p: Position| p.goal == terms.checksum && (p.names_me || p.in_force == p.goal);
-        let is_ready = |node| parties.contains(node) && self.live(now, node).is_some_and(has_stored);
+        let has_stored = |p: Position| p.goal == terms.checksum;
+        let is_ready = |node| !parties.contains(node) || self.live(now, node).is_some_and(has_stored);
         (quorum.present(now).all(is_ready) && self.has_majority(now, terms, has_stored))
-            .then(|| Step::Obey(Some(terms.clone())))
+            .then(|| Step::Obey(Some(Box::new(terms.clone()))))
     }
 
     /// Returns false unless this is the answer to the last [`Step::Store`].

@@ -26,6 +26,8 @@ pub(super) struct Peer {
     pub is_unreliable: bool,
     /// It is a party to a change of the settings, which this node stored at this time.
     pub party_since: Option<Instant>,
+    /// False during a change to which it is not a party.
+    pub is_eligible: bool,
     /// The administrator has confirmed that it is off.
     pub is_confirmed: bool,
     pub heard_until: Instant,
@@ -48,6 +50,7 @@ impl Peer {
             is_different: false,
             is_unreliable: false,
             party_since: None,
+            is_eligible: true,
             is_confirmed: false,
             heard_until: Instant::default(),
             flags: Flags::default(),
@@ -119,7 +122,7 @@ impl Peer {
         Entry {
             stamp: self.stamp,
             round: self.round,
-            is_vote: self.is_voted,
+            is_vote: self.is_voted && self.is_eligible,
             is_expired: self.has_expired(now),
             is_heard: now < self.heard_until,
         }

@@ -22,9 +22,9 @@ pub(super) struct WitnessLink {
 }
 
 impl WitnessLink {
-    pub fn new(now: Instant, settings: &Settings, key: Key, is_second: bool, asker: Asker) -> Self {
-        Self {
-            key,
+    pub fn new(now: Instant, settings: &Settings, is_second: bool, asker: Asker) -> Option<Self> {
+        Some(Self {
+            key: settings.witness.as_ref()?.key.clone()?,
             request: Request {
                 asker: Some(asker),
                 is_second,
@@ -41,7 +41,7 @@ impl WitnessLink {
             peer_expires: Instant::default(),
             peer_wish: None,
             conflict: Conflict::None,
-        }
+        })
     }
 
     pub fn set_wish(&mut self, now: Instant, wish: Wish) {

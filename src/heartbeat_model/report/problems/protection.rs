@@ -35,9 +35,9 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
         bad(Kind::Protection, text);
     }
     if let Some(witness) = quorum.witness.as_ref().filter(|w| w.shared) {
-        let whom = if witness.refuses { "this node" } else { "that cluster" };
+        let whom = if witness.refuses { "this node" } else { "another node" };
         let text = format!(
-            "witness {} refuses {whom}: another cluster, or a node with another list of nodes, uses the same witness.key",
+            "witness {} refuses {whom}: witness.key is used by two clusters, or with two lists of nodes; each cluster needs its own key",
             witness.host
         );
         bad(Kind::Protection, text);
@@ -113,7 +113,7 @@ fn settings(quorum: &Quorum, name: &str, bad: &mut impl FnMut(Kind, String)) {
             format!("the new {name} settings are not in force yet: they are being stored on each node")
         }
         (true, nodes) => format!(
-            "the previous {name} settings stay in force until ha.cf has the same ones {WHICH} on {nodes}; if a node is gone for good, see hb_quorum(7)"
+            "the previous {name} settings stay in force until ha.cf has the same ones {WHICH} on {nodes}, or such a node is fenced by a majority or confirmed to be off"
         ),
         (false, nodes) => {
             format!("ha.cf has other {name} settings {WHICH} on {nodes}; they come into force when all nodes have them")
