@@ -63,6 +63,7 @@ def all_forms() -> list[Form]:
                  "servers::redis_survives_its_master", "servers::mariadb_with_galera_survives_a_master"]
     sites = "differential::generated_sites_are_never_down_for_longer_than_with_hb3"
     upgrades = [f"releases::{mode}_upgrades_from_each_release" for mode in ("haresources", "the_crm", "hb_vrrp")]
+    upgrades.append("releases::a_cluster_with_a_witness_upgrades_one_host_at_a_time")
     handlers = [f"fence_peer::the_handler_of_{version}_places_and_removes_its_constraint" for version in (8, 9)]
     return [
         Form("schedules", "100,000 simulated fault schedules", schedules(100_000)),

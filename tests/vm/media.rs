@@ -46,7 +46,7 @@ fn s4_06_a_serial_cable_holds_the_cluster_together_and_the_watchdog_ends_a_hung_
             "{log}"
         );
         assert!(
-            log.contains("watchdog /dev/watchdog resets this machine after 7 s without a heartbeat"),
+            log.contains("watchdog /dev/watchdog (Software Watchdog) resets this machine after 7 s"),
             "{log}"
         );
     }
