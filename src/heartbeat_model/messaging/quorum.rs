@@ -4,7 +4,7 @@
 //! * A voter that votes for a node's stamp *promises* not to declare that node expired for the fencing delay. A voter that
 //!   has just started assumes that it has made such a promise to every node.
 //! * A node has a *lease* while a majority has voted for stamps that it made less than deadtime ago.
-//! * If the lease of a node with resources expires, the node *self-fences*: it stops them, or its watchdog resets it.
+//! * If the lease of a node with resources expires, the node *self-fences*: it stops them, or is reset.
 //! * A node counts another as *fenced* when its own promise and those of a majority have expired. A promise does not expire
 //!   while its node may not self-fence under these settings.
 //! * One of two nodes that shuts down cleanly stores a *leave marker* and says goodbye. That gives its peer a *waiver*.
