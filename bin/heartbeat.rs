@@ -27,6 +27,13 @@ fn command() -> Command {
         .disable_version_flag(true)
         .arg(flag("s", "Print the status; exit with 0 if running, 1 if dead, 3 if stopped").long("status"))
         .arg(flag("k", "Release all resources, and wait until the daemon has stopped").long("stop"))
+        .arg(
+            Arg::new("force")
+                .long("force")
+                .action(ArgAction::SetTrue)
+                .requires("k")
+                .help("With -k, stop even if a node would self-fence as a result"),
+        )
         .arg(flag("r", "Check the configuration, then make the daemon reload it").long("reload"))
         .arg(flag("t", "Check ha.cf, haresources and authkeys, and report each error").long("test"))
         .arg(
@@ -92,7 +99,7 @@ pub fn main() -> ExitCode {
     } else if on("s") {
         start::status()
     } else if on("k") {
-        start::stop()
+        start::stop(on("force"))
     } else if on("R") {
         start::resume()
     } else if on("r") {

@@ -207,9 +207,14 @@ pub fn agreed_settings() -> PathBuf {
     state().join("hb_agreed")
 }
 
-/// The reason for a self-fencing that has not finished.
+/// The reason for a self-fencing that has not finished. Otherwise the file is empty while the watchdog is armed.
 pub fn self_fenced() -> PathBuf {
     state().join("hb_self_fenced")
+}
+
+/// The groups for which this node has reset itself.
+pub fn reset_for() -> PathBuf {
+    state().join("hb_reset_for")
 }
 
 /// The state of the quorum lease, for the next core or master.

@@ -14,7 +14,7 @@ json_structs! {
         pub runs: bool,
         /// They will not be stopped. The node need not self-fence once its peers have seen the round in which it said so.
         pub is_unmanaged: bool,
-        /// The round in which a resource last became unmanaged.
+        /// The round in which a resource last became unmanaged, or 0 if no unmanaged resource is active.
         pub unmanaged_since: u64,
         /// A start is waiting for the reports of the other nodes.
         pub claims: bool,
@@ -42,6 +42,8 @@ json_structs! {
         pub is_self_fencing: bool,
         /// The peer is asking the witness for a vote, and would take over if this node held nothing.
         pub has_rival: bool,
+        /// The voters that this node can reach would have no majority without it.
+        pub is_essential: bool,
         pub peers: Vec<PeerStanding>,
     }
 

@@ -99,6 +99,11 @@ pub fn says_stopped(code: i32, output: &str) -> bool {
     !says_running(&Exit::Code(code), output) && !is_starved(output) && down && !is_stopping
 }
 
+/// Whether a shell reports that its command is missing or is not executable.
+pub fn says_not_installed(code: i32, output: &str) -> bool {
+    matches!(code, 126 | 127) && !is_starved(output) && !says_running(&Exit::Code(code), output)
+}
+
 /// Whether the exit status means "not running" in LSB or OCF. No script returns it while its service is running.
 pub fn says_down(code: i32) -> bool {
     matches!(code, DOWN | NOT_RUNNING)

@@ -39,6 +39,8 @@ json_structs! {
         pub wanted: bool,
         pub on: Vec<Place>,
         pub fail_counts: Vec<FailCount>,
+        /// The longest start or stop in its history.
+        pub slowest_ms: u64,
         /// Why it is not running.
         pub why: Option<String>,
     }

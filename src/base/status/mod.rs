@@ -26,6 +26,8 @@ words! {
         /// Raised by a log record.
         Logged = "logged",
         ServiceDown = "service_down",
+        /// It is not running on a reachable node, but may be running on another.
+        ServiceUnknown = "service_unknown",
         ServiceFailing = "service_failing",
         ServiceDuplicated = "service_duplicated",
         ServiceBlocked = "service_blocked",
@@ -140,6 +142,8 @@ json_structs! {
         pub crm: Option<crm::Crm>,
         /// Present with `witness` or `quorum on`.
         pub quorum: Option<quorum::Quorum>,
+        /// The dead nodes that are not fenced yet, and may still be running resources.
+        pub unreachable: Vec<String>,
         pub vrrp: Option<Vec<vrrp::Instance>>,
         pub vrrp_daemon: Option<vrrp::Daemon>,
         pub problems: Vec<Problem>,
@@ -285,6 +289,12 @@ impl Status {
     /// The cluster nodes, without the ping nodes.
     pub fn members(&self) -> impl Iterator<Item = &Node> {
         self.nodes.iter().filter(|node| node.kind == NodeKind::Normal)
+    }
+
+    /// Whether a node is unreachable, but known to be alive.
+    pub fn is_partitioned(&self) -> bool {
+        let mut peers = self.quorum.iter().flat_map(|quorum| &quorum.peers);
+        peers.any(|peer| peer.in_contact.is_some() && self.unreachable.contains(&peer.node))
     }
 
     pub fn count(&self, severity: Severity) -> usize {

@@ -35,6 +35,8 @@ json_structs! {
         pub awaited: Vec<Awaited>,
         /// The voters whose failure would now stop all resources.
         pub essential: Vec<String>,
+        /// The unreachable nodes that would take over the unmanaged resources of this one, so that it cannot leave them running.
+        pub unaware: Vec<String>,
         /// Why this node self-fenced before its last boot.
         pub last_reset: Option<String>,
     }

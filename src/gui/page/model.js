@@ -9,7 +9,8 @@ function build(state) {
     state, now, crm: !!crm, here: heartbeat.node || state.about.host, silent, router, instances: instances(state),
     // Stale data is shown as of the time that it was last received.
     seen: state.heartbeat_trouble ? heartbeat.time : state.crm_trouble ? crm?.time : now,
-    quorum: !crm || crm.quorum, maintenance: !!crm?.maintenance,
+    quorum: !crm || crm.quorum,
+    unreachable: heartbeat.unreachable || [], maintenance: !!crm?.maintenance,
     problems: (heartbeat.problems || []).filter((p) => !TOLD.includes(p.kind)),
   };
   model.clock = (time, seconds) => clock(time, { zone: state.zone, now, seconds });
@@ -21,7 +22,7 @@ function build(state) {
 }
 
 // The page reports these problems in its own wording.
-const TOLD = ["service_down", "service_failing", "service_duplicated", "recorded_failure", "no_quorum", "node_dead",
+const TOLD = ["service_down", "service_unknown", "service_failing", "service_duplicated", "recorded_failure", "no_quorum", "node_dead",
   "vrrp_stopped", "vrrp_fault", "vrrp_no_master", "vrrp_adverts"];
 
 const ORDER = ["double", "down", "failing", "partly", "starting", "ok", "off"];

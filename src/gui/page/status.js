@@ -27,6 +27,7 @@ function verdict(m) {
   if (failing.length) [tone, text] = ["bad", are(failing, "not working")];
   if (down.length > 2) [tone, text] = ["bad", `${down.length} of ${wanted} services are down.`];
   else if (down.length) [tone, text] = ["bad", are(down, "down")];
+  if (down.length && m.unreachable.length) text = `${names(down)} may be running on ${list(m.unreachable)}, which cannot be reached.`;
   if (double.length) [tone, text] = ["bad", are(double, "running on two nodes")];
   if (!m.quorum) {
     [tone, text] = ["bad", `${m.here} is cut off from the majority.`];

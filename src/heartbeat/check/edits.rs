@@ -138,6 +138,7 @@ pub fn edited_files(loaded: &Texts, crm: bool) -> Vec<PathBuf> {
     let files = Files::installed();
     let mut all = vec![(files.ha_cf, &loaded.ha_cf), (files.authkeys, &loaded.authkeys)];
     all.extend((!crm).then_some((files.haresources, &loaded.haresources)));
+    all.extend((!loaded.witness_key.is_empty()).then_some((paths::witness_key(), &loaded.witness_key)));
     all.retain(|(file, loaded)| {
         let text = read::text(file, "", &mut Vec::new()).unwrap_or_default();
         !statements(&text).eq(statements(loaded))

@@ -3,7 +3,8 @@
 //!
 //! * `begin`: startup; `supervision`: the supervisor's orders; `messages`: the children's messages; `reload`: SIGHUP
 //! * `children`: the core, heir and lookout processes; `clients`: the `respawn` programs
-//! * `orders`: resource scripts and addresses; `media`: sockets and serial lines; `quorum`: self-fencing; `watching`: the watchdog
+//! * `orders`: resource scripts and addresses; `media`: sockets and serial lines; `quorum`: self-fencing
+//! * `watching`: the watchdog; `resets`: what the next boot learns about a reset
 //! * `run_files`: the lists in /run; `edit_watch`: files that were edited and not reloaded
 
 mod begin;
@@ -15,6 +16,7 @@ mod messages;
 mod orders;
 mod quorum;
 mod reload;
+mod resets;
 mod run_files;
 mod supervision;
 mod watching;
@@ -25,6 +27,7 @@ use self::clients::ClientProcesses;
 use self::edit_watch::EditWatch;
 use self::orders::Orders;
 use self::quorum::QuorumFiles;
+use self::resets::Note;
 use self::run_files::RunFiles;
 use super::file_faults::FileFaults;
 use super::lease_thread::LeaseThread;
@@ -253,11 +256,20 @@ impl Master {
         }
         let checkpoint = self.supervisor.checkpoint();
         match self.watchdog {
-            Ok(watchdog) if checkpoint.groups.held.is_empty() && !is_guarded => watchdog.disarm(),
-            Ok(watchdog) => log::error!(
-                "CRIT: watchdog {}: left armed because resources were not released; it will reset this machine",
-                watchdog.path.display()
-            ),
+            Ok(watchdog) if checkpoint.groups.held.is_empty() && !is_guarded => {
+                watchdog.disarm();
+                resets::leave(&self.state_writer, Note::Nothing);
+            }
+            Ok(watchdog) => {
+                log::error!(
+                    "CRIT: watchdog {}: left armed because resources were not released; it will reset this machine",
+                    watchdog.path.display()
+                );
+                if record.guard == Guard::Protected {
+                    let reason = "heartbeat was stopped while resources were running".to_owned();
+                    resets::leave(&self.state_writer, Note::SelfFencing(reason));
+                }
+            }
             Err(_) => {}
         }
         self.node_files.finish(PAUSE);

@@ -94,7 +94,7 @@ fn await_changes(new: &Haresources, changes: &[Change<'_>]) -> Option<Status> {
     }
 }
 
-fn ask_status() -> Option<Status> {
+pub(super) fn ask_status() -> Option<Status> {
     let mut client = Client::connect(WAIT).ok()?;
     let status = host_status::ask(&mut client).ok();
     let _ = client.signoff();
@@ -119,6 +119,9 @@ fn unfinished(status: &Status, new: &Haresources, changes: &[Change<'_>]) -> Vec
             _ => match failure.map(|f| (f.unready, f.why.as_deref().unwrap_or(""))) {
                 Some((false, why)) => (Stage::Failed, format!("has failed on this node: {why}")),
                 _ if !group.owners.is_empty() => return None,
+                _ if !status.unreachable.is_empty() => {
+                    (Stage::Postponed, "is waiting for an unreachable node".to_owned())
+                }
                 Some((true, why)) => (Stage::Postponed, format!("is not running on any node: {why}")),
                 None => (Stage::Postponed, "is not running on any node".to_owned()),
             },

@@ -4,6 +4,7 @@
 use super::reload_report;
 use super::role::{FOREGROUND, MASTER_TITLE, READY, ROLE};
 use crate::check;
+use crate::report::hazards;
 use ha_address::lease_filter::LeaseFilter;
 use ha_base::ids::NodeName;
 use ha_base::json::Json;
@@ -154,7 +155,7 @@ pub fn status() -> ExitCode {
 }
 
 /// `-k`: stop the daemon, and wait until it has exited.
-pub fn stop() -> ExitCode {
+pub fn stop(is_forced: bool) -> ExitCode {
     let Some(mut pid) = pid_file::running() else {
         // The lock shows that no daemon is starting.
         if LeaseFilter::found().is_some()
@@ -165,6 +166,14 @@ pub fn stop() -> ExitCode {
         say("INFO: Heartbeat already stopped.\n");
         return ExitCode::from(OK);
     };
+    match reload_report::ask_status().as_ref().and_then(hazards::of_stop) {
+        Some(why) if is_forced => complain(&format!("heartbeat: warning: {why}\n")),
+        Some(why) => {
+            complain(&format!("heartbeat: not stopped: {why}. --force stops it anyway\n"));
+            return ExitCode::from(FAILED);
+        }
+        None => {}
+    }
     loop {
         match process::signal(pid, false) {
             Err(e) if process::is_alive(pid) => {
@@ -217,6 +226,13 @@ pub fn reload() -> ExitCode {
         complain(&format!("Config errors: Heartbeat pid {pid} NOT restarted\n"));
         return ExitCode::from(FAILED);
     }
+    if let Some(device) = lost_watchdog(&loaded) {
+        complain(&format!(
+            "heartbeat: not reloaded: self-fencing needs a watchdog, and {} does not exist; correct ha.cf, or load its driver\n",
+            device.display()
+        ));
+        return ExitCode::from(FAILED);
+    }
     let old = check::edits::loaded_haresources();
     match process::signal(pid, true) {
         Ok(()) => {
@@ -231,6 +247,13 @@ pub fn reload() -> ExitCode {
             ExitCode::from(NOT_PERMITTED)
         }
     }
+}
+
+/// The missing device that would replace a working watchdog under the quorum protocol.
+fn lost_watchdog(loaded: &check::Loaded) -> Option<&Path> {
+    let cf = loaded.cf.as_ref().filter(|cf| cf.quorum.is_some())?;
+    let device = cf.watchdog.as_deref().filter(|device| !device.exists())?;
+    reload_report::ask_status()?.quorum?.watchdog.and(Some(device))
 }
 
 /// Whether the running daemon has groups, according to its saved state.

@@ -214,10 +214,11 @@ fn groups(page: &mut Page, status: &Status) {
     page.gauge(
         "group_working",
         "Whether a resource group is running on a node and not failing its checks.",
-        each(|g| {
-            Some(flag(
-                !g.owners.is_empty() && g.unserved_ms.is_none() && g.trouble.is_none(),
-            ))
+        (all.iter()
+            .filter(|g| !g.owners.is_empty() || !g.failed.is_empty() || !status.is_partitioned()))
+        .map(|g| {
+            let works = !g.owners.is_empty() && g.unserved_ms.is_none() && g.trouble.is_none();
+            (vec![("group", &*g.key)], flag(works))
         }),
     );
     let states = all.iter().flat_map(|g| {

@@ -73,7 +73,9 @@ impl Groups {
             }
             (readiness::READY, ..) => readiness::reported(cluster, &message),
             (health::HEALTHY, ..) => health::healthy(cluster, &message),
-            (repair::CLEAR, ..) if is_for_me != Some(false) => repair::clear(cluster, &message),
+            (repair::CLEAR, ..) if is_for_me != Some(false) => {
+                repair::clear(cluster, &mut self.quorum.resets, &message)
+            }
             _ => return Some(message),
         }
         None

@@ -160,7 +160,9 @@ impl Groups {
             "hb_takeover" => self.moves.peer_wants(cluster, from, message),
             "ip-request" => say = legacy::requested(cluster, from, message),
             "ip-request-resp" => legacy::replied(cluster, message),
-            repair::CLEAR if message.get(fields::DEST) == Some(cluster.me.as_str()) => repair::clear(cluster, message),
+            repair::CLEAR if message.get(fields::DEST) == Some(cluster.me.as_str()) => {
+                repair::clear(cluster, &mut self.quorum.resets, message)
+            }
             "stonith" => self.fencing.stonith_message(cluster, from, message),
             _ => {}
         }

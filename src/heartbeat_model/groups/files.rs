@@ -348,6 +348,12 @@ pub(super) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {
     peer.alive && peer.can(Ability::ShareState) && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
 }
 
+/// Whether the peer's haresources has the group.
+pub(super) fn lists(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
+    let first = ResourceId::of(&group.spec.resources[0]);
+    !has_other_file(cluster, peer) || peer.file.layout.listed.contains(first, group.key())
+}
+
 /// True if a peer's file has resources of this group, but not the group. Waiting for that peer to start the group
 /// would leave the resources down.
 pub(super) fn has_regrouped(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {

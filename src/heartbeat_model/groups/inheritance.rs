@@ -81,6 +81,8 @@ record! {
         /// The sets that were released for a peer that is still starting them, and cannot tell a new core.
         pub unreported: Vec<(NodeName, Set)>,
         pub open_move: Option<OpenMove>,
+        /// The groups for which this node has reset itself. This list also survives a boot.
+        pub reset_for: Vec<ResourceName>,
     }
 }
 
@@ -146,7 +148,7 @@ pub(super) fn inherit(
 }
 
 /// What a successor would inherit now.
-pub(super) fn current(cluster: &Cluster, open_move: Option<OpenMove>) -> Inheritance {
+pub(super) fn current(cluster: &Cluster, open_move: Option<OpenMove>, reset_for: &[ResourceName]) -> Inheritance {
     Inheritance {
         held: cluster.groups.iter().filter_map(Group::as_held).collect(),
         // A failure that has yet to be offered to a peer is not inherited.
@@ -159,5 +161,6 @@ pub(super) fn current(cluster: &Cluster, open_move: Option<OpenMove>) -> Inherit
             .filter_map(|p| p.dialect.unreported().map(|set| (p.name.clone(), set)))
             .collect(),
         open_move,
+        reset_for: reset_for.to_vec(),
     }
 }

@@ -19,6 +19,7 @@ use super::moves::{Moves, Request};
 use super::peer::Peer;
 use super::quorum::{QuorumState, SELF_FENCING};
 use super::report::Counts;
+use super::resets::Resets;
 use super::set::Set;
 use super::shared::SharedResources;
 use super::shutdown::Shutdown;
@@ -102,6 +103,7 @@ impl Groups {
         }
         let digests = Digests::of(&haresources);
         inheritance::inherit(&mut groups.cluster, &mut groups.shared, &inheritance, haresources);
+        groups.quorum.resets = Resets::inherit(&mut groups.cluster, &inheritance.reset_for, is_replacement);
         if let Some(open) = &inheritance.open_move {
             groups.moves.resume(&mut groups.cluster, open);
         }
@@ -288,7 +290,8 @@ impl Groups {
 
     /// Has the master save the inheritance if it has changed. That must precede the scripts that are ordered now.
     fn remember(&mut self) {
-        let groups = inheritance::current(&self.cluster, self.moves.open_move(&self.cluster));
+        let open_move = self.moves.open_move(&self.cluster);
+        let groups = inheritance::current(&self.cluster, open_move, self.quorum.resets.culprits());
         if groups != self.remembered {
             self.remembered.clone_from(&groups);
             self.cluster.task(Task::Remember { groups });

@@ -88,6 +88,7 @@ pub mod readiness;
 mod reload;
 pub mod repair;
 pub mod report;
+mod resets;
 mod scripts;
 pub mod set;
 mod shared;

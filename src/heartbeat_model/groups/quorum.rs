@@ -5,6 +5,7 @@ use super::cluster::{Cluster, Phase};
 use super::gate::Obstacle;
 use super::group::Group;
 use super::peer::Peer;
+use super::resets::Resets;
 use ha_base::ids::ResourceName;
 use ha_base::quorum::{Holdings, Report};
 
@@ -13,6 +14,7 @@ pub(super) const SELF_FENCING: &str = "this node is self-fencing";
 #[derive(Debug, Default)]
 pub(super) struct QuorumState {
     holdings: Option<Holdings>,
+    pub resets: Resets,
 }
 
 /// A checksum of a set of groups, in any order.
@@ -37,6 +39,7 @@ fn believed(peer: &Peer) -> u64 {
 
 impl QuorumState {
     pub(super) fn obey(&mut self, cluster: &mut Cluster) {
+        self.resets.decide(cluster);
         if cluster.is_self_fencing() {
             return self_fence(cluster);
         }
@@ -74,9 +77,6 @@ impl QuorumState {
         let runs = held().any(Group::may_be_running);
         let would_start =
             |g: &Group| g.held_back.is_none() && (!g.has_failed() || g.failures.is_retry_due(&cluster.clock));
-        let stuck = held()
-            .find(|g| g.cannot_stop())
-            .map(|g| format!("group {} cannot be stopped", g.key()));
         self.holdings = Some(Holdings {
             runs,
             claims: held().any(|g| !g.may_be_running() || g.awaited_grant().is_some()),
@@ -84,7 +84,7 @@ impl QuorumState {
             round: cluster.scripts.round,
             is_eager: cluster.phase == Phase::Serving && !is_isolated && cluster.groups.iter().any(would_start),
             is_unreachable: is_unplugged,
-            fault: stuck,
+            fault: self.resets.fault(),
             ..Holdings::default()
         });
     }
@@ -133,6 +133,7 @@ mod tests {
                 may_start: true,
                 is_self_fencing: false,
                 has_rival: false,
+                is_essential: false,
                 peers: vec![b],
             }));
             b_claims(&mut cluster, claims);

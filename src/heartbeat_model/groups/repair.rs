@@ -17,6 +17,7 @@ use super::hb3::Ability;
 use super::health::{CONFIRMS, Trouble};
 use super::losses::Losses;
 use super::moves::Moves;
+use super::resets::Resets;
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
@@ -72,8 +73,11 @@ fn rule(message: &Message) -> Repair {
 }
 
 /// Handles `hb_clear`. Nothing moves, but this node may take the group again.
-pub(super) fn clear(cluster: &mut Cluster, message: &Message) {
+pub(super) fn clear(cluster: &mut Cluster, resets: &mut Resets, message: &Message) {
     let (only, is_retry) = (message.get(GROUP), message.get(RETRY).is_some());
+    if !is_retry {
+        resets.clear(only);
+    }
     let mut cleared = Vec::new();
     for group in &mut cluster.groups {
         if only.is_none_or(|key| *group.key() == *key) {

@@ -59,6 +59,7 @@ pub fn notices(groups: &Groups, now: Instant) -> Vec<Notice> {
     notices.extend(groups.strays.notices(&groups.cluster, now));
     notices.extend(reload::unapplied_lines(&groups.cluster, &groups.files));
     notices.extend(siblings::notices(&groups.cluster));
+    notices.extend(groups.quorum.resets.notices(&groups.cluster));
     notices
 }
 

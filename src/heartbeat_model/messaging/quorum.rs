@@ -299,6 +299,7 @@ impl Quorum {
             is_ready: peer.flags.is_ready,
             report: peer.vote(now).map(|vote| vote.report.clone()),
         });
+        let voters = self.peers.iter().filter(|peer| peer.vote(now).is_some()).count();
         Standing {
             round: self.holdings.round,
             runs: self.holdings.runs,
@@ -306,6 +307,7 @@ impl Quorum {
             may_start: has_lease && !self.is_marked && self.has_watchdog() && self.leaving == Leaving::No,
             is_self_fencing: self.is_self_fencing(),
             has_rival: self.witness.as_ref().and_then(|w| w.peer_wish(now)) == Some(Wish::VoteIfFree),
+            is_essential: voters + usize::from(self.witness_responds(now)) <= self.votes_needed(),
             peers: peers.collect(),
         }
     }
@@ -484,15 +486,18 @@ impl Quorum {
         self.record.until = self.record.until.max(last.copied().unwrap_or_default());
     }
 
-    /// Whether no peer would take over from this node. A live peer must have heard that this node does not self-fence, and
-    /// a silent one that its resources are unmanaged.
-    fn is_released(&self, now: Instant) -> bool {
-        let needed = |peer: &Peer| match now < peer.heard_until {
+    /// Whether the peer would not take over from this node once that has said that its resources are unmanaged. A live peer
+    /// must have heard that, and a silent one must have known of the unmanaged resources.
+    fn is_released_by(&self, now: Instant, peer: &Peer) -> bool {
+        let needed = match now < peer.heard_until {
             true => self.holdings.round,
             false => self.holdings.unmanaged_since,
         };
-        let knows = |peer: &Peer| peer.voted_round().is_some_and(|round| round >= needed(peer));
-        self.holdings.is_unmanaged && self.peers.iter().all(|peer| knows(peer) || self.is_absent(now, peer))
+        peer.voted_round().is_some_and(|round| round >= needed) || self.is_absent(now, peer)
+    }
+
+    fn is_released(&self, now: Instant) -> bool {
+        self.holdings.is_unmanaged && self.peers.iter().all(|peer| self.is_released_by(now, peer))
     }
 
     /// Counts the votes, and moves to the state that follows from them and from the holdings.

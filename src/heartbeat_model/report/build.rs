@@ -59,10 +59,21 @@ impl Daemon {
             quorum: messaging.quorum_status(now.mono),
             ..Status::default()
         };
+        status.unreachable = unreachable(&status);
         self.findings.add_to(&mut status, now);
         status.problems = problems(&status);
         status
     }
+}
+
+fn unreachable(status: &Status) -> Vec<String> {
+    use status::FencingState::{Failed, Needed, Running};
+    let is_unfenced = |node: &&status::Node| match status.quorum.as_ref().filter(|quorum| quorum.enforced) {
+        Some(quorum) => quorum.awaited.iter().any(|awaited| awaited.node == node.name),
+        None => (node.fencing.as_ref()).is_some_and(|fencing| matches!(fencing.state, Needed | Running | Failed)),
+    };
+    let dead = status.members().filter(|node| node.status == NodeState::Dead);
+    dead.filter(is_unfenced).map(|node| node.name.clone()).collect()
 }
 
 pub fn node_kind(kind: ha_cf::NodeKind) -> NodeKind {

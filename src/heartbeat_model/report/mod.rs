@@ -2,10 +2,12 @@
 //!
 //! * [`counted`]: the counters;
 //! * [`findings`]: problems that no decision depends on;
-//! * [`build`]: the typed status; [`problems`]: what is wrong in it; [`status`]: its JSON.
+//! * [`build`]: the typed status; [`problems`]: what is wrong in it; [`status`]: its JSON;
+//! * [`hazards`]: the commands that it makes dangerous.
 
 pub mod build;
 pub mod counted;
 pub mod findings;
+pub mod hazards;
 pub mod problems;
 pub mod status;

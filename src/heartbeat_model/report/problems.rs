@@ -88,6 +88,11 @@ fn group(status: &Status, group: &Group, found: &mut Found) {
     match &group.owners[..] {
         // Until this node is active, it does not know the owners.
         [] if !status.active => {}
+        [] if !status.unreachable.is_empty() => {
+            let nodes = status.unreachable.join(" or ");
+            let text = format!("resource {key} may be running on {nodes}, which is unreachable");
+            found.bad(Kind::ServiceUnknown, text, since);
+        }
         [] => found.bad(
             Kind::ServiceDown,
             format!(

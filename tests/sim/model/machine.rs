@@ -117,6 +117,7 @@ pub struct Machine {
     pub drift: i64,
     /// The files of the quorum protocol.
     pub quorum: Inherited,
+    pub reset_for: Vec<ResourceName>,
     /// The quorum settings in ha.cf.
     pub settings: QuorumEdit,
     /// The administrator has confirmed that it is off, and starts it only when everything has been repaired.
@@ -167,6 +168,7 @@ impl Machine {
             silent: None,
             drift: 0,
             quorum: Inherited::default(),
+            reset_for: Vec::new(),
             settings: QuorumEdit::Original,
             is_kept_off: false,
             has_dead_watchdog: false,

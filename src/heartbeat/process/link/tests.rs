@@ -160,6 +160,7 @@ fn every_message_round_trips() {
         },
         Task::Remember {
             groups: Inheritance {
+                reset_for: Vec::new(),
                 held: vec![HeldGroup::leftover(vec![key])],
                 failed: Vec::new(),
                 unreported: vec![("node2".parse().unwrap(), crate::groups::Set::LOCAL)],

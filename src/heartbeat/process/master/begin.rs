@@ -4,7 +4,8 @@ use super::children::Children;
 use super::clients::ClientProcesses;
 use super::edit_watch::EditWatch;
 use super::orders::Orders;
-use super::quorum::{self, QuorumFiles};
+use super::quorum::QuorumFiles;
+use super::resets;
 use super::run_files::RunFiles;
 use super::{Master, PAUSE};
 use crate::check::{self, Texts};
@@ -218,11 +219,12 @@ fn first_checkpoint(me: NodeName, cf: &HaCf, texts: Texts) -> io::Result<Checkpo
     Ok(Checkpoint {
         groups: Inheritance {
             held: leftovers(cf, &texts),
+            reset_for: resets::culprits(),
             ..Inheritance::default()
         },
         nodes,
         clients: Clients::new(ha_sys::now(), &cf.clients, respawn_file::read()),
-        last_reset: quorum::take_last_reset(),
+        last_reset: resets::take_reason(),
         ..Checkpoint::new(me, uuid, configuration(cf, texts), reserved)
     })
 }

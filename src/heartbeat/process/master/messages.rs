@@ -1,5 +1,6 @@
 //! Handles the messages and the deaths of the master's children.
 
+use super::resets::{self, Note};
 use super::{Master, media};
 use crate::check;
 use crate::groups::Task;
@@ -95,7 +96,12 @@ impl Master {
                 }
             }
             ToMaster::Reset => self.quorum.reset_if_self_fencing(),
-            ToMaster::Explain { reason } => self.quorum.explain_self_fencing(reason),
+            ToMaster::Explain { reason } => {
+                resets::leave(
+                    &self.state_writer,
+                    reason.map_or(Note::WatchdogIsArmed, Note::SelfFencing),
+                );
+            }
             ToMaster::NeedGeneration { above } => self.feed(Input::Core(FromCore::NeedGeneration(above))),
             ToMaster::Active => self.feed(Input::Core(FromCore::Active)),
             ToMaster::Released => self.feed(Input::Core(FromCore::Released)),
@@ -106,7 +112,12 @@ impl Master {
     fn carry_out(&mut self, task: Task) {
         match task {
             Task::Run { job, command } => self.feed(Input::Core(FromCore::Run(job, command))),
-            Task::Remember { groups } => self.feed(Input::Core(FromCore::Remember(groups))),
+            Task::Remember { groups } => {
+                if groups.reset_for != self.supervisor.checkpoint().groups.reset_for {
+                    resets::store_culprits(&self.state_writer, &groups.reset_for);
+                }
+                self.feed(Input::Core(FromCore::Remember(groups)));
+            }
             Task::Abort { job } => self.orders.abort(job),
             Task::Fence { job, command } => self.fences.order(ha_sys::now(), &self.cf.fencing, job, command),
             // These use a separate link.

@@ -1,5 +1,6 @@
 //! The master's part in the quorum protocol: the files, the name of the witness, and the reset of a machine without a lease.
 
+use super::resets::{self, Note};
 use crate::messaging::quorum::agreement::{Agreement, Terms};
 use crate::messaging::quorum::record::Guard;
 use crate::process::file_faults::FileFaults;
@@ -122,7 +123,8 @@ impl QuorumFiles {
             return;
         }
         log::error!("CRIT: a previous heartbeat process left resources without a quorum lease; resetting this node");
-        self.explain_self_fencing(Some("heartbeat was killed and its quorum lease expired".to_owned()));
+        let reason = "heartbeat was killed and its quorum lease expired".to_owned();
+        resets::leave(&self.state_writer, Note::SelfFencing(reason));
         Self::reset();
     }
 
@@ -157,12 +159,13 @@ impl QuorumFiles {
         });
     }
 
-    pub fn explain_self_fencing(&self, reason: Option<String>) {
-        let file = paths::self_fenced();
-        let content = reason.map(|reason| format!("{reason}\n"));
-        self.state_writer.write("self-fencing", file.clone(), move || {
-            put_or_remove(&file, content, 0o644)
-        });
+    /// Tells the next boot whether the protocol has relied on the watchdog. The reason for self-fencing is kept.
+    pub fn note_watchdog(&self, cf: &HaCf, is_armed: bool) {
+        let is_used = is_armed && self.in_force(cf).is_some();
+        if quorum_files::read(&self.lease).guard != Guard::SelfFencing {
+            let note = if is_used { Note::WatchdogIsArmed } else { Note::Nothing };
+            resets::leave(&self.state_writer, note);
+        }
     }
 
     /// Gives a new core the last address. A core that asks again has had no reply, and gets the next address of the name.
@@ -197,7 +200,7 @@ fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn put_or_remove(file: &std::path::Path, content: Option<String>, mode: u32) -> io::Result<()> {
+pub(super) fn put_or_remove(file: &std::path::Path, content: Option<String>, mode: u32) -> io::Result<()> {
     match content {
         Some(text) => files::put(file, text.as_bytes(), mode, true),
         None => std::fs::remove_file(file).or_else(|e| match e.kind() {
@@ -208,15 +211,6 @@ fn put_or_remove(file: &std::path::Path, content: Option<String>, mode: u32) -> 
 }
 
 /// The lease file does not survive a boot.
-fn has_booted() -> bool {
+pub(super) fn has_booted() -> bool {
     !paths::quorum_lease().exists()
-}
-
-/// Why this machine was reset, if that is why it has just booted. Call this before [`QuorumFiles::open`].
-pub(super) fn take_last_reset() -> Option<String> {
-    let text = has_booted().then(|| files::read_note(&paths::self_fenced()).ok())??;
-    let why = ha_base::text::line(text.trim()).into_owned();
-    log::warn!("this node was reset while self-fencing because {why}");
-    let _ = std::fs::remove_file(paths::self_fenced());
-    Some(why)
 }

@@ -37,6 +37,7 @@ impl Master {
             },
         };
         self.children.tell_core(&ToCore::WatchdogIs { state });
+        self.quorum.note_watchdog(&self.cf, self.watchdog.is_ok());
     }
 
     /// A device that is open is given up only for one that is at least as good, or that cannot be disarmed again.

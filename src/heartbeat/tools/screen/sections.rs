@@ -8,7 +8,12 @@ use ha_base::status::{FencingState, Group, GroupState, LinkState, NodeKind, Node
 
 pub(super) fn all(status: &Status, face: &Face) -> Vec<Section> {
     let mut all = vec![groups(status, face)];
-    all.extend(status.crm.iter().flat_map(|crm| [crm_resources(crm), crm_nodes(crm)]));
+    all.extend(
+        status
+            .crm
+            .iter()
+            .flat_map(|crm| [crm_resources(status, crm), crm_nodes(crm)]),
+    );
     all.extend([
         instances(status),
         real_servers(status.vrrp_daemon.as_ref().map_or(&[], |daemon| &daemon.real_servers)),
@@ -39,6 +44,7 @@ fn self_fencing(status: &Status) -> Section {
 fn groups(status: &Status, face: &Face) -> Section {
     let rows = status.groups.iter().map(|group| {
         let (style, owner) = match (&group.owners[..], group.owner_state) {
+            ([], _) if !status.unreachable.is_empty() => (Style::Bad, "UNKNOWN".to_owned()),
             ([], _) => (Style::Bad, "NONE".to_owned()),
             ([one], Some(state)) if state != GroupState::Running => (Style::Warning, format!("{one} ({state})")),
             ([one], _) if group.trouble.is_some() => (Style::Bad, format!("{one} (FAILING)")),
@@ -82,7 +88,7 @@ fn last_event(group: &Group, face: &Face) -> String {
     each.collect::<Vec<_>>().join("; ")
 }
 
-fn crm_resources(crm: &Crm) -> Section {
+fn crm_resources(status: &Status, crm: &Crm) -> Section {
     let rows = crm.resources.iter().map(|resource| {
         let places = resource.on.iter().map(|place| match (place.failed, place.role) {
             (true, _) => format!("{} (FAILED)", place.node),
@@ -90,6 +96,7 @@ fn crm_resources(crm: &Crm) -> Section {
             (false, Role::Started | Role::Slave | Role::Stopped) => place.node.clone(),
         });
         let places = match (resource.on.is_empty(), resource.wanted) {
+            (true, true) if !status.unreachable.is_empty() => "UNKNOWN".to_owned(),
             (true, true) => "NONE".to_owned(),
             (true, false) => "stopped".to_owned(),
             (false, _) => places.collect::<Vec<_>>().join(", "),

@@ -3,6 +3,7 @@
 //! A goal marks the members that it concerns. [`Members::next_job`] turns the marks into scripts, one at a time: first
 //! the stops from right to left, and then everything else from left to right.
 
+use super::stopping::{Complaint, Past};
 use super::{announces, is_address_script, leased_address};
 use ha_base::ids::ResourceName;
 use ha_conf::ResourceSpec;
@@ -14,6 +15,8 @@ enum Actual {
     Down,
     /// It may have been started, but has not been seen running.
     Tried,
+    /// The same, but all its scripts have reported that one and the same program is not installed.
+    NotInstalled(Complaint),
     /// It was running, and may still be.
     Unknown,
     Up,
@@ -138,6 +141,26 @@ impl Members {
             member.actual = Actual::Tried;
         }
         self.next_job().map(|(_, verb)| verb)
+    }
+
+    /// Notes whether the `status` or `start` of the next job has reported a program that is not installed.
+    pub fn note_complaint(&mut self, verb: Verb, complaint: Option<Complaint>) {
+        let Some(at) = self.next() else { return };
+        let actual = &mut self.0[at].actual;
+        *actual = match (*actual, complaint) {
+            (Actual::Tried, Some(first)) if verb == Verb::Status => Actual::NotInstalled(first),
+            (Actual::NotInstalled(first), _) if complaint != Some(first) => Actual::Tried,
+            (unchanged, _) => unchanged,
+        };
+    }
+
+    /// What is known about the resource of the next job.
+    pub fn past(&self) -> Past {
+        match self.next().map(|at| self.0[at].actual) {
+            Some(Actual::NotInstalled(complaint)) => Past::NotInstalled(complaint),
+            Some(Actual::Unknown | Actual::Up) => Past::HasRun,
+            Some(Actual::Down | Actual::Tried) | None => Past::Tried,
+        }
     }
 
     pub fn end_job(&mut self, finding: Finding) {

@@ -2,7 +2,7 @@
 
 use super::job::Job;
 use super::members::{Finding, Members};
-use super::stopping::Stop;
+use super::stopping::{Complaint, Stop};
 use super::{AddressLease, Done, Goal, Group, Permit, ScriptQueue, State, starting, stopping};
 use crate::groups::clock::Clock;
 use ha_base::ids::JobId;
@@ -120,19 +120,22 @@ impl Group {
         };
         let goal = goal.clone();
         if !job.ended() {
+            // It may have been a start.
+            self.members.note_complaint(Verb::Start, Complaint::of(outcome));
             return self.pursue(scripts, goal);
         }
         let (resource, verb) = self.members.next_job()?;
         let resource = resource.clone();
         if verb != Verb::Stop {
+            self.members.note_complaint(verb, Complaint::of(outcome));
             let verdict = starting::verdict(&goal, &resource, verb, outcome, alone);
             return self.start_ended(scripts, goal, resource, verdict);
         }
         let stop = Stop {
             group: self.spec.key(),
             resource: &resource.name,
-            // Under the quorum protocol, only a confirmed stop of a running resource ends the claim.
-            must_confirm: scripts.needs_grants && self.members.have_run().any(|name| *name == resource.name),
+            past: self.members.past(),
+            must_confirm: scripts.needs_grants,
             is_patient,
         };
         let verdict = job.stopping.script_ended(&stop, outcome);

@@ -1,13 +1,21 @@
 //! Stopping one resource: the stop is retried until it succeeds or `status` reports that the resource is down.
 
 use crate::groups::scripts::{how, was_kept_from_running};
+use crc::{CRC_32_ISO_HDLC, Crc};
 use ha_base::ids::ResourceName;
 use ha_base::problem::{EVENT, IN_STATE};
 use ha_scripts::job::{Exit, Outcome, Verb};
-use ha_scripts::status::{is_starved, says_down, says_nothing, says_running, says_stopped};
+use ha_scripts::status::{is_starved, says_down, says_not_installed, says_nothing, says_running, says_stopped};
 
 /// The maximum number of stop attempts, like `HA_STOPRETRYMAX` in heartbeat 3.0.6.
 const MAX_STOPS: u32 = 10;
+/// What dash and bash print after the name of a program that they cannot run.
+const SHELL_ERRORS: [&str; 4] = [
+    ": command not found",
+    ": not found",
+    ": No such file or directory",
+    ": Permission denied",
+];
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
@@ -20,11 +28,40 @@ pub enum Verdict {
     Stuck(String),
 }
 
+/// Identifies the program that a script reports as not installed. A script that lacks a different helper for each action
+/// may well have started its service.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Complaint(u32);
+
+impl Complaint {
+    pub fn of(outcome: &Outcome) -> Option<Self> {
+        const CRC: Crc<u32> = Crc::<u32>::new(&CRC_32_ISO_HDLC);
+        let is_missing = matches!(outcome.exit, Exit::Code(code) if says_not_installed(code, &outcome.output));
+        let program = |line: &'_ str| {
+            let before = SHELL_ERRORS
+                .iter()
+                .find_map(|error| line.trim_end().strip_suffix(error))?;
+            before.rsplit(": ").next().map(str::to_owned)
+        };
+        let named = outcome.output.lines().rev().find_map(program);
+        is_missing.then(|| Self(CRC.checksum(named.unwrap_or_default().as_bytes())))
+    }
+}
+
+/// What was known about a resource before its stop.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Past {
+    NotInstalled(Complaint),
+    Tried,
+    HasRun,
+}
+
 /// The stop that is being judged.
 pub struct Stop<'a> {
     pub group: &'a ResourceName,
     pub resource: &'a ResourceName,
-    /// A missing script is no proof that the resource is down.
+    pub past: Past,
+    /// The quorum protocol is enforced, so a missing script is no proof that a resource that has run is down.
     pub must_confirm: bool,
     /// The number of attempts is unlimited.
     pub is_patient: bool,
@@ -62,13 +99,18 @@ impl Stopping {
 
     fn stop_ended(&mut self, stop: &Stop, outcome: &Outcome) -> Verdict {
         let Stop { group, resource, .. } = stop;
-        let is_unconfirmed = stop.must_confirm && matches!(outcome.exit, Exit::CannotRun(_));
+        let is_unconfirmed =
+            stop.must_confirm && stop.past == Past::HasRun && matches!(outcome.exit, Exit::CannotRun(_));
         self.is_hopeless = is_unconfirmed || outcome.exit == Exit::TimedOut;
         match &outcome.exit {
             Exit::Code(0) if !is_starved(&outcome.output) => return Verdict::Stopped,
             // The script reported success, although its commands could not be run.
             Exit::Code(0) => self.failures += u32::from(self.failures > 0),
             _ if is_unconfirmed || was_kept_from_running(outcome) => return self.hindered(stop, outcome),
+            _ if Complaint::of(outcome).map(Past::NotInstalled) == Some(stop.past) => {
+                log::info!("group {group}: {resource} is not installed, so there is nothing to stop");
+                return Verdict::Stopped;
+            }
             Exit::CannotRun(why) => {
                 log::error!("group {group}: {resource} cannot be stopped: {why}; continuing");
                 return Verdict::Stopped;
@@ -129,5 +171,27 @@ impl Stopping {
             stop.group
         );
         Verdict::Retry(why)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::outcome;
+
+    #[test]
+    fn complaints_are_equal_if_they_name_the_same_program() {
+        let of = |output| Complaint::of(&outcome(Exit::Code(127), output));
+        #[rustfmt::skip]
+        let table = [
+            ("Starting: app: 3: /opt/ctl: not found\nfailed", "Stopping: app: 9: /opt/ctl: not found",        true),
+            ("app: line 3: ctl: command not found",           "app: line 9: ctl: command not found",          true),
+            ("",                                              "",                                             true),
+            ("app: 3: log_end_msg: not found",                "app: 9: killproc: not found",                  false),
+            ("app is running\napp: 3: ctl: not found",        "app: 9: ctl: not found",                       false),
+        ];
+        for (one, other, is_same) in table {
+            assert_eq!(of(one) == of(other), is_same, "{one}");
+        }
     }
 }

@@ -118,6 +118,9 @@ pub fn refusal(cluster: &Cluster, fencing: &Fencing) -> Option<&'static str> {
         Phase::Serving if cluster.mode == AutoFailback::Legacy => {
             "standby needs \"auto_failback on\" or \"off\" in ha.cf (it is legacy, or not set)"
         }
+        Phase::Serving if cluster.standing.as_ref().is_some_and(|standing| !standing.may_start) => {
+            "this node has no quorum lease or no usable watchdog; see cl_status status"
+        }
         Phase::Serving if fencing.obstacle(cluster).is_some() => {
             "a dead node has not been fenced yet; see cl_status status"
         }

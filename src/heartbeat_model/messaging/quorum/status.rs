@@ -1,6 +1,6 @@
 //! The state of the protocol as the status shows it.
 
-use super::record::Waiver;
+use super::record::{Guard, Waiver};
 use super::{Peer, Quorum, Settings};
 use ha_base::status::quorum as shown;
 use ha_base::time::Instant;
@@ -63,6 +63,7 @@ impl Quorum {
             self_fences: self_fences(peer),
             confirmed_off: peer.is_confirmed,
         });
+        let has_unmanaged = self.holdings.unmanaged_since > 0 && self.record.guard == Guard::Protected;
         shown::Quorum {
             enforced: true,
             in_force: self.confirms() && unconfirmed.is_empty() && self.peers.iter().all(self_fences),
@@ -83,6 +84,7 @@ impl Quorum {
                 true => voters,
                 false => Vec::new(),
             },
+            unaware: names(&|p| has_unmanaged && now >= p.heard_until && !self.is_released_by(now, p)),
             last_reset: self.last_reset.clone(),
             ..shown::Quorum::default()
         }

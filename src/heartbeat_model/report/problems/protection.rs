@@ -2,7 +2,7 @@
 
 use super::Found;
 use ha_base::status::quorum::{Awaited, Quorum};
-use ha_base::status::{NodeState, ProblemKind as Kind, Status};
+use ha_base::status::{LinkState, Node, NodeState, ProblemKind as Kind, Status};
 
 /// The reason for a reset is listed as a problem for this long after the start.
 const RESET_LISTED_FOR_MS: u64 = 3_600_000;
@@ -59,6 +59,14 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
             Kind::Protection,
             format!("witness {} is not responding: {effect}", witness.host),
         );
+        let has_dead_link = |node: &Node| node.links.iter().any(|link| link.status == LinkState::Dead);
+        let has_ping_nodes = status.members().count() < status.nodes.len();
+        if !has_ping_nodes
+            && (status.members()).any(|n| n.name != status.node && n.status == NodeState::Active && has_dead_link(n))
+        {
+            let text = "this node may have lost the clients' network, and without ping nodes it keeps its resources; see ipfail(8)";
+            bad(Kind::Network, text.to_owned());
+        }
     } else if !quorum.essential.is_empty() {
         let voters = quorum.essential.join(" or ");
         bad(
@@ -80,6 +88,22 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
                 "{name} NOT IN FORCE on node {node}, which has no usable watchdog or is in maintenance; see the status there"
             ),
         );
+    }
+    for node in &quorum.unaware {
+        let text = format!(
+            "node {node} does not know of the unmanaged resources here, so stopping heartbeat would reset this node; if {node} is powered off, run meatclient -c {node}"
+        );
+        found.warning(Kind::Protection, text, None);
+    }
+    let resources = status.crm.iter().flat_map(|crm| &crm.resources);
+    for resource in resources.filter(|r| r.slowest_ms > quorum.stop_within_ms) {
+        let text = format!(
+            "resource {} took {} s to start or stop, but stop_within is {} s: a loss of quorum could reset its node; raise stop_within",
+            resource.id,
+            resource.slowest_ms / 1000,
+            quorum.stop_within_ms / 1000
+        );
+        found.warning(Kind::Protection, text, None);
     }
     let is_recent = status
         .members()

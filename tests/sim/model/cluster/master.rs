@@ -50,6 +50,7 @@ impl Sim {
         let checkpoint = Checkpoint {
             groups: Inheritance {
                 held: m.held.clone(),
+                reset_for: m.reset_for.clone(),
                 ..Inheritance::default()
             },
             nodes: m.nodes.clone(),
@@ -146,6 +147,7 @@ impl Sim {
             Order::Save => {
                 master.saved = checkpoint.encode();
                 m.heir.iter_mut().for_each(|kept| kept.clone_from(&master.saved));
+                m.reset_for.clone_from(&checkpoint.groups.reset_for);
                 let held = checkpoint.groups.held.iter();
                 m.held = held.map(|group| HeldGroup::leftover(group.resources.clone())).collect();
             }

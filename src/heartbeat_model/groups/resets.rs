@@ -1,0 +1,89 @@
+//! When a node that has its quorum lease resets itself for a group that it cannot stop: only if another node could then
+//! run the group, and only once until an administrator clears that. Otherwise the group stays blocked.
+
+use super::cluster::Cluster;
+use super::group::Group;
+use super::{candidates, files};
+use ha_base::ids::ResourceName;
+use ha_base::status::Notice;
+
+#[derive(Debug, Default)]
+pub(super) struct Resets {
+    /// The groups for which this node has been reset, or is about to be.
+    culprits: Vec<ResourceName>,
+    /// The one that it is self-fencing for.
+    current: Option<ResourceName>,
+}
+
+fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
+    let is_able = |peer| cluster.is_informed_by(peer) && files::lists(cluster, peer, group);
+    let has_target = || candidates::failover_target(cluster, group).is_some_and(is_able);
+    let is_spare = cluster.standing.as_ref().is_some_and(|standing| !standing.is_essential);
+    !group.removed && (cluster.has_rival() || (is_spare && has_target()))
+}
+
+impl Resets {
+    /// In a new daemon, these groups count as failed, so that a peer is not reset in the hope that this node does better.
+    pub fn inherit(cluster: &mut Cluster, culprits: &[ResourceName], is_replacement: bool) -> Self {
+        let now = cluster.scripts.now;
+        for group in cluster.groups.iter_mut().filter(|g| culprits.contains(g.key())) {
+            if !is_replacement && group.is_stopped() {
+                group.failures.record(now, "it could not be stopped".to_owned());
+                group.date_failure_after(now.wall.0);
+            }
+        }
+        Self {
+            culprits: culprits.to_vec(),
+            current: None,
+        }
+    }
+
+    pub fn decide(&mut self, cluster: &mut Cluster) {
+        let is_over = |key: &mut ResourceName| cluster.group(key).is_none_or(|g| !g.may_be_running());
+        if let Some(key) = self.current.take_if(is_over) {
+            self.clear(Some(key.as_str()));
+        }
+        if self.current.is_some() || cluster.is_self_fencing() {
+            return;
+        }
+        let is_culprit = |g: &Group| {
+            let is_stuck = g.cannot_stop() && g.claim().is_some_and(|claim| claim.holds());
+            is_stuck && !self.culprits.contains(g.key()) && could_run_elsewhere(cluster, g)
+        };
+        let Some(i) = cluster.groups.iter().position(is_culprit) else {
+            return;
+        };
+        let group = &mut cluster.groups[i];
+        if group.is_busy() {
+            self.current = Some(group.key().clone());
+            self.culprits.push(group.key().clone());
+        } else {
+            // The administrator may have repaired it since it was blocked.
+            group.release(&mut cluster.scripts, "another node could run it");
+        }
+    }
+
+    /// The reason to self-fence, if there is one.
+    pub fn fault(&self) -> Option<String> {
+        Some(format!("{} cannot be stopped", self.current.as_ref()?))
+    }
+
+    /// Allows another reset for this group, or for all.
+    pub fn clear(&mut self, only: Option<&str>) {
+        (self.culprits).retain(|key| only.is_some_and(|only| *key != *only));
+    }
+
+    pub fn culprits(&self) -> &[ResourceName] {
+        &self.culprits
+    }
+
+    pub fn notices<'a>(&'a self, cluster: &'a Cluster) -> impl Iterator<Item = Notice> + 'a {
+        let is_past = |key: &&ResourceName| self.current.as_ref() != Some(key) && cluster.group(key).is_some();
+        self.culprits.iter().filter(is_past).map(|key| Notice {
+            text: format!(
+                "this node was reset because {key} could not be stopped, and is not reset for it again; fix the cause, then run hb_monitor --clear"
+            ),
+            ..Notice::default()
+        })
+    }
+}
