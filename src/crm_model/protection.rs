@@ -11,8 +11,25 @@ use ha_base::quorum::{Holdings, PeerStanding, Report, Standing};
 use ha_base::time::Instant;
 use ha_base::words;
 
-/// The attribute that carries the [`Mode`]. It appears only in the planning input, never in the stored CIB.
+/// The attribute that carries the [`Mode`]. It appears only in the planning input, never in the stored CIB. Any other value
+/// says that the protocol is not in force.
 pub const MODE: &str = "hb-quorum";
+
+/// A transient node attribute: the node may not start anything. Its value is what the node lacks.
+pub const CANNOT_START: &str = "hb-cannot-start";
+pub const LEASE: &str = "quorum lease";
+
+/// A transient attribute of a node on which a stop has failed. Its value is a [`Survivors`].
+pub const SURVIVORS: &str = "hb-survivors";
+
+words! {
+    /// Who would have quorum if the node were reset.
+    pub enum Survivors {
+        Partition = "partition",
+        /// The other of two nodes, which is unreachable but is asking the witness for its vote.
+        Rival = "rival",
+    }
+}
 
 words! {
     /// This replaces quorum and `no-quorum-policy` for the policy.
@@ -34,8 +51,6 @@ pub enum Permit {
     Wait,
     /// This node is self-fencing.
     Cancel,
-    /// This node has a lease, but its watchdog is unusable.
-    Fail,
 }
 
 /// What may be running on this node.
@@ -43,6 +58,8 @@ pub enum Permit {
 pub enum Activity {
     Nothing,
     Resources,
+    /// Among them are unmanaged ones.
+    PartlyUnmanaged,
     /// Only resources that this node will leave running, because it is in maintenance or is shutting down.
     Unmanaged,
 }
@@ -52,6 +69,8 @@ pub struct Protection {
     standing: Option<Standing>,
     holdings: Holdings,
     told: Option<Holdings>,
+    /// The round in which a resource last became unmanaged.
+    unmanaged_since: u64,
     members: Vec<String>,
     /// No node outside the view runs anything. This lasts for the view, because such a node cannot get a grant once a
     /// member has one.
@@ -103,7 +122,7 @@ impl Protection {
     /// A peer that votes for a later round has been in contact since this change of the configuration.
     pub fn resource_became_unmanaged(&mut self, now: Instant) {
         self.next_round(now);
-        self.holdings.unmanaged_since = self.holdings.round;
+        self.unmanaged_since = self.holdings.round;
     }
 
     pub fn runs(&self) -> bool {
@@ -111,8 +130,15 @@ impl Protection {
     }
 
     /// Makes this node self-fence in such a way that it ends with a reset.
-    pub fn condemn(&mut self) {
-        self.holdings.fault = Some("the resource manager has ordered its fencing".to_owned());
+    pub fn condemn(&mut self, reason: String) {
+        self.holdings.fault.get_or_insert(reason);
+    }
+
+    /// The nodes outside the view that may be running resources.
+    pub fn unreachable(&self) -> Vec<String> {
+        let peers = self.standing().into_iter().flat_map(|standing| &standing.peers);
+        let unknown = peers.filter(|p| !p.is_fenced && p.report.is_none() && !self.members.contains(&p.name));
+        unknown.map(|p| p.name.clone()).collect()
     }
 
     /// Returns the holdings if heartbeat must be told.
@@ -133,6 +159,10 @@ impl Protection {
             self.next_round(now);
         }
         (self.holdings.runs, self.holdings.is_unmanaged) = (runs, is_unmanaged);
+        self.holdings.unmanaged_since = match activity {
+            Activity::PartlyUnmanaged | Activity::Unmanaged => self.unmanaged_since,
+            Activity::Nothing | Activity::Resources => 0,
+        };
         (self.holdings.claims, self.holdings.is_eager) = (has_waiting_start, is_eager);
         self.check();
         if self.told.as_ref() == Some(&self.holdings) {
@@ -173,18 +203,33 @@ impl Protection {
         })
     }
 
+    pub fn survivors(&self) -> Option<Survivors> {
+        match (self.standing()?, self.members.len()) {
+            (standing, 1) => standing.has_rival.then_some(Survivors::Rival),
+            (standing, _) => (!standing.is_essential).then_some(Survivors::Partition),
+        }
+    }
+
+    /// Why the DC should not place anything on this node.
+    pub fn lack(&self) -> Option<&'static str> {
+        match self.standing()? {
+            standing if standing.may_start => None,
+            standing if standing.has_lease => Some("usable watchdog"),
+            _ => Some(LEASE),
+        }
+    }
+
     pub fn permit(&self) -> Permit {
         match self.standing() {
             _ if self.is_self_fencing() => Permit::Cancel,
             Some(_) if self.is_granted => Permit::Start,
-            Some(standing) if standing.has_lease && !standing.may_start => Permit::Fail,
             Some(_) => Permit::Wait,
             None => Permit::Start,
         }
     }
 }
 
-/// Whether the history of a resource on one node allows that it is running there. `None` if the history is empty.
+/// Whether the history of a resource on one node allows that it is running there. `None` if the history does not tell.
 pub fn may_be_running(history: &Element) -> Option<bool> {
     let call = |line: &&Element| {
         line.get("call-id")
@@ -196,8 +241,16 @@ pub fn may_be_running(history: &Element) -> Option<bool> {
         .iter()
         .filter(|line| line.get("interval") == Some("0"))
         .max_by_key(call)?;
-    let result = (last.get("operation")?, last.get("rc-code")?);
-    Some(!matches!(result, ("stop", "0" | "5" | "7") | ("monitor", "5" | "7")))
+    match (last.get("operation")?, last.get("rc-code")?) {
+        // It is still pending.
+        ("stop", "193") => None,
+        result => Some(!matches!(result, ("stop", "0" | "7") | ("monitor", "5" | "7"))),
+    }
+}
+
+pub fn has_failed_to_stop(node_state: &Element) -> bool {
+    let is_failed_stop = |e: &Element| e.id().ends_with("_last_failure_0") && e.get("operation") == Some("stop");
+    node_state.walk().any(is_failed_stop)
 }
 
 #[cfg(test)]

@@ -19,14 +19,17 @@ const CHECK_AFTER: Duration = Duration::from_secs(1);
 /// The maximum number of problems. A longer list would not be useful.
 const MOST: usize = 16;
 
+/// The version of the CIB, and the unreachable nodes.
+type Subject = (Version, Vec<String>);
+
 /// What was last reported to heartbeat, and when to evaluate again.
 #[derive(Debug, Default)]
 pub(super) struct ToldProblems {
     disk: Option<disk::Problem>,
     resources: Resources,
-    /// The CIB that was last evaluated, and the one that is pending.
-    seen: Option<Version>,
-    next: Option<(Version, Instant)>,
+    /// What was last evaluated, and what is pending.
+    seen: Option<Subject>,
+    next: Option<(Subject, Instant)>,
     pause_until: Instant,
     repeat_at: Instant,
 }
@@ -55,21 +58,27 @@ impl ToldProblems {
         resend_all: bool,
     ) -> Result<(), ClientError> {
         let now = ha_sys::now();
-        let version = controller.cib().version();
+        let subject = (controller.cib().version(), controller.unreachable());
         if controller.has_joined()
-            && self.seen != Some(version)
-            && self.next.as_ref().is_none_or(|(next, _)| *next != version)
+            && self.seen.as_ref() != Some(&subject)
+            && self.next.as_ref().is_none_or(|(next, _)| *next != subject)
         {
             // Continuous changes must not postpone the evaluation indefinitely.
-            let at = self.next.map_or(self.pause_until.max(now + CHECK_AFTER), |(_, at)| at);
-            self.next = Some((version, at));
+            let at = self
+                .next
+                .take()
+                .map_or(self.pause_until.max(now + CHECK_AFTER), |(_, at)| at);
+            self.next = Some((subject.clone(), at));
         }
         let due = now >= self.next_check();
         let repeats = now >= self.repeat_at;
         // Reports must not pile up while heartbeat is not reading.
         let backlog = client.behind().is_some();
         if !resend_all && backlog {
-            self.next = self.next.map(|(version, at)| (version, at.max(now + CHECK_AFTER)));
+            self.next = self
+                .next
+                .take()
+                .map(|(subject, at)| (subject, at.max(now + CHECK_AFTER)));
             self.repeat_at = self.repeat_at.max(now + CHECK_AFTER);
             return Ok(());
         }
@@ -83,13 +92,12 @@ impl ToldProblems {
         }
         let resources = match due {
             true => {
-                (self.seen, self.next) = (Some(version), None);
                 let view = View::new(controller.cib(), ha_sys::wall());
                 let found = Resources {
-                    problems: problems(&view),
+                    problems: problems(&view, &subject.1),
                     summary: status::report::report(&view),
                 };
-                self.pause_until = rested(now);
+                (self.seen, self.next, self.pause_until) = (Some(subject), None, rested(now));
                 found
             }
             false => self.resources.clone(),

@@ -5,8 +5,26 @@ use crate::tools::changes::attributes::{self, Kind, Owner};
 use crate::tools::tool;
 use ha_crm_model::cib::{Cib, Edit, Element};
 use ha_crm_model::language::values;
+use ha_crm_model::policy::input::{Node, Role};
 use ha_crm_model::policy::show;
+use ha_crm_model::protection::CANNOT_START;
 use std::fmt::Write;
+
+/// If the quorum protocol keeps all other nodes from taking the resources of `node`, the reason for one of them.
+fn why_no_taker(cib: &Cib, node: &str) -> Option<String> {
+    let view = tool::view(cib);
+    let n = view.input.node(node)?;
+    let is_busy = (view.state.on.iter()).any(|((_, on), here)| *on == n && here.role != Role::Stopped);
+    let takers = view.members().filter(|(m, other)| *m != n && other.is_usable());
+    let why = |(_, other): (_, &Node)| {
+        Some(format!(
+            "node {} has no {}",
+            other.uname,
+            other.transient.get(CANNOT_START)?
+        ))
+    };
+    takers.map(why).collect::<Option<Vec<_>>>()?.pop().filter(|_| is_busy)
+}
 
 impl Session {
     pub fn node(&mut self, call: Call<'_>) -> Done {
@@ -169,6 +187,12 @@ impl Session {
             [_, lifetime] if is_lifetime(lifetime) => (self.named(&call, 0)?.0, lifetime),
             _ => return Err(call.expected(1, "reboot or forever")),
         };
+        if let Some(why) = why_no_taker(&self.access().cib()?, &node).filter(|_| !self.options.force) {
+            return Err(format!(
+                "the resources of {node} would stop, because {why}; see cl_status status there, correct that and run heartbeat -r, or use -F"
+            )
+            .into());
+        }
         if lifetime == "reboot" {
             self.transient(&node, "standby", Some("on"))?;
         } else {

@@ -11,6 +11,7 @@ use ha_crm_model::policy::input::Input;
 use ha_crm_model::policy::plan::{Plan, plan};
 use ha_crm_model::policy::rules::{iso_text, iso_time};
 use ha_crm_model::policy::{graph_xml, show, summary};
+use ha_crm_model::protection::{MODE, Mode};
 use ha_crm_model::protocol::code;
 use ha_crm_model::status::choice::Choice;
 use ha_crm_model::status::layout::Options;
@@ -304,6 +305,9 @@ fn changed(matches: &ArgMatches, cib: Cib, now: Wall) -> Result<Cib, String> {
         let yes =
             words::truth(quorum).ok_or_else(|| format!("--quorum: invalid value \"{quorum}\" (expected 1 or 0)"))?;
         root.set("have-quorum", u8::from(yes));
+        if View::new(&cib, Wall(0)).input.settings.is_protected {
+            root.set(MODE, if yes { Mode::Full } else { Mode::Stop }.as_str());
+        }
     }
     if let Some(date) = one("set-datetime") {
         let time = date.parse().ok().map(Wall).or_else(|| iso_time(date));

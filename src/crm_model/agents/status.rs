@@ -2,6 +2,7 @@
 
 use super::operation::Status;
 use ha_scripts::agent::{Class, REASON};
+use ha_scripts::status::says_not_installed;
 
 /// Results of all classes are reported as OCF exit codes.
 pub use ha_scripts::status::{
@@ -30,16 +31,15 @@ impl OperationKind {
 /// Translates the exit code and output of an agent of any class to an OCF exit code.
 pub fn of_exit(class: Class, asked: OperationKind, code: i32, output: &str) -> i32 {
     match (class, asked) {
+        (Class::Heartbeat, OperationKind::Monitor) if lrmd_says_running(output) => OK,
+        (Class::Lsb | Class::Service | Class::Heartbeat, _) if says_not_installed(code, output) => NOT_INSTALLED,
         (Class::Ocf | Class::Stonith, _) | (Class::Heartbeat, OperationKind::Other) => code,
         (Class::Lsb | Class::Service, OperationKind::Monitor) => of_lsb_status(code),
         (Class::Lsb | Class::Service, OperationKind::Other) => match code {
             OK..=NOT_RUNNING => code,
             _ => FAILED,
         },
-        (Class::Heartbeat, OperationKind::Monitor) => match lrmd_says_running(output) {
-            true => OK,
-            false => NOT_RUNNING,
-        },
+        (Class::Heartbeat, OperationKind::Monitor) => NOT_RUNNING,
         (Class::Systemd, OperationKind::Monitor) => of_unit(output),
         (Class::Systemd, OperationKind::Other) => match code {
             OK => OK,
@@ -161,6 +161,16 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_script_whose_program_is_missing_is_not_installed() {
+        for class in [Class::Lsb, Class::Service, Class::Heartbeat] {
+            for asked in [OperationKind::Monitor, OperationKind::Other] {
+                assert_eq!(of_exit(class, asked, 127, "ctl: not found"), NOT_INSTALLED);
+                assert_ne!(of_exit(class, asked, 127, "failed to map segment"), NOT_INSTALLED);
+            }
+        }
+    }
+
+    #[test]
     fn exit_codes_by_class_and_question() {
         use OperationKind::{Monitor, Other};
         type Row = (Class, OperationKind, &'static [(i32, i32)]);
@@ -169,7 +179,7 @@ mod tests {
             // class            kind     exit code -> OCF code
             (Class::Ocf,        Monitor, &[(0, 0), (1, 1), (7, 7), (8, 8), (9, 9), (42, 42), (190, 190)]),
             (Class::Ocf,        Other,   &[(0, 0), (1, 1), (5, 5), (6, 6), (255, 255)]),
-            (Class::Lsb,        Monitor, &[(0, 0), (1, 7), (2, 7), (3, 7), (4, 1), (5, 1), (150, 1)]),
+            (Class::Lsb,        Monitor, &[(0, 0), (1, 7), (2, 7), (3, 7), (4, 1), (5, 1), (127, 1), (150, 1)]),
             (Class::Service,    Monitor, &[(0, 0), (3, 7), (4, 1)]),
             (Class::Lsb,        Other,   &[(0, 0), (1, 1), (2, 2), (3, 3), (4, 4), (5, 5), (6, 6), (7, 7), (8, 1), (150, 1)]),
             (Class::Heartbeat,  Other,   &[(0, 0), (1, 1), (20, 20)]),

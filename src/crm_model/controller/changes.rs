@@ -24,6 +24,11 @@ pub(super) enum Submitter {
     SelfFenced {
         number: u64,
         id: usize,
+        node: String,
+    },
+    /// The resources for which this node is about to self-fence.
+    Culprits {
+        reason: String,
     },
     Internal,
     /// This node's history. It must not be lost, so it is resubmitted until it has been written.
@@ -128,9 +133,14 @@ impl Controller {
                 log::error!("this node's operation history was not written ({refused}); retrying");
                 self.changes.refused.push(edits);
             }
-            (Submitter::Action { number, id } | Submitter::SelfFenced { number, id }, _) => {
+            (Submitter::Action { number, id }, _) => self.action_over(number, id, good),
+            (Submitter::SelfFenced { number, id, node }, _) => {
+                if good {
+                    self.feed_fencer(fencing::Event::SelfFenced(node));
+                }
                 self.action_over(number, id, good);
             }
+            (Submitter::Culprits { reason }, _) => self.quorum.protection.condemn(reason),
             (Submitter::Fencing { id }, _) => self.feed_fencer(fencing::Event::Recorded { id, good }),
             (Submitter::Order { to, reply }, _) => self.tell(
                 &to,

@@ -11,7 +11,7 @@ use crate::cib::{Edit, Element, Score};
 use crate::policy::history::{self, fail_count};
 use crate::policy::input::Input;
 use crate::policy::record::Record;
-use crate::policy::{locks, unpack};
+use crate::policy::{locks, resets, unpack};
 use crate::protocol::{Answer, code};
 use crate::transition::history as status;
 use std::collections::BTreeSet;
@@ -84,6 +84,17 @@ impl Controller {
             }
         }
         self.permit(acl, edits.iter().cloned().chain(theirs).collect())?;
+        let nodes = self.membership.cib().section("nodes");
+        let selected = (input.nodes.indices()).filter(|n| node.is_none_or(|name| input.node(name) == Some(*n)));
+        let culprits = selected.flat_map(|n| resets::culprits(&input, n).map(move |id| (n, id)));
+        let forgotten: Vec<Edit> = (culprits.filter(|(_, id)| rsc.is_none() || wanted.contains(*id)))
+            .filter_map(|(n, id)| Some(resets::forget(nodes?, &input.nodes[n].id, id)))
+            .flatten()
+            .collect();
+        if !forgotten.is_empty() {
+            self.permit(acl, forgotten.clone())?;
+            self.submit(forgotten, Submitter::Internal);
+        }
         let (written, mut report) = (self.next_id(), CleanupReport::default());
         for (rsc, node, is_member) in parts {
             let id = if is_member { self.next_id() } else { written };

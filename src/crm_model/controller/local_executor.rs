@@ -19,12 +19,11 @@ use crate::transition::history::{self, Node};
 use crate::transition::operation::{Operation, RELOAD};
 use ha_base::time::{Duration, Wall};
 use ha_scripts::agent::Agent;
-use ha_scripts::status::NOT_RUNNING;
+use ha_scripts::status::{FAILED, NOT_INSTALLED, NOT_RUNNING, OK};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 
 /// The history's exit status for an agent that does not exist.
-const NOT_INSTALLED: i32 = 5;
 const GENERIC: i32 = 1;
 /// The maximum number of requests waiting for lrmd. It exceeds what a transition sends to one node at a time.
 const MOST_HELD: usize = 4096;
@@ -86,6 +85,8 @@ pub struct LocalExecutor {
     /// The parameters that each resource was started with. It is stopped with the same parameters, even if the
     /// configuration has changed.
     started_with: BTreeMap<String, BTreeMap<String, String>>,
+    /// The resources that were running when they were last seen. A cleanup does not change this.
+    seen_running: BTreeSet<String>,
     /// This node's own view of its part of the status, independent of the DC.
     mirror: Cib,
     /// lrmd has been connected at least once.
@@ -121,6 +122,7 @@ impl LocalExecutor {
             held: Vec::new(),
             agents: BTreeMap::new(),
             started_with: BTreeMap::new(),
+            seen_running: BTreeSet::new(),
             mirror,
             met: false,
             asked: BTreeSet::new(),
@@ -180,9 +182,13 @@ impl LocalExecutor {
         Reply::to_key(&operation.key, false)
     }
 
-    /// Fails an operation without running it.
-    pub(super) fn refuse(&mut self, wall: Wall, cib: &Cib, operation: &Operation, why: &str) -> Vec<Out> {
-        self.failed(wall, cib, operation, GENERIC, Status::Failed, why.to_owned())
+    /// An earlier process may have left these resources running.
+    pub(super) fn assume_running(&mut self, resources: &BTreeSet<String>) {
+        self.seen_running.extend(resources.iter().cloned());
+    }
+
+    pub(super) fn assume_stopped(&mut self, resources: &[String]) {
+        self.seen_running.retain(|rsc| !resources.contains(rsc));
     }
 
     /// A number that increases whenever the set of running resources may have changed.
@@ -193,6 +199,21 @@ impl LocalExecutor {
     /// The virtual IPs that this node holds, each with its resource.
     pub fn addresses(&self) -> &BTreeMap<IpAddr, String> {
         self.addresses.held()
+    }
+
+    /// A service does not stop because its control program is removed, so a probe must not call it "not installed".
+    fn compare_with_last_sight(&mut self, record: &mut Record) {
+        if record.status != 0 {
+            return;
+        }
+        match (&*record.operation, record.rc) {
+            ("start" | "monitor", OK) => drop(self.seen_running.insert(record.rsc.clone())),
+            ("stop", OK) | ("monitor", NOT_RUNNING) => drop(self.seen_running.remove(&record.rsc)),
+            ("monitor", NOT_INSTALLED) if record.class != "ocf" && self.seen_running.contains(&record.rsc) => {
+                record.rc = FAILED;
+            }
+            _ => {}
+        }
     }
 
     fn note_address(&mut self, agent: &Agent, result: &Record) {
@@ -485,6 +506,7 @@ impl LocalExecutor {
             return Vec::new();
         };
         let mut record = self.as_written(record_of(&finished, &agent));
+        self.compare_with_last_sight(&mut record);
         self.note_address(&agent, &record);
         self.agents.insert(finished.rsc, agent);
         // An earlier version of lrmd does not report this.

@@ -165,6 +165,7 @@ impl Controller {
         let stages = [
             Self::run_timers,
             Self::follow_quorum_mode,
+            Self::publish_standing,
             Self::plan,
             Self::obtain_grant,
             Self::report_idle,
@@ -241,7 +242,7 @@ impl Controller {
             node: self.me.to_string(),
             uuid: self.uuid.clone(),
             dc: self.membership.dc().map(ToString::to_string),
-            quorum: self.membership.has_quorum(),
+            quorum: (self.quorum.protection.standing()).map_or(self.membership.has_quorum(), |s| s.has_lease),
             members,
             state: state.to_owned(),
             version: self.cib().version(),

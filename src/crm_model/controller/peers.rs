@@ -77,7 +77,7 @@ impl Controller {
             messages::PRIVATE => drop(self.private.hear(message)),
             messages::CANCEL | messages::FORGET => self.ordered(from, message),
             messages::RELEASE if of_dc => self.released(),
-            messages::SELF_FENCE if of_dc => self.quorum.protection.condemn(),
+            messages::SELF_FENCE if of_dc => self.obey_fencing_order(),
             messages::DONE => Reply::from_message(message)
                 .into_iter()
                 .for_each(|reply| self.replied(&reply)),
@@ -97,6 +97,9 @@ impl Controller {
         let results = match order {
             PeerOrder::Cancel { rsc, interval } => self.local.cancel(&rsc, interval),
             PeerOrder::Forget { rsc, failures } => {
+                if self.quorum.protection.standing().is_some() {
+                    self.note_active();
+                }
                 self.local.forget(self.now.wall, self.membership.cib(), &rsc, failures)
             }
         };

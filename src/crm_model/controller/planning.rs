@@ -3,6 +3,7 @@
 use super::changes::{Submitter, node_id};
 use super::dc::Dc;
 use super::messages::{self, PeerOrder, Reply};
+use super::views::claims_watchdog;
 use super::{Action, Controller, NAME, Work};
 use crate::cib::{Cib, Element, words};
 use crate::fencing::Order;
@@ -109,7 +110,8 @@ impl Controller {
     }
 
     fn has_fencing(&self) -> bool {
-        self.cib().property("stonith-enabled").and_then(words::truth) != Some(false)
+        let is_enabled = self.cib().property("stonith-enabled").and_then(words::truth) != Some(false);
+        is_enabled || self.quorum.protection.mode().is_some()
     }
 
     fn may_plan(&self) -> bool {
@@ -146,6 +148,8 @@ impl Controller {
         }
         if let Some(mode) = self.quorum.protection.mode() {
             cib.to_mut().set(MODE, mode.as_str());
+        } else if claims_watchdog(&cib) {
+            cib.to_mut().set(MODE, "off");
         }
         let turn = dc.turn(now, self.now.wall, &cib);
         let input = turn.planned.then(|| cib.root().to_indented());

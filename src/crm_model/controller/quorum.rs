@@ -10,23 +10,35 @@ use crate::fencing::machine::{self as fencing, Requester};
 use crate::fencing::{Order, edits};
 use crate::membership::{Event, View};
 use crate::policy::plan::UNFENCE;
-use crate::policy::{history, unpack};
-use crate::protection::{Activity, Mode, Permit, Protection, may_be_running};
+use crate::policy::{history, migration_log, resets, unpack};
+use crate::protection::{
+    Activity, CANNOT_START, Mode, Permit, Protection, SURVIVORS, Survivors, has_failed_to_stop, may_be_running,
+};
+use crate::protocol::Attribute;
+use crate::transition::history::{Node, attributes_of};
 use crate::transition::operation::Operation;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
 use ha_base::quorum::Standing;
+use ha_base::time::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// A grant takes one exchange of heartbeats, unless a node has been lost. The DC then plans again.
+const GRANT_WITHIN: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
 pub(super) struct Quorum {
     pub protection: Protection,
     /// The mode that the DC and the membership have been told.
     mode: Option<Mode>,
-    /// Starts that are waiting for a grant.
-    waiting: Vec<Operation>,
+    /// The values of [`CANNOT_START`] and [`SURVIVORS`] that have been published in this view.
+    published: Option<[Option<&'static str>; 2]>,
+    /// Starts that are waiting for a grant, each until it is rejected.
+    waiting: Vec<(Operation, Instant)>,
     /// The resources that may be running here. One whose history has been cleared stays until it has been probed.
     active: BTreeSet<String>,
+    /// The resources that are migrating to this node. They can arrive without any operation here.
+    incoming: BTreeSet<String>,
     unmanaged: BTreeSet<String>,
     /// `None` after a change of the configuration.
     configured: Option<Configured>,
@@ -61,6 +73,7 @@ impl Controller {
         if is_first && self.quorum.protection.standing().is_some_and(|standing| standing.runs) {
             // An earlier crmd has left resources running, and lrmd may not know them either.
             self.quorum.active = self.configured().services.into_keys().collect();
+            self.local.assume_running(&self.quorum.active);
         }
     }
 
@@ -81,7 +94,7 @@ impl Controller {
             services: input.resources.indices().filter(is_service).map(service).collect(),
             is_in_maintenance,
             is_standby: me.is_some_and(|n| n.standby),
-            has_device: input.resources.indices().any(is_device),
+            has_device: input.settings.stonith && input.resources.indices().any(is_device),
         }
     }
 
@@ -103,11 +116,71 @@ impl Controller {
         self.abort_transition("quorum has changed");
     }
 
+    /// Tells the policy whether this node may start resources, and whether it can be spared. A new view may have lost
+    /// the attributes.
+    pub(super) fn publish_standing(&mut self) {
+        let protection = &self.quorum.protection;
+        let mut own = self
+            .cib()
+            .status()
+            .children
+            .iter()
+            .filter(|state| state.id() == self.uuid);
+        let survivors = (protection.survivors()).filter(|_| own.any(has_failed_to_stop));
+        let values = [protection.lack(), survivors.map(Survivors::as_str)];
+        if !self.is_active() || self.quorum.published == Some(values) {
+            return;
+        }
+        let before = self.quorum.published.replace(values).unwrap_or_default();
+        let (uuid, me) = (self.uuid.clone(), self.me.to_string());
+        for ((name, value), before) in [CANNOT_START, SURVIVORS].into_iter().zip(values).zip(before) {
+            let is_written = attributes_of(self.cib(), Node { id: &uuid, uname: &me }).contains_key(name);
+            if value.is_some() || before.is_some() || is_written {
+                let attribute = Attribute {
+                    name: name.to_owned(),
+                    value: value.map(str::to_owned),
+                    ..Attribute::default()
+                };
+                self.write_attribute(&me, &attribute, Submitter::Internal);
+            }
+        }
+    }
+
+    /// Obeys the DC's order to self-fence. The resources that have failed to stop are recorded first.
+    pub(super) fn obey_fencing_order(&mut self) {
+        let cib = self.membership.cib();
+        let mut input = unpack::unpack(cib, self.now.wall);
+        let (state, me) = (history::read(cib, &mut input), input.node(self.me.as_str()));
+        let stuck = state.stuck.iter().filter(|(_, n)| Some(*n) == me);
+        let ids: Vec<&str> = stuck.map(|(r, _)| &*input.resources[*r].plain).collect();
+        let (Some(me), [first, ..]) = (me, &ids[..]) else {
+            return (self.quorum.protection).condemn("the resource manager has ordered its fencing".to_owned());
+        };
+        let new = ids
+            .iter()
+            .filter(|id| !resets::culprits(&input, me).any(|known| known == **id));
+        let reason = format!("{first} cannot be stopped");
+        match new.map(|id| resets::record(&input, me, id)).collect::<Vec<_>>() {
+            edits if edits.is_empty() => self.quorum.protection.condemn(reason),
+            edits => self.submit(edits, Submitter::Culprits { reason }),
+        }
+    }
+
+    /// The nodes outside the partition that the quorum protocol has not fenced.
+    pub fn unreachable(&self) -> Vec<String> {
+        self.quorum.protection.unreachable()
+    }
+
     /// Runs the starts that have been granted, and tells heartbeat what may be running here and what is still waiting.
     pub(super) fn obtain_grant(&mut self) {
-        for operation in std::mem::take(&mut self.quorum.waiting) {
-            self.run_if_permitted(operation);
+        if self.quorum.protection.permit() != Permit::Wait {
+            for (operation, _) in std::mem::take(&mut self.quorum.waiting) {
+                self.run_if_permitted(operation);
+            }
         }
+        // The DC would record a timeout as a failure of the resource.
+        let now = self.now.mono;
+        self.cancel_waiting(|_, until| now >= until);
         if self.quorum.protection.standing().is_some() && self.local.has_met_lrmd() {
             self.tell_holdings();
         }
@@ -126,38 +199,51 @@ impl Controller {
         configured
     }
 
+    /// Call this before a history is cleared, or its last result would be missed.
+    pub(super) fn note_active(&mut self) {
+        let (active, mut stopped) = (&mut self.quorum.active, Vec::new());
+        for history in self.local.histories() {
+            match may_be_running(history) {
+                Some(true) if !active.contains(history.id()) => drop(active.insert(history.id().to_owned())),
+                Some(false) => stopped.extend(active.take(history.id())),
+                Some(true) | None => {}
+            }
+        }
+        self.local.assume_stopped(&stopped);
+    }
+
     fn tell_holdings(&mut self) {
         let configured = self
             .quorum
             .configured
             .take()
             .unwrap_or_else(|| self.follow_configuration());
+        self.note_active();
         let quorum = &mut self.quorum;
-        for history in self.local.histories() {
-            match may_be_running(history) {
-                Some(true) if !quorum.active.contains(history.id()) => {
-                    quorum.active.insert(history.id().to_owned());
-                }
-                Some(false) => drop(quorum.active.take(history.id())),
-                Some(true) | None => {}
-            }
+        // An isolated node cannot know that the source has stopped sending, so its self-fencing ends with a reset.
+        if !quorum.protection.is_self_fencing() {
+            quorum.incoming.clear();
         }
+        (quorum.incoming).extend(migration_log::incoming(self.membership.cib(), self.me.as_str()).map(str::to_owned));
         // Between the stop and the start of a restart, the node must not appear empty.
         let is_restarting = quorum.protection.runs()
             && self.planning.dc.as_ref().is_some_and(|dc| !dc.is_idle())
             && self.shutdown == Shutdown::No
             && !quorum.protection.is_self_fencing();
         // Whatever is active is held, because the other nodes may not know that it has become unmanaged.
-        let managed = || quorum.active.iter().filter_map(|id| configured.services.get(plain(id)));
+        let managed = || {
+            quorum
+                .active
+                .union(&quorum.incoming)
+                .filter_map(|id| configured.services.get(plain(id)))
+        };
         let leaves_them = configured.is_in_maintenance || self.shutdown != Shutdown::No;
-        let activity = if self.local.is_starting() || managed().any(|is_managed| *is_managed) {
-            Activity::Resources
-        } else if managed().next().is_some() && leaves_them {
-            Activity::Unmanaged
-        } else if managed().next().is_some() || is_restarting {
-            Activity::Resources
-        } else {
-            Activity::Nothing
+        let has_managed = self.local.is_starting() || managed().any(|is_managed| *is_managed);
+        let activity = match managed().any(|is_managed| !*is_managed) {
+            true if leaves_them && !has_managed => Activity::Unmanaged,
+            true => Activity::PartlyUnmanaged,
+            false if has_managed || is_restarting => Activity::Resources,
+            false => Activity::Nothing,
         };
         let is_eager = !configured.is_standby && self.shutdown == Shutdown::No;
         quorum.configured = Some(configured);
@@ -167,7 +253,20 @@ impl Controller {
         self.out.extend(holdings.cloned().map(Action::Holdings));
     }
 
+    /// Rejects the selected starts that are waiting for a grant.
+    fn cancel_waiting(&mut self, is_selected: impl Fn(&Operation, Instant) -> bool) {
+        let selected = self.quorum.waiting.extract_if(.., |(o, until)| is_selected(o, *until));
+        for (operation, _) in selected.collect::<Vec<_>>() {
+            let reply = self.local.reject(&operation);
+            self.executor_result(Out::Reply(reply));
+        }
+    }
+
     pub(super) fn run_if_permitted(&mut self, operation: Operation) {
+        // The DC has given up on any earlier order for the resource.
+        if operation.name == "stop" || operation.name == "demote" {
+            self.cancel_waiting(|earlier, _| earlier.rsc == operation.rsc);
+        }
         let needs_permit = operation.may_start() && operation.class != "stonith";
         let (wall, cib) = (self.now.wall, self.membership.cib());
         let outs = match self.quorum.protection.permit() {
@@ -176,13 +275,12 @@ impl Controller {
                 vec![Out::ReplyAfterHistory(self.local.reject(&operation))]
             }
             Permit::Wait if needs_permit => {
-                if !self.quorum.waiting.iter().any(|other| other.key == operation.key) {
-                    self.quorum.waiting.push(operation);
+                if !self.quorum.waiting.iter().any(|(other, _)| other.key == operation.key) {
+                    self.quorum.waiting.push((operation, self.now.mono + GRANT_WITHIN));
                 }
                 Vec::new()
             }
             Permit::Cancel if needs_permit => vec![Out::Reply(self.local.reject(&operation))],
-            Permit::Fail if needs_permit => self.local.refuse(wall, cib, &operation, "the watchdog is unusable"),
             _ => self.local.run(wall, cib, operation),
         };
         self.enqueue(outs);
@@ -191,12 +289,10 @@ impl Controller {
     pub(super) fn quorum_view_changed(&mut self, view: &View) {
         self.quorum.protection.set_view(self.now.mono, view);
         self.quorum.fencing.clear();
+        self.quorum.published = None;
         self.withdraw(|why| matches!(why, Submitter::SelfFenced { .. }));
         // The DC of the new view gives its own orders.
-        for operation in std::mem::take(&mut self.quorum.waiting) {
-            let reply = self.local.reject(&operation);
-            self.executor_result(Out::Reply(reply));
-        }
+        self.cancel_waiting(|_, _| true);
     }
 
     /// Carries out a fencing action of the DC's transition.
@@ -230,10 +326,8 @@ impl Controller {
         match self.quorum.fencing.remove(&(number, id)) {
             Some(node) if !good && self.quorum.protection.mode() == Some(Mode::Full) => {
                 log::info!("node {node}: fenced by the quorum protocol");
-                self.submit(
-                    edits::fenced(self.membership.cib(), &node),
-                    Submitter::SelfFenced { number, id },
-                )
+                let edits = edits::fenced(self.membership.cib(), &node);
+                self.submit(edits, Submitter::SelfFenced { number, id, node });
             }
             Some(_) | None => self.action_over(number, id, good),
         }

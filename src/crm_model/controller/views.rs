@@ -3,14 +3,17 @@
 use super::changes::{Submitter, node_id};
 use super::{Action, Controller};
 use crate::alerts::Alert;
-use crate::cib::{Edit, Element, Reach, words};
+use crate::cib::{Cib, Edit, Element, Reach, words};
 use crate::fencing::machine as fencing;
 use crate::membership::{self, View};
+use crate::policy::nodes::INFRASTRUCTURE;
 use ha_base::time::Instant;
 
 const PROPERTIES: &str = "cib-bootstrap-options";
-/// The value of `cluster-infrastructure`, as with Pacemaker on heartbeat.
-const INFRASTRUCTURE: &str = "Heartbeat";
+
+pub(super) fn claims_watchdog(cib: &Cib) -> bool {
+    cib.property("have-watchdog").and_then(words::truth) == Some(true)
+}
 
 impl Controller {
     pub(super) fn membership_action(&mut self, action: membership::Action) {
@@ -61,6 +64,10 @@ impl Controller {
         self.out.push(Action::Changed { configuration });
         if configuration {
             self.quorum.configuration_changed();
+            // The tools depend on these, and a loaded configuration may have other values.
+            if self.planning.dc.is_some() && (self.quorum.protection.mode().is_some() || claims_watchdog(self.cib())) {
+                self.write_properties();
+            }
         }
         self.with_dc(|dc, now, cib| dc.cib_changed(now, cib, configuration, reach));
     }
@@ -74,7 +81,7 @@ impl Controller {
         let cib = self.membership.cib();
         if self.quorum.protection.mode().is_some() {
             wanted.push(("have-watchdog", "true"));
-        } else if cib.property("have-watchdog").and_then(words::truth) == Some(true) {
+        } else if claims_watchdog(cib) {
             wanted.push(("have-watchdog", "false"));
         }
         let missing = wanted.iter().filter(|(n, v)| cib.property(n) != Some(*v));

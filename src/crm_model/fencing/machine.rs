@@ -52,6 +52,8 @@ pub enum Event {
         id: u64,
         good: bool,
     },
+    /// The quorum protocol has fenced this node.
+    SelfFenced(String),
     View(View),
     /// The view has become active.
     Active,
@@ -176,6 +178,7 @@ impl Fencer {
             }
             Event::Answered { id, result } => self.device_answered(id, &result),
             Event::Recorded { id, good } => self.recorded(id, good),
+            Event::SelfFenced(node) => self.report_self_fencing(node),
             Event::View(view) => self.view_changed(view),
             Event::Active => self.repeat_history(),
             Event::Forget(node) => self.send(None, FenceMessage::Forget(node)),
@@ -248,6 +251,22 @@ impl Fencer {
                 self.history.retain(|f| f.state == State::Pending || !is_meant(f));
             }
         }
+    }
+
+    /// The entry names no life, because a node that has stopped its resources in time may rejoin with the same one.
+    fn report_self_fencing(&mut self, node: String) {
+        let fenced = Fenced {
+            node,
+            life: None,
+            action: "reboot".to_owned(),
+            by: self.me.to_string(),
+            number: self.next_id(),
+            client: "quorum".to_owned(),
+            at: self.now.wall,
+            state: State::Good,
+        };
+        self.out.push(Action::Ended(fenced.clone()));
+        self.send(None, FenceMessage::Report(fenced));
     }
 
     fn view_changed(&mut self, view: View) {

@@ -29,7 +29,8 @@ pub fn fail_count(input: &Input, plain: &str, n: NodeIndex) -> (Score, Wall) {
     (count, last)
 }
 
-/// Failures never expire if one of the failed operations has on-fail=block, which requires an administrator.
+/// Failures never expire if one of the failed operations has on-fail=block, which requires an administrator. So does a
+/// failed stop under the quorum protocol.
 pub(super) fn has_expired<'a>(
     input: &Input,
     r: ResourceIndex,
@@ -43,14 +44,15 @@ pub(super) fn has_expired<'a>(
         let mut found = operations.iter().filter(|o| o.name == name && o.interval == interval);
         found.any(|o| o.on_fail == Some(OnFail::Block))
     };
-    let blocks = failed.any(|(name, interval)| is_blocking(name, interval));
+    let blocks =
+        failed.any(|(name, interval)| is_blocking(name, interval) || (name == "stop" && input.settings.is_protected));
     timeout > 0 && last.0 > 0 && !blocks && input.settings.now.0 > last.0.saturating_add(timeout)
 }
 
 /// The response to a failed operation.
 pub(super) fn reaction(input: &Input, r: ResourceIndex, primitive: &Primitive, e: &Entry) -> OnFail {
     let stop = e.operation == "stop";
-    let fencing = input.settings.fencing;
+    let fencing = input.settings.stonith;
     let mut operations = primitive.operations.iter();
     let operation = operations.find(|o| o.name == e.operation && o.interval == e.interval);
     match operation.and_then(|o| o.on_fail) {

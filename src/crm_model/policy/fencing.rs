@@ -91,7 +91,7 @@ fn is_outdated(input: &Input, state: &State, n: NodeIndex) -> bool {
 /// Unfences a node again after a device has changed, and restarts the resources there that require unfencing.
 pub(super) fn unfence_again(input: &Input, state: &State, graph: &mut Graph) {
     let settings = &input.settings;
-    if !settings.fencing || !settings.unfences || settings.maintenance {
+    if !settings.stonith || !settings.unfences || settings.maintenance {
         return;
     }
     for (n, node) in input.nodes.indexed() {

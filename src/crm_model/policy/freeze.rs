@@ -5,6 +5,7 @@
 //! node attribute before it begins, so that the next plan can finish it.
 
 use super::graph::{Act, Graph, Kind};
+use super::history::State;
 use super::input::{Input, NodeIndex, ResourceIndex, Role, Verb, WithoutQuorum};
 use std::collections::BTreeMap;
 
@@ -13,6 +14,24 @@ const PREFIX: &str = "#recovering-";
 
 pub(super) fn is_frozen(input: &Input) -> bool {
     !input.settings.quorate && input.settings.without_quorum == WithoutQuorum::Freeze
+}
+
+/// Under the quorum protocol, a frozen partition recovers only what no lost node can be running.
+pub(super) fn is_contested(input: &Input, state: &State, r: ResourceIndex) -> bool {
+    let is_unique = input.clone_of(r).is_none() && input.primitive(r).is_some();
+    let mut lost = (input.nodes.indexed()).filter(|(_, node)| node.unclean && !node.online);
+    let is_healthy = (state.running_on(r).iter()).any(|n| !state.on[&(r, *n)].failed);
+    input.settings.is_protected
+        && is_unique
+        && !is_healthy
+        && lost.any(|(n, _)| !state.knows(&input.resources[r].plain, n))
+}
+
+/// Under that protocol, a node that runs nothing gets no grant until the lost nodes are fenced.
+pub(super) fn lacks_grant(input: &Input, state: &State, n: NodeIndex) -> bool {
+    let runs = || (state.on.iter()).any(|((_, on), here)| *on == n && here.role != Role::Stopped);
+    let recovers = || input.nodes[n].transient.keys().any(|name| name.starts_with(PREFIX));
+    input.settings.is_protected && is_frozen(input) && !runs() && !recovers()
 }
 
 /// The attribute that records a recovery to a role. For [`Role::Stopped`], the attribute is removed.

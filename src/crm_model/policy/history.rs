@@ -11,7 +11,7 @@ use super::input::{Input, NodeIndex, OnFail, ResourceIndex, Role, Shape};
 use super::migration_log::{self, Migration};
 use super::replay::{Verdict, replay};
 use super::tickets;
-use super::{containers, locks, managed};
+use super::{containers, locks, managed, resets};
 use crate::cib::{Cib, Element, Score};
 use ha_base::time::{Duration, Wall};
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +33,8 @@ pub struct State {
     pub banned: BTreeMap<(String, NodeIndex), &'static str>,
     /// Where a resource or clone instance failed to stop.
     pub not_stopped: BTreeSet<(ResourceIndex, NodeIndex)>,
+    /// Where such a resource is blocked, unless [`resets`] decides to fence the node.
+    pub stuck: BTreeSet<(ResourceIndex, NodeIndex)>,
     /// Resources that a failure has banned from all nodes.
     pub stopped_everywhere: BTreeSet<ResourceIndex>,
     pub failures: Vec<Failure>,
@@ -140,6 +142,11 @@ impl State {
 }
 
 pub fn read(cib: &Cib, input: &mut Input) -> State {
+    let state = read_status(cib, input);
+    resets::decide(input, state, |input| read_status(cib, input))
+}
+
+fn read_status(cib: &Cib, input: &mut Input) -> State {
     let mut reader = Reader {
         state: State::default(),
         // For an anonymous clone, the instance that each node's history belongs to.
@@ -256,7 +263,10 @@ impl Reader {
                     input.nodes[node].standby = true;
                     input.nodes[node].standby_on_fail = true;
                 }
-                Verdict::Fence if input.settings.fencing => input.nodes[node].unclean = true,
+                Verdict::Stuck => {
+                    self.state.stuck.insert((r, node));
+                }
+                Verdict::Fence if input.settings.stonith => input.nodes[node].unclean = true,
                 Verdict::Fence => {}
             }
         }

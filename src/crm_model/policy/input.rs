@@ -34,7 +34,10 @@ pub struct Settings {
     pub now: Wall,
     pub quorate: bool,
     pub without_quorum: WithoutQuorum,
+    /// A lost node may be running resources until it is fenced, by a device or by the quorum protocol.
     pub fencing: bool,
+    /// `stonith-enabled`: devices are used, and a failure may cause the fencing of a member.
+    pub stonith: bool,
     /// How long resources wait for a node that was shut down. Zero means indefinitely.
     pub shutdown_lock: Option<Duration>,
     pub placement: Placement,

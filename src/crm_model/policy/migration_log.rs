@@ -56,6 +56,17 @@ pub fn edit(input: &Input, r: ResourceIndex, target: NodeIndex, source: Option<N
     }
 }
 
+/// The resources with a recorded migration to this node.
+pub fn incoming<'a>(cib: &'a Cib, node: &'a str) -> impl Iterator<Item = &'a str> {
+    let is_target = |record: &&Element| record.get("target").is_some_and(|name| name.eq_ignore_ascii_case(node));
+    // No plan removes the record of a deleted node.
+    let has_source = |record: &&Element| {
+        let mut nodes = cib.section("nodes").into_iter().flat_map(|nodes| &nodes.children);
+        nodes.any(|node| node.get("uname") == record.get("source"))
+    };
+    (cib.status().children_named(RECORD).filter(is_target).filter(has_source)).filter_map(|record| record.get("rsc"))
+}
+
 /// Reconciles the source's and the target's history of each migration.
 pub(super) fn settle(cib: &Cib, input: &Input, state: &mut State) {
     let mut found = BTreeMap::new();

@@ -15,6 +15,7 @@
 //! * [`locks`]: resources that wait for a node that was shut down;
 //! * `containers`: resources that run inside another resource;
 //! * `freeze`: restarts in a partition without quorum;
+//! * [`resets`]: whether a failed stop resets a node under the quorum protocol;
 //! * [`links`]: nodes without a working interface for a virtual IP;
 //! * [`reasons`]: why a resource stays stopped;
 //! * [`unsupported`]: unsupported features and their fallback behaviour;
@@ -58,6 +59,7 @@ pub mod reasons;
 pub mod record;
 pub(crate) mod references;
 mod replay;
+pub mod resets;
 pub mod rules;
 mod schedule;
 mod scores;

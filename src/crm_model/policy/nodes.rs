@@ -5,7 +5,7 @@ use super::properties;
 use super::rules::truth;
 use super::unpack::{numbers, set_of};
 use crate::cib::{Cib, Element, words};
-use crate::protection::{MODE, Mode};
+use crate::protection::{CANNOT_START, LEASE, MODE, Mode};
 use ha_base::time::{Duration, Wall};
 
 /// Set by the DC of a partition that has lost quorum. It appears only in the planning input, never in the stored CIB.
@@ -13,6 +13,19 @@ pub const HAD_QUORUM: &str = "no-quorum-panic";
 /// Set in the same way when a node that this partition still receives from has dropped it, and will take over its
 /// resources.
 pub const UNHEARD: &str = "unheard";
+/// The value of `cluster-infrastructure`, as with Pacemaker on heartbeat.
+pub const INFRASTRUCTURE: &str = "Heartbeat";
+
+/// Under the quorum protocol, this replaces `have-quorum`, which counts only nodes.
+fn dc_has_lease(cib: &Cib) -> bool {
+    let dc = (cib.status().children_named("node_state")).find(|state| cib.root().get("dc-uuid") == Some(state.id()));
+    let lacks_it = |e: &Element| e.get("name") == Some(CANNOT_START) && e.get("value") == Some(LEASE);
+    dc.is_some_and(|dc| {
+        !dc.children_named("transient_attributes")
+            .flat_map(Element::walk)
+            .any(lacks_it)
+    })
+}
 
 pub(super) fn settings(cib: &Cib, now: Wall) -> Settings {
     let properties = properties::written(cib, now);
@@ -22,13 +35,22 @@ pub(super) fn settings(cib: &Cib, now: Wall) -> Settings {
     let of_root = |name: &str| cib.root().get(name).and_then(words::truth).unwrap_or(false);
     let mode = cib.root().get(MODE).and_then(Mode::parse);
     let is_self_fencing = mode == Some(Mode::SelfFence);
-    let quorate = mode.map_or(of_root("have-quorum"), |mode| mode == Mode::Full);
+    // Tools see only the stored CIB.
+    let is_protected = match cib.root().get(MODE) {
+        Some(_) => mode.is_some(),
+        None => yes("have-watchdog", false) && say("cluster-infrastructure") == Some(INFRASTRUCTURE),
+    };
+    let quorate = match mode {
+        Some(mode) => mode == Mode::Full,
+        None if is_protected => dc_has_lease(cib),
+        None => of_root("have-quorum"),
+    };
     Settings {
         now,
         quorate,
         without_quorum: match say("no-quorum-policy").map(str::to_ascii_lowercase).as_deref() {
             _ if mode == Some(Mode::Freeze) => WithoutQuorum::Freeze,
-            _ if mode.is_some() => WithoutQuorum::Stop,
+            _ if is_protected => WithoutQuorum::Stop,
             Some("ignore") if !of_root(UNHEARD) => WithoutQuorum::Ignore,
             Some("freeze") => WithoutQuorum::Freeze,
             Some("demote") => WithoutQuorum::Demote,
@@ -39,9 +61,10 @@ pub(super) fn settings(cib: &Cib, now: Wall) -> Settings {
             _ => WithoutQuorum::Stop,
         },
         // The stops of a node that is self-fencing must not wait for other nodes to be fenced.
-        fencing: yes("stonith-enabled", true) && !is_self_fencing,
+        fencing: (yes("stonith-enabled", true) || is_protected) && !is_self_fencing,
+        stonith: yes("stonith-enabled", true) && !is_self_fencing,
         can_fence: mode.is_some() || yes("have-watchdog", false),
-        is_protected: mode.is_some(),
+        is_protected,
         unfences: cib.section("resources").is_some_and(|r| r.walk().any(unfences)),
         shutdown_lock: yes("shutdown-lock", false).then(|| time("shutdown-lock-limit").unwrap_or_default()),
         placement: match say("placement-strategy").map(str::to_ascii_lowercase).as_deref() {
@@ -152,7 +175,7 @@ pub(super) fn nodes(cib: &Cib, settings: &Settings) -> Vec<Node> {
             (false, true) => Some("cluster does not have quorum"),
             (false, false) => None,
         };
-        if let Some(why) = why.filter(|_| settings.fencing && node.online && !node.unclean) {
+        if let Some(why) = why.filter(|_| settings.stonith && node.online && !node.unclean) {
             (node.unclean, node.lost, node.pending) = (true, why, false);
         }
     }

@@ -14,6 +14,7 @@ use super::reasons::Bar;
 use super::rules::truth;
 use super::wishes::{Wishes, factor};
 use crate::cib::Score;
+use crate::protection::CANNOT_START;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -46,7 +47,7 @@ pub fn place(input: &Input, state: &State) -> Places {
     links::avoid_dead_links(input, state, |bans| place_with(input, state, bans))
 }
 
-fn place_with(input: &Input, state: &State, bans: &[links::Ban]) -> Places {
+pub(super) fn place_with(input: &Input, state: &State, bans: &[links::Ban]) -> Places {
     let mut placer = Placer::new(input, state);
     placer.locations();
     placer.note_all(&Bar::Location);
@@ -54,6 +55,10 @@ fn place_with(input: &Input, state: &State, bans: &[links::Ban]) -> Places {
         placer.add(*r, *n, Score::BANNED);
     }
     placer.note_all(&Bar::DeadLink);
+    placer.bar_starts(|n| input.nodes[n].transient.contains_key(CANNOT_START));
+    placer.note_all(&Bar::CannotStart);
+    placer.bar_starts(|n| freeze::lacks_grant(input, state, n));
+    placer.note_all(&Bar::Freeze);
     placer.tickets();
     placer.note_all(&Bar::Ticket);
     placer.locks();
@@ -127,6 +132,18 @@ impl<'a> Placer<'a> {
         placer.group_colocations();
         placer.index_colocations();
         placer
+    }
+
+    /// These nodes keep what they have, but start nothing.
+    fn bar_starts(&mut self, is_barred: impl Fn(NodeIndex) -> bool) {
+        let input = self.input;
+        for n in input.nodes.indices().filter(|n| is_barred(*n)) {
+            for r in input.resources.indices() {
+                if input.primitive(r).is_some_and(|p| p.class != "stonith") && self.state.role(r, n) == Role::Stopped {
+                    self.add(r, n, Score::BANNED);
+                }
+            }
+        }
     }
 
     /// Colocates each member of a group with its predecessor.

@@ -14,6 +14,8 @@ pub enum Bar {
     NotAllowed,
     Location,
     DeadLink,
+    CannotStart,
+    Freeze,
     Ticket,
     /// It is waiting for a node that was shut down.
     Lock,

@@ -18,6 +18,8 @@ pub(super) enum Verdict {
     Nowhere,
     Standby,
     Fence,
+    /// A stop failed, and [`super::resets`] decides whether the node is fenced.
+    Stuck,
 }
 
 /// `left_alone` means unmanaged, by configuration or because of the history of a node that was read earlier.
@@ -43,6 +45,7 @@ pub(super) fn replay(
         verdicts: Vec::new(),
         failed: None,
         left_alone,
+        is_spared: false,
     };
     for e in entries {
         replay.entry(e);
@@ -76,6 +79,8 @@ struct Replay<'a> {
     /// The operation that failed most recently.
     failed: Option<(String, Duration)>,
     left_alone: bool,
+    /// A stop has failed, and would have caused fencing without the quorum protocol.
+    is_spared: bool,
 }
 
 impl Replay<'_> {
@@ -130,6 +135,7 @@ impl Replay<'_> {
             "demote" => self.done(e) && self.here.on_fail == Some(OnFail::Demote),
             _ => self.done(e),
         };
+        self.is_spared &= !clears;
         if clears && self.here.on_fail <= Some(OnFail::Block) {
             self.here.on_fail = None;
             self.here.unfit = false;
@@ -192,6 +198,9 @@ impl Replay<'_> {
             // A missing agent cannot be ignored.
             reaction = OnFail::Restart;
         }
+        if reaction == OnFail::Fence && e.operation == "stop" && self.input.settings.is_protected {
+            (reaction, self.is_spared) = (OnFail::Block, true);
+        }
         if reaction == OnFail::Ignore {
             // Treat the operation as successful.
             self.here.ignored = true;
@@ -234,6 +243,10 @@ impl Replay<'_> {
     }
 
     fn react(&mut self) {
+        if self.is_spared {
+            self.here.blocked = !self.input.nodes[self.node].unclean;
+            self.verdicts.push(Verdict::Stuck);
+        }
         let Some(reaction) = self.here.on_fail.filter(|f| *f != OnFail::Ignore) else {
             return;
         };

@@ -217,6 +217,7 @@ impl Steps<'_> {
             WithoutQuorum::Freeze if held == Role::Stopped || self.places.role[r] > held || self.is_changed(r) => {
                 (false, "quorum freeze")
             }
+            WithoutQuorum::Freeze if freeze::is_contested(input, self.state, r) => (false, "quorum freeze"),
             WithoutQuorum::Freeze | WithoutQuorum::Ignore => (true, ""),
         }
     }

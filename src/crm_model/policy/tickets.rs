@@ -21,7 +21,7 @@ pub(super) fn unpack(constraint: &Element, sets: &[Set<'_>], cib: &Cib, input: &
     for (rsc, role) in sets.iter().flat_map(|set| set.members.iter().map(|r| (*r, set.role))) {
         let of_master = role == Some(Role::Master);
         let lost = match constraint.get("loss-policy").map(str::to_ascii_lowercase).as_deref() {
-            Some("fence") if input.settings.fencing => LostTicket::Fence,
+            Some("fence") if input.settings.stonith => LostTicket::Fence,
             // Fencing is disabled, so the best alternative is to stop the resource.
             Some("fence") => LostTicket::Stop,
             Some("freeze") => LostTicket::Freeze,

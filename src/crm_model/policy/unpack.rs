@@ -224,9 +224,9 @@ impl<'a> Unpacker<'a> {
                 let said = resource.meta.get("requires");
                 resource.requires = requires(&self.input.settings, said, &class);
                 resource.unfenced = match said.map(|v| v.to_ascii_lowercase()).as_deref() {
-                    Some("unfencing") => self.input.settings.fencing && class != "stonith",
+                    Some("unfencing") => self.input.settings.stonith && class != "stonith",
                     Some("nothing" | "quorum" | "fencing") => false,
-                    _ => self.input.settings.fencing && self.input.settings.unfences,
+                    _ => self.input.settings.stonith && self.input.settings.unfences,
                 };
                 resource.utilization = numbers(&sets("utilization"));
                 let params = sets("instance_attributes");
@@ -476,7 +476,7 @@ fn requires(settings: &Settings, said: Option<&String>, class: &str) -> Requires
     };
     match said.map(|v| v.to_ascii_lowercase()).as_deref() {
         // Each side of a partition may hold a lease, and would start the resource.
-        Some("nothing") if settings.is_protected && class != "stonith" => Requires::Quorum,
+        _ if settings.is_protected && class != "stonith" => otherwise,
         Some("nothing") => Requires::Nothing,
         Some("quorum") => Requires::Quorum,
         _ => otherwise,

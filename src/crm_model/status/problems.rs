@@ -7,7 +7,8 @@ use crate::cib::{Cib, Score};
 use crate::language::verify::unknown_properties;
 use crate::policy::failures::fail_count;
 use crate::policy::history::Failure;
-use crate::policy::input::{ResourceIndex, Role, Shape, Target};
+use crate::policy::input::{Node, ResourceIndex, Role, Shape, Target};
+use crate::policy::resets;
 use ha_base::status::{ProblemKind as Kind, Reported};
 use ha_base::time::Wall;
 
@@ -21,8 +22,12 @@ fn problem(bad: bool, kind: Kind, text: String, since: Option<Wall>) -> Reported
     }
 }
 
-/// Returns the problems, with the worst first.
-pub fn problems(view: &View<'_>) -> Vec<Reported> {
+/// Returns the problems, with the worst first. `unreachable` names the nodes that the quorum protocol has yet to fence.
+pub fn problems(view: &View<'_>, unreachable: &[String]) -> Vec<Reported> {
+    let is_unknown = |node: &&Node| {
+        (node.unclean && !node.online) || unreachable.iter().any(|name| name.eq_ignore_ascii_case(&node.uname))
+    };
+    let unknown: Vec<&str> = view.input.nodes.iter().filter(is_unknown).map(|n| &*n.uname).collect();
     let mut found = Vec::new();
     if view.dc().is_some() && !view.quorate() {
         let (online, all) = (view.members().filter(|(_, n)| n.online).count(), view.votes());
@@ -32,7 +37,7 @@ pub fn problems(view: &View<'_>) -> Vec<Reported> {
     let mut told = Vec::new();
     for &top in &view.input.tops {
         for r in parts(view, top) {
-            if let Some((problem, cause)) = down(view, r) {
+            if let Some((problem, cause)) = down(view, r, &unknown) {
                 found.push(problem);
                 told.extend(cause.map(|f| (f.rsc.clone(), f.node, f.at)));
             }
@@ -47,6 +52,15 @@ pub fn problems(view: &View<'_>) -> Vec<Reported> {
         );
         problem(false, Kind::RecordedFailure, text, Some(f.at))
     }));
+    for (n, node) in view.members() {
+        for id in resets::culprits(&view.input, n).filter(|id| view.input.resource(id).is_some()) {
+            let text = format!(
+                "node {} was reset because {id} could not be stopped, and is not reset for it again; fix the cause, then run crm resource cleanup {id}",
+                node.uname
+            );
+            found.push(problem(false, Kind::RecordedFailure, text, None));
+        }
+    }
     let unheeded = misspelt(view.cib).chain(view.input.complaints.iter().cloned());
     found.extend(unheeded.map(|text| problem(false, Kind::Configuration, text, None)));
     found.sort_by_key(|p| !p.bad);
@@ -73,7 +87,7 @@ fn parts(view: &View<'_>, top: ResourceIndex) -> Vec<ResourceIndex> {
 }
 
 /// Reports a resource that should be running but is down or has no master, with the failure that explains it.
-fn down<'a>(view: &'a View<'_>, r: ResourceIndex) -> Option<(Reported, Option<&'a Failure>)> {
+fn down<'a>(view: &'a View<'_>, r: ResourceIndex, unknown: &[&str]) -> Option<(Reported, Option<&'a Failure>)> {
     let (input, rsc) = (&view.input, &view.input.resources[r]);
     let primitives = input.primitives(r);
     let places = |p: &ResourceIndex| {
@@ -118,6 +132,17 @@ fn down<'a>(view: &'a View<'_>, r: ResourceIndex) -> Option<(Reported, Option<&'
             "has FAILED, and is not recovered because it is unmanaged".to_owned(),
         ),
         _ if !view.is_wanted(r) || primitives.is_empty() => return None,
+        None if !unknown.is_empty() && places.iter().all(|(n, _)| !input.nodes[*n].online) => {
+            let nodes = if places.is_empty() {
+                unknown.join(" or ")
+            } else {
+                names()
+            };
+            (
+                Kind::ServiceUnknown,
+                format!("may be running on {nodes}, which is unreachable"),
+            )
+        }
         None if places.is_empty() => {
             let why = why::why(view, primitives[0]).line(view);
             (Kind::ServiceDown, format!("is NOT RUNNING on any node: {why}"))
@@ -208,7 +233,7 @@ mod tests {
             ),
         ] {
             let cib = Cib::parse(&text.replace("META", "")).unwrap();
-            let found = problems(&View::new(&cib, Wall(1000)));
+            let found = problems(&View::new(&cib, Wall(1000)), &[]);
             let is_right = want.map_or(found.is_empty(), |want| {
                 found.iter().any(|p| p.bad && p.text.contains(want))
             });
@@ -236,7 +261,7 @@ mod tests {
                 .replace("LAST", if *rc == "0" { "start" } else { "stop" })
                 .replace("STATUS", status);
             let cib = Cib::parse(&text).unwrap();
-            let got: Vec<String> = problems(&View::new(&cib, Wall(1000)))
+            let got: Vec<String> = problems(&View::new(&cib, Wall(1000)), &[])
                 .into_iter()
                 .map(|p| {
                     let since = p.since.map_or(String::new(), |at| format!(" ({at})"));

@@ -3,6 +3,7 @@
 use super::view::View;
 use super::why;
 use crate::cib::Score;
+use crate::cib::words::plain;
 use crate::policy::failures::fail_count;
 use crate::policy::input::{ResourceIndex, Role};
 use ha_base::json::Typed;
@@ -17,16 +18,23 @@ pub fn report(view: &View<'_>) -> Crm {
     let mut index = BTreeMap::new();
     let shown = view.input.tops.iter().filter(|top| view.is_shown(**top));
     for r in shown.flat_map(|top| view.input.primitives(*top)) {
-        let at = *index.entry(&view.input.resources[r].plain).or_insert_with(|| {
+        let at = *index.entry(&*view.input.resources[r].plain).or_insert_with(|| {
             resources.push(resource(view, r));
             resources.len() - 1
         });
         resources[at].on.extend(places(view, r));
     }
-    for (id, at) in index {
+    for (&id, &at) in &index {
         if let (true, Some(r)) = (resources[at].on.is_empty(), view.input.resource(id)) {
             let first = view.input.primitives(r).first().copied().unwrap_or(r);
             resources[at].why = Some(why::why(view, first).line(view));
+        }
+    }
+    for history in view.cib.status().walk().filter(|e| e.name == "lrm_resource") {
+        let changes = (history.children.iter()).filter(|e| matches!(e.get("operation"), Some("start" | "stop")));
+        let slowest = changes.filter_map(|e| e.get("exec-time")?.parse().ok()).max();
+        if let Some(&at) = index.get(plain(history.id())) {
+            resources[at].slowest_ms = resources[at].slowest_ms.max(slowest.unwrap_or(0));
         }
     }
     let (all, mut bytes) = (resources.len(), 0);

@@ -120,7 +120,7 @@ fn options(view: &View<'_>) -> Element {
             .map_or(usual, |t| t.as_millis())
     };
     Element::new("cluster_options")
-        .with("stonith-enabled", settings.fencing)
+        .with("stonith-enabled", settings.stonith)
         .with("symmetric-cluster", settings.symmetric)
         .with(
             "no-quorum-policy",

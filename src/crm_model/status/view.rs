@@ -1,6 +1,6 @@
 //! A CIB together with what the policy derives from it. Every status format is printed from this.
 
-use crate::cib::{Cib, words as cib_words};
+use crate::cib::Cib;
 use crate::policy::history::{self, State};
 use crate::policy::input::{Input, Node, NodeIndex, ResourceIndex, Shape, Target};
 use crate::policy::plan::{Plan, plan};
@@ -93,11 +93,7 @@ impl<'a> View<'a> {
     }
 
     pub fn quorate(&self) -> bool {
-        self.cib
-            .root()
-            .get("have-quorum")
-            .and_then(cib_words::truth)
-            .unwrap_or(false)
+        self.input.settings.quorate
     }
 
     pub fn is_active(&self, r: ResourceIndex) -> bool {

@@ -90,6 +90,10 @@ fn of_node(view: &View<'_>, r: ResourceIndex, n: NodeIndex, reason: NodeReason) 
         NodeReason::Barred(Bar::Location) => "a location constraint bans it",
         NodeReason::Barred(Bar::Ticket) => "a ticket is not granted",
         NodeReason::Barred(Bar::DeadLink) => "the interface of its virtual IP is down",
+        NodeReason::Barred(Bar::CannotStart) => {
+            "the node has no usable watchdog or no quorum lease (see cl_status status there)"
+        }
+        NodeReason::Barred(Bar::Freeze) => "the node starts nothing until the lost nodes are fenced",
         NodeReason::Barred(Bar::Lock) => "shutdown-lock ties it to a node that was shut down",
         NodeReason::Barred(Bar::Failure) => "it has failed there (see crm_mon -f)",
         NodeReason::Barred(Bar::Dependents) => "the resources that are colocated with it cannot use the node",

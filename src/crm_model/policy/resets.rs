@@ -1,0 +1,113 @@
+//! Under the quorum protocol, a failed stop resets a node only if another node could then run the resource or one that
+//! waits for it, and only once until a cleanup. Otherwise the resource is blocked.
+
+use super::history::State;
+use super::input::{Input, NodeIndex, ResourceIndex, Verb};
+use super::place::place_with;
+use super::plan::plan;
+use crate::cib::{Edit, Element};
+use crate::protection::{SURVIVORS, Survivors};
+
+/// The prefix of a permanent node attribute. The rest of its name is a resource for which the node has been reset.
+pub const RESET_FOR: &str = "hb-reset-for-";
+
+/// The resources for which a node has been reset.
+pub fn culprits(input: &Input, n: NodeIndex) -> impl Iterator<Item = &str> {
+    let names = input.nodes[n].attributes.keys();
+    names.filter_map(|name| name.strip_prefix(RESET_FOR))
+}
+
+fn was_reset(input: &Input, r: ResourceIndex, n: NodeIndex) -> bool {
+    culprits(input, n).any(|id| id == input.resources[r].plain)
+}
+
+/// Finds the first node with a blocked stop whose reset would help, and marks it unclean. `read` derives the state from an
+/// input, and `state` is its result for this one.
+pub(super) fn decide(input: &mut Input, state: State, read: impl Fn(&mut Input) -> State) -> State {
+    for &(r, n) in &state.stuck {
+        let survivors = (input.nodes[n].transient.get(SURVIVORS)).and_then(|word| Survivors::parse(word));
+        let Some(survivors) = survivors.filter(|_| !input.nodes[n].unclean && !was_reset(input, r, n)) else {
+            continue;
+        };
+        let mut fenced = input.clone();
+        fenced.nodes[n].unclean = true;
+        let after = read(&mut fenced);
+        let world = with_quorum(fenced.clone(), survivors);
+        let mut waiting = held_up(input, &state, r, n).chain([r]);
+        if waiting.any(|r| could_run_elsewhere(&world, &after, r, n)) {
+            *input = fenced;
+            return after;
+        }
+    }
+    state
+}
+
+/// The primitives that should stop on a node, but cannot. Those that would merely follow the stuck one do not count.
+fn held_up(
+    input: &Input,
+    state: &State,
+    stuck: ResourceIndex,
+    n: NodeIndex,
+) -> impl Iterator<Item = ResourceIndex> + use<> {
+    let mut state = state.clone();
+    state.not_stopped.remove(&(stuck, n));
+    state.banned.remove(&(input.resources[stuck].plain.clone(), n));
+    let mut steps = plan(input, &state).steps;
+    steps.retain(|s| s.verb == Verb::Stop && s.node == Some(n) && s.required && !s.possible);
+    steps.retain(|s| input.primitive(s.rsc).is_some());
+    steps.into_iter().map(|step| step.rsc)
+}
+
+/// The input as the survivors would have it.
+fn with_quorum(mut input: Input, survivors: Survivors) -> Input {
+    input.settings.quorate = true;
+    for n in input
+        .nodes
+        .indices()
+        .filter(|_| survivors == Survivors::Rival)
+        .collect::<Vec<_>>()
+    {
+        let node = &mut input.nodes[n];
+        if !node.online {
+            (node.online, node.unclean) = (true, false);
+        }
+    }
+    input
+}
+
+fn could_run_elsewhere(input: &Input, state: &State, r: ResourceIndex, n: NodeIndex) -> bool {
+    let rsc = &input.resources[r];
+    let mut copies = input.primitives(input.top(r));
+    copies.retain(|copy| input.resources[*copy].plain == rsc.plain);
+    let tried = input.nodes.indices().filter(|m| was_reset(input, r, *m));
+    let bans: Vec<_> = tried.flat_map(|m| copies.iter().map(move |copy| (*copy, m))).collect();
+    let places = place_with(input, state, &bans);
+    let runs = |copy: &ResourceIndex| places.node[*copy].is_some_and(|m| m != n) && places.managed(input, state, *copy);
+    copies.iter().any(runs)
+}
+
+/// Records that a node is being reset for a resource.
+pub fn record(input: &Input, n: NodeIndex, rsc: &str) -> Edit {
+    let id = &input.nodes[n].id;
+    let pair = Element::new("nvpair")
+        .with("id", format!("nodes-{id}-{RESET_FOR}{rsc}"))
+        .with("name", format!("{RESET_FOR}{rsc}"))
+        .with("value", input.settings.now.0.to_string());
+    let set = Element::new("instance_attributes").with("id", format!("nodes-{id}"));
+    Edit::Modify {
+        section: "nodes".to_owned(),
+        xml: Element::new("node").with("id", id).holding(set.holding(pair)),
+        or_create: false,
+    }
+}
+
+/// Removes that record. `nodes` is the section of the CIB, in which an editor may have changed the id.
+pub fn forget(nodes: &Element, node_id: &str, rsc: &str) -> Vec<Edit> {
+    let of_node = nodes.children.iter().filter(|node| node.id() == node_id);
+    let is_it = |e: &&Element| e.get("name").and_then(|name| name.strip_prefix(RESET_FOR)) == Some(rsc);
+    let delete = |e: &Element| Edit::Delete {
+        section: "nodes".to_owned(),
+        xml: Element::new("nvpair").with("id", e.id()),
+    };
+    of_node.flat_map(Element::walk).filter(is_it).map(delete).collect()
+}
