@@ -2,6 +2,7 @@
 
 mod crmd;
 mod lrmd;
+pub mod voting;
 
 use crate::network::{KEEPALIVE, Link, Packet};
 use crate::random::Random;
@@ -9,13 +10,16 @@ use crate::site::{Site, node_name};
 use crate::trace;
 use crate::world::{Call, World};
 use ha_base::ids::JobId;
+use ha_base::quorum::Standing;
 use ha_base::time::{Instant, Now, Wall};
 use ha_crm_model::agents::executor::{self, Executor};
 use ha_crm_model::agents::protocol::{Fencing, LrmEvent, Request};
 use ha_crm_model::cib::Cib;
 use ha_crm_model::controller::{Controller, Event};
 use ha_crm_model::membership::Mark;
+use ha_witness::Witness;
 use std::collections::{BTreeMap, BTreeSet};
+use voting::{Input, Voter};
 
 /// Identifies one run of a process, or one connection between crmd and lrmd.
 type Life = u64;
@@ -40,7 +44,15 @@ struct Machine {
     disk: Option<(Cib, Mark)>,
     /// The seconds by which its wall clock is ahead. `failure-timeout` requires this to be less than the timeout.
     skew: u64,
-    is_shutting_down: bool,
+    /// What follows the shutdown that is in progress.
+    then: Option<Then>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Then {
+    Reboot,
+    /// Only heartbeat is started again.
+    Restart,
 }
 
 /// Something that happens on a machine, unless it has lost power in the meantime.
@@ -55,6 +67,11 @@ enum Due {
     Halfway(u64),
     AgentEnds(u64),
     DeviceActs(Life, Fencing),
+    Vote(Input),
+    Wake,
+    Watchdog,
+    Standing(Life, Option<Standing>),
+    StartHeartbeat,
     /// This happens only if the power is off.
     Boot,
 }
@@ -72,6 +89,10 @@ pub struct Cluster {
     pub migration: [usize; 2],
     /// The nodes that devices have switched off.
     pub fenced: Vec<usize>,
+    /// The nodes that the quorum protocol has reset, other than the targets of migrations.
+    pub self_resets: Vec<usize>,
+    pub voters: Vec<Voter>,
+    pub witness: Option<Witness>,
     /// The number of requests that the device will fail.
     pub device_failures: u64,
     /// The nodes that stay off after a shutdown or a fencing.
@@ -109,12 +130,16 @@ impl Cluster {
             busy: 0,
             migration: [0, 1],
             fenced: Vec::new(),
+            self_resets: Vec::new(),
+            voters: (0..nodes).map(|_| Voter::default()).collect(),
+            witness: None,
             device_failures: 0,
             kept_off: BTreeSet::new(),
             queue: BTreeMap::new(),
             last_due: BTreeMap::new(),
             last_number: 0,
         };
+        cluster.start_witness();
         (0..nodes).for_each(|node| cluster.boot(node));
         cluster
     }
@@ -131,6 +156,9 @@ impl Cluster {
             Due::ToLrmd(..) | Due::Connect(_) => Some(0),
             Due::FromLrmd(..) => Some(1),
             Due::Written(..) => Some(2),
+            Due::Vote(Input::Holdings(_) | Input::Leave) => Some(3),
+            Due::Standing(..) => Some(4),
+            Due::Vote(Input::Packet(_)) => Some(5),
             _ => None,
         };
         if let Some(channel) = channel {
@@ -163,7 +191,7 @@ impl Cluster {
     }
 
     pub fn is_shutting_down(&self) -> bool {
-        self.machines.iter().any(|machine| machine.is_shutting_down)
+        self.machines.iter().any(|machine| machine.then.is_some())
     }
 
     /// Runs until the condition holds, a rule is violated or `limit` milliseconds have passed. Returns the condition.
@@ -213,8 +241,14 @@ impl Cluster {
         match due {
             Due::Boot => self.boot(node),
             Due::Heartbeat => self.heartbeat(node),
-            Due::StartCrmd => self.start_crmd(node),
-            Due::StartLrmd => self.start_lrmd(node),
+            Due::StartCrmd if life.is_none() && self.has_heartbeat(node) => self.start_crmd(node),
+            Due::StartLrmd if self.machines[node].lrmd.is_none() && self.has_heartbeat(node) => self.start_lrmd(node),
+            Due::StartHeartbeat => self.start_daemons(node),
+            Due::Vote(input) => self.vote(node, input),
+            Due::Wake => self.wake(node),
+            Due::Watchdog => self.check_watchdog(node),
+            Due::Standing(of, standing) if life == Some(of) => self.feed(node, Event::Standing(standing)),
+            Due::StartCrmd | Due::StartLrmd | Due::Standing(..) => {}
             Due::Connect(of) if life == Some(of) => self.connect(node, of),
             Due::ToLrmd(to, request) if self.machines[node].lrmd.as_ref().is_some_and(|l| l.0 == to) => {
                 self.lrmd_request(node, request);
@@ -248,16 +282,39 @@ impl Cluster {
         trace(self.now, node, "boots");
         self.machines[node].boot = Some(self.number());
         self.world.powered.insert(node);
+        self.soon(node, KEEPALIVE, Due::Heartbeat);
+        self.start_daemons(node);
+    }
+
+    fn has_heartbeat(&self, node: usize) -> bool {
+        self.world.powered.contains(&node) && (self.site.stop_within.is_none() || self.voters[node].is_running())
+    }
+
+    fn start_daemons(&mut self, node: usize) {
+        self.machines[node].then = None;
+        if !self.start_heartbeat(node) {
+            return;
+        }
         for (_, link) in self.links.iter_mut().filter(|((_, to), _)| *to == node) {
             link.reset(self.now);
         }
-        self.soon(node, KEEPALIVE, Due::Heartbeat);
         self.soon(node, 300, Due::StartLrmd);
         self.soon(node, 300, Due::StartCrmd);
         self.count_event();
     }
 
+    fn heartbeat_has_stopped(&mut self, node: usize) {
+        if self.machines[node].then != Some(Then::Restart) {
+            return self.reset(node);
+        }
+        trace(self.now, node, "heartbeat has stopped");
+        self.machines[node].lrmd = None;
+        self.soon(node, 20_000, Due::StartHeartbeat);
+        self.count_event();
+    }
+
     pub fn power_off(&mut self, node: usize) {
+        self.voters[node].power_off();
         trace(self.now, node, "loses power");
         self.lose_last_packets(node);
         let machine = &mut self.machines[node];
@@ -285,8 +342,9 @@ impl Cluster {
     fn heartbeat(&mut self, node: usize) {
         self.at(self.now + KEEPALIVE, node, Due::Heartbeat);
         for peer in (0..self.site.nodes).filter(|peer| *peer != node) {
+            let is_sending = self.has_heartbeat(peer);
             let link = self.links.get_mut(&(peer, node)).expect("a link");
-            if let Some(alive) = link.heartbeat(self.now, self.world.powered.contains(&peer)) {
+            if let Some(alive) = link.heartbeat(self.now, is_sending) {
                 self.count_event();
                 self.feed(
                     node,

@@ -1,8 +1,9 @@
 //! What must hold once the cluster has come to rest. [`crate::world`] checks what must hold at every moment.
 
 use crate::cluster::Cluster;
+use crate::cluster::voting::Voter;
 use crate::schedule::{Step, Who};
-use crate::site::{CLONES, MONITOR_SECONDS, Rule, Site, node_of};
+use crate::site::{CLONES, MONITOR_SECONDS, Rule, Setting, Site, node_of};
 use crate::world::Role;
 use ha_crm_model::policy::input::Role as Shown;
 use ha_crm_model::policy::{history, unpack};
@@ -27,7 +28,13 @@ pub fn run(site: &Site, seed: u64, schedule: &[(u64, Step)]) -> Result<(), Strin
     if let Some(node) = cluster.fenced.first().filter(|_| !steps().any(Step::may_fence)) {
         return Err(format!("node{node} is fenced without a cause"));
     }
-    cluster.recover()
+    let result = cluster.recover();
+    match cluster.self_resets.first() {
+        Some(node) if !steps().any(|step| step.may_reset(site)) => {
+            Err(format!("node{node} resets itself without a cause"))
+        }
+        _ => result,
+    }
 }
 
 impl Cluster {
@@ -47,7 +54,19 @@ impl Cluster {
         let is_cut = self.links.values().any(|link| link.is_cut);
         let is_whole = !is_cut && self.world.powered.len() + self.kept_off.len() == self.site.nodes;
         let limit = if is_whole { LONGEST } else { 6 * AT_REST };
-        let has_settled = self.run_until(limit, |c| c.now > c.last_event_at + AT_REST && !c.is_shutting_down());
+        // The fencing delay passes without an event.
+        let delay = self.site.stop_within.map_or(0, |seconds| (seconds + 20) * 1000);
+        let quiet = |c: &Self| {
+            AT_REST
+                + if c.voters.iter().any(Voter::is_waiting) {
+                    delay
+                } else {
+                    0
+                }
+        };
+        let has_settled = self.run_until(limit + delay, |c| {
+            c.now > c.last_event_at + quiet(c) && !c.is_shutting_down()
+        });
         match self.world.violation.clone() {
             Some(violation) => Err(violation),
             None if is_whole && !has_settled => Err("the cluster does not come to rest".to_owned()),
@@ -71,6 +90,12 @@ impl Cluster {
     pub fn recover(&mut self) -> Result<(), String> {
         (self.device_failures, self.world.failing) = (0, Vec::new());
         self.take(Step::Heal);
+        if self.site.stop_within.is_some() {
+            self.kept_off.clear();
+            self.voters.iter_mut().for_each(|voter| voter.lacks_watchdog = false);
+            self.take(Step::SetEverywhere(Setting::Original));
+            self.boot_all()?;
+        }
         // One node may stay dead if the others can do without it.
         let is_dispensable = self.site.nodes > 3 || self.site.nodes == 3 && self.site.rules.len() < 2;
         let dead = (0..self.site.nodes).find(|node| !self.world.powered.contains(node));

@@ -97,28 +97,61 @@ fn a_migration_that_every_process_has_forgotten_is_a_known_fault() {
 
 #[test]
 fn random_schedules_keep_resources_unique_and_running() {
-    check(seeds(100).filter(|seed| *seed != BEYOND_THE_LIMIT));
+    check(generate, seeds(100).filter(|seed| *seed != BEYOND_THE_LIMIT));
+}
+
+#[test]
+fn the_quorum_protocol_holds_whatever_the_operator_does() {
+    check(generate_protected, seeds(40));
+}
+
+#[test]
+fn rare_races_under_the_quorum_protocol() {
+    check(
+        generate_protected,
+        [
+            101,  // With stonith-enabled=false, the history of a lost node is ignored.
+            766,  // A start is granted after the DC has given up on it.
+            808,  // A frozen partition moves a resource to a node that gets no grant.
+            1286, // A frozen partition restarts a resource that a lost node has not probed.
+            2439, // A start on a node without a watchdog is recorded as a failure.
+            4665, // A deleted resource still counts as active.
+        ],
+    );
 }
 
 #[test]
 fn schedules_with_rare_races() {
-    check([
-        1747, // A probe is ordered before a failure has been reported.
-        2974, // A node in maintenance hides the failure of another instance.
-        3322, // A master is restarted although it cannot be demoted.
-        6588, // A no-op is applied again after a later change.
-        7630, // The CIB of a rebooted node is chosen during a migration.
-    ]);
+    check(
+        generate,
+        [
+            1747, // A probe is ordered before a failure has been reported.
+            2974, // A node in maintenance hides the failure of another instance.
+            3322, // A master is restarted although it cannot be demoted.
+            6588, // A no-op is applied again after a later change.
+            7630, // The CIB of a rebooted node is chosen during a migration.
+        ],
+    );
 }
 
 fn generate(seed: u64) -> (Site, Schedule) {
     let mut random = Random::new(seed);
-    let site = Site::generate(&mut random);
+    let nodes = [2, 3, 3, 3, 4][random.below(5) as usize];
+    let site = Site::generate(nodes, &mut random);
     let schedule = schedule::generate(&mut random, &site);
     (site, schedule)
 }
 
-fn check(seeds: impl IntoIterator<Item = u64>) {
+fn generate_protected(seed: u64) -> (Site, Schedule) {
+    let mut random = Random::new(seed);
+    let nodes = [2, 2, 2, 3, 3, 4][random.below(6) as usize];
+    let stop_within = if random.chance(50) { site::AMPLE } else { 10 };
+    let site = Site::generate(nodes, &mut random).protect(stop_within, random.chance(25));
+    let schedule = schedule::generate(&mut random, &site);
+    (site, schedule)
+}
+
+fn check(generate: fn(u64) -> (Site, Schedule), seeds: impl IntoIterator<Item = u64>) {
     let mut failures = 0;
     for seed in seeds {
         let (site, schedule) = generate(seed);
@@ -131,8 +164,8 @@ fn check(seeds: impl IntoIterator<Item = u64>) {
         let why = judge::run(&site, seed, &schedule).expect_err("the simulation is deterministic");
         IS_TRACING.set(false);
         println!(
-            "FAILED seed {seed}: {why}; {} nodes, {:?}, {schedule:?}",
-            site.nodes, site.properties
+            "FAILED seed {seed}: {why}; {} nodes, {:?}, {:?}, {schedule:?}",
+            site.nodes, site.stop_within, site.properties
         );
         failures += 1;
     }

@@ -263,3 +263,78 @@ fn no_master_replaces_one_whose_dependent_cannot_be_stopped() {
     assert!(cluster.world.has_failures);
     assert_eq!(cluster.world.nodes_of("db", Role::Promoted), master);
 }
+
+/// Two nodes with a witness and no fence device. The resource prefers node0.
+fn witnessed(rsc: &'static str, properties: &[(&'static str, &'static str)]) -> Site {
+    let mut site = Site::new(2);
+    site.add(rsc, "restart", "");
+    site.prefer(rsc, 0, 100);
+    site.properties.extend(properties.iter().copied());
+    site.protect(10, false)
+}
+
+#[test]
+fn with_a_witness_a_machine_survives_the_isolation_of_either_end_of_its_migration() {
+    for stonith in ["true", "false"] {
+        let site = witnessed("vm1", &[("stonith-enabled", stonith)]);
+        for node in [0, 1] {
+            interrupt_move(&site, &[Isolate(Node(node))], |_| true);
+        }
+    }
+}
+
+#[test]
+fn with_a_witness_each_node_is_reset_once_for_a_resource_until_a_cleanup() {
+    let fails = AgentFails("stop", false);
+    #[rustfmt::skip]
+    let table: [(&[Step], &[usize]); 6] = [
+        (&[fails, ChangeParameter("fs")],                                                     &[0]),
+        (&[fails, Disable("fs", true)],                                                       &[]),
+        (&[Standby(Node(1), true), fails, ChangeParameter("fs")],                             &[]),
+        (&[WitnessOff, fails, ChangeParameter("fs")],                                         &[]),
+        (&[fails, ChangeParameter("fs"), fails, ChangeParameter("fs")],                       &[0]),
+        (&[fails, ChangeParameter("fs"), Cleanup, fails, ChangeParameter("fs")],              &[0, 0]),
+    ];
+    for (steps, resets) in table {
+        assert_eq!(after(&witnessed("fs", &[]), 1, steps).self_resets, resets, "{steps:?}");
+    }
+}
+
+#[test]
+fn with_a_witness_the_loss_of_the_standby_stops_nothing() {
+    for property in ["stonith-enabled", "startup-fencing", "enable-startup-probes"] {
+        for step in [
+            PowerOff(Node(1)),
+            Isolate(Node(1)),
+            Split(Node(1)),
+            Reboot(Node(1)),
+            KillHeartbeat(Node(1)),
+        ] {
+            let cluster = after(&witnessed("fs", &[(property, "false")]), 1, &[step]);
+            assert_eq!(cluster.world.outages, [""; 0], "{property}=false, {step:?}");
+        }
+    }
+}
+
+#[test]
+fn with_a_witness_a_node_is_reset_when_a_resource_that_is_stuck_holds_up_another() {
+    let mut site = witnessed("fs", &[]);
+    site.add("app", "restart", "");
+    site.objects.push("group g fs app".to_owned());
+    site.prefer("g", 0, 100);
+    let steps = [AgentFails("stop", false), Disable("app", true), Standby(Node(0), true)];
+    assert_eq!(after(&site, 1, &steps[..2]).self_resets, []);
+    assert_eq!(after(&site, 1, &steps).world.nodes_of("fs", Role::Running), [1]);
+}
+
+#[test]
+fn have_watchdog_does_not_stand_in_for_the_quorum_protocol() {
+    let properties = [
+        ("have-watchdog", "true"),
+        ("cluster-infrastructure", "Heartbeat"),
+        ("stonith-enabled", "false"),
+    ];
+    let cluster = after(&site("fs", "restart", &properties), 1, &[]);
+    let cib = cluster.controller(0).unwrap().cib();
+    assert_eq!(cib.property("have-watchdog"), Some("false"));
+}

@@ -1,14 +1,16 @@
 //! Faults and operator actions, and random sequences of them.
 
-use crate::cluster::Cluster;
+use crate::cluster::voting::Input;
+use crate::cluster::{Cluster, Then};
 use crate::random::Random;
-use crate::site::{SWITCHES, Site, node_name, node_of};
+use crate::site::{AMPLE, SWITCHES, Setting, Site, node_name, node_of};
 use crate::trace;
 use crate::world::Role;
 use ha_crm_model::cib::edit::Origin;
 use ha_crm_model::cib::{Edit, Element};
 use ha_crm_model::controller::ToolRequest;
 use ha_crm_model::language::draft::{Draft, Mode};
+use ha_crm_model::protocol::Attribute;
 
 /// A node, chosen when the step is taken.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,6 +58,23 @@ pub enum Step {
     DeleteState(Who),
     /// Loads the original configuration again.
     Restore,
+    // The remaining steps are for sites with the quorum protocol.
+    /// Like [`Step::Isolate`], but the node still reaches the witness.
+    Split(Who),
+    CutWitness(Who),
+    WitnessOff,
+    KillCore(Who),
+    KillHeartbeat(Who),
+    RestartHeartbeat(Who),
+    /// The node reboots, and has no watchdog until everything is repaired.
+    LoseWatchdog(Who),
+    /// Edits ha.cf, and reloads it if the flag is set.
+    Set(Who, Setting, bool),
+    SetEverywhere(Setting),
+    /// meatclient on this node, for the one that is this many places further on.
+    Confirm(Who, usize),
+    Unmanage(&'static str, bool),
+    Terminate(Who),
 }
 
 /// Each step follows the one before after this many events, or once the cluster has been quiet for a while.
@@ -67,10 +86,42 @@ const QUIET: u64 = 12_000;
 impl Step {
     /// Whether the step is a reason to stop a healthy resource.
     pub fn may_stop(self) -> bool {
+        use Step::*;
         !matches!(
             self,
-            Self::Cleanup | Self::Refresh(_) | Self::KillLrmd(_) | Self::DeviceFails | Self::DeleteNode(_)
+            Cleanup
+                | Refresh(_)
+                | KillLrmd(_)
+                | DeviceFails
+                | DeleteNode(_)
+                | WitnessOff
+                | CutWitness(_)
+                | KillCore(_)
+                | Set(..)
+                | SetEverywhere(_)
+                | Confirm(..)
+                | Unmanage(..)
         )
+    }
+
+    /// The causes for which the quorum protocol may reset a node.
+    pub fn may_reset(self, site: &Site) -> bool {
+        use Step::*;
+        match self {
+            // The daemon is dead, or the resources have no manager.
+            KillHeartbeat(_) | KillCrmd(..) | KillEveryCrmd => true,
+            // A stop fails, or a failure or the administrator orders fencing.
+            AgentFails("stop", _) | Terminate(_) => true,
+            AgentFails(..) | Crash(_) => {
+                let is_severe = |line: &String| line.contains("on-fail=fence") || line.contains("on-fail=block");
+                site.objects.iter().any(is_severe)
+            }
+            // Unmanaged resources are never stopped.
+            Unmanage(_, on) | NodeMaintenance(_, on) | Switch("maintenance-mode", on) => on,
+            Delete(_) => site.has("stop-orphan-resources", "false"),
+            // Otherwise the stops after a loss of the lease must have been too slow.
+            _ => site.stop_within != Some(AMPLE) && self.may_fence(),
+        }
     }
 
     /// Whether a resource that a failure has blocked must stay blocked.
@@ -94,18 +145,25 @@ impl Step {
                 | AgentFails(..)
                 | Crash(_)
                 | Reboot(_)
+                | Split(_)
+                | KillHeartbeat(_)
+                | RestartHeartbeat(_)
+                | LoseWatchdog(_)
+                | Terminate(_)
         )
     }
 
     /// Whether the site's properties promise safety if this step follows the earlier ones.
     fn is_covered(self, site: &Site, earlier: &Schedule) -> bool {
         use Step::*;
-        let trusts_absence = site.has("stonith-enabled", "false") || site.has("startup-fencing", "false");
+        let is_unprotected = site.stop_within.is_none();
+        let trusts_absence =
+            is_unprotected && (site.has("stonith-enabled", "false") || site.has("startup-fencing", "false"));
         let kills_crmd = |step: Step| matches!(step, KillCrmd(..) | KillEveryCrmd);
         let follows = |kind: &dyn Fn(Step) -> bool| earlier.iter().any(|(_, step)| kind(*step));
         let clears_history = |step: Step| matches!(step, KillLrmd(_) | Refresh(_) | Cleanup);
         // Without probes, nothing is known of a new resource, or on a node where both crmd and lrmd have forgotten it.
-        let needs_probes = matches!(self, Delete(_) | KillEveryCrmd)
+        let needs_probes = matches!(self, Delete(_) | KillEveryCrmd | KillHeartbeat(_) | RestartHeartbeat(_))
             || kills_crmd(self) && follows(&clears_history)
             || clears_history(self) && follows(&kills_crmd);
         let needs_fencing = match self {
@@ -116,7 +174,7 @@ impl Step {
             _ => matches!(self, Isolate(_) | Cut(..) | KillEveryCrmd),
         };
         // Two nodes can reset each other in turn. With more, the first victim can be back before the last is fenced.
-        let needs_quorum = site.nodes > 2 && matches!(self, Isolate(_) | Cut(..));
+        let needs_quorum = is_unprotected && site.nodes > 2 && matches!(self, Isolate(_) | Cut(..));
         !(needs_probes && site.has("enable-startup-probes", "false")
             || needs_fencing && trusts_absence
             || needs_quorum && site.has("no-quorum-policy", "ignore"))
@@ -160,6 +218,20 @@ fn any_step(random: &mut Random, site: &Site) -> Step {
         Standby(who, on), Standby(who, on), NodeMaintenance(who, on), Switch(pick(random, &SWITCHES), on),
         Disable(rsc, on), ChangeParameter(rsc), Delete("vm1"), DeleteNode(who), Restore,
     ];
+    if site.stop_within.is_none() || random.chance(55) {
+        return pick(random, &steps);
+    }
+    use Setting::*;
+    let setting = pick(random, &[Original, LongerDeadtime, LongerStop, OtherKey]);
+    // If the protocol were turned off on all nodes, nothing would be promised.
+    let off = Set(Who::Node(0), Off, on);
+    #[rustfmt::skip]
+    let steps = [
+        Split(who), Split(who), Isolate(who), CutWitness(who), WitnessOff, Heal, KillCore(who), KillHeartbeat(who),
+        RestartHeartbeat(who), RestartHeartbeat(who), LoseWatchdog(who), Set(who, setting, on), Set(who, setting, on),
+        SetEverywhere(setting), off, Confirm(who, further), Confirm(who, further), Unmanage(rsc, on), Unmanage(rsc, on),
+        Switch("maintenance-mode", on), AgentFails("stop", false), Terminate(who),
+    ];
     pick(random, &steps)
 }
 
@@ -184,6 +256,7 @@ pub fn generate(random: &mut Random, site: &Site) -> Schedule {
         let fits_kind = match kind {
             0 => !step.may_stop(),
             4 => step.keeps_blocks(),
+            5 | 6 if site.stop_within == Some(AMPLE) => !step.may_reset(site),
             _ => true,
         };
         if fits_kind && step.is_covered(site, &schedule) {
@@ -326,15 +399,64 @@ impl Cluster {
             Step::KillCrmd(who, pause) => self.kill_crmd(self.resolve(who), pause),
             Step::KillEveryCrmd => (0..self.site.nodes).for_each(|node| self.kill_crmd(node, 100)),
             Step::KillLrmd(who) => self.kill_lrmd(self.resolve(who)),
-            Step::Isolate(who) => {
+            Step::Isolate(who) | Step::Split(who) => {
                 let node = self.resolve(who);
+                self.voters[node].has_no_witness |= step == Step::Isolate(who);
                 self.cut(true, |from, to| from == node || to == node);
             }
             Step::Cut(who, other) => {
                 let node = self.resolve(who);
                 self.cut(true, |from, to| from == node && to == other);
             }
-            Step::Heal => self.cut(false, |_, _| true),
+            Step::Heal => {
+                self.cut(false, |_, _| true);
+                self.voters.iter_mut().for_each(|voter| voter.has_no_witness = false);
+                self.start_witness();
+            }
+            Step::CutWitness(who) => {
+                let node = self.resolve(who);
+                self.voters[node].has_no_witness = true;
+            }
+            Step::WitnessOff => self.witness = None,
+            Step::KillCore(who) => self.kill_core(self.resolve(who)),
+            Step::KillHeartbeat(who) => self.kill_heartbeat(self.resolve(who)),
+            Step::RestartHeartbeat(who) => self.shut_down(self.resolve(who), Then::Restart),
+            Step::LoseWatchdog(who) => {
+                let node = self.resolve(who);
+                self.reset(node);
+                self.voters[node].lacks_watchdog = true;
+            }
+            Step::Set(who, setting, reloads) => {
+                let node = self.resolve(who);
+                self.voters[node].setting = setting;
+                if reloads {
+                    self.vote(node, Input::Reload);
+                }
+            }
+            Step::SetEverywhere(setting) => {
+                (0..self.site.nodes).for_each(|node| self.take(Step::Set(Who::Node(node), setting, true)));
+            }
+            Step::Confirm(who, further) => {
+                let by = self.resolve(who);
+                self.confirm(by, (by + further) % self.site.nodes);
+            }
+            Step::Unmanage(rsc, on) => {
+                // A migration that this interrupts leaves a monitor that fails.
+                self.world.has_failures = true;
+                self.world.release(rsc);
+                self.set_resource(rsc, "meta_attributes", "is-managed", &(!on).to_string());
+            }
+            Step::Terminate(who) => {
+                let (console, node) = (self.console(), Some(node_name(self.resolve(who))));
+                let (name, value) = ("terminate".to_owned(), Some("true".to_owned()));
+                let attribute = Attribute {
+                    node,
+                    name,
+                    value,
+                    ..Attribute::default()
+                };
+                self.ask(console, ToolRequest::Attribute(attribute));
+            }
             Step::DeviceFails => self.device_failures += 3,
             Step::AgentFails(op, acts) => self.world.failing.push((op, acts)),
             Step::Crash(rsc) => {
@@ -345,7 +467,7 @@ impl Cluster {
                     self.busy = node;
                 }
             }
-            Step::Reboot(who) => self.shut_down(self.resolve(who)),
+            Step::Reboot(who) => self.shut_down(self.resolve(who), Then::Reboot),
             Step::Move(rsc, further) => {
                 let here = self.world.nodes_of(rsc, Role::Running).first().copied().unwrap_or(0);
                 let target = node_name((here + further) % self.site.nodes);

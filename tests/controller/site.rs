@@ -25,7 +25,23 @@ pub struct Site {
     pub stickiness: u64,
     /// The resources whose monitor has `on-fail=block`.
     pub blocking: Vec<&'static str>,
+    /// In seconds. If it is set, two nodes have a witness, and more have `quorum on`.
+    pub stop_within: Option<u64>,
 }
+
+/// A variant of the quorum settings in a node's ha.cf.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Setting {
+    #[default]
+    Original,
+    LongerDeadtime,
+    LongerStop,
+    OtherKey,
+    Off,
+}
+
+/// Enough for the longest chain of operations in any site.
+pub const AMPLE: u64 = 90;
 
 /// The resources that run on every node. `db` is promoted on one of them.
 pub const CLONES: [&str; 2] = ["disk", "db"];
@@ -113,8 +129,8 @@ impl Site {
         ));
     }
 
-    pub fn generate(random: &mut Random) -> Self {
-        let mut site = Self::new([2, 3, 3, 3, 4][random.below(5) as usize]);
+    pub fn generate(nodes: usize, random: &mut Random) -> Self {
+        let mut site = Self::new(nodes);
         for (name, values) in PROPERTIES {
             if random.chance(15) {
                 site.properties
@@ -131,6 +147,14 @@ impl Site {
         }
         site.stickiness = [0, 0, 50, 1000][random.below(4) as usize];
         site
+    }
+
+    /// Turns the quorum protocol on, and removes the fence device unless it is to be kept.
+    pub fn protect(mut self, stop_within: u64, keeps_device: bool) -> Self {
+        self.stop_within = Some(stop_within);
+        let is_of_device = |line: &str| line.starts_with("primitive st ") || line.starts_with("location prefer-st-");
+        self.objects.retain(|line| keeps_device || !is_of_device(line));
+        self
     }
 
     /// Returns the new resources that are not part of another.

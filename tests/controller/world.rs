@@ -81,10 +81,10 @@ impl World {
         self.blocked.retain(|(_, on)| *on != node);
     }
 
-    /// The operator has deleted a resource, and its constraints with it.
+    /// The operator has deleted a resource or taken charge of it, so its dependencies may stop.
     pub fn release(&mut self, rsc: &str) {
         self.rules
-            .retain(|rule| !matches!(rule, Rule::Needs(id, _) if *id == rsc));
+            .retain(|rule| !matches!(rule, Rule::Needs(id, _) | Rule::NeedsPromoted(id, _) if *id == rsc));
     }
 
     pub fn crash(&mut self, rsc: &str, node: usize) {

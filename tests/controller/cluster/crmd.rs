@@ -1,6 +1,7 @@
 //! The process around the controller: its start and end, its connections, and the lease of `ip`.
 
-use super::{Cluster, Crmd, Due};
+use super::voting::Input;
+use super::{Cluster, Crmd, Due, Then};
 use crate::log_as;
 use crate::network::{DEADTIME, KEEPALIVE, Packet};
 use crate::site::{node_name, node_of};
@@ -11,14 +12,22 @@ use ha_crm_model::agents::protocol::LrmEvent;
 use ha_crm_model::cib::Cib;
 use ha_crm_model::controller::{Action, Controller, Event, Setup, Tool, ToolRequest};
 use ha_crm_model::membership::{Configured, Mark, Settings};
+use ha_crm_model::policy::migration_log;
+
+fn configured(node: usize) -> Configured {
+    Configured {
+        name: node_name(node).parse().unwrap(),
+        uuid: Some(format!("uuid-{node}")),
+    }
+}
 
 impl Cluster {
+    pub(super) fn configured(&self) -> Vec<Configured> {
+        (0..self.site.nodes).map(configured).collect()
+    }
+
     pub(super) fn start_crmd(&mut self, node: usize) {
         let life = self.number();
-        let configured = |n| Configured {
-            name: node_name(n).parse().unwrap(),
-            uuid: Some(format!("uuid-{n}")),
-        };
         let (cib, mark) = self.machines[node]
             .disk
             .clone()
@@ -26,7 +35,7 @@ impl Cluster {
         let setup = Setup {
             me: configured(node).name,
             uuid: format!("uuid-{node}"),
-            nodes: (0..self.site.nodes).map(configured).collect(),
+            nodes: self.configured(),
             settings: Settings {
                 keepalive: Duration::from_millis(KEEPALIVE),
                 deadtime: Duration::from_millis(DEADTIME),
@@ -46,6 +55,9 @@ impl Cluster {
             connection: None,
             has_lease: false,
         });
+        if let Some(standing) = self.voters[node].standing() {
+            self.feed(node, Event::Standing(Some(standing)));
+        }
         for peer in (0..self.site.nodes).filter(|peer| *peer != node) {
             let alive = self.links[&(peer, node)].is_alive;
             self.feed(
@@ -67,16 +79,25 @@ impl Cluster {
             return;
         }
         self.lose_last_packets(node);
-        match self.machines[node].is_shutting_down {
-            true => self.reset(node),
-            false => self.at(self.now + pause, node, Due::StartCrmd),
+        match self.machines[node].then {
+            Some(_) => self.crmd_has_exited(node),
+            None => self.at(self.now + pause, node, Due::StartCrmd),
         }
     }
 
-    /// The machine reboots once crmd has exited.
-    pub fn shut_down(&mut self, node: usize) {
-        self.machines[node].is_shutting_down = self.controller(node).is_some();
-        self.feed(node, Event::Shutdown);
+    fn crmd_has_exited(&mut self, node: usize) {
+        if !self.voters[node].is_running() {
+            return self.reset(node);
+        }
+        self.machines[node].crmd = None;
+        self.soon(node, 2, Due::Vote(Input::Leave));
+    }
+
+    pub fn shut_down(&mut self, node: usize, then: Then) {
+        if self.controller(node).is_some() {
+            self.machines[node].then = Some(then);
+            self.feed(node, Event::Shutdown);
+        }
     }
 
     pub fn ask(&mut self, node: usize, request: ToolRequest) {
@@ -106,6 +127,13 @@ impl Cluster {
             false => self.now,
         };
         let (life, connection) = (crmd.life, crmd.connection);
+        let voter = &mut self.voters[node];
+        if voter.is_running() {
+            let is_target = migration_log::incoming(crmd.controller.cib(), &node_name(node))
+                .next()
+                .is_some();
+            voter.is_migration_target = is_target || (voter.is_migration_target && voter.is_waiting());
+        }
         for action in actions {
             match action {
                 Action::Send { to, message } => self.send(node, to.as_deref().map(node_of), &Packet::Message(message)),
@@ -116,8 +144,10 @@ impl Cluster {
                 }
                 Action::Store { token, cib, mark } => self.soon(node, 10, Due::Written(life, token, cib, mark)),
                 Action::PolicyInput(text) => crate::save_input(self.now, &text),
-                Action::Exit(_) => return self.reset(node),
-                Action::Answer { .. } | Action::Holdings(_) | Action::KeepAside { .. } => {}
+                Action::Exit(Some(_)) => return self.reset(node),
+                Action::Exit(None) => return self.crmd_has_exited(node),
+                Action::Holdings(holdings) => self.soon(node, 2, Due::Vote(Input::Holdings(holdings))),
+                Action::Answer { .. } | Action::KeepAside { .. } => {}
                 Action::Alert(_) | Action::Changed { .. } | Action::Joined | Action::Leaving => {}
             }
         }
