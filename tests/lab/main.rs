@@ -100,4 +100,6 @@ mod watchdog;
 mod watching;
 mod witness;
 mod witness_operator;
+mod witness_refusals;
+mod witness_resets;
 mod writers;

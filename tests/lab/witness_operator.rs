@@ -144,11 +144,14 @@ fn a_reload_does_not_give_up_a_working_watchdog() {
     let Some(c) = started("wrong-dog", Mode::Haresources, &["a", "b"]) else {
         return;
     };
+    let said = c.shell("a", "sed -i 's,^watchdog ,&/no,' $HA_DIR/ha.cf && heartbeat -r");
+    assert!(said.code == Some(1) && said.err.contains("not reloaded"), "{said:?}");
     for (path, why) in [
         ("/no/such/device", "cannot open"),
         ("/dev/null", "is not a watchdog device"),
     ] {
-        edit(&c, "a", &format!("sed -i 's,^watchdog .*,watchdog {path},' ha.cf"));
+        let change = format!("sed -i 's,^watchdog .*,watchdog {path},' $HA_DIR/ha.cf");
+        (c.shell("a", &format!("{change} && kill -HUP $(cat /run/heartbeat.pid)"))).good("SIGHUP");
         wait_problem(&c, "a", why);
         wait_in_force(&c, "a");
     }

@@ -65,6 +65,8 @@ def all_forms() -> list[Form]:
     upgrades = [f"releases::{mode}_upgrades_from_each_release" for mode in ("haresources", "the_crm", "hb_vrrp")]
     upgrades.append("releases::a_cluster_with_a_witness_upgrades_one_host_at_a_time")
     handlers = [f"fence_peer::the_handler_of_{version}_places_and_removes_its_constraint" for version in (8, 9)]
+    resets = [f"witness::an_isolated_owner_is_reset_in_time_{case}" for case in (
+        "with_the_itco_watchdog", "with_the_ipmi_watchdog", "by_ipmi_if_its_daemon_is_frozen", "while_chrony_slews_its_clock")]
     return [
         Form("schedules", "100,000 simulated fault schedules", schedules(100_000)),
         Form("fast-schedules", "10,000 schedules with short leases", schedules(10_000, SIM_KIND="fast")),
@@ -79,6 +81,8 @@ def all_forms() -> list[Form]:
              [Test("sim", edits, {"SIM_FIRST": first, "SIM_COUNT": 1000}) for first in range(500, 20_500, 1000)]),
         Form("membership", "1,000 schedules for each membership test", seed_ranges("membership", "", 1000, 250)),
         Form("fencing", "10,000 membership schedules with fencing", seed_ranges("membership", fencing, 10_000, 2000)),
+        Form("crm-operator", "20,000 crm schedules with a witness or quorum, and operator actions",
+             seed_ranges("controller", "the_quorum_protocol_holds_whatever_the_operator_does", 20_000, 500)),
         Form("controller", "10,000 crm schedules with faults and operator actions",
              seed_ranges("controller", "random_schedules_keep_resources_unique_and_running", 10_000, 1000)
              + [Test("controller", "", {"HA_TEST_STRIDE": 1})]),
@@ -103,6 +107,7 @@ def all_forms() -> list[Form]:
         Form("upgrades", "rolling upgrades from each release", [Test("lab", test) for test in upgrades], ("lab", "releases")),
         Form("drbd-handlers", "DRBD's crm handlers in virtual machines",
              [Test("vm", test) for test in handlers], ("lab", "vm", "keepalived")),
+        Form("watchdogs", "self-fencing with iTCO, IPMI and a slewed clock", [Test("vm", test) for test in resets], ("vm",)),
         Form("tutorial", "hb_tutorial(7) in virtual machines",
              [Job("vm", "tutorial", ("tests/guests/tutorial",), evidence="no acknowledged write was lost")],
              ("vm", "guests", "dist")),

@@ -2,8 +2,8 @@
 //! in network namespaces. If keepalived is available, the kernel's tables are compared with those that it creates.
 
 use crate::cpio::Archive;
-use crate::guest::{Answer, Guest};
-use crate::image::{add_program, image, in_order, libraries_with};
+use crate::guest::{Answer, Guest, Model};
+use crate::image::{Kernel, add_program, image, in_order, libraries_with};
 use crate::wait;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -93,7 +93,7 @@ fn packages() -> PathBuf {
 
 /// The files that this machine needs in addition to the common image.
 fn extra(dir: &Path) -> Result<PathBuf, String> {
-    let image = image()?;
+    let image = image(Kernel::Cloud)?;
     let kernel = image.kernel.parent().expect("it is in a directory");
     let mut archive = Archive::default();
     let modules = in_order(&MODULES, kernel)?;
@@ -151,7 +151,7 @@ impl Machine {
                 return None;
             }
         };
-        let mut guest = Guest::boot(&dir, 1, &initrd).expect("qemu starts");
+        let mut guest = Guest::boot(&dir, 1, Model::DEFAULT, &initrd).expect("qemu starts");
         guest.ready().expect("it boots");
         let mut machine = Self { guest, dir };
         machine.good(NODES);

@@ -1,6 +1,6 @@
 //! One virtual machine: QEMU, its command shell, its cables and its power switch.
 
-use crate::image::{Image, image};
+use crate::image::{Image, Kernel, image};
 use crate::wait;
 use std::fs;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -24,6 +24,21 @@ const KERNEL_OPTIONS: [&str; 4] = [
     "nokaslr norandmaps",
     "mitigations=off audit=0 random.trust_cpu=on cryptomgr.notests init_on_alloc=0",
 ];
+
+/// The type of a machine.
+#[derive(Clone, Copy, Debug)]
+pub struct Model {
+    pub kernel: Kernel,
+    /// QEMU's options for the chipset and for additional devices.
+    pub hardware: &'static str,
+}
+
+impl Model {
+    pub const DEFAULT: Self = Self {
+        kernel: Kernel::Cloud,
+        hardware: "-M pc,usb=off",
+    };
+}
 
 /// The stdout, stderr and exit status of a command. The status is 124 or 143 after a timeout.
 #[derive(Debug)]
@@ -56,13 +71,18 @@ fn path(dir: &Path, name: &str, number: usize) -> String {
 impl Guest {
     /// Powers on machine `number` (1 or 2). Its disk in `dir` persists, and everything else is as freshly installed.
     /// Returns before the machine has booted: see [`Guest::ready`].
-    pub fn switch_on(dir: &Path, number: usize) -> io::Result<Self> {
-        Self::boot(dir, number, &image().map_err(io::Error::other)?.initrd)
+    pub fn switch_on(dir: &Path, number: usize, model: Model) -> io::Result<Self> {
+        Self::boot(
+            dir,
+            number,
+            model,
+            &image(model.kernel).map_err(io::Error::other)?.initrd,
+        )
     }
 
     /// The same with a different initramfs.
-    pub fn boot(dir: &Path, number: usize, initrd: &Path) -> io::Result<Self> {
-        let Image { kernel, .. } = image().map_err(io::Error::other)?;
+    pub fn boot(dir: &Path, number: usize, model: Model, initrd: &Path) -> io::Result<Self> {
+        let Image { kernel, .. } = image(model.kernel).map_err(io::Error::other)?;
         let other = 3 - number;
         let disk = path(dir, "disk", number);
         if !Path::new(&disk).exists() {
@@ -72,8 +92,9 @@ impl Guest {
         let monitor = path(dir, "monitor", number);
         let mut args: Vec<String> = Vec::new();
         let mut add = |words: &str| args.extend(words.split(' ').map(str::to_owned));
+        add(model.hardware);
         // Always emulate, because /dev/kvm may not work inside another virtual machine.
-        add("-M pc,usb=off -nodefaults -no-user-config -accel tcg,tb-size=512 -cpu Nehalem -smp 1 -m 512");
+        add("-nodefaults -no-user-config -accel tcg,tb-size=512 -cpu Nehalem -smp 1 -m 512");
         add("-display none -no-reboot");
         add(&format!(
             "-chardev file,id=console,path={}",

@@ -13,6 +13,8 @@ const MODULES: [&str; 10] = [
     "virtio_pci", "virtio_net", "virtio_blk", "virtio_console", "virtio_rng", "crc32c_generic", "ext4", "drbd", "softdog",
     "sch_netem",
 ];
+/// Loaded at boot with the generic kernel.
+const GENERIC_MODULES: [&str; 4] = ["virtio_pci", "virtio_net", "virtio_console", "virtio_rng"];
 /// Busybox provides all other tools.
 const TOOLS: [&str; 15] = [
     "/usr/bin/bash",
@@ -32,6 +34,21 @@ const TOOLS: [&str; 15] = [
     "/usr/sbin/tc",
 ];
 
+/// The watchdog drivers of the generic kernel. `/lib/modules/NAME` lists the modules that a test must load for each.
+const WATCHDOGS: [(&str, &[&str]); 3] = [
+    ("softdog", &["softdog"]),
+    ("iTCO_wdt", &["lpc_ich", "iTCO_wdt"]),
+    ("ipmi_watchdog", &["ipmi_si", "ipmi_watchdog"]),
+];
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Kernel {
+    /// Debian's cloud kernel, with DRBD and softdog.
+    Cloud,
+    /// Debian's generic kernel, with the drivers for hardware watchdogs. Its image has chrony, but no DRBD.
+    Generic,
+}
+
 /// The kernel and the initramfs, built once for all tests of a run.
 #[derive(Debug)]
 pub struct Image {
@@ -40,16 +57,17 @@ pub struct Image {
 }
 
 /// The image, or the reason why it cannot be built on this machine.
-pub fn image() -> Result<&'static Image, &'static str> {
-    static IMAGE: OnceLock<Result<Image, String>> = OnceLock::new();
-    IMAGE.get_or_init(make).as_ref().map_err(String::as_str)
+pub fn image(kind: Kernel) -> Result<&'static Image, &'static str> {
+    static IMAGES: [OnceLock<Result<Image, String>>; 2] = [OnceLock::new(), OnceLock::new()];
+    let image = IMAGES[kind as usize].get_or_init(|| make(kind));
+    image.as_ref().map_err(String::as_str)
 }
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-fn make() -> Result<Image, String> {
+fn make(kind: Kernel) -> Result<Image, String> {
     let find = |name: &str| {
         let dirs = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/bin"];
         dirs.map(|d| Path::new(d).join(name)).into_iter().find(|p| p.exists())
@@ -57,7 +75,10 @@ fn make() -> Result<Image, String> {
     if find("qemu-system-x86_64").is_none() {
         return Err("virtual machines: no qemu-system-x86_64 here (Debian package qemu-system-x86)".to_owned());
     }
-    let kernel = root().join("target/vm/kernel");
+    let kernel = root().join(match kind {
+        Kernel::Cloud => "target/vm/kernel",
+        Kernel::Generic => "target/vm/generic",
+    });
     if !kernel.join("vmlinuz").exists() {
         return Err("virtual machines: no kernel for them (tests/vm/packages gets it)".to_owned());
     }
@@ -71,10 +92,19 @@ fn make() -> Result<Image, String> {
     let busybox = find("busybox").ok_or("virtual machines: no busybox here (Debian package busybox-static)")?;
     let mut archive = Archive::default();
     skeleton(&mut archive);
-    modules(&mut archive, &kernel)?;
+    match kind {
+        Kernel::Cloud => modules(&mut archive, &kernel, "at-boot", &MODULES, "drbd")?,
+        Kernel::Generic => {
+            modules(&mut archive, &kernel, "at-boot", &GENERIC_MODULES, "virtio_net")?;
+            for (driver, names) in WATCHDOGS {
+                modules(&mut archive, &kernel, driver, names, driver)?;
+            }
+            chrony(&mut archive)?;
+        }
+    }
     programs(&mut archive, &busybox)?;
-    installation(&mut archive)?;
-    let initrd = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("vm-{}.cpio", std::process::id()));
+    installation(&mut archive, kind)?;
+    let initrd = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("vm-{}-{kind:?}.cpio", std::process::id()));
     fs::write(&initrd, archive.done()).map_err(|e| format!("{}: {e}", initrd.display()))?;
     Ok(Image {
         kernel: kernel.join("vmlinuz"),
@@ -161,18 +191,37 @@ pub fn in_order(names: &[&str], kernel: &Path) -> Result<Vec<(String, Vec<u8>)>,
     Ok(order)
 }
 
-fn modules(archive: &mut Archive, kernel: &Path) -> Result<(), String> {
-    let order = in_order(&MODULES, kernel)?;
+/// Adds modules, and the file `list` with their load order. Fails if the kernel lacks the module `required`.
+fn modules(archive: &mut Archive, kernel: &Path, list: &str, names: &[&str], required: &str) -> Result<(), String> {
+    let order = in_order(names, kernel)?;
     let names: Vec<String> = order.iter().map(|(n, _)| format!("{n}.ko")).collect();
-    archive.file("lib/modules/at-boot", 0o644, names.join("\n").as_bytes());
-    if !order.iter().any(|(n, _)| n == "drbd") {
+    archive.file(&format!("lib/modules/{list}"), 0o644, names.join("\n").as_bytes());
+    if !order.iter().any(|(n, _)| n == required) {
         return Err(format!(
-            "virtual machines: the kernel in {} has no drbd",
+            "virtual machines: the kernel in {} has no {required}",
             kernel.display()
         ));
     }
     for (name, content) in order {
         archive.file(&format!("lib/modules/{name}.ko"), 0o644, &content);
+    }
+    Ok(())
+}
+
+fn chrony(archive: &mut Archive) -> Result<(), String> {
+    let packages = root().join("target/vm/chrony");
+    let mut files = BTreeSet::new();
+    for program in ["usr/sbin/chronyd", "usr/bin/chronyc"].map(|path| packages.join(path)) {
+        if !program.exists() {
+            return Err("virtual machines: no chrony for them (tests/vm/packages gets it)".to_owned());
+        }
+        files.extend(libraries_with(&program, &packages).into_iter().map(PathBuf::from));
+        files.insert(program);
+    }
+    for host in files {
+        let content = fs::read(&host).map_err(|e| format!("{}: {e}", host.display()))?;
+        let guest = host.strip_prefix(&packages).unwrap_or(&host);
+        archive.file(&guest.to_string_lossy(), 0o755, &content);
     }
     Ok(())
 }
@@ -264,8 +313,8 @@ fn programs(archive: &mut Archive, busybox: &Path) -> Result<(), String> {
 }
 
 /// Adds the files that `install.sh` installs, except man pages and documentation.
-fn installation(archive: &mut Archive) -> Result<(), String> {
-    let stage = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("vm-{}.root", std::process::id()));
+fn installation(archive: &mut Archive, kind: Kernel) -> Result<(), String> {
+    let stage = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("vm-{}-{kind:?}.root", std::process::id()));
     let from = Path::new(env!("CARGO_BIN_EXE_heartbeat"))
         .parent()
         .expect("a program is in a directory");

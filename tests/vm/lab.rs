@@ -1,6 +1,6 @@
 //! Two machines that share a DRBD resource, and the checks that tests run on them.
 
-use crate::guest::{Answer, Cable, Guest};
+use crate::guest::{Answer, Cable, Guest, Model};
 use crate::image::image;
 use crate::wait;
 use std::path::PathBuf;
@@ -21,6 +21,7 @@ static TURN: Mutex<()> = Mutex::new(());
 #[derive(Debug)]
 pub struct Lab {
     guests: [Option<Guest>; 2],
+    model: Model,
     dir: PathBuf,
     /// The files that are written to a machine at every boot: path, mode and contents.
     files: Vec<(String, u32, String)>,
@@ -55,6 +56,17 @@ pub fn file_system() -> &'static str {
 impl Lab {
     /// Boots both machines with a cluster configuration, given additional ha.cf lines and the groups.
     pub fn cluster(name: &str, ha_cf: &str, haresources: &str, more: &[(&str, u32, &str)]) -> Option<Self> {
+        Self::cluster_of(Model::DEFAULT, name, ha_cf, haresources, more)
+    }
+
+    /// The same with another type of machine.
+    pub fn cluster_of(
+        model: Model,
+        name: &str,
+        ha_cf: &str,
+        haresources: &str,
+        more: &[(&str, u32, &str)],
+    ) -> Option<Self> {
         let (ha_cf, haresources) = (format!("{HA_CF}{ha_cf}\n"), format!("{haresources}\n"));
         let mut files = vec![
             ("/etc/ha.d/ha.cf", 0o644, ha_cf.as_str()),
@@ -62,13 +74,17 @@ impl Lab {
             ("/etc/ha.d/authkeys", 0o600, AUTHKEYS),
         ];
         files.extend(more);
-        Self::with(name, &files)
+        Self::boot(model, name, &files)
     }
 
     /// Boots both machines with these files (path, mode and contents). Reports a skip and returns `None` if they cannot
     /// run.
     pub fn with(name: &str, files: &[(&str, u32, &str)]) -> Option<Self> {
-        if let Err(why) = image() {
+        Self::boot(Model::DEFAULT, name, files)
+    }
+
+    fn boot(model: Model, name: &str, files: &[(&str, u32, &str)]) -> Option<Self> {
+        if let Err(why) = image(model.kernel) {
             skipped(why);
             return None;
         }
@@ -81,6 +97,7 @@ impl Lab {
         all.extend(files.iter().map(|(p, m, c)| ((*p).to_owned(), *m, (*c).to_owned())));
         let mut lab = Self {
             guests: [None, None],
+            model,
             dir,
             files: all,
             _turn: turn,
@@ -92,7 +109,7 @@ impl Lab {
     /// Powers on machines, and waits until they accept commands.
     pub fn switch_on(&mut self, numbers: &[usize]) {
         for n in numbers {
-            self.guests[n - 1] = Some(Guest::switch_on(&self.dir, *n).expect("qemu starts"));
+            self.guests[n - 1] = Some(Guest::switch_on(&self.dir, *n, self.model).expect("qemu starts"));
         }
         for n in numbers {
             self.guest(*n).ready().unwrap_or_else(|e| panic!("node{n}: {e}"));

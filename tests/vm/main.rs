@@ -1,7 +1,7 @@
 //! The real programs on two virtual machines with a real DRBD, a real watchdog and a serial cable.
 //!
 //! A machine boots in a few seconds, without root or hardware acceleration. `tests/run` calls `tests/vm/packages` to
-//! download its kernel. If QEMU, the kernel or drbd-utils is missing, the tests print `SKIPPED: reason` and pass.
+//! download its kernel. If QEMU, a kernel or a tool is missing, the tests print `SKIPPED: reason` and pass.
 
 mod agent;
 mod balancer;

@@ -1,0 +1,296 @@
+//! Under `witness`, a node that has its lease is reset only if that can help, and the status explains every reset.
+
+use crate::cluster::Cluster;
+use crate::crm::stays;
+use crate::witness::{
+    LONG, Mode, WITNESS, assert_turns, break_stop, in_both_modes, started, status, wait_problem, was_reset,
+};
+use ha::base::status::ProblemKind;
+
+in_both_modes!(
+    a_new_service_that_is_not_installed_resets_no_node,
+    a_running_service_whose_program_is_missing_is_not_taken_for_stopped,
+    a_new_service_whose_script_is_broken_resets_only_the_first_node,
+    the_last_node_is_not_reset_for_a_failed_stop,
+    a_node_whose_vote_is_needed_is_not_reset_for_a_failed_stop,
+    a_node_is_reset_for_a_service_only_once_until_that_is_cleared,
+    an_unreachable_owner_that_cannot_stop_is_reset_for_its_peer,
+);
+
+const NODES: [&str; 2] = ["a", "b"];
+
+fn add_service(c: &Cluster, mode: Mode, script: &str) {
+    for node in NODES {
+        let script = format!("#!/bin/sh\n{script}\n");
+        c.lab.script(node, "ha.d/resource.d/app", &script).expect("written");
+    }
+    if mode == Mode::Crm {
+        let text = "primitive app heartbeat:app\nlocation prefer-app app 100: a\n";
+        c.shell("a", &format!("printf '{text}' | crm configure load update -"))
+            .good("configure");
+        return;
+    }
+    for node in NODES {
+        c.lab.write(node, "ha.d/haresources", "a db\na app\n").expect("written");
+        // It fails if the script does.
+        c.reload(node);
+    }
+}
+
+fn remove_program(c: &Cluster, node: &str) {
+    let script = "#!/bin/sh\nexec /opt/db/bin/dbctl \"$1\"\n";
+    c.lab.script(node, "ha.d/resource.d/db", script).expect("written");
+}
+
+fn wait_stuck(c: &Cluster, node: &str, service: &str) {
+    wait_problem(c, node, &format!("resource {service} is stuck on {node}"));
+}
+
+/// Makes the cluster stop `db` on its node, and start it on the other if that is possible.
+fn move_away(c: &Cluster, mode: Mode, node: &str) {
+    let command = match mode {
+        Mode::Haresources => "hb_standby all".to_owned(),
+        Mode::Crm => format!("crm resource clear db; crm resource ban db {node}"),
+    };
+    c.shell(node, &format!("({command}) >/dev/null 2>&1 &"));
+}
+
+/// Makes the cluster restart `db` where it is.
+fn restart(c: &Cluster, mode: Mode, node: &str) {
+    let command = match mode {
+        Mode::Haresources => "hb_msg hb_repair group=db restarts=3",
+        Mode::Crm => "crm_resource --fail -r db -N $(uname -n)",
+    };
+    c.shell(node, command).good("restart");
+}
+
+fn boot(c: &Cluster, mode: Mode, node: &str) {
+    c.start(node);
+    c.all_active(&NODES);
+    c.wait("both nodes are online", || {
+        mode == Mode::Haresources || (status(c, node).crm).is_some_and(|crm| crm.nodes.iter().any(|n| n.online))
+    });
+}
+
+fn a_new_service_that_is_not_installed_resets_no_node(mode: Mode) {
+    let Some(c) = started("uninstalled", mode, &NODES) else {
+        return;
+    };
+    add_service(&c, mode, "exec /opt/app/bin/appctl \"$1\"");
+    wait_problem(&c, "a", "resource app is NOT RUNNING on any node");
+    stays("no node is reset", LONG * 2, || {
+        !was_reset(&c, "a") && !was_reset(&c, "b")
+    });
+    // With haresources, a group that cannot start takes the other groups of its node along.
+    assert_turns(&c, if mode == Mode::Crm { &["a"] } else { &["a", "b"] });
+    let problems = status(&c, "a").problems;
+    assert!(
+        problems.iter().all(|p| p.kind != ProblemKind::ServiceBlocked),
+        "{problems:?}"
+    );
+}
+
+fn a_running_service_whose_program_is_missing_is_not_taken_for_stopped(mode: Mode) {
+    let Some(c) = started("vanished", mode, &NODES) else {
+        return;
+    };
+    remove_program(&c, "a");
+    move_away(&c, mode, "a");
+    c.wait("a is reset", || was_reset(&c, "a"));
+    assert_turns(&c, &["a", "b"]);
+}
+
+fn a_new_service_whose_script_is_broken_resets_only_the_first_node(mode: Mode) {
+    let Some(c) = started("broken", mode, &NODES) else {
+        return;
+    };
+    add_service(&c, mode, "if");
+    c.wait("a is reset", || was_reset(&c, "a"));
+    assert_turns(&c, &["a", "b"]);
+    wait_stuck(&c, "b", "app");
+    boot(&c, mode, "a");
+    wait_problem(&c, "a", "was reset because app could not be stopped");
+    stays("no node is reset", LONG, || !was_reset(&c, "a") && !was_reset(&c, "b"));
+    assert_turns(&c, &["a", "b"]);
+}
+
+fn the_last_node_is_not_reset_for_a_failed_stop(mode: Mode) {
+    let Some(c) = started("last", mode, &NODES) else {
+        return;
+    };
+    c.stop("b");
+    break_stop(&c, "a", "exit 1");
+    restart(&c, mode, "a");
+    wait_stuck(&c, "a", "db");
+    stays("a is not reset", LONG, || !was_reset(&c, "a"));
+    c.start("b");
+    c.wait("a is reset once b could take over", || was_reset(&c, "a"));
+    assert_turns(&c, &["a", "b"]);
+}
+
+fn a_node_whose_vote_is_needed_is_not_reset_for_a_failed_stop(mode: Mode) {
+    let Some(c) = started("needed", mode, &NODES) else {
+        return;
+    };
+    c.lab.power_off(WITNESS).expect("off");
+    wait_problem(&c, "a", "is not responding");
+    break_stop(&c, "a", "exit 1");
+    restart(&c, mode, "a");
+    wait_stuck(&c, "a", "db");
+    stays("a is not reset", LONG, || !was_reset(&c, "a"));
+    c.lab.power_on(WITNESS).expect("on");
+    c.wait("a is reset once b could take over", || was_reset(&c, "a"));
+    assert_turns(&c, &["a", "b"]);
+}
+
+#[test]
+fn a_script_that_lacks_only_its_helpers_is_not_taken_for_one_that_is_not_installed() {
+    let Some(c) = started("helpers", Mode::Haresources, &NODES) else {
+        return;
+    };
+    let script = "case $1 in start) log_end_msg 0;; stop) killproc app;; status) status_of_proc app;; esac";
+    add_service(&c, Mode::Haresources, script);
+    c.wait("a is reset", || was_reset(&c, "a"));
+}
+
+#[test]
+fn a_service_that_was_left_running_is_not_taken_for_one_that_is_not_installed() {
+    let Some(c) = started("upgraded", Mode::Crm, &NODES) else {
+        return;
+    };
+    let maintenance = |value| format!("crm configure property maintenance-mode={value}");
+    c.shell("a", &maintenance("true")).good("maintenance");
+    c.stop("a");
+    remove_program(&c, "a");
+    boot(&c, Mode::Crm, "a");
+    c.wait("maintenance has ended", || {
+        c.shell("b", &maintenance("false")).code == Some(0)
+    });
+    c.wait("a is reset", || was_reset(&c, "a"));
+    assert_turns(&c, &["a", "b"]);
+}
+
+#[test]
+fn a_blocked_group_that_has_been_repaired_causes_no_reset() {
+    let Some(c) = started("repaired", Mode::Haresources, &NODES) else {
+        return;
+    };
+    c.stop("b");
+    break_stop(&c, "a", "[ -e /run/repaired ] || exit 1");
+    restart(&c, Mode::Haresources, "a");
+    wait_stuck(&c, "a", "db");
+    c.shell("a", "touch /run/repaired").good("repair");
+    c.start("b");
+    c.wait_log("a", "group db: released");
+    assert!(!c.log("a").contains("self-fencing"), "{}", c.lab.logs());
+}
+
+#[test]
+fn a_cleanup_does_not_take_a_running_service_for_one_that_is_not_installed() {
+    let Some(c) = started("reprobed", Mode::Crm, &NODES) else {
+        return;
+    };
+    c.shell("a", "crm node standby b").good("standby");
+    remove_program(&c, "a");
+    wait_stuck(&c, "a", "db");
+    c.shell("a", "crm resource cleanup db; crm node online b")
+        .good("cleanup");
+    c.wait("a is reset", || was_reset(&c, "a"));
+    assert_turns(&c, &["a", "b"]);
+}
+
+fn a_node_is_reset_for_a_service_only_once_until_that_is_cleared(mode: Mode) {
+    let Some(c) = started("once", mode, &NODES) else {
+        return;
+    };
+    break_stop(&c, "a", "exit 1");
+    move_away(&c, mode, "a");
+    assert_turns(&c, &["a", "b"]);
+    boot(&c, mode, "a");
+    wait_problem(&c, "a", "while self-fencing because db cannot be stopped");
+    // The node is still a failover target.
+    c.stop("b");
+    if mode == Mode::Crm {
+        c.shell("a", "crm resource clear db").good("clear");
+    }
+    assert_turns(&c, &["a", "b", "a"]);
+    boot(&c, mode, "b");
+    restart(&c, mode, "a");
+    wait_stuck(&c, "a", "db");
+    stays("a is not reset again", LONG, || !was_reset(&c, "a"));
+    match mode {
+        Mode::Haresources => drop(c.shell("a", "hb_monitor --clear db").good("clear")),
+        Mode::Crm => {
+            c.shell("a", "crm resource cleanup db").good("cleanup");
+            move_away(&c, mode, "a");
+        }
+    }
+    c.wait("a is reset", || was_reset(&c, "a"));
+    assert_turns(&c, &["a", "b", "a", "b"]);
+}
+
+fn an_unreachable_owner_that_cannot_stop_is_reset_for_its_peer(mode: Mode) {
+    let Some(c) = started("rival", mode, &NODES) else {
+        return;
+    };
+    break_stop(&c, "a", "exit 1");
+    c.lab.cut("a", "b").expect("cut");
+    wait_problem(&c, "a", "node b is unreachable, but the witness is in contact with it");
+    restart(&c, mode, "a");
+    c.wait("a is reset", || was_reset(&c, "a"));
+    assert_turns(&c, &["a", "b"]);
+}
+
+#[test]
+fn the_status_explains_a_reset_by_the_watchdog_but_not_a_clean_reboot() {
+    const TEXT: &str = "this node has booted without a clean shutdown";
+    let Some(c) = started("unexplained", Mode::Haresources, &NODES) else {
+        return;
+    };
+    c.lab.freeze("b").expect("freeze");
+    c.wait("b is reset although it runs nothing", || was_reset(&c, "b"));
+    c.start("b");
+    wait_problem(&c, "b", TEXT);
+    c.stop("b");
+    c.lab.power_off("b").expect("off");
+    boot(&c, Mode::Haresources, "b");
+    let problems = status(&c, "b").problems;
+    assert!(problems.iter().all(|p| !p.text.contains(TEXT)), "{problems:?}");
+}
+
+#[test]
+fn the_status_warns_of_a_start_that_takes_longer_than_the_time_to_stop() {
+    let Some(c) = started("slow", Mode::Crm, &NODES) else {
+        return;
+    };
+    let script = "case $1 in start) sleep 5; touch /run/app;; stop) rm -f /run/app;; \
+                  status) [ -e /run/app ] && echo running;; esac";
+    add_service(&c, Mode::Crm, script);
+    wait_problem(
+        &c,
+        "a",
+        "resource app took 5 s to start or stop, but stop_within is 4 s",
+    );
+}
+
+#[test]
+fn fencing_by_the_quorum_protocol_is_in_the_history() {
+    let Some(c) = started("history", Mode::Crm, &NODES) else {
+        return;
+    };
+    c.lab.power_off("a").expect("off");
+    assert_turns(&c, &["a", "b"]);
+    let history = c.shell("b", "stonith_admin -H a").good("history");
+    assert!(
+        history.contains("successful") && history.contains("quorum"),
+        "{history}"
+    );
+    c.wait("the status shows quorum", || {
+        c.shell("b", "cl_status status").out.contains("DC, with quorum")
+    });
+    let said = c.shell("b", "crm_node -q; crm_mon -1").out;
+    assert!(said.starts_with("1\n") && said.contains("with quorum"), "{said}");
+    boot(&c, Mode::Crm, "a");
+    c.stop("b");
+    assert_turns(&c, &["a", "b", "a"]);
+}
