@@ -10,6 +10,7 @@ use super::input::{Input, NodeIndex, ResourceIndex, Role, Verb};
 use super::migration::Move;
 use super::plan::{Action, Task, What};
 use crate::cib::{Cib, Edit, Element};
+use crate::protection::CANNOT_START;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -136,6 +137,8 @@ fn reconcile(
         here.failed |= is_here;
         Stage::Over
     } else {
+        // Such a target would never be allowed to complete the migration.
+        let is_sent = is_sent && !input.nodes[target].transient.contains_key(CANNOT_START);
         (there.role, there.failed) = (Role::Started, !is_sent && (is_here || is_recorded));
         there.known = true;
         state.moving.extend(is_sent.then_some((r, route)));

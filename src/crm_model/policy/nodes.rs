@@ -78,7 +78,7 @@ pub(super) fn settings(cib: &Cib, now: Wall) -> Settings {
             _ => "reboot".to_owned(),
         },
         concurrent_fencing: yes("concurrent-fencing", false),
-        startup_fencing: yes("startup-fencing", true),
+        startup_fencing: yes("startup-fencing", true) || is_protected,
         symmetric: yes("symmetric-cluster", true),
         maintenance: yes("maintenance-mode", false),
         start_failure_is_fatal: yes("start-failure-is-fatal", true),
