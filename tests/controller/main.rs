@@ -110,12 +110,12 @@ fn rare_races_under_the_quorum_protocol() {
     check(
         generate_protected,
         [
-            101,  // With stonith-enabled=false, the history of a lost node is ignored.
-            766,  // A start is granted after the DC has given up on it.
-            808,  // A frozen partition moves a resource to a node that gets no grant.
-            1286, // A frozen partition restarts a resource that a lost node has not probed.
-            2439, // A start on a node without a watchdog is recorded as a failure.
-            4665, // A deleted resource still counts as active.
+            101,   // With stonith-enabled=false, the history of a lost node is ignored.
+            766,   // A start is granted after the DC has given up on it.
+            808,   // A frozen partition moves a resource to a node that gets no grant.
+            1286,  // A frozen partition restarts a resource that a lost node has not probed.
+            2439,  // A start on a node without a watchdog is recorded as a failure.
+            4665,  // A deleted resource still counts as active.
             11063, // The target of a migration returns without a watchdog.
             11873, // With startup-fencing=false, a lost node that has just joined counts as clean.
         ],
