@@ -62,6 +62,11 @@ fn a_node_that_would_be_reset_for_its_unmanaged_resources_is_not_stopped() {
     wait_problem(&c, "a", "node b does not know of the unmanaged resources");
     let said = c.shell("a", "heartbeat -k");
     assert!(said.code == Some(1) && said.err.contains("meatclient -c b"), "{said:?}");
+    // a learns at its next request that the witness has lost b, which can be after b counts as dead.
+    c.wait("no voter is in contact with b", || {
+        let quorum = status(&c, "a").quorum;
+        quorum.is_some_and(|q| q.peers.iter().all(|peer| peer.in_contact.is_none()))
+    });
     c.shell("a", "meatclient -c b -w").good("confirm");
     c.stop("a");
     stays("a is not reset", LONG / 2, || !was_reset(&c, "a"));
