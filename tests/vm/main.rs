@@ -2,6 +2,10 @@
 //!
 //! A machine boots in a few seconds, without root or hardware acceleration. `tests/run` calls `tests/vm/packages` to
 //! download its kernel. If QEMU, a kernel or a tool is missing, the tests print `SKIPPED: reason` and pass.
+//!
+//! QEMU 7.2 corrupts the CPU flags if `seto` or `setno` writes to memory and causes a page fault, for example after a
+//! fork. The compiler uses these instructions to test an `Option`, so `None` can be taken for `Some`. If safe code
+//! crashes only in a guest, look for them with `objdump -d PROGRAM | grep -E 'setn?o .*\('`.
 
 mod agent;
 mod balancer;

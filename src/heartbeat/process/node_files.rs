@@ -131,9 +131,13 @@ fn write_loop(slot: &Mailbox<Slot>, faults: &FileFaults) {
         if failed {
             slot.wait_while(AGAIN, |slot| slot.next.is_none());
         }
-        let newest = |slot: &mut Slot| {
-            slot.busy = slot.next.is_some();
-            slot.next.take().or_else(|| failed.then(|| wanted.clone()))
+        // Assigning `is_some()` to `busy` compiles to an instruction that QEMU 7.2 gets wrong; see tests/vm/main.rs.
+        let newest = |slot: &mut Slot| match slot.next.take() {
+            Some(table) => {
+                slot.busy = true;
+                Some(table)
+            }
+            None => failed.then(|| wanted.clone()),
         };
         wanted = slot.take(newest);
         written.joined.clone_from(&wanted.joined);
