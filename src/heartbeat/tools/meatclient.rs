@@ -134,7 +134,7 @@ fn check(client: &mut Client, node: &str) -> Result<Option<(String, bool)>, Fail
             Some(who) => Err(Failure {
                 code: 1,
                 text: format!(
-                    "node {} is alive: {who} is in contact with it; power it off first",
+                    "node {} may be alive: {who} is in contact with it; power it off, wait a few seconds and try again",
                     voter.node
                 ),
             }),
