@@ -31,6 +31,8 @@ struct Crmd {
     connection: Option<Life>,
     /// Whether heartbeat renews the lease of `ip`.
     has_lease: bool,
+    /// The number of tools that are waiting for an answer.
+    waiting_tools: usize,
 }
 
 #[derive(Default)]

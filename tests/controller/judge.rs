@@ -112,7 +112,11 @@ impl Cluster {
             self.boot_all()?;
         }
         self.check_status(true)?;
-        self.check_running()
+        self.check_running()?;
+        match (0..self.site.nodes).find(|node| self.waiting_tools(*node) > 0) {
+            Some(node) => Err(format!("a tool on node{node} gets no answer")),
+            None => Ok(()),
+        }
     }
 
     fn boot_all_but(&mut self, node: Option<usize>) -> Result<(), String> {

@@ -52,6 +52,11 @@ impl Link {
             .truncate(random.below(self.packets.len() as u64 + 1) as usize);
     }
 
+    /// The packets on their way are acknowledged, but never reach crmd.
+    pub fn lose_all(&mut self) {
+        self.packets.clear();
+    }
+
     /// The receiver boots.
     pub fn reset(&mut self, now: u64) {
         (self.is_alive, self.last_heartbeat) = (true, now);

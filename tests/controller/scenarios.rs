@@ -5,6 +5,7 @@ use crate::schedule::Step::{self, *};
 use crate::schedule::Who::*;
 use crate::site::Site;
 use crate::world::Role;
+use ha_crm_model::controller::ToolRequest;
 
 /// Three nodes and one resource that prefers node0, and otherwise node2.
 fn site(rsc: &'static str, on_fail: &str, properties: &[(&'static str, &'static str)]) -> Site {
@@ -169,6 +170,25 @@ fn a_restart_of_crmd_neither_fences_its_node_nor_moves_a_resource() {
             (&[][..], &[][..]),
             "seed {seed}"
         );
+    }
+}
+
+#[test]
+fn a_request_outlives_the_core_of_heartbeat_at_either_end() {
+    let refresh = || ToolRequest::Cleanup {
+        rsc: None,
+        node: None,
+        only_failed: false,
+    };
+    for (victim, events) in (0..3).flat_map(|victim| (0..8).map(move |events| (victim, events))) {
+        for request in [|| ToolRequest::Idle, refresh] {
+            let mut cluster = after(&site("fs", "restart", &[]), events, &[]);
+            (0..3).for_each(|node| cluster.ask(node, request()));
+            cluster.follow(&[(events, KillCore(Node(victim)))]);
+            cluster.settle().unwrap();
+            let waiting = [0, 1, 2].map(|node| cluster.waiting_tools(node));
+            assert_eq!(waiting, [0; 3], "{:?}, node{victim}, {events} events", request());
+        }
     }
 }
 

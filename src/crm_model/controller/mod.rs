@@ -131,13 +131,16 @@ impl Controller {
         match event {
             Event::Tick => self.tick(),
             Event::NodeHeard { node, alive } => self.feed(membership::Event::NodeHeard { node, alive }),
-            Event::CrmdStarted(node) => self.feed(membership::Event::ClientOf { node, there: true }),
+            Event::CrmdStarted(node) => {
+                self.feed(membership::Event::ClientOf { node, there: true });
+                self.repeat_requests();
+            }
             Event::Message { from, message } => self.receive(from, message),
             Event::Standing(standing) => self.take_standing(standing),
             Event::Reconnected(nodes) => {
                 self.quorum.protection.reconnected();
                 self.feed(membership::Event::Nodes(nodes));
-                self.repeat_orders();
+                self.repeat_requests();
             }
             Event::Stored { token, good: true } => self.feed(membership::Event::Stored { token }),
             Event::Stored { token, good: false } => self.feed(membership::Event::NotStored { token }),

@@ -43,13 +43,15 @@ impl Controller {
         }
     }
 
-    /// Repeats all unanswered requests, because they or their replies may have been lost.
-    pub(super) fn repeat_orders(&mut self) {
+    /// Repeats all unanswered requests. They or their replies may have been lost whenever the view has changed, or any
+    /// crmd has connected to heartbeat.
+    pub(super) fn repeat_requests(&mut self) {
         self.with_dc(|dc, now, _| dc.repeat(now));
         for message in self.private.repeat(self.me.as_str()) {
             self.send(None, message);
         }
         self.repeat_cleanups();
+        self.repeat_idle_queries();
     }
 
     pub(super) fn receive(&mut self, from: NodeName, message: Message) {

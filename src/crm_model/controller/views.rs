@@ -53,11 +53,9 @@ impl Controller {
         self.out.push(Action::Joined);
         self.planning_view_active(start_from);
         self.feed_fencer(fencing::Event::Active);
-        self.repeat_orders();
+        self.repeat_requests();
         self.resubmit_history();
         self.repeat_shutdown_request();
-        // The node that was asked earlier may no longer be the DC.
-        self.repeat_idle_queries();
     }
 
     fn cib_changed(&mut self, configuration: bool, reach: &Reach) {

@@ -22,7 +22,7 @@ fn configured(node: usize) -> Configured {
 }
 
 impl Cluster {
-    pub(super) fn configured(&self) -> Vec<Configured> {
+    fn configured(&self) -> Vec<Configured> {
         (0..self.site.nodes).map(configured).collect()
     }
 
@@ -54,6 +54,7 @@ impl Cluster {
             tick_at: self.now,
             connection: None,
             has_lease: false,
+            waiting_tools: 0,
         });
         if let Some(standing) = self.voters[node].standing() {
             self.feed(node, Event::Standing(Some(standing)));
@@ -85,6 +86,20 @@ impl Cluster {
         }
     }
 
+    /// Heartbeat's core dies with the messages that it holds, and crmd reconnects to its successor.
+    pub fn kill_core(&mut self, node: usize) {
+        if self.voters[node].is_running() && !self.replace_core(node) || self.controller(node).is_none() {
+            return;
+        }
+        self.lose_last_packets(node);
+        for (_, link) in self.links.iter_mut().filter(|((_, to), _)| *to == node) {
+            link.lose_all();
+        }
+        self.send(node, None, &Packet::CrmdStarted);
+        self.feed(node, Event::Reconnected(self.configured()));
+        self.feed(node, Event::Standing(self.voters[node].standing()));
+    }
+
     fn crmd_has_exited(&mut self, node: usize) {
         if !self.voters[node].is_running() {
             return self.reset(node);
@@ -100,7 +115,14 @@ impl Cluster {
         }
     }
 
+    pub fn waiting_tools(&self, node: usize) -> usize {
+        self.machines[node].crmd.as_ref().map_or(0, |crmd| crmd.waiting_tools)
+    }
+
     pub fn ask(&mut self, node: usize, request: ToolRequest) {
+        if let Some(crmd) = &mut self.machines[node].crmd {
+            crmd.waiting_tools += 1;
+        }
         let tool = Tool {
             client: ClientId(1),
             word: "test",
@@ -126,6 +148,7 @@ impl Cluster {
             true => crmd.controller.deadline().as_millis().max(self.now + 1),
             false => self.now,
         };
+        crmd.waiting_tools -= actions.iter().filter(|a| matches!(a, Action::Answer { .. })).count();
         let (life, connection) = (crmd.life, crmd.connection);
         let voter = &mut self.voters[node];
         if voter.is_running() {

@@ -10,7 +10,6 @@ use ha_base::time::Instant;
 use ha_base::wire::witness::Key;
 use ha_conf::ha_cf::quorum::watchdog_timeout;
 use ha_conf::{HaCf, authkeys, ha_cf};
-use ha_crm_model::controller::Event;
 use ha_heartbeat_model::Settings;
 use ha_heartbeat_model::messaging::Messaging;
 use ha_heartbeat_model::messaging::quorum::agreement::{Agreement, Terms};
@@ -164,14 +163,13 @@ impl Cluster {
         }
     }
 
-    /// Only the core dies, and crmd reconnects to its successor.
-    pub fn kill_core(&mut self, node: usize) {
+    /// Returns false if the core is leaving, and is left alone.
+    pub(super) fn replace_core(&mut self, node: usize) -> bool {
         let Some(core) = self.voters[node].core.take_if(|core| !core.is_leaving) else {
-            return;
+            return false;
         };
         self.start_core(node, core.messaging.cf().clone(), true);
-        self.feed(node, Event::Reconnected(self.configured()));
-        self.feed(node, Event::Standing(self.voters[node].standing()));
+        true
     }
 
     /// The administrator confirms that a node is off. If that is accepted, it is made true.
