@@ -277,6 +277,8 @@ fn a_node_that_leaves_unmanaged_resources_running_is_neither_reset_nor_taken_ove
     c.stop("a");
     wait_problem(&c, "b", "node a is unreachable and may not self-fence");
     c.replace_process("b", "core process");
+    c.stop("b");
+    c.start("b");
     c.wait("crmd is back", || {
         c.shell("b", "crm resource manage db").code == Some(0)
     });

@@ -34,7 +34,7 @@ bit  feeding[2];	/* has checked the clock, but has not yet written to the device
 bit  mark[2], bye[2], waived[2];	/* i's leave marker; its goodbye in transit; i has a waiver */
 bit  manual[2];		/* i's waiver came from meatclient */
 bit  off[2];		/* the administrator keeps i from serving until the nodes can reach each other */
-bit  unable, known;	/* node 0 cannot self-fence, because its resources are unmanaged; node 1 has heard that */
+bit  unable, known;	/* node 0 cannot self-fence, because its resources are unmanaged; node 1 has that on disk */
 byte slewed;		/* the ticks until the clock of node 0 may lose another one */
 
 inline withdraw(i) { unable = unable && i == 1; state[i] = IDLE; dog[i] = 0; feeding[i] = 0; asked[i] = 0; says[PEER(i)] = 0; bare[i] = 0 }
@@ -42,7 +42,9 @@ inline forget(i) {	/* a new daemon: its old stamps are worthless, and it may hav
 	wire[PEER(i)] = 0; wire[THIRD(i)] = 0; says[PEER(i)] = 0; says[THIRD(i)] = 0;
 	asked[i] = 0; bare[i] = 0; out[i] = 0; feeding[i] = 0; bye[1 - i] = 0;
 	if :: state[i] == CLAIMS -> state[i] = IDLE :: else fi;
+#ifdef UNABLE_FORGOTTEN
 	if :: i == 1 -> known = 0 :: else fi;
+#endif
 #ifdef NODE_FORGETS
 	promise[PEER(1 - i)] = 0
 #else
@@ -159,7 +161,7 @@ active [2] proctype node() {
 #endif
 	}
 #endif
-#ifdef UNABLE			/* a holder is released from self-fencing only after its peer has heard of it */
+#ifdef UNABLE			/* a holder is released only after its peer has heard of it; the write to disk takes no time here */
 	:: d_step { i == 0 && state[i] == RUNS -> known = 1 }
 	:: d_step { i == 0 && state[i] == RUNS && known -> unable = 1 }
 	:: d_step { i == 0 && !unable -> known = 0; promise[PEER(i)] = D }

@@ -120,7 +120,10 @@ impl Quorum {
         let index = settings.nodes.iter().position(|node| *node == me.name).unwrap_or(0);
         let mut record = inherited.record;
         if std::mem::replace(&mut record.settings, terms.checksum) != terms.checksum {
-            (record.waiver, record.confirmed, record.unreliable) = (Waiver::None, 0, 0);
+            let stored = inherited.agreement.iter().flat_map(|agreement| &agreement.unreliable);
+            let positions = stored.filter_map(|peer| settings.nodes.iter().position(|node| node == peer));
+            record.unreliable = positions.fold(0, |bits, i| bits | 1 << i);
+            (record.waiver, record.confirmed) = (Waiver::None, 0);
         }
         let others = settings.nodes.iter().enumerate().filter(|(i, _)| *i != index);
         let peers = others.map(|(i, name)| {
@@ -198,6 +201,13 @@ impl Quorum {
         for peer in &mut self.peers {
             peer.is_unreliable |= differs(&peer.name);
         }
+    }
+
+    pub(super) fn unreliable(&self) -> impl Iterator<Item = &NodeName> {
+        self.peers
+            .iter()
+            .filter(|peer| peer.is_unreliable)
+            .map(|peer| &peer.name)
     }
 
     pub(super) fn set_change(&mut self, now: Instant, change: Option<&Change>) {

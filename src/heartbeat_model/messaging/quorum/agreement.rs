@@ -24,6 +24,8 @@ pub struct Change {
 pub struct Agreement {
     pub terms: Terms,
     pub change: Option<Change>,
+    /// The peers that may be running resources without self-fencing. During a change, the parties include these.
+    pub unreliable: Vec<NodeName>,
 }
 
 fn checksum(settings: &Settings) -> u64 {
@@ -143,17 +145,22 @@ impl Agreement {
         Some(Self {
             terms: terms(line("settings ")?)?,
             change,
+            unreliable: names(line("unreliable").unwrap_or_default().split_ascii_whitespace())?,
         })
     }
 }
 
 impl fmt::Display for Agreement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let list = |nodes: &[NodeName]| nodes.iter().map(|node| format!(" {node}")).collect::<String>();
         writeln!(f, "settings {}", self.terms)?;
-        let Some(change) = &self.change else { return Ok(()) };
-        write!(f, "next {}\nparties", change.terms)?;
-        change.parties.iter().try_for_each(|node| write!(f, " {node}"))?;
-        writeln!(f)
+        if let Some(change) = &self.change {
+            writeln!(f, "next {}\nparties{}", change.terms, list(&change.parties))?;
+        }
+        if !self.unreliable.is_empty() {
+            writeln!(f, "unreliable{}", list(&self.unreliable))?;
+        }
+        Ok(())
     }
 }
 
@@ -169,7 +176,7 @@ mod tests {
     fn the_format_is_stable() {
         let settled = format!("settings 2000 3000 4000 10000 w.example 6940 {} a b\n", "5a".repeat(32));
         let changing = format!("{settled}next 1000 2000 2000 6000 - - - a b c\nparties b\n");
-        for text in [&settled, &changing] {
+        for text in [&settled, &changing, &format!("{settled}unreliable b\n")] {
             assert_eq!(parse(text).unwrap().to_string(), *text);
         }
         let agreement = parse(&changing).unwrap();
@@ -185,8 +192,11 @@ mod tests {
             .terms
             .settings;
         settings.lease += Duration::from_micros(500);
-        let (terms, change) = (Terms::of(&settings), None);
-        let agreement = Agreement { terms, change };
+        let agreement = Agreement {
+            terms: Terms::of(&settings),
+            change: None,
+            unreliable: Vec::new(),
+        };
         assert_eq!(parse(&agreement.to_string()), Some(agreement));
     }
 

@@ -52,9 +52,13 @@ pub enum Step {
 }
 
 impl Step {
-    fn store(terms: &Terms, change: Option<Change>) -> Self {
-        let terms = terms.clone();
-        Self::Store(Some(Box::new(Agreement { terms, change })))
+    /// Stores the settings that `quorum` obeys.
+    fn store(quorum: &Quorum, change: Option<Change>) -> Self {
+        Self::Store(Some(Box::new(Agreement {
+            terms: quorum.terms().clone(),
+            unreliable: quorum.unreliable().filter(|_| change.is_none()).cloned().collect(),
+            change,
+        })))
     }
 }
 
@@ -71,6 +75,10 @@ pub struct Negotiation {
 
 fn checksum(terms: Option<&Terms>) -> u64 {
     terms.map_or(OFF, |terms| terms.checksum)
+}
+
+fn update_unreliable(agreement: &Agreement, quorum: &Quorum) -> Option<Step> {
+    (agreement.change.is_none() && !quorum.unreliable().eq(&agreement.unreliable)).then(|| Step::store(quorum, None))
 }
 
 impl Negotiation {
@@ -138,9 +146,9 @@ impl Negotiation {
         let step = match (&self.storing, &self.agreement, quorum) {
             (Some((agreement, again)), ..) => (now >= *again).then(|| Step::Store(agreement.clone())),
             (None, _, Some(quorum)) if quorum.is_self_fencing() => None,
-            (None, Some(agreement), Some(quorum)) => {
-                (self.finish(now, agreement, quorum)).or_else(|| self.begin(now, agreement, quorum))
-            }
+            (None, Some(agreement), Some(quorum)) => (self.finish(now, agreement, quorum))
+                .or_else(|| self.begin(now, agreement, quorum))
+                .or_else(|| update_unreliable(agreement, quorum)),
             (None, ..) => self.follow_ha_cf(now, quorum),
         };
         if let Some(Step::Store(agreement)) = &step {
@@ -154,10 +162,7 @@ impl Negotiation {
         if terms != quorum.map(Quorum::terms) {
             return Some(Step::Obey(terms.cloned().map(Box::new)));
         }
-        Some(Step::store(
-            quorum.filter(|quorum| quorum.has_lease(now))?.terms(),
-            None,
-        ))
+        Some(Step::store(quorum.filter(|quorum| quorum.has_lease(now))?, None))
     }
 
     /// Rule 1.
@@ -174,15 +179,14 @@ impl Negotiation {
             terms: terms.clone(),
             parties: quorum.present(now).cloned().collect(),
         };
-        (self.has_majority(now, terms, |p| p.wanted == terms.checksum))
-            .then(|| Step::store(quorum.terms(), Some(change)))
+        (self.has_majority(now, terms, |p| p.wanted == terms.checksum)).then(|| Step::store(quorum, Some(change)))
     }
 
     /// Rules 2 and 3.
     fn finish(&self, now: Instant, agreement: &Agreement, quorum: &Quorum) -> Option<Step> {
         let Change { terms, parties } = agreement.change.as_ref()?;
         if terms == quorum.terms() {
-            return quorum.parties_have_voted(now).then(|| Step::store(terms, None));
+            return quorum.parties_have_voted(now).then(|| Step::store(quorum, None));
         }
         let has_stored = |p: Position| p.goal == terms.checksum;
         let is_ready = |node| !parties.contains(node) || self.live(now, node).is_some_and(has_stored);
