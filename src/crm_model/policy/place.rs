@@ -296,7 +296,8 @@ impl<'a> Placer<'a> {
             Some(_) => Role::Started,
             None => Role::Stopped,
         };
-        let is_new = |n| current.is_none() && freeze::may_regain(input, r, n) == Role::Stopped;
+        let is_held = (self.state.running_on(r).iter()).any(|n| input.nodes[*n].online || left_alone);
+        let is_new = |n| !is_held && freeze::may_regain(input, r, n) == Role::Stopped;
         if freeze::is_frozen(input) && chosen.is_some_and(is_new) && rsc.requires != Requires::Nothing {
             // It keeps its node, which the status shows, but does not start.
             self.role[r] = Role::Stopped;
