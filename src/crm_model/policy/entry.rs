@@ -1,11 +1,14 @@
 //! An entry in a resource's operation history, and the classification of its result.
 
+use super::record::LAST_FAILURE;
 use crate::cib::Element;
 use ha_base::time::{Duration, Wall};
 
 /// A history entry. Missing attributes are 0 or empty.
 #[derive(Clone, Debug, Default)]
 pub struct Entry {
+    /// The record of the last failure. The record stays after the monitor is cancelled or succeeds again.
+    pub is_last_failure: bool,
     pub operation: String,
     pub interval: Duration,
     pub call: i64,
@@ -42,6 +45,7 @@ impl Entry {
         for (name, value) in &e.attributes {
             let text = || value.to_owned();
             match name {
+                "id" => entry.is_last_failure = value.ends_with(LAST_FAILURE),
                 "operation" => entry.operation = text(),
                 "interval" => entry.interval = ms(value),
                 "call-id" => entry.call = value.parse().unwrap_or(0),

@@ -41,6 +41,11 @@ pub(super) fn replay(
         has_start: entries
             .iter()
             .any(|e| ["start", "migrate_from"].contains(&&*e.operation)),
+        current: (entries.iter().rev())
+            .take_while(|e| !e.interval.is_zero())
+            .filter(|e| !e.is_last_failure && !matches!(outcome(e), Outcome::Good | Outcome::Pending))
+            .map(|e| e.call)
+            .collect(),
         here: OnNode::default(),
         verdicts: Vec::new(),
         failed: None,
@@ -74,6 +79,8 @@ struct Replay<'a> {
     started: Role,
     /// Whether the history contains a start.
     has_start: bool,
+    /// The calls of the monitors that are still failing. Such a failure does not expire.
+    current: Vec<i64>,
     here: OnNode,
     verdicts: Vec<Verdict>,
     /// The operation that failed most recently.
@@ -183,12 +190,14 @@ impl Replay<'_> {
     fn bad(&mut self, e: &Entry, bad: Outcome) {
         self.verdicts.push(Verdict::Failed(Box::new(self.failure(e))));
         let recurs = e.operation == "monitor" && !e.interval.is_zero();
-        if has_expired(self.input, self.r, e.at, [(&*e.operation, e.interval)].into_iter()) {
+        if recurs && !e.is_last_failure {
+            self.here.recurring.insert((e.operation.clone(), e.interval));
+        }
+        let is_current = recurs && self.current.contains(&e.call);
+        if !is_current && has_expired(self.input, self.r, e.at, [(&*e.operation, e.interval)].into_iter()) {
             if recurs {
-                // The monitor's current result is unknown, so restart the monitor.
-                let key = (e.operation.clone(), e.interval);
-                self.here.recurring.insert(key.clone());
-                self.here.changed_monitors.insert(key);
+                // The monitor's current result may be unknown, so restart the monitor.
+                self.here.changed_monitors.insert((e.operation.clone(), e.interval));
             }
             return;
         }
@@ -236,9 +245,6 @@ impl Replay<'_> {
                 _ if e.rc == FAILED_MASTER || e.rc == MASTER => Role::Master,
                 _ => self.here.role.max(self.started),
             };
-        }
-        if recurs {
-            self.here.recurring.insert((e.operation.clone(), e.interval));
         }
     }
 

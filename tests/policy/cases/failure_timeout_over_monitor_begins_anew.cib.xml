@@ -32,7 +32,6 @@
         <lrm_resources>
           <lrm_resource id="a" type="Dummy" class="ocf" provider="pacemaker">
             <lrm_rsc_op id="a_last_0" operation_key="a_start_0" operation="start" interval="0" call-id="10" rc-code="0" op-status="0" transition-key="1:1:0:5aba61cc-0000-0000-0000-000000000000" transition-magic="0:0;1:1:0:5aba61cc-0000-0000-0000-000000000000" last-rc-change="1795244400" exec-time="9" queue-time="0" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"/>
-            <lrm_rsc_op id="a_monitor_10000" operation_key="a_monitor_10000" operation="monitor" interval="10000" call-id="11" rc-code="7" op-status="4" transition-key="1:1:0:5aba61cc-0000-0000-0000-000000000000" transition-magic="4:7;1:1:0:5aba61cc-0000-0000-0000-000000000000" last-rc-change="1795247400" exec-time="9" queue-time="0" op-digest="4811cef7f7f94e3a35a70be7916cb2fd"/>
             <lrm_rsc_op id="a_last_failure_0" operation_key="a_monitor_10000" operation="monitor" interval="10000" call-id="11" rc-code="7" op-status="4" transition-key="1:1:0:5aba61cc-0000-0000-0000-000000000000" transition-magic="4:7;1:1:0:5aba61cc-0000-0000-0000-000000000000" last-rc-change="1795247400" exec-time="9" queue-time="0" op-digest="4811cef7f7f94e3a35a70be7916cb2fd"/>
           </lrm_resource>
         </lrm_resources>

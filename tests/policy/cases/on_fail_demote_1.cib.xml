@@ -36,6 +36,7 @@
         <lrm_resources>
           <lrm_resource id="s" type="Stateful" class="ocf" provider="pacemaker">
             <lrm_rsc_op id="s_last_0" operation_key="s_promote_0" operation="promote" crm_feature_set="3.16.1" transition-key="10:1:0:00000000-0000-0000-0000-000000000000" transition-magic="0:0;10:1:0:00000000-0000-0000-0000-000000000000" call-id="10" rc-code="0" op-status="0" interval="0" last-rc-change="1699999000" exec-time="0" queue-time="0" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"/>
+            <lrm_rsc_op id="s_monitor_11000" operation_key="s_monitor_11000" operation="monitor" crm_feature_set="3.16.1" transition-key="11:1:8:00000000-0000-0000-0000-000000000000" transition-magic="4:1;11:1:8:00000000-0000-0000-0000-000000000000" call-id="11" rc-code="1" op-status="4" interval="11000" last-rc-change="1699999000" exec-time="0" queue-time="0" op-digest="4811cef7f7f94e3a35a70be7916cb2fd"/>
             <lrm_rsc_op id="s_last_failure_0" operation_key="s_monitor_11000" operation="monitor" crm_feature_set="3.16.1" transition-key="11:1:8:00000000-0000-0000-0000-000000000000" transition-magic="4:1;11:1:8:00000000-0000-0000-0000-000000000000" call-id="11" rc-code="1" op-status="4" interval="11000" last-rc-change="1699999000" exec-time="0" queue-time="0" op-digest="4811cef7f7f94e3a35a70be7916cb2fd"/>
           </lrm_resource>
         </lrm_resources>
