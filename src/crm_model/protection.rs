@@ -236,11 +236,9 @@ pub fn may_be_running(history: &Element) -> Option<bool> {
             .and_then(|id| id.parse::<u64>().ok())
             .unwrap_or(u64::MAX)
     };
-    let last = history
-        .children
-        .iter()
-        .filter(|line| line.get("interval") == Some("0"))
-        .max_by_key(call)?;
+    // A recurring monitor can find an unmanaged resource. If it finds nothing, a stop is still needed.
+    let counts = |line: &&Element| line.get("interval") == Some("0") || !matches!(line.get("rc-code"), Some("5" | "7"));
+    let last = history.children.iter().filter(counts).max_by_key(call)?;
     match (last.get("operation")?, last.get("rc-code")?) {
         // It is still pending.
         ("stop", "193") => None,
