@@ -445,7 +445,11 @@ impl LocalExecutor {
     pub(super) fn handle(&mut self, wall: Wall, cib: &Cib, event: LrmEvent) -> Vec<Out> {
         match event {
             LrmEvent::Connected { known } => {
+                let is_replacement = self.met;
                 let mut out = self.connected(wall, cib, known);
+                if is_replacement {
+                    out.extend(self.probe_orphans(wall, cib));
+                }
                 // The DC planned the held operations without this history, so it must plan again.
                 let is_outdated = !out.is_empty();
                 for operation in std::mem::take(&mut self.held) {
@@ -612,6 +616,32 @@ impl LocalExecutor {
             true => Vec::new(),
             false => vec![self.write(edits)],
         }
+    }
+
+    /// Probes the deleted resources whose history was lost with lrmd. The DC no longer knows of them.
+    fn probe_orphans(&mut self, wall: Wall, cib: &Cib) -> Vec<Out> {
+        let input = unpack(cib, wall);
+        let is_orphan = |rsc: &str| input.resource(rsc).is_some_and(|r| input.resources[r].orphan);
+        let mut out = Vec::new();
+        for (rsc, agent) in self.agents.clone() {
+            if !is_orphan(&rsc) || history::lines_of(&self.mirror, self.node(), &rsc).next().is_some() {
+                continue;
+            }
+            let probe = Operation {
+                node: self.uname.clone(),
+                class: agent.class.to_string(),
+                provider: agent.provider.unwrap_or_default(),
+                kind: agent.name,
+                name: "monitor".to_owned(),
+                timeout: input.settings.default_timeout,
+                key: format!("{}:0:{NOT_RUNNING}:{}", self.number(), self.id),
+                params: self.started_with.get(&rsc).cloned().unwrap_or_default(),
+                rsc,
+                ..Operation::default()
+            };
+            out.extend(self.run(wall, cib, probe));
+        }
+        out
     }
 
     fn known_history(&self, wall: Wall, cib: &Cib, known: &Known) -> Vec<Edit> {
