@@ -64,7 +64,7 @@ impl Controller {
             for plain in &wanted {
                 let failed = || fail_count(&input, plain, n).0 != Score::ZERO || self.has_failed(&on.id, plain);
                 let is_member = members.iter().any(|m| m.as_str().eq_ignore_ascii_case(&on.uname));
-                let unlocks = node.is_some() && !only_failed && !is_member && locks::is_written(&input, plain, n);
+                let unlocks = node.is_some() && !only_failed && locks::is_written(&input, plain, n);
                 edits.extend(unlocks.then(|| locks::edit(&input, plain, n, false)));
                 if !unlocks && !failed() && (only_failed || !self.has_history(&on.id, plain)) {
                     continue;
