@@ -267,8 +267,12 @@ impl Cluster {
                 self.feed(node, Event::Stored { token, good: true });
             }
             Due::Halfway(id) => {
-                self.world
-                    .halfway(&mut self.machines[node].agents.get_mut(&id).expect("it is running").2);
+                let call = &mut self.machines[node].agents.get_mut(&id).expect("it is running").2;
+                // A target that is self-fencing stops everything else, and ends this resource with a reset.
+                if call.target().is_some_and(|node| self.voters[node].is_self_fencing()) {
+                    self.world.release(&call.order.rsc);
+                }
+                self.world.halfway(call);
                 self.count_event();
             }
             Due::AgentEnds(id) => self.agent_ends(node, id),

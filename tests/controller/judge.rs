@@ -25,7 +25,9 @@ pub fn run(site: &Site, seed: u64, schedule: &[(u64, Step)]) -> Result<(), Strin
     if let Some(outage) = cluster.world.outages.first().filter(|_| !may_stop) {
         return Err(format!("{outage} has no cause"));
     }
-    if let Some(node) = cluster.fenced.first().filter(|_| !steps().any(Step::may_fence)) {
+    // A node that the operator has switched off is lost like any other.
+    let victim = cluster.fenced.iter().find(|node| !cluster.kept_off.contains(node));
+    if let Some(node) = victim.filter(|_| !steps().any(Step::may_fence)) {
         return Err(format!("node{node} is fenced without a cause"));
     }
     let result = cluster.recover();
@@ -112,6 +114,12 @@ impl Cluster {
             self.boot_all()?;
         }
         self.check_status(true)?;
+        // A shutdown lock lasts until its resource starts, which a rival on that node can prevent.
+        let has_rivals = self.site.rules.iter().any(|rule| matches!(rule, Rule::Apart(..)));
+        if has_rivals && self.site.has("shutdown-lock", "true") && self.check_running().is_err() {
+            (0..self.site.nodes).for_each(|node| self.take(Step::Refresh(Some(Who::Node(node)))));
+            self.boot_all()?;
+        }
         self.check_running()?;
         match (0..self.site.nodes).find(|node| self.waiting_tools(*node) > 0) {
             Some(node) => Err(format!("a tool on node{node} gets no answer")),

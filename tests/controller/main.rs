@@ -116,8 +116,16 @@ fn rare_races_under_the_quorum_protocol() {
             1286,  // A frozen partition restarts a resource that a lost node has not probed.
             2439,  // A start on a node without a watchdog is recorded as a failure.
             4665,  // A deleted resource still counts as active.
+            4960,  // A failure expires again and again while the resource is left alone.
+            5480,  // The peers of an isolated node in maintenance restart.
+            5926,  // A frozen partition counts on an instance that is on a lost node.
+            7437,  // The record of a failure keeps a cancelled monitor active.
+            8677,  // A failure expires while its recovery is blocked.
             11063, // The target of a migration returns without a watchdog.
             11873, // With startup-fencing=false, a lost node that has just joined counts as clean.
+            12194, // Only a recurring monitor has seen an unmanaged resource arrive.
+            12619, // lrmd dies before it has stopped a deleted resource.
+            14318, // A shutdown lock ties a resource to a node that its rival has taken.
         ],
     );
 }

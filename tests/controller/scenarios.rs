@@ -193,6 +193,16 @@ fn a_request_outlives_the_core_of_heartbeat_at_either_end() {
 }
 
 #[test]
+fn a_deleted_resource_is_stopped_although_lrmd_dies() {
+    for events in 0..12 {
+        let mut cluster = after(&site("fs", "restart", &[]), events, &[]);
+        cluster.follow(&[(0, Delete("fs")), (events, KillLrmd(Node(0)))]);
+        cluster.settle().unwrap();
+        assert_eq!(cluster.world.nodes_of("fs", Role::Running), [], "after {events} events");
+    }
+}
+
+#[test]
 fn a_cleared_history_is_probed_even_without_startup_probes() {
     let mut site = site("fs", "restart", &[("enable-startup-probes", "false")]);
     site.stickiness = 1000;
@@ -345,6 +355,27 @@ fn with_a_witness_a_node_is_reset_when_a_resource_that_is_stuck_holds_up_another
     let steps = [AgentFails("stop", false), Disable("app", true), Standby(Node(0), true)];
     assert_eq!(after(&site, 1, &steps[..2]).self_resets, []);
     assert_eq!(after(&site, 1, &steps).world.nodes_of("fs", Role::Running), [1]);
+}
+
+#[test]
+fn with_a_witness_an_isolated_node_in_maintenance_is_not_taken_over_after_its_peer_has_restarted() {
+    for restart in [RestartHeartbeat(Node(1)), Reboot(Node(1)), Reset(Node(1))] {
+        let steps = [NodeMaintenance(Node(0), true), Isolate(Node(0)), restart];
+        let mut cluster = after(&witnessed("fs", &[]), 1, &steps);
+        assert_eq!(cluster.world.nodes_of("fs", Role::Running), [0], "{restart:?}");
+        cluster.take(Confirm(Node(1), 1));
+        cluster.settle().unwrap();
+        assert_eq!(cluster.world.nodes_of("fs", Role::Running), [1], "{restart:?}");
+    }
+}
+
+#[test]
+fn a_monitor_whose_failure_is_ignored_runs_again_after_maintenance() {
+    let maintenance = |on| NodeMaintenance(Node(0), on);
+    let steps = [Crash("fs"), maintenance(true), maintenance(false)];
+    let cluster = after(&site("fs", "ignore", &[]), 1, &steps);
+    let status = cluster.controller(0).unwrap().cib().status();
+    assert!(status.walk().any(|entry| entry.id() == "fs_monitor_9000"), "{status}");
 }
 
 #[test]

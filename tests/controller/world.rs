@@ -22,8 +22,16 @@ pub struct Call {
     pub order: LrmOrder,
     /// The exit status, once it is certain.
     rc: Option<i32>,
-    /// The length of [`World::power_losses`] when it began.
+    /// The nodes that were on when it began, and the length of [`World::power_losses`].
+    powered: BTreeSet<usize>,
     since: usize,
+}
+
+impl Call {
+    /// The node to which the agent is sending its resource.
+    pub fn target(&self) -> Option<usize> {
+        (self.order.op == "migrate_to").then(|| node_of(&self.order.params["CRM_meta_migrate_target"]))
+    }
 }
 
 #[derive(Debug, Default)]
@@ -181,6 +189,7 @@ impl World {
             node,
             order,
             rc,
+            powered: self.powered.clone(),
             since: self.power_losses.len(),
         };
         if fails == Some(false) {
@@ -192,11 +201,9 @@ impl World {
 
     /// The moment at which a migration hands the resource to its target, some time before `migrate_to` returns.
     pub fn halfway(&mut self, call: &mut Call) {
-        if call.order.op != "migrate_to" {
-            return;
-        }
-        let (rsc, target) = (&*call.order.rsc, node_of(&call.order.params["CRM_meta_migrate_target"]));
-        let is_connected = self.powered.contains(&target) && !self.power_losses[call.since..].contains(&target);
+        let Some(target) = call.target() else { return };
+        let rsc = &*call.order.rsc;
+        let is_connected = call.powered.contains(&target) && !self.power_losses[call.since..].contains(&target);
         if self.role(rsc, call.node) == Role::Stopped || !is_connected {
             call.rc = Some(FAILED);
             return self.mark_broken(rsc, call.node);

@@ -65,10 +65,14 @@ impl Voter {
         self.core.is_some()
     }
 
+    pub fn is_self_fencing(&self) -> bool {
+        self.files.record.guard == Guard::SelfFencing
+    }
+
     /// Whether the node is waiting for a peer to be fenced, or for its own reset.
     pub fn is_waiting(&self) -> bool {
         let mut peers = self.core.iter().flat_map(|core| &core.standing).flat_map(|s| &s.peers);
-        self.files.record.guard == Guard::SelfFencing || peers.any(|peer| !peer.is_fenced && peer.report.is_none())
+        self.is_self_fencing() || peers.any(|peer| !peer.is_fenced && peer.report.is_none())
     }
 
     pub fn standing(&self) -> Option<Standing> {
