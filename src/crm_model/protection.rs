@@ -7,6 +7,7 @@
 
 use crate::cib::Element;
 use crate::membership::View;
+use crate::policy::record::LAST_FAILURE;
 use ha_base::quorum::{Holdings, PeerStanding, Report, Standing};
 use ha_base::time::Instant;
 use ha_base::words;
@@ -237,7 +238,9 @@ pub fn may_be_running(history: &Element) -> Option<bool> {
             .unwrap_or(u64::MAX)
     };
     // A recurring monitor can find an unmanaged resource. If it finds nothing, a stop is still needed.
-    let counts = |line: &&Element| line.get("interval") == Some("0") || !matches!(line.get("rc-code"), Some("5" | "7"));
+    let has_found =
+        |line: &Element| !line.id().ends_with(LAST_FAILURE) && !matches!(line.get("rc-code"), Some("5" | "7"));
+    let counts = |line: &&Element| line.get("interval") == Some("0") || has_found(line);
     let last = history.children.iter().filter(counts).max_by_key(call)?;
     match (last.get("operation")?, last.get("rc-code")?) {
         // It is still pending.
@@ -343,6 +346,29 @@ mod tests {
         assert_eq!(protection.permit(), Permit::Wait);
         hear(&mut protection, true, None);
         assert_eq!(protection.permit(), Permit::Start);
+    }
+
+    #[test]
+    fn a_recurring_monitor_can_show_that_a_resource_runs_but_not_that_it_has_stopped() {
+        let entry = |id, operation, interval, call, rc| {
+            let entry = Element::new("lrm_rsc_op").with("id", id).with("operation", operation);
+            entry
+                .with("interval", interval)
+                .with("call-id", call)
+                .with("rc-code", rc)
+        };
+        let last = |operation, call, rc| entry("r_last_0", operation, 0, call, rc);
+        let monitor = |rc| entry("r_monitor_9", "monitor", 9, 2, rc);
+        let failure = entry("r_last_failure_0", "monitor", 9, 2, 0);
+        for (entries, expected) in [
+            (vec![last("monitor", 1, 7), monitor(0)], true),
+            (vec![last("monitor", 1, 7), monitor(7), failure], false),
+            (vec![last("start", 1, 0), monitor(7)], true),
+            (vec![last("stop", 3, 0), monitor(0)], false),
+        ] {
+            let history = Element::new("lrm_resource").holding_all(entries);
+            assert_eq!(may_be_running(&history), Some(expected), "{history}");
+        }
     }
 
     #[test]

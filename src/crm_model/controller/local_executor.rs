@@ -15,6 +15,7 @@ use crate::cib::{Cib, Edit, Element};
 use crate::policy::input::Input;
 use crate::policy::record::Record;
 use crate::policy::unpack::unpack;
+use crate::protection::may_be_running;
 use crate::transition::history::{self, Node};
 use crate::transition::operation::{Operation, RELOAD};
 use ha_base::time::{Duration, Wall};
@@ -398,10 +399,20 @@ impl LocalExecutor {
         out
     }
 
-    pub(super) fn cancel(&mut self, rsc: &str, interval: Duration) -> Vec<Out> {
-        let edits = history::cancelled(self.node(), rsc, interval);
-        let (rsc, op) = (rsc.to_owned(), "monitor".to_owned());
-        vec![Out::Lrm(Request::Cancel { rsc, op, interval }), self.write(edits)]
+    /// If only this monitor has detected the resource, the history is cleared, so that a probe detects it again.
+    pub(super) fn cancel(&mut self, cib: &Cib, rsc: &str, interval: Duration) -> Vec<Out> {
+        let is_active = |this: &Self| this.histories().find(|h| h.id() == rsc).and_then(may_be_running);
+        let (before, edits) = (is_active(self), history::cancelled(self.node(), rsc, interval));
+        let request = Request::Cancel {
+            rsc: rsc.to_owned(),
+            op: "monitor".to_owned(),
+            interval,
+        };
+        let mut out = self.write(edits);
+        if (before, is_active(self)) == (Some(true), Some(false)) {
+            out = self.write(history::cleared(cib, self.node(), rsc));
+        }
+        vec![Out::Lrm(request), out]
     }
 
     /// Clears a resource's history. With `failures`, also clears its fail counts.
@@ -621,7 +632,10 @@ impl LocalExecutor {
     /// Probes the deleted resources whose history was lost with lrmd. The DC no longer knows of them.
     fn probe_orphans(&mut self, wall: Wall, cib: &Cib) -> Vec<Out> {
         let input = unpack(cib, wall);
-        let is_orphan = |rsc: &str| input.resource(rsc).is_some_and(|r| input.resources[r].orphan);
+        let is_orphan = |rsc: &str| {
+            let plain = rsc.split(':').next().unwrap_or(rsc);
+            input.resource(plain).is_none_or(|r| input.resources[r].orphan)
+        };
         let mut out = Vec::new();
         for (rsc, agent) in self.agents.clone() {
             if !is_orphan(&rsc) || history::lines_of(&self.mirror, self.node(), &rsc).next().is_some() {
@@ -634,7 +648,8 @@ impl LocalExecutor {
                 kind: agent.name,
                 name: "monitor".to_owned(),
                 timeout: input.settings.default_timeout,
-                key: format!("{}:0:{NOT_RUNNING}:{}", self.number(), self.id),
+                // No DC has this term, and a transition 0 would stand for a tool.
+                key: format!("{}:1:{NOT_RUNNING}:{}", self.number(), self.id),
                 params: self.started_with.get(&rsc).cloned().unwrap_or_default(),
                 rsc,
                 ..Operation::default()

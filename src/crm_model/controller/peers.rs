@@ -97,7 +97,7 @@ impl Controller {
             return;
         };
         let results = match order {
-            PeerOrder::Cancel { rsc, interval } => self.local.cancel(&rsc, interval),
+            PeerOrder::Cancel { rsc, interval } => self.local.cancel(self.membership.cib(), &rsc, interval),
             PeerOrder::Forget { rsc, failures } => {
                 if self.quorum.protection.standing().is_some() {
                     self.note_active();
