@@ -89,7 +89,7 @@ pub struct Cluster {
     /// The nodes of the most recent one-shot operation and of the most recent migration.
     pub busy: usize,
     pub migration: [usize; 2],
-    /// The nodes that devices have switched off.
+    /// The nodes that devices have switched off, other than those that the operator was keeping off.
     pub fenced: Vec<usize>,
     /// The nodes that the quorum protocol has reset, other than the targets of migrations.
     pub self_resets: Vec<usize>,
@@ -268,11 +268,8 @@ impl Cluster {
             }
             Due::Halfway(id) => {
                 let call = &mut self.machines[node].agents.get_mut(&id).expect("it is running").2;
-                // A target that is self-fencing stops everything else, and ends this resource with a reset.
-                if call.target().is_some_and(|node| self.voters[node].is_self_fencing()) {
-                    self.world.release(&call.order.rsc);
-                }
-                self.world.halfway(call);
+                let is_doomed = call.target().is_some_and(|node| self.voters[node].is_self_fencing());
+                self.world.halfway(call, is_doomed);
                 self.count_event();
             }
             Due::AgentEnds(id) => self.agent_ends(node, id),

@@ -25,9 +25,7 @@ pub fn run(site: &Site, seed: u64, schedule: &[(u64, Step)]) -> Result<(), Strin
     if let Some(outage) = cluster.world.outages.first().filter(|_| !may_stop) {
         return Err(format!("{outage} has no cause"));
     }
-    // A node that the operator has switched off is lost like any other.
-    let victim = cluster.fenced.iter().find(|node| !cluster.kept_off.contains(node));
-    if let Some(node) = victim.filter(|_| !steps().any(Step::may_fence)) {
+    if let Some(node) = cluster.fenced.first().filter(|_| !steps().any(Step::may_fence)) {
         return Err(format!("node{node} is fenced without a cause"));
     }
     let result = cluster.recover();
@@ -113,18 +111,35 @@ impl Cluster {
             self.take(Step::Cleanup);
             self.boot_all()?;
         }
-        self.check_status(true)?;
-        // A shutdown lock lasts until its resource starts, which a rival on that node can prevent.
-        let has_rivals = self.site.rules.iter().any(|rule| matches!(rule, Rule::Apart(..)));
-        if has_rivals && self.site.has("shutdown-lock", "true") && self.check_running().is_err() {
-            (0..self.site.nodes).for_each(|node| self.take(Step::Refresh(Some(Who::Node(node)))));
+        if let Some(node) = self.contested_lock() {
+            self.take(Step::Refresh(Some(Who::Node(node))));
             self.boot_all()?;
+        }
+        self.check_status(true)?;
+        if let Some((rsc, node)) = self.world.doomed.first() {
+            return Err(format!(
+                "node{node} has received {rsc} while self-fencing, and is not reset"
+            ));
         }
         self.check_running()?;
         match (0..self.site.nodes).find(|node| self.waiting_tools(*node) > 0) {
             Some(node) => Err(format!("a tool on node{node} gets no answer")),
             None => Ok(()),
         }
+    }
+
+    /// The node to which a shutdown lock ties a resource, if a rival is running there. The operator must release it.
+    fn contested_lock(&self) -> Option<usize> {
+        let mut pairs = self.site.rules.iter().flat_map(|rule| match *rule {
+            Rule::Apart(one, other) => vec![(one, other), (other, one)],
+            _ => Vec::new(),
+        });
+        pairs.find_map(|(rsc, rival)| {
+            let node = *self.world.nodes_of(rival, Role::Running).first()?;
+            let lock = format!("nodes-uuid-{node}-shutdown-lock-{rsc}");
+            let mut entries = self.controller(node)?.cib().section("nodes")?.walk();
+            entries.any(|entry| entry.id() == lock).then_some(node)
+        })
     }
 
     fn boot_all_but(&mut self, node: Option<usize>) -> Result<(), String> {

@@ -123,7 +123,7 @@ fn rare_races_under_the_quorum_protocol() {
             8677,  // A failure expires while its recovery is blocked.
             11063, // The target of a migration returns without a watchdog.
             11873, // With startup-fencing=false, a lost node that has just joined counts as clean.
-            12194, // Only a recurring monitor has seen an unmanaged resource arrive.
+            12194, // Only a recurring monitor has detected an unmanaged resource.
             12619, // lrmd dies before it has stopped a deleted resource.
             14318, // A shutdown lock ties a resource to a node that its rival has taken.
         ],

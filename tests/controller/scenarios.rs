@@ -379,6 +379,23 @@ fn a_monitor_whose_failure_is_ignored_runs_again_after_maintenance() {
 }
 
 #[test]
+fn a_resource_that_only_its_monitor_has_detected_is_still_shown_in_maintenance() {
+    let site = witnessed("vm1", &[]);
+    for events in 0..12 {
+        let mut cluster = after(&site, 1, &[]);
+        cluster.follow(&[
+            (0, Move("vm1", 1)),
+            (events, Isolate(Node(0))),
+            (1, Unmanage("vm1", true)),
+        ]);
+        cluster.settle().unwrap();
+        cluster.take(Switch("maintenance-mode", true));
+        cluster.settle().unwrap();
+        assert_eq!(cluster.recover(), Ok(()), "after {events} events");
+    }
+}
+
+#[test]
 fn have_watchdog_does_not_stand_in_for_the_quorum_protocol() {
     let properties = [
         ("have-watchdog", "true"),

@@ -42,6 +42,8 @@ pub struct World {
     broken: BTreeSet<Place>,
     /// The failures with `on-fail=block` that the cluster has shown and the operator has not dealt with.
     pub blocked: BTreeSet<Place>,
+    /// The copies that have arrived on a self-fencing node. It stops their dependencies, and ends them with a reset.
+    pub doomed: BTreeSet<Place>,
     pub powered: BTreeSet<usize>,
     power_losses: Vec<usize>,
     /// The operations whose next call fails, before or after it has had its effect.
@@ -87,6 +89,7 @@ impl World {
         self.copies.retain(|(_, on), _| *on != node);
         self.broken.retain(|(_, on)| *on != node);
         self.blocked.retain(|(_, on)| *on != node);
+        self.doomed.retain(|(_, on)| *on != node);
     }
 
     /// The operator has deleted a resource or taken charge of it, so its dependencies may stop.
@@ -108,6 +111,10 @@ impl World {
 
     fn is_broken(&self, rsc: &str, node: usize) -> bool {
         self.broken.contains(&(rsc.to_owned(), node))
+    }
+
+    fn is_doomed(&self, rsc: &str, node: usize) -> bool {
+        self.doomed.contains(&(rsc.to_owned(), node))
     }
 
     /// The resources that depend on another, each with the other and the role that it must have.
@@ -147,7 +154,7 @@ impl World {
             self.violate(format!("{rsc} is started on node{node}, from which it is banned"));
         }
         for (_, on, needed) in self.dependencies().into_iter().filter(|(id, ..)| *id == rsc) {
-            if self.role(on, node) < needed && !self.is_broken(on, node) {
+            if self.role(on, node) < needed && !self.is_broken(on, node) && !self.is_doomed(rsc, node) {
                 self.violate(format!("{rsc} is started on node{node} without {on}"));
             }
         }
@@ -158,7 +165,8 @@ impl World {
             return;
         }
         for (dependent, _, needed) in self.dependencies().into_iter().filter(|(_, on, _)| *on == rsc) {
-            if role < needed && self.role(dependent, node) > Role::Stopped && !self.is_broken(rsc, node) {
+            let is_in_use = self.role(dependent, node) > Role::Stopped && !self.is_doomed(dependent, node);
+            if role < needed && is_in_use && !self.is_broken(rsc, node) {
                 self.violate(format!("{rsc} is taken from under {dependent} on node{node}"));
             }
         }
@@ -200,7 +208,7 @@ impl World {
     }
 
     /// The moment at which a migration hands the resource to its target, some time before `migrate_to` returns.
-    pub fn halfway(&mut self, call: &mut Call) {
+    pub fn halfway(&mut self, call: &mut Call, is_doomed: bool) {
         let Some(target) = call.target() else { return };
         let rsc = &*call.order.rsc;
         let is_connected = call.powered.contains(&target) && !self.power_losses[call.since..].contains(&target);
@@ -209,6 +217,7 @@ impl World {
             return self.mark_broken(rsc, call.node);
         }
         self.lower(rsc, call.node, Role::Stopped);
+        self.doomed.extend(is_doomed.then(|| (rsc.to_owned(), target)));
         self.raise(rsc, target, Role::Running);
     }
 

@@ -168,7 +168,7 @@ impl Cluster {
                 Err("the device does not respond".to_owned())
             }
             (How::Reboot | How::Off, Some(target)) => {
-                self.fenced.push(target);
+                self.fenced.extend((!self.kept_off.contains(&target)).then_some(target));
                 match request.how {
                     How::Reboot => self.reset(target),
                     _ => self.power_off(target),
