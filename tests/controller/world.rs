@@ -170,6 +170,7 @@ impl World {
                 self.violate(format!("{rsc} is taken from under {dependent} on node{node}"));
             }
         }
+        self.doomed.remove(&(rsc.to_owned(), node));
         match role {
             Role::Stopped => self.copies.remove(&(rsc.to_owned(), node)),
             Role::Running | Role::Promoted => self.copies.insert((rsc.to_owned(), node), role),
