@@ -89,6 +89,8 @@ pub struct Cluster {
     /// The nodes of the most recent one-shot operation and of the most recent migration.
     pub busy: usize,
     pub migration: [usize; 2],
+    /// The milliseconds for which each migration copies memory before it hands the resource over.
+    pub copying_takes: u64,
     /// The nodes that devices have switched off, other than those that the operator was keeping off.
     pub fenced: Vec<usize>,
     /// The nodes that the quorum protocol has reset, other than the targets of migrations.
@@ -131,6 +133,7 @@ impl Cluster {
             last_event_at: 1_000_000,
             busy: 0,
             migration: [0, 1],
+            copying_takes: 0,
             fenced: Vec::new(),
             self_resets: Vec::new(),
             voters: (0..nodes).map(|_| Voter::default()).collect(),

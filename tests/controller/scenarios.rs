@@ -314,6 +314,22 @@ fn with_a_witness_a_machine_survives_the_isolation_of_either_end_of_its_migratio
 }
 
 #[test]
+fn with_a_witness_an_isolated_target_that_has_forgotten_the_migration_keeps_no_copy() {
+    let site = witnessed("vm1", &[]);
+    for restart_after in (0..14_000).step_by(1000) {
+        let mut cluster = after(&site, 1, &[]);
+        cluster.copying_takes = 15_000;
+        cluster.take(Move("vm1", 1));
+        cluster.run_until(500, |_| false);
+        cluster.take(Isolate(Node(1)));
+        cluster.run_until(restart_after, |_| false);
+        cluster.take(KillCrmd(Node(1), 50));
+        assert_eq!(cluster.settle(), Ok(()), "after {restart_after} ms");
+        assert_eq!(cluster.world.nodes_of("vm1", Role::Running), [0]);
+    }
+}
+
+#[test]
 fn with_a_witness_each_node_is_reset_once_for_a_resource_until_a_cleanup() {
     let fails = AgentFails("stop", false);
     #[rustfmt::skip]

@@ -37,7 +37,7 @@ pub(super) struct Quorum {
     waiting: Vec<(Operation, Instant)>,
     /// The resources that may be running here. One whose history has been cleared stays until it has been probed.
     active: BTreeSet<String>,
-    /// The resources that are migrating to this node. They can arrive without any operation here.
+    /// The resources that may be migrating to this node. They can arrive without any operation here.
     incoming: BTreeSet<String>,
     unmanaged: BTreeSet<String>,
     /// `None` after a change of the configuration.
@@ -50,6 +50,7 @@ pub(super) struct Quorum {
 struct Configured {
     /// The primitives other than fencing devices, and whether each is managed on this node.
     services: BTreeMap<String, bool>,
+    migratable: BTreeSet<String>,
     is_in_maintenance: bool,
     is_standby: bool,
     has_device: bool,
@@ -72,7 +73,9 @@ impl Controller {
         self.quorum.protection.set_standing(standing);
         if is_first && self.quorum.protection.standing().is_some_and(|standing| standing.runs) {
             // An earlier crmd has left resources running, and lrmd may not know them either.
-            self.quorum.active = self.configured().services.into_keys().collect();
+            let configured = self.configured();
+            self.quorum.active = configured.services.into_keys().collect();
+            self.quorum.incoming = configured.migratable;
             self.local.assume_running(&self.quorum.active);
         }
     }
@@ -90,8 +93,11 @@ impl Controller {
             (rsc.plain.clone(), rsc.managed && !is_kept && !is_in_maintenance)
         };
         let is_service = |r: &_| input.primitive(*r).is_some() && !is_device(*r);
+        let services = || input.resources.indices().filter(is_service);
+        let migratable = services().filter(|r| input.may_migrate(*r));
         Configured {
-            services: input.resources.indices().filter(is_service).map(service).collect(),
+            services: services().map(service).collect(),
+            migratable: migratable.map(|r| input.resources[r].plain.clone()).collect(),
             is_in_maintenance,
             is_standby: me.is_some_and(|n| n.standby),
             has_device: input.settings.stonith && input.resources.indices().any(is_device),
@@ -220,8 +226,9 @@ impl Controller {
             .unwrap_or_else(|| self.follow_configuration());
         self.note_active();
         let quorum = &mut self.quorum;
-        // An isolated node cannot know that the source has stopped sending, so its self-fencing ends with a reset.
-        if !quorum.protection.is_self_fencing() {
+        // The CIB shows every migration only while every node is accounted for. An isolated node cannot know that the
+        // source has stopped sending, so its self-fencing ends with a reset.
+        if quorum.protection.mode() == Some(Mode::Full) {
             quorum.incoming.clear();
         }
         (quorum.incoming).extend(migration_log::incoming(self.membership.cib(), self.me.as_str()).map(str::to_owned));

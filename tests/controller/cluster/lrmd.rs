@@ -101,7 +101,7 @@ impl Cluster {
         } else {
             20
         };
-        let takes = 2 + self.random.below(longest);
+        let mut takes = 2 + self.random.below(longest);
         if order.interval.is_zero() {
             trace(self.now, node, &format!("{} {} begins", order.rsc, order.op));
             self.busy = node;
@@ -109,7 +109,9 @@ impl Cluster {
         }
         if order.op == "migrate_to" {
             self.migration = [node, node_of(&order.params["CRM_meta_migrate_target"])];
-            self.soon(node, takes - 1, Due::Halfway(id));
+            let at = self.now + self.copying_takes + self.random.below(takes);
+            self.at(at, node, Due::Halfway(id));
+            takes += self.copying_takes;
         }
         let call = self.world.begin(node, order);
         self.machines[node].agents.insert(id, (lrmd, job, call));
