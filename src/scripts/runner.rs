@@ -4,6 +4,7 @@ use super::find::{NoScript, find};
 use super::left::Notes;
 use super::ocf;
 use super::output::Output;
+use super::patience;
 use super::time_limit::TimeLimit;
 use crate::job::{Command, Exit, Outcome, Verb};
 use ha_base::ids::{JobId, ResourceName};
@@ -285,7 +286,10 @@ impl Jobs {
         secret::learn(program.secrets.iter().cloned().chain(secret::values(&args.join(" "))));
         let input = program.input.as_deref();
         let title = &program.title;
-        match child::spawn_into(path, args, env, input, note.as_ref(), fifo.as_deref()) {
+        let mut env = env.clone();
+        env.retain(|(name, _)| name != patience::TIMEOUT);
+        env.push((patience::TIMEOUT.to_owned(), left.as_millis().to_string()));
+        match child::spawn_into(path, args, &env, input, note.as_ref(), fifo.as_deref()) {
             Ok((child, pipe)) => {
                 let called = format!("{} {}", path.display(), secret::scrub(&args.join(" ")));
                 log::debug!("{title}: running {called} [pid {}]", child.pid());

@@ -9,6 +9,8 @@ pub const BAD_ARGUMENTS: i32 = 2;
 pub const UNIMPLEMENTED: i32 = 3;
 /// LSB `status`: the service is not running.
 const DOWN: i32 = 3;
+/// LSB `status`: the state of the service is unknown.
+pub const UNKNOWN: i32 = 4;
 pub const NOT_PERMITTED: i32 = 4;
 pub const NOT_INSTALLED: i32 = 5;
 pub const NOT_CONFIGURED: i32 = 6;
