@@ -96,6 +96,8 @@ def all_forms() -> list[Form]:
         Form("oracle", "the status during 68 faults in each mode", random_walks(oracle, range(1, 3), 34), ("lab",)),
         Form("shortage", "50 moves on a node that is short of resources", random_walks(shortage, range(2, 3), 50), ("lab",)),
         Form("scripts", "each resource script monitored for a minute", [Test("lab", scripts, {"HA_TEST_COUNT": 60})], ("lab",)),
+        Form("tool-faults", "every fault in every tool call of the scripts",
+             [Job("tool-faults", "complete", ("env", "HA_TEST_COMPLETE=1", "tests/tool_faults/run"))], ("lab",)),
         Form("sites", "200 generated sites compared with heartbeat 3.0.6",
              [Test("interop", sites, {"HA_TEST_SEED": first, "HA_TEST_COUNT": 10}, load=1.5) for first in range(0, 200, 10)],
              ("lab", "hb3")),

@@ -107,6 +107,7 @@ def script_jobs(artifacts: Path) -> list[Job]:
         Job("doc", "", ("cargo", "test", "--release", "--workspace", "--doc", "--", "--show-output")),
         Job("runner", "", ("python3", "-B", "tests/runner/selftest.py")),
         Job("long-forms", "", ("python3", "-B", "tests/runner/check_forms.py", str(artifacts)), evidence="are consistent"),
+        Job("tool-faults", "", ("tests/tool_faults/run",)),
         *map(spin_job, CHEAP_VARIANTS),
     ]
     for file in sorted(ROOT.glob("tests/gui/test_*.py")):

@@ -1,7 +1,7 @@
 //! The Filesystem script with real file systems on loop devices: what it refuses, which processes it terminates, and
 //! that no data is lost.
 
-use super::{NODE, Script, bench, put};
+use super::{NODE, Script, bench};
 use crate::cluster::{Cluster, skipped};
 use std::path::PathBuf;
 use std::process::Command;
@@ -358,19 +358,4 @@ fn mounts_below_it_and_in_other_namespaces_go_with_it() {
     c.wait("it has a mount of its own", || holders() == "2");
     script.good("stop");
     assert_eq!(holders(), "0");
-}
-
-/// LVM leaves thin snapshots inactive. Stubs replace the LVM tools, because this machine has no device mapper.
-#[test]
-fn a_volume_group_runs_while_all_but_its_thin_snapshots_are_active() {
-    let Some(c) = bench("scripts-lvm-thin") else { return };
-    let lvs =
-        "#!/bin/sh\ncase \"$*\" in *lv_skip_activation*) ;; *) echo ' snapshot' ;; esac\necho \" data $ACTIVE\"\n";
-    let bin = put(&c, NODE, "bin/lvs", lvs).replace("/lvs", "");
-    put(&c, NODE, "bin/vgchange", "#!/bin/sh\n");
-    for (active, code) in [("active", 0), ("", 7)] {
-        let line = format!("ACTIVE={active} PATH={bin}:$PATH $HA_DIR/resource.d/LVM data status");
-        let said = c.shell(NODE, &line);
-        assert_eq!(said.code, Some(code), "{active}: {said:?}");
-    }
 }
