@@ -37,8 +37,10 @@ pub(super) struct Quorum {
     waiting: Vec<(Operation, Instant)>,
     /// The resources that may be running here. One whose history has been cleared stays until it has been probed.
     active: BTreeSet<String>,
-    /// The resources that may be migrating to this node. They can arrive without any operation here.
+    /// The resources that are migrating to this node. They can arrive without any operation here.
     incoming: BTreeSet<String>,
+    /// A new crmd has lost the records of migrations. It has them again once every node is accounted for.
+    assumed_incoming: BTreeSet<String>,
     unmanaged: BTreeSet<String>,
     /// `None` after a change of the configuration.
     configured: Option<Configured>,
@@ -75,7 +77,7 @@ impl Controller {
             // An earlier crmd has left resources running, and lrmd may not know them either.
             let configured = self.configured();
             self.quorum.active = configured.services.into_keys().collect();
-            self.quorum.incoming = configured.migratable;
+            self.quorum.assumed_incoming = configured.migratable;
             self.local.assume_running(&self.quorum.active);
         }
     }
@@ -226,10 +228,14 @@ impl Controller {
             .unwrap_or_else(|| self.follow_configuration());
         self.note_active();
         let quorum = &mut self.quorum;
-        // The CIB shows every migration only while every node is accounted for. An isolated node cannot know that the
-        // source has stopped sending, so its self-fencing ends with a reset.
         if quorum.protection.mode() == Some(Mode::Full) {
-            quorum.incoming.clear();
+            quorum.assumed_incoming.clear();
+        }
+        // An isolated node cannot know that the source has stopped sending, so its self-fencing ends with a reset.
+        if quorum.protection.is_self_fencing() {
+            quorum.incoming.append(&mut quorum.assumed_incoming);
+        } else {
+            quorum.incoming.clone_from(&quorum.assumed_incoming);
         }
         (quorum.incoming).extend(migration_log::incoming(self.membership.cib(), self.me.as_str()).map(str::to_owned));
         // Between the stop and the start of a restart, the node must not appear empty.
