@@ -257,9 +257,15 @@ class Scripts(unittest.TestCase):
         shell("""ip link add one type veth peer name two; ip link set one up; ip link set two up
             ip address add 192.0.2.1/24 dev one; ip address add 192.0.2.2/24 dev one; ip route add default via 192.0.2.254""")
         self.addCleanup(shell, "ip link del one")
-        before = shell("ip route")
-        self.check("IPsrcaddr 192.0.2.2", lambda: "src 192.0.2.2" in shell("ip route show default"))
+        before, plain = shell("ip route"), shell("busybox ip route || true")
+        self.check("IPsrcaddr 192.0.2.2", lambda: "src 192.0.2.2" in shell("ip route"))
         self.assertEqual(shell("ip route").replace(" linkdown", ""), before.replace(" linkdown", ""))
+        self.needs("busybox")
+        self.addCleanup(add_tool, "ip", Path(shutil.which("ip", path=PATH) or ""))
+        self.stub("ip", 'exec busybox ip "$@"')
+        for verb in ("start", "status", "stop"):
+            self.good("IPsrcaddr 192.0.2.2", verb)
+        self.assertEqual(shell("busybox ip route"), plain)
 
     def check_portblock(self, tool: str, listing: str) -> None:
         self.needs(tool, "ss")
