@@ -16,6 +16,7 @@ COMPLETE = bool(os.environ.get("HA_TEST_COMPLETE"))
 # These implement the timeouts, so nothing but the manager can end their own hang.
 TIMERS = {"timeout", "sleep"}
 UNKNOWN = 4
+BROKEN = 150
 
 
 def faults(calls: list[str]) -> Iterator[Fault]:
@@ -130,19 +131,20 @@ class Scripts(unittest.TestCase):
     def test_every_script_has_a_case(self) -> None:
         # The wrappers of OCF agents call no tools, and systemd units have their own tests.
         for script in (TREE / "ha.d/resource.d").iterdir():
-            if script.name not in ("functions", "systemd") and "resource.d/functions" in script.read_text():
+            if script.name not in ("functions", "queries", "systemd") and "resource.d/functions" in script.read_text():
                 self.assertTrue(any(name.startswith(f"test_{script.name.lower()}") for name in dir(self)), script.name)
 
     def test_a_hung_tool_is_killed_and_asked_again(self) -> None:
         """The other tests do not wait for the real timeout."""
         self.stub("slow", "mkdir /run/asked 2>/dev/null && exec sleep 1000; echo answer")
-        Path("/run/script").write_text('. "$HA_DIR/resource.d/functions"; ask query slow; echo "$answer"')
+        Path("/run/script").write_text('cd "$HA_DIR/resource.d"; . ./functions; . ./queries; ask query slow; echo "$answer"')
         self.assertEqual(run(["/run/script", "status"], {"HA_TIMEOUT_MS": "6000"}).output, "answer\n")
 
     def test_resources_that_cannot_be_running(self) -> None:
         for line in ("LVM absent", "Raid1 /none /dev/md/absent", "LinuxSCSI 99:0:0", "apache /none", "Xinetd absent",
                      "Filesystem /dev/absent /run/a/b", "Filesystem LABEL=ha-absent /run/a", "Filesystem server:/a /run/a nfs",
-                     "IPsrcaddr 192.0.2.9", "IPsrcaddr 192.0.2.999", "IPsrcaddr 1.2.3.4.5", "portblock tcp 99999 block",
+                     "IPsrcaddr 192.0.2.9", "IPsrcaddr 192.0.2.999", "IPsrcaddr 192.0.2.09",
+                     "IPsrcaddr 1.2.3.4.5", "portblock tcp 99999 block",
                      "portblock tcp absent block", "portblock tcp 80 block 1.2.3.4.5"):
             self.check_absent(line)
         self.variables["HA_PORTBLOCK"] = "invalid"
@@ -176,6 +178,22 @@ class Scripts(unittest.TestCase):
         self.good(f"Filesystem LABEL={label} /run/data", "status")
         self.good(f"Filesystem LABEL={label} /run/data", "stop")
         self.assertFalse(is_mounted("/run/data"))
+
+    def test_filesystem_whose_device_has_lost_its_name(self) -> None:
+        disk = self.disk("mkfs.ext4", "-q")
+        shell(f"ln -s {disk} /run/disk")
+        self.good("Filesystem /run/disk /run/data", "start")
+        shell("rm /run/disk")
+        self.check_absent("Filesystem /run/other /run/data")
+        self.good("Filesystem /run/disk /run/data", "status")
+        self.good("Filesystem /run/disk /run/data", "stop")
+        self.assertFalse(is_mounted("/run/data"))
+
+    def test_filesystem_that_cannot_be_stopped_is_not_reported_as_stopped(self) -> None:
+        disk = self.disk("mkfs.ext4", "-q")
+        shell(f"mkdir -p /run/elsewhere; mount {disk} /run/elsewhere")
+        self.addCleanup(shell, "umount /run/elsewhere")
+        self.assertEqual([self.call(f"Filesystem {disk} /run/data", verb).status for verb in ("stop", "status")], [1, BROKEN])
 
     def test_filesystem_in_use_and_in_another_namespace(self) -> None:
         line = f"Filesystem {self.disk('mkfs.ext4', '-q')} /run/data ext4"
@@ -219,7 +237,7 @@ class Scripts(unittest.TestCase):
         self.check("LVM my-vg", Path(mapping).exists)
         self.good("LVM my-vg", "start")
         self.stub("lvs", f"echo '  -wi-------|'; {volumes}")
-        self.assertEqual(self.call("LVM my-vg", "status").status, 7)
+        self.assertEqual(self.call("LVM my-vg", "status").status, BROKEN)
         # The disks have disappeared, but the devices remain.
         self.stub("vgchange", "echo '  Volume group \"my-vg\" not found' >&2; exit 5")
         self.stub("dmsetup", "[ \"$*\" = 'remove my--vg-data' ] && rm -r /sys/block/dm-1")
@@ -236,6 +254,8 @@ class Scripts(unittest.TestCase):
         self.check(line, Path(array).exists)
         shell(f"mkdir -p {array}; touch {array}/array_state")
         self.assertEqual([self.call(line, verb, Fault("", "1", 0)).status for verb in ("status", "stop")], [UNKNOWN, 1])
+        shell(f"echo broken >{array}/array_state")
+        self.assertEqual(self.call(line, "status").status, BROKEN)
 
     def test_linuxscsi(self) -> None:
         self.cover("/sys")
@@ -322,6 +342,15 @@ class Scripts(unittest.TestCase):
         shell("rm /run/other.conf")
         outcomes = [self.call("apache /run/other.conf", verb, Fault("", "1", 0)) for verb in ("status", "stop")]
         self.assertEqual([outcome.status for outcome in outcomes], [UNKNOWN, 1], outcomes)
+
+    def test_apache_whose_directories_are_on_an_absent_disk(self) -> None:
+        self.apache("other", 8081)
+        shell("apache2 -d /run -f other.conf -k start")
+        self.assertTrue(wait_until(lambda: listens(8081)))
+        line = f"apache {self.apache('own', 8080)}"
+        shell("echo ErrorLog /absent/log >>/run/own.conf")
+        self.check_absent(line)
+        self.assertEqual(self.call(line, "start", Fault("", "1", 0)).status, 6)
 
     def test_xinetd(self) -> None:
         self.needs("xinetd")

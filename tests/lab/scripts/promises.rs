@@ -51,7 +51,7 @@ pub fn scripts() -> BTreeSet<String> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("ha.d/resource.d");
     let entries = std::fs::read_dir(dir).expect("resource.d");
     let names = entries.map(|e| e.expect("an entry").file_name().to_string_lossy().into_owned());
-    let no_scripts = ["README", "functions", "hto-mapfuncs"];
+    let no_scripts = ["README", "functions", "hto-mapfuncs", "queries"];
     names.filter(|n| !no_scripts.contains(&n.as_str())).collect()
 }
 
