@@ -31,6 +31,7 @@ commands! {
     resource_manager "ResourceManager" "ResourceManager.rs",
     send_arp "send_arp" "send_arp.rs",
     tickle_tcp "tickle_tcp" "tickle_tcp.rs",
+    unit "unit" "unit.rs",
 }
 
 fn main() -> std::process::ExitCode {

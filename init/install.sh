@@ -313,7 +313,6 @@ install_service() {
 	put_service heartbeat
 	# The unit runs this copy, because an administrator may change or remove the other one.
 	put_text 755 "$source_dir/init/heartbeat" "$libdir/init"
-	put_text 755 "$source_dir/init/unit" "$libdir/unit"
 	put_conf 644 "$source_dir/init/logrotate" "$SYSCONFDIR/logrotate.d/heartbeat"
 	rc=$SYSCONFDIR init=../init.d/heartbeat
 	if [ -d "$DESTDIR$SYSCONFDIR/rc.d/rc3.d" ]; then rc=$SYSCONFDIR/rc.d init=../../init.d/heartbeat; fi

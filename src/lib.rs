@@ -17,6 +17,8 @@
 //! | `scripts::fence::contract` | yes | what a fence device is told, and which nodes it controls |
 //! | `scripts::job` | yes | commands for scripts and fence devices, and their results |
 //! | `scripts::status` | yes | exit statuses of scripts and agents |
+//! | `scripts::unit::family` | yes | whether a systemd unit and its parts are running |
+//! | `scripts::unit::state` | yes | the output of `systemctl show` |
 //! | `checks` | no | health checks for hb_monitor and hb_vrrp |
 //! | `checks::dialogue` | yes | what each protocol sends and expects |
 //! | `checks::failure` | yes | the reasons why a check fails |

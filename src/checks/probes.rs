@@ -70,7 +70,7 @@ impl Probes {
     /// `env` is the environment of scripts.
     pub fn new(env: Vec<(String, String)>) -> Self {
         Self {
-            jobs: Jobs::new(vec![paths::resource_d(), paths::init_d()], env.clone()),
+            jobs: Jobs::new(vec![paths::resource_d(), paths::init_d()], env.clone()).repeating_unknown(),
             env,
             now: Vec::new(),
             late: Vec::new(),

@@ -130,3 +130,10 @@ record!(for struct Outcome { exit, output, took });
 record!(for enum Exit { Code(code), Signal(signal), TimedOut, CannotRun(why), NotStarted(why) });
 record!(for enum Verb { Start, Stop, Status });
 record!(for enum FenceVerb { Hosts, Status, Reset, Off, On });
+
+/// What `heartbeat -t` has found out about a resource.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Finding {
+    CannotStart(String),
+    Advice(String),
+}

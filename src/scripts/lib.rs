@@ -8,7 +8,7 @@
 //! * [`output`]: logs a script's output and keeps its tail;
 //! * [`environment`]: the complete environment of scripts;
 //! * [`rc`]: runs rc.d scripts, one at a time;
-//! * [`ocf`]: OCF agents as resource scripts;
+//! * [`ocf`]: OCF agents as resource scripts; [`unit`]: systemd units as resources;
 //! * [`job`]: requests and results; [`agent`]: agent names;
 //! * [`status`]: interprets the output and exit status of `status`;
 //! * [`patience`]: repeats a query that gives no answer;
@@ -32,6 +32,7 @@ pub mod rc;
 pub mod runner;
 pub mod status;
 pub mod time_limit;
+pub mod unit;
 
 pub use environment::script_env;
 pub use runner::{Ended, Jobs, run_to_end};

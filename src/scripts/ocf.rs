@@ -3,6 +3,8 @@
 //! The agent is a child in the program's process group, so a signal to the group terminates both. The runner enforces
 //! the timeout. Before starting the program it calls [`limit`], which reads the values that the last `status` cached.
 
+pub mod parameters;
+
 use crate::job::{Exit, Verb};
 use crate::runner::{Program, run_program};
 use crate::status::{self, Answer};
@@ -407,7 +409,7 @@ fn tell_status(agent: &Agent, env: &BTreeMap<String, String>) -> u8 {
             NOT_RUNNING
         }
         Answer::Unknown => {
-            for line in said.lines().filter(|l| !sounds_running(l)) {
+            for line in said.lines().filter(|l| !sounds_like_an_answer(l)) {
                 complain(line);
             }
             complain(&format!(
@@ -420,8 +422,8 @@ fn tell_status(agent: &Agent, env: &BTreeMap<String, String>) -> u8 {
     }
 }
 
-fn sounds_running(line: &str) -> bool {
-    line.contains("OK") || line.to_ascii_lowercase().contains("running")
+fn sounds_like_an_answer(line: &str) -> bool {
+    line.contains("OK") || line.to_ascii_lowercase().contains("running") || status::says_stopped(status::FAILED, line)
 }
 
 fn captured(agent: &Agent, env: &BTreeMap<String, String>) -> io::Result<(i32, String)> {

@@ -11,7 +11,7 @@ pub const PAUSE: Duration = Duration::from_millis(200);
 
 /// The time that an operation may spend on queries. It ends shortly before the timeout, so that the caller receives the
 /// reason for a failure.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Patience {
     /// `None` if nothing will interrupt this process. Each query then has the default timeout to itself.
     until: Option<Instant>,
@@ -30,11 +30,16 @@ impl Patience {
         self.until.unwrap_or_else(|| ha_sys::now() + DEFAULT)
     }
 
-    /// Calls `query` with a timeout until it succeeds, and otherwise returns its last error. The first attempt gets a
-    /// third of the time, in case it hangs. Later attempts get all that is left, in case the tool is merely slow.
+    /// The timeout of a first attempt. It leaves time for another, in case the tool hangs.
+    pub fn first_limit(self) -> Duration {
+        ((self.deadline() - ha_sys::now()) / 3).clamp(PAUSE, DEFAULT)
+    }
+
+    /// Calls `query` with a timeout until it succeeds, and otherwise returns its last error. Later attempts get all the
+    /// time that is left, in case the tool is merely slow.
     pub fn ask<T, E>(self, mut query: impl FnMut(Duration) -> Result<T, E>) -> Result<T, E> {
         let until = self.deadline();
-        let mut limit = ((until - ha_sys::now()) / 3).min(DEFAULT);
+        let mut limit = self.first_limit();
         loop {
             match query(limit.max(PAUSE)) {
                 Err(_) if ha_sys::now() + PAUSE * 2 < until => std::thread::sleep(PAUSE),

@@ -7,6 +7,7 @@ use super::output::Output;
 use super::patience;
 use super::time_limit::TimeLimit;
 use crate::job::{Command, Exit, Outcome, Verb};
+use crate::status::says_unknown;
 use ha_base::ids::{JobId, ResourceName};
 use ha_base::secret;
 use ha_base::time::{Duration, Instant};
@@ -19,6 +20,8 @@ use std::path::PathBuf;
 
 /// The delay before retrying a program that could not start for lack of processes, memory or descriptors.
 pub const START_AGAIN: Duration = Duration::from_millis(200);
+/// The delay before repeating a `status` that could not tell the state.
+const ASK_AGAIN: Duration = Duration::from_millis(500);
 /// After this time, the master reports to its core that a script cannot be started. Another node may then take the
 /// group, and the status shows the problem. A stop is requested again.
 const SCRIPT_STARTS_WITHIN: Duration = Duration::from_secs(10);
@@ -55,6 +58,8 @@ pub struct Program {
     pub quiet: bool,
     /// The resource and action, by which a successor process identifies the program.
     pub task: Option<Task>,
+    /// It is a `status` action, which is run again while it cannot tell the state and there is time left.
+    pub repeats_unknown: bool,
     /// Bytes of output to keep, if more than the default.
     pub keep: usize,
 }
@@ -85,8 +90,7 @@ struct Pending {
 #[derive(Debug)]
 struct Job {
     job: JobId,
-    task: Option<Task>,
-    quiet: bool,
+    program: Program,
     /// The command line, for logging.
     called: String,
     child: Child,
@@ -103,6 +107,8 @@ struct Job {
 pub struct Jobs {
     places: Vec<PathBuf>,
     env: Vec<(String, String)>,
+    /// [`Program::repeats_unknown`] for the `status` of resource scripts.
+    repeats_unknown: bool,
     notes: Option<Notes>,
     /// The number of notes written so far.
     noted: u64,
@@ -123,6 +129,7 @@ impl Jobs {
         Self {
             places,
             env,
+            repeats_unknown: false,
             notes: None,
             noted: 0,
             running: Vec::new(),
@@ -131,6 +138,13 @@ impl Jobs {
             stuck: Vec::new(),
             tails: Vec::new(),
         }
+    }
+
+    /// For a caller that would repair a resource whose state is unknown.
+    #[must_use]
+    pub fn repeating_unknown(mut self) -> Self {
+        self.repeats_unknown = true;
+        self
     }
 
     /// Makes scripts write notes, so that a successor process can find them.
@@ -186,7 +200,7 @@ impl Jobs {
     /// The resources whose disowned scripts are still running.
     pub fn disowned(&self) -> impl Iterator<Item = &ResourceName> {
         let running = self.running.iter().filter(|j| !j.wanted);
-        running.filter_map(|j| Some(&j.task.as_ref()?.resource))
+        running.filter_map(|j| Some(&j.program.task.as_ref()?.resource))
     }
 
     /// Sets the environment of scripts started from now on.
@@ -225,6 +239,7 @@ impl Jobs {
             limit,
             start_within: Some(SCRIPT_STARTS_WITHIN),
             quiet: verb == Verb::Status,
+            repeats_unknown: self.repeats_unknown && verb == Verb::Status,
             task: Some(Task {
                 resource: resource.name,
                 verb: verb.as_str().to_owned(),
@@ -296,16 +311,15 @@ impl Jobs {
                 let program = pending.program;
                 self.running.push(Job {
                     job,
-                    output: Output::new(now, pipe, program.title, level(program.quiet))
-                        .hiding(program.secrets)
+                    output: Output::new(now, pipe, program.title.clone(), level(program.quiet))
+                        .hiding(program.secrets.clone())
                         .keeping(program.keep)
                         .through(fifo),
-                    task: program.task,
-                    quiet: program.quiet,
                     called,
                     child,
                     began: since,
                     limit: TimeLimit::new(since, program.limit),
+                    program,
                     note: place,
                     wanted: true,
                 });
@@ -360,7 +374,7 @@ impl Jobs {
             match self.running[i].turn(now) {
                 Some(exit) => {
                     let job = self.running.remove(i);
-                    ended.push(self.bury(now, job, exit));
+                    ended.extend(self.bury(now, job, exit));
                 }
                 None => i += 1,
             }
@@ -393,7 +407,8 @@ impl Jobs {
         self.running.len() + self.pending.len() + self.stillborn.len()
     }
 
-    fn bury(&mut self, now: Instant, mut job: Job, exit: Exit) -> Ended {
+    /// Returns `None` if the program will be run again.
+    fn bury(&mut self, now: Instant, mut job: Job, exit: Exit) -> Option<Ended> {
         let outcome = Outcome {
             exit,
             output: job.output.finish(now),
@@ -418,12 +433,24 @@ impl Jobs {
         if let Some(note) = &job.note {
             let _ = std::fs::remove_file(note);
         }
-        Ended {
+        let is_unknown = matches!(outcome.exit, Exit::Code(code) if says_unknown(code, &outcome.output));
+        let next_try = now + ASK_AGAIN;
+        let has_time = !job.limit.is_reached() && next_try + ASK_AGAIN < job.limit.deadline();
+        if job.program.repeats_unknown && is_unknown && job.wanted && has_time {
+            self.pending.push(Pending {
+                job: job.job,
+                program: job.program,
+                since: job.began,
+                next_try,
+            });
+            return None;
+        }
+        Some(Ended {
             job: job.job,
             title,
             outcome,
             wanted: job.wanted,
-        }
+        })
     }
 }
 
@@ -462,9 +489,9 @@ impl Job {
             return log::info!("{title}: {called}: cancelled after {took:.3} s");
         }
         let level = match &outcome.exit {
-            Exit::Code(0) => level(self.quiet),
+            Exit::Code(0) => level(self.program.quiet),
             // "not running" is a result, not a failure.
-            Exit::Code(_) if self.quiet => level(true),
+            Exit::Code(_) if self.program.quiet => level(true),
             Exit::Code(_) | Exit::Signal(_) => log::Level::Warn,
             Exit::TimedOut | Exit::CannotRun(_) | Exit::NotStarted(_) => log::Level::Error,
         };

@@ -19,9 +19,11 @@ pub const NOT_RUNNING: i32 = 7;
 /// Running as the promoted instance. With haresources, there is only one instance.
 pub const PROMOTED: i32 = 8;
 pub const FAILED_PROMOTED: i32 = 9;
+/// `status`: the service has failed, but has not stopped completely. LSB reserves this number for applications.
+pub const BROKEN: i32 = 150;
 
 /// Whether `status` reports a running service. The output decides, because old scripts always exit with status 0,
-/// unless the exit status means "not running" in LSB or OCF. The lrmd of heartbeat 3.0.6 has a different rule,
+/// unless the exit status has a clear meaning. The lrmd of heartbeat 3.0.6 has a different rule,
 /// implemented in `crm::agents::status`.
 pub fn says_running(exit: &Exit, output: &str) -> bool {
     let lower = output.to_ascii_lowercase();
@@ -29,7 +31,26 @@ pub fn says_running(exit: &Exit, output: &str) -> bool {
     let words = (lower.contains("running") && !lower.contains("not running"))
         || output.contains("OK")
         || lower.contains("active: active (");
-    words && !matches!(exit, Exit::Code(code) if says_down(*code))
+    words && !matches!(exit, Exit::Code(code) if says_down(*code) || says_neither(*code))
+}
+
+/// Whether the exit status means that the service is neither known to be running nor known to be stopped.
+pub fn says_neither(code: i32) -> bool {
+    matches!(code, UNKNOWN | BROKEN)
+}
+
+/// What systemctl prints if it cannot reach systemd, as during `daemon-reexec`. Init scripts pass their `status` to it.
+const UNREACHABLE: [&str; 4] = [
+    "Failed to connect to bus",
+    "Failed to connect to system scope bus",
+    "Failed to get D-Bus connection",
+    "Failed to get properties",
+];
+
+/// Whether `status` could not find out the state of the service, and is worth repeating.
+pub fn says_unknown(code: i32, output: &str) -> bool {
+    let is_unreachable = |line: &str| UNREACHABLE.iter().any(|words| line.starts_with(words));
+    code == UNKNOWN || (code == FAILED && output.lines().any(is_unreachable))
 }
 
 /// Phrases in the output of `status` that indicate a stopped service.
@@ -98,7 +119,8 @@ pub fn says_stopped(code: i32, output: &str) -> bool {
     let down = by_code || DOWN_WORDS.iter().any(|word| lower.contains(word));
     // `systemctl status` prints this while a slow stop is in progress.
     let is_stopping = lower.contains("active: deactivating");
-    !says_running(&Exit::Code(code), output) && !is_starved(output) && down && !is_stopping
+    let is_unclear = says_neither(code) || says_unknown(code, output) || is_starved(output) || is_stopping;
+    down && !is_unclear && !says_running(&Exit::Code(code), output)
 }
 
 /// Whether a shell reports that its command is missing or is not executable.
@@ -180,7 +202,9 @@ mod tests {
             (1,   "mysqld is dead but its pid file exists",     true),
             (7,   "INFO:  Resource is stopped",                 true),
             (5,   "apachectl: not installed",                   true),
-            (4,   "stopped",                                    true),
+            (4,   "the state of downloader.service is unknown", false),
+            (150, "markdown.service is still active",           false),
+            (1,   "Failed to connect to bus: Host is down",     false),
             (0,   "running",                                    false),
             (1,   "Running",                                    false),
             (3,   "Running clusters: ",                         true),
@@ -220,6 +244,7 @@ mod tests {
             (3,   "Running clusters: ",                                DOES_NOT),
             (3,   "pg_ctl: no server running",                         DOES_NOT),
             (7,   "OK",                                                DOES_NOT),
+            (4,   "the state of BOOKS is unknown",                     DOES_NOT),
             (0,   "nginx is not running",                              DOES_NOT),
             (0,   "stopped",                                           DOES_NOT),
             (0,   "INFO:  Resource is stopped",                        DOES_NOT),

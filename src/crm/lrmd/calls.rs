@@ -154,6 +154,7 @@ impl Calls {
                 .collect(),
             limit: order.limit(),
             quiet: OperationKind::of(&order.op) == OperationKind::Monitor,
+            repeats_unknown: status::is_status(class, OperationKind::of(&order.op)),
             task: Some(Task {
                 resource: name,
                 verb: order.op.clone(),

@@ -3,9 +3,10 @@
 use ha_base::paths;
 use ha_scripts::agent::{Agent, Class, Roots};
 use ha_scripts::environment::{OCF_ROOT, SAFE_PATH, of_client, rsctmp};
+use ha_scripts::unit;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// The settings common to all agents.
 #[derive(Clone, Debug)]
@@ -52,7 +53,8 @@ impl Surroundings {
     /// The path of an agent's program. The error lists the locations that were searched.
     pub fn program(&self, agent: &Agent) -> Result<PathBuf, String> {
         if agent.class == Class::Systemd {
-            return systemctl();
+            let program = unit::name::has_systemd().then(|| paths::lib().join("unit"));
+            return program.ok_or_else(|| unit::NO_SYSTEMD.to_owned());
         }
         let places = agent.places(&self.roots);
         let mut fault = None;
@@ -86,31 +88,8 @@ impl Surroundings {
         if agent.class != Class::Service {
             return agent.clone();
         }
-        const UNITS: [&str; 4] = [
-            "/etc/systemd/system",
-            "/run/systemd/system",
-            "/usr/lib/systemd/system",
-            "/lib/systemd/system",
-        ];
-        let unit = ha_crm_model::agents::environment::unit(agent);
-        let is_unit = systemctl().is_ok() && UNITS.iter().any(|directory| Path::new(directory).join(&unit).exists());
+        let is_unit = unit::name::has_systemd() && unit::name::is_installed(&agent.name);
         let class = if is_unit { Class::Systemd } else { Class::Lsb };
         Agent { class, ..agent.clone() }
     }
-}
-
-/// Requires systemd to be the running init system. An installed systemctl is not sufficient.
-fn systemctl() -> Result<PathBuf, String> {
-    if !Path::new("/run/systemd/system").is_dir() {
-        return Err("this machine is not running systemd; use an ocf or lsb agent".to_owned());
-    }
-    // Our wrapper calls systemctl, and during a system shutdown keeps the unit running for as long as heartbeat owns
-    // it.
-    let places = [
-        paths::lib().join("unit"),
-        "/usr/bin/systemctl".into(),
-        "/bin/systemctl".into(),
-    ];
-    let found = places.into_iter().find(|p| p.is_file());
-    found.ok_or_else(|| "systemctl not found; install systemd".to_owned())
 }

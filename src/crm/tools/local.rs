@@ -4,6 +4,7 @@ use ha_base::paths;
 use ha_base::time::Duration;
 use ha_crm_model::agents::{MetaData, metadata};
 use ha_scripts::agent::{Agent, Class, Roots};
+use ha_scripts::unit;
 use ha_sys::poll::{Want, wait};
 use ha_sys::program::Program;
 use std::cell::RefCell;
@@ -88,7 +89,7 @@ impl Local {
                     .chain(agents.into_iter().filter(|n| n.starts_with("fence_")))
                     .collect()
             }
-            (Class::Systemd, _) => units(),
+            (Class::Systemd, _) => unit::name::services(),
         };
         all.retain(|n| !n.ends_with(".sh") && !n.starts_with("ocf-"));
         all.sort();
@@ -125,7 +126,7 @@ impl Local {
 
     fn check(&self, agent: &Agent) -> Option<MetaData> {
         if agent.class == Class::Systemd || agent.class == Class::Service && self.program(agent).is_none() {
-            return units().contains(&agent.name).then(|| MetaData::of_class(agent, ""));
+            return unit::name::is_installed(&agent.name).then(|| MetaData::of_class(agent, ""));
         }
         // These devices are built in.
         if agent.class == Class::Stonith && ["meatware", "null"].contains(&&*agent.name) {
@@ -194,15 +195,6 @@ fn names(directory: &Path, wanted: impl Fn(&Path) -> bool) -> Vec<String> {
 fn is_program(path: &Path) -> bool {
     path.metadata()
         .is_ok_and(|m| m.is_file() && m.permissions().mode() & 0o111 != 0)
-}
-
-/// The installed systemd services.
-fn units() -> Vec<String> {
-    let directories = ["/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system"];
-    let files = directories.iter().flat_map(|f| names(Path::new(f), |p| p.is_file()));
-    files
-        .filter_map(|n| n.strip_suffix(".service").map(str::to_owned))
-        .collect()
 }
 
 /// The output that a program writes before it exits or times out.

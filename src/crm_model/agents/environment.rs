@@ -2,7 +2,7 @@
 
 use super::operation::{FEATURES, LrmOrder, META, is_own};
 use crate::cib::document::FEATURE_SET;
-use ha_scripts::agent::{Agent, Class, of_agent};
+use ha_scripts::agent::{Class, of_agent};
 
 /// Parameters with this prefix are exported under their own names.
 const PLAIN: &str = "OCF_";
@@ -10,31 +10,13 @@ const PLAIN: &str = "OCF_";
 /// The command-line arguments, excluding the program name.
 pub fn arguments(order: &LrmOrder) -> Vec<String> {
     let op = match (order.agent.class, &*order.op) {
-        (Class::Lsb | Class::Service | Class::Heartbeat, "monitor") => "status",
+        (Class::Lsb | Class::Service | Class::Heartbeat | Class::Systemd, "monitor") => "status",
         (_, op) => op,
     };
     match order.agent.class {
         Class::Ocf | Class::Lsb | Class::Service | Class::Stonith => vec![op.to_owned()],
         Class::Heartbeat => positional(order).chain([op]).map(str::to_owned).collect(),
-        Class::Systemd => {
-            let unit = unit(&order.agent);
-            let words = match op {
-                "monitor" | "status" => ["is-active", "--", &unit],
-                op => [op, "--", &unit],
-            };
-            words.map(str::to_owned).to_vec()
-        }
-    }
-}
-
-/// The systemd unit name. The suffix defaults to `.service`.
-pub fn unit(agent: &Agent) -> String {
-    const KINDS: [&str; 8] = [
-        ".service", ".socket", ".mount", ".timer", ".path", ".target", ".slice", ".swap",
-    ];
-    match KINDS.iter().any(|kind| agent.name.ends_with(kind)) {
-        true => agent.name.clone(),
-        false => format!("{}.service", agent.name),
+        Class::Systemd => [op, "--", &order.agent.name].map(str::to_owned).to_vec(),
     }
 }
 
@@ -126,8 +108,8 @@ mod tests {
             ("lsb:apache2",           "start",   &["start"]),
             ("heartbeat:IPaddr",      "start",   &["10.0.0.1", "eth0", "last", "start"]),
             ("heartbeat:IPaddr",      "monitor", &["10.0.0.1", "eth0", "last", "status"]),
-            ("systemd:nginx",         "start",   &["start", "--", "nginx.service"]),
-            ("systemd:a.mount",       "monitor", &["is-active", "--", "a.mount"]),
+            ("systemd:nginx",         "start",   &["start", "--", "nginx"]),
+            ("systemd:a.mount",       "monitor", &["status", "--", "a.mount"]),
         ];
         for (agent, op, want) in table {
             assert_eq!(arguments(&order(agent, op, 0, ip)), *want, "{agent} {op}");

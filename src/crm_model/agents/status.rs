@@ -2,7 +2,7 @@
 
 use super::operation::Status;
 use ha_scripts::agent::{Class, REASON};
-use ha_scripts::status::says_not_installed;
+use ha_scripts::status::{says_neither, says_not_installed, says_unknown};
 
 /// Results of all classes are reported as OCF exit codes.
 pub use ha_scripts::status::{
@@ -31,6 +31,7 @@ impl OperationKind {
 /// Translates the exit code and output of an agent of any class to an OCF exit code.
 pub fn of_exit(class: Class, asked: OperationKind, code: i32, output: &str) -> i32 {
     match (class, asked) {
+        _ if is_status(class, asked) && (says_neither(code) || says_unknown(code, output)) => FAILED,
         (Class::Heartbeat, OperationKind::Monitor) if lrmd_says_running(output) => OK,
         (Class::Lsb | Class::Service | Class::Heartbeat, _) if says_not_installed(code, output) => NOT_INSTALLED,
         (Class::Ocf | Class::Stonith, _) | (Class::Heartbeat, OperationKind::Other) => code,
@@ -40,15 +41,16 @@ pub fn of_exit(class: Class, asked: OperationKind, code: i32, output: &str) -> i
             _ => FAILED,
         },
         (Class::Heartbeat, OperationKind::Monitor) => NOT_RUNNING,
-        (Class::Systemd, OperationKind::Monitor) => of_unit(output),
-        (Class::Systemd, OperationKind::Other) => match code {
-            OK => OK,
-            // systemctl uses the LSB exit codes.
-            4 => NOT_PERMITTED,
-            5 => NOT_INSTALLED,
+        (Class::Systemd, _) => match code {
+            OK | NOT_INSTALLED | NOT_RUNNING => code,
             _ => FAILED,
         },
     }
+}
+
+/// Whether the operation runs the `status` action of a script.
+pub fn is_status(class: Class, asked: OperationKind) -> bool {
+    matches!(class, Class::Lsb | Class::Service | Class::Heartbeat) && asked == OperationKind::Monitor
 }
 
 /// LSB status codes: 0 is running, 1 and 2 are dead with a stale pid or lock file, 3 is stopped. Any other code is a
@@ -74,16 +76,6 @@ fn lrmd_says_running(output: &str) -> bool {
         return false;
     }
     lower.contains("running") || output.contains("OK")
-}
-
-/// Interprets the output of `systemctl is-active`. A start waits until the unit is active, so `activating` means that
-/// the unit has exited and systemd is restarting it.
-fn of_unit(output: &str) -> i32 {
-    match output.lines().next().unwrap_or("").trim() {
-        "active" | "reloading" | "refreshing" => OK,
-        "activating" | "deactivating" => FAILED,
-        _ => NOT_RUNNING,
-    }
 }
 
 /// Whether this class supports the operation. Unsupported operations are answered without calling the agent.
@@ -184,7 +176,7 @@ mod tests {
             (Class::Lsb,        Other,   &[(0, 0), (1, 1), (2, 2), (3, 3), (4, 4), (5, 5), (6, 6), (7, 7), (8, 1), (150, 1)]),
             (Class::Heartbeat,  Other,   &[(0, 0), (1, 1), (20, 20)]),
             (Class::Stonith,    Other,   &[(0, 0), (1, 1)]),
-            (Class::Systemd,    Other,   &[(0, 0), (1, 1), (4, 4), (5, 5), (6, 1)]),
+            (Class::Systemd,    Other,   &[(0, 0), (1, 1), (5, 5), (6, 1)]),
         ];
         for (class, asked, rows) in table {
             for (code, want) in *rows {
@@ -218,18 +210,15 @@ mod tests {
     }
 
     #[test]
-    fn systemctl_output() {
-        #[rustfmt::skip]
-        let table = [
-            ("active\n", 0), ("reloading\n", 0), ("activating\n", 1), ("inactive\n", 7), ("failed\n", 7),
-            ("deactivating\n", 1), ("unknown\n", 7), ("", 7),
-        ];
-        for (output, want) in table {
-            assert_eq!(
-                of_exit(Class::Systemd, OperationKind::Monitor, 0, output),
-                want,
-                "{output}"
-            );
+    fn a_status_that_cannot_tell_does_not_mean_stopped() {
+        for class in [Class::Lsb, Class::Service, Class::Heartbeat, Class::Systemd] {
+            for (code, output) in [(4, ""), (150, "stopped"), (1, "Failed to connect to bus: No such file")] {
+                assert_eq!(
+                    of_exit(class, OperationKind::Monitor, code, output),
+                    FAILED,
+                    "{class} {code}"
+                );
+            }
         }
     }
 

@@ -1,0 +1,78 @@
+//! The settings that heartbeat adds to the units that it manages. They last until the next boot.
+
+use super::family::{Family, HEARTBEAT};
+use super::state::Unit;
+use super::systemctl::Systemd;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+/// At shutdown, systemd stops all units in parallel, so a service could stop while its virtual IP is still up. The units
+/// therefore wait for heartbeat. The named unit is also not restarted, because heartbeat decides where it runs.
+pub fn take_charge(systemd: Systemd, family: &Family) -> Result<(), String> {
+    let (named, later) = (family.named(), systemd.ordered_after_heartbeat()?);
+    let mut has_changed = false;
+    for unit in family.services() {
+        let mut text = "[Unit]\n".to_owned();
+        match is_late(unit, &later) {
+            true => super::warn(&cycle_warning(unit)),
+            // Its stop could not be made to overtake heartbeat's.
+            false if unit.refuses_manual_stop => {}
+            false => text += &format!("Before={HEARTBEAT}\n"),
+        }
+        if unit.id == named.id && unit.id.ends_with(".service") {
+            text += "\n[Service]\nRestart=no\n";
+        }
+        has_changed |= write(unit, "50-heartbeat.conf", &text)?;
+    }
+    match has_changed {
+        true => systemd.reload_in_background().map_err(|e| e.to_string()),
+        false => Ok(()),
+    }
+}
+
+/// Whether ordering the unit before heartbeat would close a cycle, which systemd would break by deleting some job.
+pub fn is_late(unit: &Unit, after_heartbeat: &[String]) -> bool {
+    unit.after.iter().any(|earlier| after_heartbeat.contains(earlier))
+}
+
+pub fn cycle_warning(unit: &Unit) -> String {
+    format!(
+        "{} is ordered after heartbeat, so at shutdown it stops before its group is released; remove \
+         After=multi-user.target or After={HEARTBEAT} from it",
+        unit.id
+    )
+}
+
+/// Makes the next start of the unit restore the sockets and timers that are being stopped with it.
+pub fn remember_triggers(systemd: Systemd, family: &Family) -> Result<(), String> {
+    let named = family.named();
+    let mut has_changed = false;
+    for Unit { id, .. } in family.triggers().filter(|trigger| !trigger.is_inactive()) {
+        if !named.pulls_in.contains(id) && *id != named.id {
+            has_changed |= write(
+                named,
+                &format!("50-heartbeat-{id}.conf"),
+                &format!("[Unit]\nWants={id}\n"),
+            )?;
+        }
+    }
+    match has_changed {
+        true => systemd.reload(),
+        false => Ok(()),
+    }
+}
+
+/// Returns whether the file has changed.
+fn write(unit: &Unit, name: &str, text: &str) -> Result<bool, String> {
+    let directory = Path::new("/run/systemd/system").join(format!("{}.d", unit.id));
+    let file = directory.join(name);
+    if fs::read_to_string(&file).is_ok_and(|old| old == text) {
+        return Ok(false);
+    }
+    fs::create_dir_all(&directory)
+        .and_then(|()| fs::set_permissions(&directory, fs::Permissions::from_mode(0o755)))
+        .and_then(|()| ha_sys::files::put(&file, text.as_bytes(), 0o644, true))
+        .map_err(|e| format!("{}: {e}", file.display()))?;
+    Ok(true)
+}

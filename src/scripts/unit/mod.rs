@@ -1,0 +1,228 @@
+//! The `unit` program, through which both resource managers control systemd units; unit(8).
+//!
+//! The result of a command is never taken as proof. Each action queues its jobs, and then observes the units.
+
+mod drop_in;
+mod family;
+pub mod name;
+mod state;
+mod systemctl;
+
+use crate::job::Finding;
+use crate::patience::Patience;
+use crate::status::{BROKEN, FAILED, NOT_INSTALLED, NOT_RUNNING, OK, UNKNOWN};
+use family::{Family, Health, describe, load_fault};
+use ha_base::time::Duration;
+use state::Active;
+use std::io::Write;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use systemctl::Systemd;
+
+pub const USAGE: &str = "\
+Usage: unit start|stop|restart|reload|status [--] UNIT
+
+Control a systemd unit as a cluster resource, together with the units that stop
+with it. The default suffix is .service. In haresources, write:
+
+    node1 192.168.1.10 systemd::nginx
+
+Options:
+  -h, --help     Print help
+      --version  Print version
+";
+
+pub const NO_SYSTEMD: &str = "this machine is not running systemd; use a script in /etc/init.d or an OCF agent";
+const ACTIONS: [&str; 5] = ["start", "stop", "restart", "reload", "status"];
+const STOPPED: &str = "INFO:  Resource is stopped";
+const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+/// How often a start is requested before systemd's refusal is believed. A request also fails during `daemon-reexec`.
+const START_REQUESTS: u32 = 3;
+const QUEUE_START: [&str; 2] = ["start", "--no-block"];
+const QUEUE_STOP: [&str; 2] = ["stop", "--no-block"];
+/// Runs a job that would otherwise wait for heartbeat's stop.
+const OUT_OF_ORDER: &str = "--job-mode=ignore-dependencies";
+
+/// An exit status and its reason.
+type Failure = (i32, String);
+
+fn failed(why: String) -> Failure {
+    (FAILED, why)
+}
+
+/// Runs the program and returns its exit status.
+pub fn main(args: &[String]) -> u8 {
+    let words: Vec<&str> = args.iter().map(String::as_str).collect();
+    let (code, text) = match words[..] {
+        ["-h"] => (OK, USAGE.trim_end().to_owned()),
+        // The lrmd of version 0.2.0 asks this, and it keeps running after an upgrade.
+        ["is-active", ..] => failed(Command::new(systemctl::program()).args(args).exec().to_string()),
+        [verb, word] | [verb, "--", word] if ACTIONS.contains(&verb) => match act(verb, word) {
+            Ok(()) if verb == "status" => (OK, format!("INFO:  Running OK: {word}")),
+            Ok(()) => return 0,
+            Err(failure) => failure,
+        },
+        _ => failed("expected an action and a unit; see unit --help".to_owned()),
+    };
+    match code {
+        // The exit status has the result too.
+        OK | NOT_RUNNING => drop(writeln!(std::io::stdout(), "{text}")),
+        _ => warn(&text),
+    }
+    code as u8
+}
+
+fn warn(text: &str) {
+    let _ = writeln!(std::io::stderr(), "{}", ha_base::text::line(text));
+}
+
+fn act(verb: &str, word: &str) -> Result<(), Failure> {
+    let systemd = Systemd {
+        patience: Patience::from_environment(),
+    };
+    let name = name::complete(word).and_then(|name| name::has_systemd().then_some(name).ok_or(NO_SYSTEMD.to_owned()));
+    match (verb, name) {
+        ("start", Ok(name)) => start(systemd, &name),
+        ("stop", Ok(name)) => stop(systemd, &name),
+        ("restart", Ok(name)) => stop(systemd, &name).and_then(|()| start(systemd, &name)),
+        ("reload", Ok(name)) => systemd.wait_for("reload", &name).map_err(failed),
+        (_, Ok(name)) => status(systemd, &name),
+        // Such a unit cannot be running.
+        ("stop", Err(why)) => Err((OK, format!("{why}; nothing to stop"))),
+        ("status", Err(why)) => Err((NOT_RUNNING, format!("{STOPPED}: {why}"))),
+        (_, Err(why)) => Err((NOT_INSTALLED, why)),
+    }
+}
+
+/// Observes the units until `step` gives a result, instead of saying what it is waiting for. While systemd has a job for
+/// one of them, only the caller's timeout ends the wait.
+fn watch<T>(mut systemd: Systemd, name: &str, mut step: impl FnMut(&Family) -> Result<T, String>) -> Result<T, String> {
+    let (began, deadline, mut is_late) = (ha_sys::now(), systemd.patience.deadline(), false);
+    loop {
+        let family = systemd.family(name)?;
+        let why = match step(&family) {
+            Ok(result) => return Ok(result),
+            Err(why) => why,
+        };
+        let now = ha_sys::now();
+        if now >= deadline && family.members.iter().all(|unit| !unit.has_job) {
+            return Err(why);
+        }
+        if now >= deadline && !std::mem::replace(&mut is_late, true) {
+            warn(&why);
+            systemd.patience = Patience::default();
+        }
+        std::thread::sleep(((now - began) / 8).min(LONGEST_PAUSE));
+    }
+}
+
+fn status(systemd: Systemd, name: &str) -> Result<(), Failure> {
+    let settled = |family: &Family| match family.health() {
+        Health::Changing(why) => Err(why),
+        health => Ok(health),
+    };
+    match watch(systemd, name, settled) {
+        Ok(Health::Running) => Ok(()),
+        Ok(Health::Stopped) => Err((NOT_RUNNING, STOPPED.to_owned())),
+        Ok(Health::Broken(why)) => Err((BROKEN, why)),
+        Ok(Health::Changing(why)) | Err(why) => Err((UNKNOWN, why)),
+    }
+}
+
+fn start(systemd: Systemd, name: &str) -> Result<(), Failure> {
+    let family = systemd.family(name).map_err(failed)?;
+    let named = family.named();
+    // A unit keeps running if its file is removed.
+    if let Some(why) = load_fault(named).filter(|_| named.active != Active::Up) {
+        return Err((NOT_INSTALLED, why));
+    }
+    family.warnings().iter().for_each(|warning| warn(warning));
+    // Recent failures must not prevent this attempt. The command fails for a unit that has never been loaded.
+    let _ = systemd.tell(&["reset-failed"], &family.essential());
+    if named.is_one_shot {
+        // It leaves nothing to observe.
+        return systemd.wait_for("start", name).map_err(failed);
+    }
+    queue_start(systemd, &family).map_err(failed)?;
+    let finished = |family: &Family| {
+        let Some(waiting) = family.starting().first().map(|unit| describe(unit)) else {
+            return Ok(family.clone());
+        };
+        for unit in family.starting().into_iter().filter(|_| family.is_blocked) {
+            if !systemd.waits_for_predecessor(unit)? {
+                systemd.tell(&[&QUEUE_START[..], &[OUT_OF_ORDER]].concat(), &[unit])?;
+            }
+        }
+        Err(waiting)
+    };
+    let family = watch(systemd, name, finished).map_err(failed)?;
+    if let Some(why) = family.start_failure() {
+        return Err(failed(why));
+    }
+    let failed_parts = family
+        .essential()
+        .into_iter()
+        .filter(|part| part.active == Active::Failed);
+    failed_parts.for_each(|part| warn(&describe(part)));
+    if let Err(why) = drop_in::take_charge(systemd, &family) {
+        warn(&format!("{name} will not wait for heartbeat at shutdown: {why}"));
+    }
+    Ok(())
+}
+
+fn queue_start(systemd: Systemd, family: &Family) -> Result<(), String> {
+    let units = family.unstarted();
+    for _ in 1..START_REQUESTS {
+        if systemd.tell(&QUEUE_START, &units).is_ok() {
+            return Ok(());
+        }
+        // Wait until systemd answers.
+        systemd.show(&[&family.named().id])?;
+    }
+    systemd.tell(&QUEUE_START, &units)
+}
+
+fn stop(systemd: Systemd, name: &str) -> Result<(), Failure> {
+    let finished = |family: &Family| {
+        let Some(running) = family.members.iter().find(|unit| !unit.is_down()) else {
+            for unit in family.members.iter().filter(|unit| !unit.left_over.is_empty()) {
+                let (id, pids) = (&unit.id, family::pids(unit));
+                warn(&format!("{id} has left processes because of its KillMode (PID {pids})"));
+            }
+            return Ok(());
+        };
+        let queued = systemd.tell(&QUEUE_STOP, &family.unstopped());
+        if let Err(why) = drop_in::remember_triggers(systemd, family) {
+            warn(&format!("the next start may not restore the triggers of {name}: {why}"));
+        }
+        if family.is_blocked {
+            systemd.tell(&[&QUEUE_STOP[..], &[OUT_OF_ORDER]].concat(), &family.next_to_stop())?;
+        }
+        queued.and(Err(describe(running)))
+    };
+    watch(systemd, name, finished).map_err(failed)
+}
+
+/// What is wrong with a unit on this machine.
+pub fn check(word: &str) -> Vec<Finding> {
+    let systemd = Systemd {
+        patience: Patience::from_environment(),
+    };
+    let look = |name: &str| {
+        let family = systemd.family(name)?;
+        if let Some(why) = load_fault(family.named()) {
+            return Ok(vec![Finding::CannotStart(why)]);
+        }
+        let later = systemd.ordered_after_heartbeat()?;
+        let late = family
+            .essential()
+            .into_iter()
+            .filter(|unit| drop_in::is_late(unit, &later));
+        let advice = family.warnings().into_iter().chain(late.map(drop_in::cycle_warning));
+        Ok(advice.map(Finding::Advice).collect())
+    };
+    match name::complete(word) {
+        Ok(name) => look(&name).unwrap_or_else(|why| vec![Finding::Advice(why)]),
+        Err(why) => vec![Finding::CannotStart(why)],
+    }
+}

@@ -1,0 +1,185 @@
+//! What systemd reports about one unit, and the parser for `systemctl show`.
+
+pub const PROPERTIES: &str = "Id,LoadState,ActiveState,Result,Job,Type,RemainAfterExit,MainPID,KillMode,ControlGroup,\
+    ExecMainPID,ExecMainCode,RefuseManualStop,\
+    UnitFileState,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,Wants,Requires,BindsTo,Upholds,\
+    ConsistsOf,BoundBy,RequiredBy,RequisiteOf,PropagatesStopTo,Triggers,TriggeredBy,Before,After";
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Load {
+    #[default]
+    Loaded,
+    NotFound,
+    Masked,
+    Invalid,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Active {
+    Up,
+    Starting,
+    Stopping,
+    #[default]
+    Inactive,
+    Failed,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Unit {
+    /// The primary name, even if an alias was asked for.
+    pub id: String,
+    pub load: Load,
+    pub active: Active,
+    pub has_job: bool,
+    /// Why it has failed, such as `exit-code` or `timeout`.
+    pub result: String,
+    pub is_enabled: bool,
+    /// It runs a command and is inactive afterwards.
+    pub is_one_shot: bool,
+    pub has_main_process: bool,
+    /// The most recent main process, even if systemd has given up on it.
+    pub last_main_process: u32,
+    /// Its main process has exited successfully, rather than being killed.
+    pub has_finished: bool,
+    pub refuses_manual_stop: bool,
+    /// Its `KillMode=` leaves other processes running on purpose, such as cron's jobs.
+    pub spares_processes: bool,
+    pub control_group: String,
+    /// The processes in the control group of a unit that is inactive or failed. systemd does not report these.
+    pub left_over: Vec<u32>,
+    /// When it last became active, and when it last ceased to be, in microseconds since the boot.
+    pub entered: u64,
+    pub exited: u64,
+    /// The units that start with it.
+    pub pulls_in: Vec<String>,
+    /// The units that have it in `PartOf=` or `BindsTo=`.
+    pub parts: Vec<String>,
+    /// The other units that systemd stops with it.
+    pub dependents: Vec<String>,
+    pub triggers: Vec<String>,
+    pub triggered_by: Vec<String>,
+    pub before: Vec<String>,
+    pub after: Vec<String>,
+}
+
+impl Unit {
+    pub fn is_inactive(&self) -> bool {
+        matches!(self.active, Active::Inactive | Active::Failed)
+    }
+
+    /// Whether processes have outlived a stop that should have ended them.
+    pub fn has_survivors(&self) -> bool {
+        let is_meant = |pid: &u32| self.spares_processes && *pid != self.last_main_process;
+        !self.left_over.iter().all(is_meant)
+    }
+
+    pub fn is_down(&self) -> bool {
+        self.is_inactive() && !self.has_job && !self.has_survivors()
+    }
+}
+
+/// Parses the answer for `count` units. An incomplete answer is no answer.
+pub fn parse(text: &str, count: usize) -> Option<Vec<Unit>> {
+    let units: Vec<Unit> = text.split("\n\n").map(unit).collect::<Option<_>>()?;
+    (units.len() == count).then_some(units)
+}
+
+fn unit(block: &str) -> Option<Unit> {
+    let get = |name: &str| {
+        block
+            .lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
+    };
+    // A property is missing if the unit's type or this version of systemd lacks it.
+    let text = |name| get(name).unwrap_or_default();
+    let number = |name| text(name).parse::<u64>().unwrap_or(0);
+    let names = |lists: &[&'static str]| {
+        lists
+            .iter()
+            .flat_map(|list| text(list).split_whitespace())
+            .map(unquote)
+            .collect()
+    };
+    Some(Unit {
+        id: get("Id")?.to_owned(),
+        load: match get("LoadState")? {
+            "loaded" => Load::Loaded,
+            "not-found" => Load::NotFound,
+            "masked" => Load::Masked,
+            _ => Load::Invalid,
+        },
+        active: match get("ActiveState")? {
+            "active" | "reloading" | "refreshing" => Active::Up,
+            "activating" => Active::Starting,
+            "deactivating" | "maintenance" => Active::Stopping,
+            "inactive" => Active::Inactive,
+            "failed" => Active::Failed,
+            _ => return None,
+        },
+        has_job: number("Job") != 0,
+        result: text("Result").to_owned(),
+        is_enabled: text("UnitFileState") == "enabled",
+        is_one_shot: text("Type") == "oneshot" && text("RemainAfterExit") == "no",
+        has_main_process: number("MainPID") != 0,
+        last_main_process: text("ExecMainPID").parse().unwrap_or(0),
+        // This is CLD_EXITED.
+        has_finished: text("ExecMainCode") == "1" && text("Result") == "success",
+        refuses_manual_stop: text("RefuseManualStop") == "yes",
+        spares_processes: matches!(text("KillMode"), "process" | "none"),
+        control_group: text("ControlGroup").to_owned(),
+        left_over: Vec::new(),
+        entered: number("ActiveEnterTimestampMonotonic"),
+        exited: number("ActiveExitTimestampMonotonic"),
+        pulls_in: names(&["Wants", "Requires", "BindsTo", "Upholds"]),
+        parts: names(&["ConsistsOf", "BoundBy"]),
+        dependents: names(&["RequiredBy", "RequisiteOf", "PropagatesStopTo"]),
+        triggers: names(&["Triggers"]),
+        triggered_by: names(&["TriggeredBy"]),
+        before: names(&["Before"]),
+        after: names(&["After"]),
+    })
+}
+
+/// In a list, a name with a backslash is quoted as for a shell.
+fn unquote(word: &str) -> String {
+    match word.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
+        Some(name) => name.replace("\\\\", "\\"),
+        None => word.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    const ONE: &str = "Id=a.service\nLoadState=loaded\nActiveState=inactive\n";
+
+    #[test]
+    fn only_a_complete_answer_is_accepted() {
+        #[rustfmt::skip]
+        let table = [
+            (ONE.to_owned(),                                1, true),
+            (format!("Warning: a.service changed\n{ONE}"),  1, true),
+            (ONE.replace('\n', "\r\n"),                     1, true),
+            (format!("{ONE}\n{ONE}"),                       2, true),
+            (ONE.to_owned(),                                2, false),
+            (String::new(),                                 1, false),
+            ("Failed to connect to bus\n".to_owned(),       1, false),
+            (ONE.replace("inactive", ""),                   1, false),
+            (ONE.replace("inactive", "hibernating"),        1, false),
+            (ONE.replace("LoadState", "x"),                 1, false),
+        ];
+        for (text, count, is_accepted) in table {
+            assert_eq!(parse(&text, count).is_some(), is_accepted, "{text}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn no_value_makes_the_parser_panic(value in "[\"\\\\ =a-z0-9\n\u{e4}]{0,20}") {
+            let units = parse(&format!("{ONE}Wants={value}\nJob={value}"), 1);
+            prop_assert!(units.is_none_or(|units| units[0].id == "a.service"));
+        }
+    }
+}

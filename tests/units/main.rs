@@ -1,0 +1,8 @@
+//! systemd units as resources, with a real systemd and Debian's own units. The tests judge by the processes that are left.
+
+mod actions;
+mod container;
+mod managers;
+mod node;
+#[path = "../wait.rs"]
+mod wait;
