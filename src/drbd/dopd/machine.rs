@@ -421,18 +421,17 @@ impl Dopd {
                     work.step = Step::Pause { until: now + AGAIN };
                     return;
                 }
+                Disk::Unknown if now + AGAIN < work.until => {
+                    log::info!("resource {resource}: the disk state is unknown; retrying");
+                    work.step = Step::Pause { until: now + AGAIN };
+                    return;
+                }
                 Disk::Good => {
                     log::error!("resource {resource}: drbdadm outdate succeeded, but the data is not marked outdated");
                     Outcome::Failed
                 }
-                Disk::Silent => {
-                    log::warn!(
-                        "resource {resource}: no output from drbdadm dstate; trusting the result of drbdadm outdate"
-                    );
-                    Outcome::Outdated
-                }
                 Disk::Unknown => {
-                    log::error!("resource {resource}: cannot parse the output of drbdadm dstate");
+                    log::error!("resource {resource}: drbdadm dstate did not report a disk state");
                     Outcome::Failed
                 }
             },

@@ -82,8 +82,7 @@ pub enum Disk {
     Worse,
     /// Not outdated yet. In DRBD 8.4.11, `drbdadm outdate` does nothing until DRBD notices that it is disconnected.
     Good,
-    /// The command produced no recognizable output.
-    Silent,
+    /// The command failed, or produced no recognizable output.
     Unknown,
 }
 
@@ -94,10 +93,8 @@ pub fn disk(exit: &Exit, output: &str) -> Disk {
     let of_state = |l: &&str| !l.is_empty() && l.chars().all(|c| c.is_ascii_alphabetic() || c == '/');
     let lines = output.lines().map(str::trim).filter(of_state);
     let words: Vec<&str> = lines.filter_map(|l| l.split('/').next()).collect();
-    match exit {
-        Exit::Code(0) if !words.is_empty() => {}
-        Exit::Code(_) => return Disk::Silent,
-        Exit::Signal(_) | Exit::TimedOut | Exit::CannotRun(_) | Exit::NotStarted(_) => return Disk::Unknown,
+    if !matches!(exit, Exit::Code(0)) || words.is_empty() {
+        return Disk::Unknown;
     }
     let kind = |word: &str| match word {
         "Outdated" => Disk::Outdated,
@@ -162,8 +159,8 @@ mod tests {
             (0, "DRBD module version: 8.4.11\n  userland version: 9.22.0\nOutdated/DUnknown\n", Disk::Outdated),
             (0, "WARN: no TTY\nUpToDate/DUnknown\n", Disk::Good),
             (0, "Unconfigured\n",                   Disk::Unknown),
-            (0, "",                                 Disk::Silent),
-            (10, "Outdated\n",                      Disk::Silent),
+            (0, "",                                 Disk::Unknown),
+            (10, "Outdated\n",                      Disk::Unknown),
         ];
         for (code, output, want) in table {
             assert_eq!(disk(&Exit::Code(code), output), want, "{output:?}");

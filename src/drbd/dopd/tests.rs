@@ -321,9 +321,6 @@ fn what_drbdadm_says_becomes_a_result() {
         (0,  Some((0, "Outdated/DUnknown\n")),         4),
         (0,  Some((0, "Inconsistent/DUnknown\n")),     3),
         (0,  Some((0, "Diskless\n")),                  3),
-        (0,  Some((0, "Martian\n")),                   20),
-        (0,  Some((0, "")),                            4),
-        (0,  Some((10, "no\n")),                       4),
         (5,  None,                                     3),
         (17, None,                                     6),
         (1,  None,                                     20),
@@ -380,6 +377,28 @@ fn a_disk_that_stays_up_to_date_is_not_reported_as_outdated() {
             (4_000, ran(2, 0, "UpToDate/UpToDate\n"), "send n2 outdate_rc r0 20 x"),
         ],
     );
+}
+
+#[test]
+fn an_unknown_disk_state_is_queried_again_and_never_reported_as_outdated() {
+    for (code, output) in [(0, "Martian\n"), (0, ""), (10, "no\n")] {
+        for (now, last, want) in [
+            (1_040, ran(4, 0, "Outdated\n"), "send n2 outdate_rc r0 4 x"),
+            (4_000, ran(4, code, output), "send n2 outdate_rc r0 20 x"),
+        ] {
+            run_steps(
+                output,
+                vec![
+                    (0, start("n2", "r0", Some("x")), "run 1 outdate r0 5000"),
+                    (10, ran(1, 0, ""), "run 2 dstate r0 5000"),
+                    (20, ran(2, code, output), ""),
+                    (1_020, Event::Timer, "run 3 outdate r0 5000"),
+                    (1_030, ran(3, 0, ""), "run 4 dstate r0 5000"),
+                    (now, last, want),
+                ],
+            );
+        }
+    }
 }
 
 #[test]
