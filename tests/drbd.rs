@@ -1,7 +1,15 @@
-//! Tests the parsing of DRBD's output, as recorded on real nodes in tests/data/drbd.
+//! Tests the parsing of DRBD's output, as recorded on real nodes in tests/data/drbd, and runs the programs against
+//! a simulated DRBD.
+
+#[path = "drbd/faults.rs"]
+mod faults;
+#[path = "drbd/nine.rs"]
+mod nine;
+#[path = "drbd/node.rs"]
+mod node;
 
 use ha::drbd::generations::Generations;
-use ha::drbd::promotion::{Verdict, after_primary, after_secondary};
+use ha::drbd::promotion::{Verdict, after_primary, last_reason};
 use ha::drbd::row::Progress;
 use ha::drbd::{Connection, Disk, Role, Row, events, proc_file, show};
 use proptest::prelude::*;
@@ -121,6 +129,7 @@ GIT-hash: 89a294209144b68adb3ee85a73221f964d3ee515 build by gardner@, 2013-05-27
     assert_eq!((progress(2).done, progress(2).left_kib), (250, Some(1500 * 1024)));
     assert!(rows[3].suspended && !rows[0].suspended);
     assert_eq!(rows[1].role, Role::Unconfigured);
+    assert_eq!(proc_file::listing(text), None, "device 12 has an unknown state");
 }
 
 /// DRBD 9 with two peers, in the format of drbd-utils 9. This sample was not recorded from a real node.
@@ -149,6 +158,8 @@ exists -
     assert_eq!(rows[0].progress.as_ref().map(|p| p.done), Some(500));
     let cut = text.trim_end().trim_end_matches("exists -");
     assert_eq!(events::rows(cut), None, "not told to its end");
+    let (_, headless) = text.split_once('\n').unwrap();
+    assert_eq!(events::rows(headless), None, "the role is missing");
 }
 
 #[test]
@@ -174,16 +185,7 @@ fn refusals_of_real_nodes() {
     assert_eq!(primary("primary-down"), Verdict::BringUp);
     assert!(matches!(primary("primary-unknown"), Verdict::GiveUp(why) if why.contains("'nosuch' not defined")));
     assert!(matches!(primary("primary-inconsistent"), Verdict::GiveUp(why) if why.contains("data is Inconsistent")));
-    let secondary = |name: &str| {
-        let (code, text) = said(name);
-        after_secondary(code, &text)
-    };
-    assert_eq!(
-        secondary("secondary-open"),
-        Verdict::Again("Device is held open by someone".into())
-    );
-    assert_eq!(secondary("secondary-down"), Verdict::Done);
-    assert_eq!(secondary("secondary-inconsistent"), Verdict::Done);
+    assert_eq!(last_reason(&said("secondary-open").1), "Device is held open by someone");
 }
 
 proptest! {

@@ -14,6 +14,13 @@ pub fn resources(text: &str) -> Vec<DrbdName> {
     words.filter_map(|w| w.parse().ok()).collect()
 }
 
+/// Whether an error message means that drbd.conf was read and has no such resource for this host.
+pub fn says_undefined(message: &str) -> bool {
+    ["not defined in your config", "no resources defined"]
+        .iter()
+        .any(|words| message.contains(words))
+}
+
 /// Returns (volume, minor) pairs from `sh-minor` output. `dump-xml` lists the volume numbers in the same order for each
 /// host.
 pub fn volumes(minors: &str, dump: &str) -> Vec<(u32, u32)> {

@@ -12,7 +12,7 @@ const MOST_LINES: usize = 20_000;
 
 type Fields<'a> = BTreeMap<&'a str, &'a str>;
 
-/// Parses a complete dump. Returns `None` if it is truncated.
+/// Parses a complete dump. Returns `None` if it is truncated, or lacks the role of a device.
 pub fn rows(text: &str) -> Option<Vec<Row>> {
     let mut resources: Vec<Fields<'_>> = Vec::new();
     let mut connections: Vec<Fields<'_>> = Vec::new();
@@ -41,18 +41,22 @@ pub fn rows(text: &str) -> Option<Vec<Row>> {
     let mut rows = Vec::new();
     for device in &devices {
         let same = |f: &&Fields<'_>, names: &[&str]| names.iter().all(|n| f.get(n) == device.get(n));
-        let resource = resources.iter().find(|r| same(r, &["name"]));
+        let resource = resources.iter().find(|r| same(r, &["name"]))?;
         let mut row = Row::unconfigured(
             field(device, "name"),
             parsed(device, "volume").unwrap_or(0),
             parsed(device, "minor"),
         );
-        row.role = resource
-            .and_then(|r| Role::of(field(r, "role")))
-            .unwrap_or(Role::Unknown);
+        row.role = Role::of(field(resource, "role")).filter(|r| matches!(r, Role::Primary | Role::Secondary))?;
         row.disk = Disk::of(field(device, "disk")).unwrap_or(Disk::Diskless);
-        // The value is "yes", "no" or a list of reasons.
-        row.suspended = resource.is_some_and(|r| !matches!(field(r, "suspended"), "" | "no"));
+        (row.suspended, row.suspended_by) = match field(resource, "suspended") {
+            "" | "no" => (false, String::new()),
+            "yes" => (true, String::new()),
+            reasons => (true, reasons.to_owned()),
+        };
+        row.fails_io = field(resource, "force-io-failures") == "yes";
+        row.quorum = device.get("quorum").map(|value| *value != "no");
+        row.client = row.disk == Disk::Diskless && field(device, "client") == "yes";
         row.connection = Connection::StandAlone;
         let before = rows.len();
         for connection in connections.iter().filter(|c| same(c, &["name"])) {
@@ -99,6 +103,7 @@ fn towards(mut row: Row, connection: &Fields<'_>, device: Option<&Fields<'_>>) -
     row.connection = Connection::of(field(connection, "connection")).unwrap_or(Connection::StandAlone);
     let Some(device) = device else { return row };
     row.peer_disk = Disk::of(field(device, "peer-disk")).unwrap_or(Disk::DUnknown);
+    row.peer_client = field(device, "peer-client") == "yes";
     if row.connection == Connection::Connected
         && let Some(replication) = Connection::of(field(device, "replication"))
     {

@@ -6,6 +6,7 @@
 //! * [`configured`]: the resources and volumes in drbd.conf;
 //! * [`generations`]: comparing data generation identifiers;
 //! * [`account`]: a node's report on a resource, for its peer and for the administrator;
+//! * [`assessment`]: a resource's health and its fitness for promotion;
 //! * [`promotion`]: when drbddisk retries, and when it fails;
 //! * [`recovery`]: the steps of split-brain recovery;
 //! * [`tools`]: the drbddisk and drbdctl programs; [`dopd`]: the dopd program;
@@ -17,6 +18,7 @@
 #![forbid(unsafe_code)]
 
 pub mod account;
+pub mod assessment;
 pub mod configured;
 pub mod dopd;
 pub mod events;

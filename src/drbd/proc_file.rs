@@ -24,6 +24,14 @@ pub fn rows(text: &str) -> Vec<Row> {
     rows
 }
 
+/// Returns the configured devices if the text is a complete listing, which requires DRBD 8 and no unknown state.
+pub fn listing(text: &str) -> Option<Vec<Row>> {
+    let mut rows = rows(text);
+    let is_complete = version(text)?.starts_with("8.") && text.matches(": cs:").count() == rows.len();
+    rows.retain(Row::is_configured);
+    (is_complete && rows.iter().all(|r| r.role != Role::Unknown)).then_some(rows)
+}
+
 /// Parses ` 0: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----`. The protocol field is empty in
 /// StandAlone, so the trailing words are distinguished by length.
 fn device(line: &str) -> Option<Row> {

@@ -1,7 +1,7 @@
-//! Decides whether drbddisk retries or fails after each `drbdadm primary` or `drbdadm secondary`.
+//! Decides whether drbddisk retries or fails after each `drbdadm primary`.
 
 use super::row::Row;
-use super::words::{Connection, Disk};
+use super::words::{Connection, Disk, Role};
 
 /// The number of promotion attempts, as in the drbd-utils script. A dead peer may briefly still appear to be primary.
 /// Each attempt makes the kernel ping the peer, so the failure is detected on the first or second attempt.
@@ -36,7 +36,7 @@ pub mod code {
 pub fn after_primary(exit: Option<i32>, said: &str, row: Option<&Row>) -> Verdict {
     let said = last_reason(said);
     match exit {
-        Some(0) => Verdict::Done,
+        Some(0) if row.is_some_and(|r| r.role == Role::Primary) => Verdict::Done,
         Some(code::NO_DATA) => match row.map(|r| r.disk) {
             // These states are transient.
             Some(Disk::Attaching | Disk::Negotiating) => Verdict::Again("its disk is still being attached".to_owned()),
@@ -74,17 +74,6 @@ fn hint(row: Option<&Row>) -> &'static str {
     }
 }
 
-/// Evaluates a run of `drbdadm secondary`.
-pub fn after_secondary(exit: Option<i32>, said: &str) -> Verdict {
-    match exit {
-        Some(0) => Verdict::Done,
-        // The minor does not exist, so it is not primary.
-        Some(code::CONFIGURATION) => Verdict::Done,
-        Some(code::DRBDADM) => Verdict::GiveUp(last_reason(said)),
-        Some(_) | None => Verdict::Again(last_reason(said)),
-    }
-}
-
 /// Extracts the kernel's reason from a line such as `0: State change failed: (-12) Device is held open by someone`.
 pub fn last_reason(said: &str) -> String {
     let lines: Vec<&str> = said.lines().map(str::trim).filter(|l| !l.is_empty()).collect();
@@ -112,9 +101,12 @@ mod tests {
             (row.disk, row.connection) = (disk, connection);
             Some(row)
         };
+        let mut primary = Row::unconfigured("r0", 0, Some(0));
+        primary.role = Role::Primary;
         #[rustfmt::skip]
         let table = [
-            (Some(0),  "",      None, Verdict::Done),
+            (Some(0),  "",      Some(primary), Verdict::Done),
+            (Some(0),  "",      None, Verdict::Again("no output from drbdadm".into())),
             (Some(11), held,    None, Verdict::Again("Multiple primaries not allowed by config".into())),
             (Some(10), not_up,  None, Verdict::BringUp),
             (Some(1),  unknown, None, Verdict::GiveUp("'nosuch' not defined in your config (for this host).".into())),
@@ -139,23 +131,5 @@ mod tests {
                 other => panic!("{disk}: {other:?}"),
             }
         }
-    }
-
-    #[test]
-    fn demotion_is_tried_again_while_it_is_open() {
-        let open = "0: State change failed: (-12) Device is held open by someone\nCommand 'drbdsetup-84 secondary 0' terminated with exit code 11\n";
-        assert_eq!(after_secondary(Some(0), ""), Verdict::Done);
-        assert_eq!(
-            after_secondary(Some(10), "0: Failure: (127) Device minor not allocated"),
-            Verdict::Done
-        );
-        assert_eq!(
-            after_secondary(Some(11), open),
-            Verdict::Again("Device is held open by someone".into())
-        );
-        assert_eq!(
-            after_secondary(Some(1), "drbd.d/r0.res:7: Parse error"),
-            Verdict::GiveUp("drbd.d/r0.res:7: Parse error".into())
-        );
     }
 }

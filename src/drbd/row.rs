@@ -32,6 +32,15 @@ pub struct Row {
     /// The six flag characters from `/proc/drbd`.
     pub flags: String,
     pub suspended: bool,
+    /// The reasons for the suspension, such as `user,quorum`. Empty if DRBD reports none.
+    pub suspended_by: String,
+    /// Whether every request fails, as it does after a forced demotion in DRBD 9.
+    pub fails_io: bool,
+    /// `None` with DRBD 8.4, which has no quorum.
+    pub quorum: Option<bool>,
+    /// Whether this node is configured without a disk, for example as a tiebreaker.
+    pub client: bool,
+    pub peer_client: bool,
     pub out_of_sync_kib: Option<u64>,
     pub progress: Option<Progress>,
 }
@@ -52,6 +61,11 @@ impl Row {
             protocol: None,
             flags: String::new(),
             suspended: false,
+            suspended_by: String::new(),
+            fails_io: false,
+            quorum: None,
+            client: false,
+            peer_client: false,
             out_of_sync_kib: None,
             progress: None,
         }
@@ -59,6 +73,13 @@ impl Row {
 
     pub fn is_configured(&self) -> bool {
         self.connection != Connection::Unconfigured
+    }
+
+    /// Whether writes fail, or are suspended until a peer returns. A suspension by the administrator or for fencing
+    /// does not count, because it normally ends without a failover. Older tools write `no-disk` for `no-data`.
+    pub fn cannot_write(&self) -> bool {
+        let lacks_peers = |reason| matches!(reason, "quorum" | "no-data" | "no-disk");
+        self.quorum == Some(false) || self.fails_io || self.suspended_by.split(',').any(lacks_peers)
     }
 
     /// Formats the roles as `local/peer`, like DRBD's commands, or as a single word for an unconfigured device.

@@ -86,6 +86,9 @@ pub fn overview(volumes: &[Volume]) -> String {
             let _ = write!(text, " in use by {}", v.held_by);
         }
         text.push('\n');
+        if row.quorum == Some(false) {
+            text += "    quorum lost\n";
+        }
         if let Some(p) = &row.progress {
             let _ = writeln!(text, "    {}", progress(p));
         }
@@ -118,8 +121,22 @@ pub fn status(volumes: &[Volume]) -> String {
         line("device", row.minor.map_or("?".to_owned(), |m| format!("/dev/drbd{m}")));
         line("role", row.roles());
         line("data", row.disks());
-        if row.suspended {
-            line("I/O", "suspended".to_owned());
+        if row.client {
+            line("disk", "none (diskless client)".to_owned());
+        }
+        match (row.peer.as_str(), row.peer_client) {
+            ("" | "peer", _) => {}
+            (name, true) => line("peer", format!("{name} (diskless client)")),
+            (name, false) => line("peer", name.to_owned()),
+        }
+        if row.quorum == Some(false) {
+            line("quorum", "lost".to_owned());
+        }
+        match (row.suspended, row.suspended_by.as_str()) {
+            (true, "") => line("I/O", "suspended".to_owned()),
+            (true, reasons) => line("I/O", format!("suspended ({reasons})")),
+            (false, _) if row.fails_io => line("I/O", "failing after a forced demotion".to_owned()),
+            (false, _) => {}
         }
         if let Some(n) = row.out_of_sync_kib.filter(|n| *n > 0) {
             line("out of sync", size(n));
@@ -224,6 +241,9 @@ fn row_json(v: &Volume) -> Vec<(&'static str, Json)> {
                 ])
             }),
         ),
+        ("quorum", row.quorum.into()),
+        ("client", row.client.into()),
+        ("peer_client", row.peer_client.into()),
     ]
 }
 

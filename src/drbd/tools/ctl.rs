@@ -4,7 +4,7 @@ use super::recover::{self, Bar, pause};
 use super::{answer, disk, inspect};
 use crate::account::Volume;
 use crate::dopd::DrbdName;
-use crate::{Disk, Row, show};
+use crate::{Row, assessment, show};
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 use ha_base::ids::NodeName;
 use ha_base::time::{Duration, Instant};
@@ -109,6 +109,7 @@ pub fn command() -> Command {
             .arg(json()),
         )
         .subcommand(Command::new("answer").hide(true).about("For rc.d/drbdctl"))
+        .subcommand(simple("assess", "For the OCF agent").hide(true))
 }
 
 /// Runs the command and returns its exit status.
@@ -140,7 +141,11 @@ pub fn run(matches: &ArgMatches, out: &mut dyn Write, err: &mut dyn Write) -> u8
         "cstate" => one(&resource(), json, "connection", |r| r.connection.to_string(), out),
         "dstate" => one(&resource(), json, "data", Row::disks, out),
         "primary" => Ok(u8::from(disk::start(&resource(), 1, err).is_err())),
-        "secondary" => Ok(u8::from(disk::stop(&resource(), 1, err).is_err())),
+        "secondary" if !inspect::is_loaded() => Ok(0),
+        "secondary" => rows(&resource()).map(|_| u8::from(disk::stop(&resource(), 1, err).is_err())),
+        "assess" => inspect::rows_of(&resource())
+            .map_err(|e| e.to_string())
+            .and_then(|rows| print(out, &format!("{}\n", assessment::assess(&rows)))),
         "wait" => {
             let connected = args.get_one::<String>("for").is_some_and(|w| w == "connected");
             wait_for(&resource(), connected, seconds(), out)
@@ -176,7 +181,7 @@ fn all() -> Result<Vec<Volume>, String> {
 /// Returns the resource's rows. Fails if the resource is neither up nor in drbd.conf.
 fn rows(resource: &DrbdName) -> Result<Vec<Row>, String> {
     let rows = inspect::rows_of(resource).map_err(|e| e.to_string())?;
-    if rows.is_empty() && !inspect::configured().map_err(|e| e.to_string())?.contains(resource) {
+    if rows.is_empty() && !inspect::is_defined(resource).map_err(|e| e.to_string())? {
         return Err(format!("{resource}: not defined in drbd.conf for this host"));
     }
     Ok(rows)
@@ -265,11 +270,11 @@ fn wait_for(resource: &DrbdName, connected: bool, limit: Duration, out: &mut dyn
         if rows.is_empty() {
             return Err(format!("{resource}: not up; run drbdadm up {resource}"));
         }
-        let there = |r: &Row| match connected {
-            true => r.connection.is_up(),
-            false => r.connection.is_up() && r.disk == Disk::UpToDate && r.peer_disk == Disk::UpToDate,
+        let is_there = match connected {
+            true => rows.iter().all(|r| r.connection.is_up()),
+            false => assessment::is_in_sync(&rows),
         };
-        if rows.iter().all(there) {
+        if is_there {
             bar.end(out);
             return Ok(0);
         }

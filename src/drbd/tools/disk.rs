@@ -2,7 +2,7 @@
 //! demotes it to secondary. It never discards data.
 
 use super::inspect;
-use super::programs::{self, CHANGE, Fault, QUESTION};
+use super::programs::{self, CHANGE, Fault};
 use crate::dopd::DrbdName;
 use crate::promotion::{self, ATTEMPTS, STOP_ATTEMPTS, Verdict};
 use crate::{Connection, Role, Row};
@@ -29,7 +29,9 @@ const CHECK: Duration = Duration::from_millis(200);
 
 /// `status` exits with 0 if running, 3 if stopped, and 4 if the state is unknown.
 const STOPPED: u8 = 3;
-const NOT_KNOWN: u8 = 4;
+const UNKNOWN: u8 = ha_scripts::status::UNKNOWN as u8;
+/// This contains "running", so that a caller that reads only the output does not take the resource to be stopped.
+const MAY_BE_RUNNING: &str = "cannot determine status, may be running (Unknown)";
 
 /// The operation failed, and the reason has already been printed.
 #[derive(Debug)]
@@ -48,12 +50,8 @@ pub fn run(args: &[String], out: &mut dyn Write) -> u8 {
         [verb @ ("start" | "stop" | "status")] => ("all", verb),
         [name, verb @ ("start" | "stop" | "status")] => (name, verb),
         [_, _, .., verb @ ("start" | "stop" | "status")] => {
-            wrong_arguments(
-                verb,
-                "more than one resource given; use drbddisk::RESOURCE for each",
-                out,
-            );
-            return 1;
+            let why = "more than one resource given; use drbddisk::RESOURCE for each";
+            return wrong_arguments(verb, why, out);
         }
         _ => {
             let _ = out.write_all(USAGE.as_bytes());
@@ -61,48 +59,75 @@ pub fn run(args: &[String], out: &mut dyn Write) -> u8 {
         }
     };
     let resources = match (name, name.parse::<DrbdName>()) {
-        ("all", _) => inspect::configured().map_err(|e| e.to_string()),
-        (_, Ok(name)) => Ok(vec![name]),
-        (_, Err(e)) => Err(e.to_string()),
-    };
-    let resources = match resources {
-        // Without drbd-utils or the module, there is nothing to stop.
-        Err(_) if verb == "stop" && !inspect::is_loaded() => return 0,
-        Err(why) => {
-            match name {
-                "all" => say(out, &format!("ERROR: {why}")),
-                _ => wrong_arguments(verb, &why, out),
+        ("all", _) => match all(verb) {
+            Ok(resources) => resources,
+            Err(fault) if verb == "status" => return unknown(&fault, out),
+            Err(fault) => {
+                say(out, &format!("ERROR: {fault}"));
+                return 1;
             }
-            return if verb == "status" { NOT_KNOWN } else { 1 };
-        }
-        Ok(resources) => resources,
+        },
+        (_, Ok(name)) => vec![name],
+        (_, Err(_)) if verb == "stop" && !inspect::is_loaded() => return 0,
+        (_, Err(e)) => return wrong_arguments(verb, &e.to_string(), out),
     };
-    // Process every resource even after a failure, and exit with the worst status.
+    // Process every resource even after a failure.
     let each = resources.iter().map(|r| match verb {
         "start" => u8::from(start(r, ATTEMPTS, out).is_err()),
         "stop" => u8::from(stop(r, STOP_ATTEMPTS, out).is_err()),
         _ => status(r, out),
     });
-    each.collect::<Vec<_>>().into_iter().max().unwrap_or(0)
+    let codes: Vec<u8> = each.collect();
+    match (verb, codes.iter().max()) {
+        ("status", None) => {
+            say(out, "stopped (Unconfigured)");
+            STOPPED
+        }
+        // If only some resources are primary, the set is neither running nor stopped.
+        ("status", Some(&STOPPED)) if codes.contains(&0) => ha_scripts::status::BROKEN as u8,
+        (_, worst) => worst.copied().unwrap_or(0),
+    }
+}
+
+/// Returns the resources to use if none is named. Only the kernel can prove that nothing is running, so `stop` and
+/// `status` use its list if nothing is primary or drbdadm lists nothing.
+fn all(verb: &str) -> Result<Vec<DrbdName>, Fault> {
+    if verb == "start" {
+        let none = || Fault::NoResult("drbdadm sh-resources".to_owned(), "no resources listed".to_owned());
+        return Some(inspect::configured()?)
+            .filter(|names| !names.is_empty())
+            .ok_or_else(none);
+    }
+    let rows = inspect::rows()?;
+    let mut names = if is_primary(&rows) {
+        inspect::configured()?
+    } else {
+        Vec::new()
+    };
+    if names.is_empty() {
+        names.extend(rows.iter().filter_map(|r| r.resource.parse().ok()));
+        names.dedup();
+    }
+    Ok(names)
+}
+
+fn is_primary(rows: &[Row]) -> bool {
+    rows.iter().any(|r| r.role == Role::Primary)
 }
 
 /// These arguments can never have been started. `status` must report "stopped", or a failing stop would block the
 /// group.
-fn wrong_arguments(verb: &str, why: &str, out: &mut dyn Write) {
+fn wrong_arguments(verb: &str, why: &str, out: &mut dyn Write) -> u8 {
     if verb == "status" {
         say(out, "stopped");
     }
     say(out, &format!("ERROR: {why}"));
+    if verb == "status" { STOPPED } else { 1 }
 }
 
 fn say(out: &mut dyn Write, line: &str) {
     // Ignore errors, because the reader may have gone.
     let _ = writeln!(out, "{line}");
-}
-
-/// Returns the resource's first row, if it is up.
-fn row(resource: &DrbdName) -> Option<Row> {
-    inspect::rows_of(resource).ok()?.into_iter().next()
 }
 
 /// Promotes this node to primary. On failure, prints the reason and returns `Err`.
@@ -119,10 +144,14 @@ pub fn start(resource: &DrbdName, attempts: u32, out: &mut dyn Write) -> Result<
             Ok(ran) => ran,
             Err(fault) => return error(out, &fault.to_string()),
         };
-        let now = row(resource);
-        let why = match promotion::after_primary(ran.code, &ran.text, now.as_ref()) {
+        let rows = match inspect::rows_of(resource) {
+            Ok(rows) => rows,
+            Err(fault) => return error(out, &fault.to_string()),
+        };
+        let worst = rows.iter().min_by_key(|r| r.disk);
+        let why = match promotion::after_primary(ran.code, &ran.text, worst) {
             Verdict::Done => {
-                tell_of_peer(resource, now.as_ref(), out);
+                tell_of_peer(resource, &rows, out);
                 return Ok(());
             }
             Verdict::GiveUp(why) => return error(out, &why),
@@ -150,9 +179,9 @@ pub fn start(resource: &DrbdName, attempts: u32, out: &mut dyn Write) -> Result<
     }
 }
 
-fn tell_of_peer(resource: &DrbdName, row: Option<&Row>, out: &mut dyn Write) {
-    match row.map(|r| r.connection) {
-        Some(c) if c.is_up() => say(out, &format!("INFO: resource {resource}: primary")),
+fn tell_of_peer(resource: &DrbdName, rows: &[Row], out: &mut dyn Write) {
+    let mut with_disks = rows.iter().filter(|r| !r.peer_client).map(|r| r.connection);
+    match with_disks.find(|c| !c.is_up()) {
         Some(c) => say(
             out,
             &format!("WARNING: resource {resource}: primary, {c}: the peer's disk state is unknown"),
@@ -176,31 +205,33 @@ fn bring_up(resource: &DrbdName) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Demotes this node to secondary.
+/// Demotes this node to secondary. The kernel's state decides the result, not the exit status of drbdadm.
 pub fn stop(resource: &DrbdName, attempts: u32, out: &mut dyn Write) -> Result<(), Refused> {
-    if !inspect::is_loaded() {
+    demote(resource, attempts, out).map_err(|why| {
+        say(out, &format!("ERROR: resource {resource}: {why}"));
+        Refused
+    })
+}
+
+fn demote(resource: &DrbdName, attempts: u32, out: &mut dyn Write) -> Result<(), String> {
+    let query = || inspect::rows_of(resource).map_err(|e| e.to_string());
+    if !is_primary(&query()?) {
         return Ok(());
     }
-    let error = |out: &mut dyn Write, why: &str| {
-        say(out, &format!("ERROR: resource {resource}: {why}"));
-        Err(Refused)
-    };
-    for made in 1..=attempts {
-        let ran = match programs::run("drbdadm", &["secondary", resource.as_str()], CHANGE) {
-            Ok(ran) => ran,
-            Err(fault) => return error(out, &fault.to_string()),
+    let mut made = 0;
+    loop {
+        made += 1;
+        let ran = programs::run("drbdadm", &["secondary", resource.as_str()], CHANGE).map_err(|e| e.to_string())?;
+        let rows = query()?;
+        if !is_primary(&rows) {
+            return Ok(());
+        }
+        let why = match (promotion::last_reason(&ran.text), users(&rows)) {
+            (why, who) if who.is_empty() => why,
+            (why, who) => format!("{why}: {who}"),
         };
-        let why = match promotion::after_secondary(ran.code, &ran.text) {
-            Verdict::Done => return Ok(()),
-            Verdict::GiveUp(why) => return error(out, &why),
-            Verdict::BringUp => return Ok(()),
-            Verdict::Again(why) => match users(resource) {
-                who if who.is_empty() => why,
-                who => format!("{why}: {who}"),
-            },
-        };
-        if made == attempts {
-            return error(out, &format!("cannot become secondary (attempts: {made}): {why}"));
+        if made >= attempts {
+            return Err(format!("cannot become secondary (attempts: {made}): {why}"));
         }
         say(
             out,
@@ -208,45 +239,31 @@ pub fn stop(resource: &DrbdName, attempts: u32, out: &mut dyn Write) -> Result<(
         );
         sleep(PAUSE);
     }
-    Ok(())
 }
 
-/// Describes what has the resource open, including mounts.
-fn users(resource: &DrbdName) -> String {
-    let rows = inspect::rows_of(resource).unwrap_or_default();
-    let all = rows
-        .iter()
-        .filter_map(|r| r.minor)
-        .map(inspect::users)
-        .filter(|t| !t.is_empty());
+/// Describes what has the devices open, including mounts.
+fn users(rows: &[Row]) -> String {
+    let mut minors: Vec<u32> = rows.iter().filter_map(|r| r.minor).collect();
+    minors.dedup();
+    let all = minors.into_iter().map(inspect::users).filter(|t| !t.is_empty());
     all.collect::<Vec<_>>().join(", ")
 }
 
 fn status(resource: &DrbdName, out: &mut dyn Write) -> u8 {
-    let words = match programs::run("drbdadm", &["role", resource.as_str()], QUESTION) {
-        Ok(ran) if ran.good() => ran.text,
-        // The device is not configured in the kernel.
-        Ok(ran) if ran.code == Some(promotion::code::CONFIGURATION) => "Unconfigured".to_owned(),
-        Ok(_) | Err(_) if !inspect::is_loaded() => "Unconfigured".to_owned(),
-        Ok(_) | Err(_) => String::new(),
+    let (text, code) = match inspect::rows_of(resource) {
+        Ok(rows) if is_primary(&rows) => ("running (Primary)", 0),
+        Ok(rows) if rows.is_empty() => ("stopped (Unconfigured)", STOPPED),
+        Ok(_) => ("stopped (Secondary)", STOPPED),
+        Err(fault) => return unknown(&fault, out),
     };
-    // There is one line per volume, with the local role before the slash. The output may include warnings.
-    let own = words.lines().find_map(|l| Role::of(l.trim().split('/').next()?));
-    match own.or_else(|| row(resource).map(|r| r.role)) {
-        Some(Role::Primary) => {
-            say(out, "running (Primary)");
-            0
-        }
-        Some(role @ (Role::Secondary | Role::Unconfigured)) => {
-            say(out, &format!("stopped ({role})"));
-            STOPPED
-        }
-        Some(Role::Unknown) | None => {
-            // The message contains "running" deliberately, so that heartbeat treats the resource as active.
-            say(out, "cannot determine status, may be running (Unknown)");
-            NOT_KNOWN
-        }
-    }
+    say(out, text);
+    code
+}
+
+fn unknown(fault: &Fault, out: &mut dyn Write) -> u8 {
+    say(out, MAY_BE_RUNNING);
+    say(out, &format!("ERROR: {fault}"));
+    UNKNOWN
 }
 
 #[cfg(test)]
@@ -265,7 +282,10 @@ mod tests {
             let (code, said) = ran("start");
             assert!(code == 1 && said.starts_with("ERROR: "), "{arguments}: {said}");
             let (code, said) = ran("status");
-            assert!(says_stopped(code.into(), &said), "{arguments}: {said}");
+            assert!(
+                code == STOPPED && says_stopped(code.into(), &said),
+                "{arguments}: {said}"
+            );
         }
     }
 }

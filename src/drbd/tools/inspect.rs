@@ -1,16 +1,20 @@
 //! Queries the state and users of the local DRBD devices.
+//!
+//! Only the kernel can prove that a resource is down: the module is not loaded, or a complete listing lacks the resource.
+//! Anything else is an error, which is returned after the query has been repeated until the operation's timeout.
 
 use super::programs::{self, Fault, QUESTION};
 use crate::account::{Account, Mounted, Volume, unescaped};
 use crate::configured;
 use crate::dopd::DrbdName;
 use crate::generations::Generations;
+use crate::promotion::last_reason;
 use crate::{Row, events, proc_file};
 use ha_base::ids::NodeName;
-use ha_base::time::Wall;
+use ha_base::time::{Duration, Wall};
 use ha_sys::files;
 use std::fs;
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 const PROC: &str = "/proc/drbd";
@@ -20,27 +24,40 @@ const MOST_HOLDERS: usize = 4;
 const SUPERBLOCK: u64 = 1024;
 const EXT_MAGIC: [u8; 2] = [0x53, 0xef];
 
-fn proc_drbd() -> Option<String> {
+fn proc_drbd() -> io::Result<String> {
     let mut text = String::new();
-    let file = fs::File::open(PROC).ok()?;
-    file.take(proc_file::LONGEST as u64).read_to_string(&mut text).ok()?;
-    Some(text)
+    let file = fs::File::open(PROC)?;
+    file.take(proc_file::LONGEST as u64).read_to_string(&mut text)?;
+    Ok(text)
 }
 
-/// Whether the DRBD module is loaded.
+/// Whether the DRBD module is, or may be, loaded.
 pub fn is_loaded() -> bool {
-    Path::new(PROC).exists()
+    Path::new(PROC).try_exists().unwrap_or(true)
 }
 
 /// Returns one row for each device and peer in the kernel, or none if the module is not loaded.
 pub fn rows() -> Result<Vec<Row>, Fault> {
-    let Some(text) = proc_drbd() else { return Ok(Vec::new()) };
-    let of_proc = proc_file::rows(&text);
-    let told = programs::run("drbdsetup", &["events2", "--now", "--statistics"], QUESTION)?;
-    let Some(mut rows) = events::rows(&told.text).filter(|_| told.good()) else {
-        // Tools older than 8.4.6 do not support events2.
-        return named(of_proc);
-    };
+    programs::ask(|limit| {
+        let text = match proc_drbd() {
+            Ok(text) => text,
+            Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            Err(e) => return Err(Fault::NoResult(PROC.to_owned(), e.to_string())),
+        };
+        match (from_events(&proc_file::rows(&text), limit), proc_file::listing(&text)) {
+            (Ok(rows), _) => Ok(rows),
+            // Tools older than 8.4.6 do not support events2.
+            (Err(fault), Some(rows)) => named(rows, limit).ok_or(fault),
+            (Err(Fault::Missing(_)), None) if has_no_devices() => Ok(Vec::new()),
+            (Err(fault), None) => Err(fault),
+        }
+    })
+}
+
+fn from_events(of_proc: &[Row], limit: Duration) -> Result<Vec<Row>, Fault> {
+    let text = programs::good("drbdsetup", &["events2", "--now", "--statistics"], limit)?;
+    let incomplete = || Fault::NoResult("drbdsetup events2".to_owned(), "incomplete output".to_owned());
+    let mut rows = events::rows(&text).ok_or_else(incomplete)?;
     // Add the fields that only /proc/drbd provides.
     for row in &mut rows {
         if let Some(other) = of_proc.iter().find(|o| o.minor == row.minor && row.minor.is_some()) {
@@ -56,38 +73,83 @@ pub fn rows() -> Result<Vec<Row>, Fault> {
     Ok(rows)
 }
 
-/// Fills in resource names from drbd.conf, by minor number.
-fn named(mut rows: Vec<Row>) -> Result<Vec<Row>, Fault> {
-    for resource in configured()? {
-        for (volume, minor) in volumes(&resource)? {
+/// Whether the kernel lists no DRBD block device.
+fn has_no_devices() -> bool {
+    let is_other =
+        |entry: io::Result<fs::DirEntry>| entry.is_ok_and(|e| !e.file_name().to_string_lossy().starts_with("drbd"));
+    fs::read_dir("/sys/block").is_ok_and(|mut entries| entries.all(is_other))
+}
+
+/// Fills in resource names from drbd.conf, by minor number. Returns `None` if a device remains without a name, because
+/// it could belong to any resource.
+fn named(mut rows: Vec<Row>, limit: Duration) -> Option<Vec<Row>> {
+    if rows.is_empty() {
+        return Some(rows);
+    }
+    for resource in resources(limit).ok()? {
+        for (volume, minor) in volumes(&resource, limit).ok()? {
             if let Some(row) = rows.iter_mut().find(|r| r.minor == Some(minor)) {
                 row.resource = resource.to_string();
                 row.volume = volume;
             }
         }
     }
-    Ok(rows)
+    rows.iter().all(|r| !r.resource.is_empty()).then_some(rows)
 }
 
-/// Returns the resources that drbd.conf defines for this host.
+/// Repeats a query about drbd.conf, but fails immediately if drbdadm is not installed.
+fn ask_drbdadm<T>(query: impl FnMut(Duration) -> Result<T, Fault>) -> Result<T, Fault> {
+    programs::find("drbdadm")?;
+    programs::ask(query)
+}
+
+/// Runs a drbdadm command that always prints something about a resource.
+fn about(resource: &DrbdName, command: &str, limit: Duration) -> Result<String, Fault> {
+    let text = programs::good("drbdadm", &[command, resource.as_str()], limit)?;
+    match text.trim().is_empty() {
+        true => Err(Fault::NoResult(
+            format!("drbdadm {command} {resource}"),
+            "no output".to_owned(),
+        )),
+        false => Ok(text),
+    }
+}
+
+/// Returns the resources that drbd.conf defines for this host. An empty result proves nothing, because it looks the
+/// same as a drbdadm that failed silently.
 pub fn configured() -> Result<Vec<DrbdName>, Fault> {
-    let text = programs::good("drbdadm", &["sh-resources"], QUESTION)?;
+    ask_drbdadm(resources)
+}
+
+fn resources(limit: Duration) -> Result<Vec<DrbdName>, Fault> {
+    let text = programs::good("drbdadm", &["sh-resources"], limit)?;
     Ok(configured::resources(&text))
 }
 
-/// Returns the number and minor of each of the resource's volumes in drbd.conf.
-fn volumes(resource: &DrbdName) -> Result<Vec<(u32, u32)>, Fault> {
-    let ask = |what| programs::good("drbdadm", &[what, resource.as_str()], QUESTION);
-    Ok(configured::volumes(
-        &ask("sh-minor")?,
-        &ask("dump-xml").unwrap_or_default(),
-    ))
+/// Whether drbd.conf defines the resource for this host.
+pub fn is_defined(resource: &DrbdName) -> Result<bool, Fault> {
+    ask_drbdadm(|limit| {
+        let ran = programs::run("drbdadm", &["sh-dev", resource.as_str()], limit)?;
+        let title = format!("drbdadm sh-dev {resource}");
+        match ran.good() {
+            true if !ran.text.trim().is_empty() => Ok(true),
+            false if configured::says_undefined(&ran.text) => Ok(false),
+            true | false => Err(Fault::Refused(title, ran.code, last_reason(&ran.text))),
+        }
+    })
 }
 
-/// Returns the rows of one resource, or none if it is not up.
+/// Returns the number and minor of each of the resource's volumes in drbd.conf.
+fn volumes(resource: &DrbdName, limit: Duration) -> Result<Vec<(u32, u32)>, Fault> {
+    let ask = |command| about(resource, command, limit);
+    Ok(configured::volumes(&ask("sh-minor")?, &ask("dump-xml")?))
+}
+
+/// Returns the rows of one resource, or none if it is not up. Like drbdadm, this accepts `minor-N` as a name.
 pub fn rows_of(resource: &DrbdName) -> Result<Vec<Row>, Fault> {
+    let minor = resource.as_str().strip_prefix("minor-").and_then(|n| n.parse().ok());
     let mut rows = rows()?;
-    rows.retain(|r| r.resource == resource.as_str());
+    rows.retain(|r| r.resource == resource.as_str() || minor.is_some() && r.minor == minor);
     Ok(rows)
 }
 
@@ -97,7 +159,7 @@ pub fn all() -> Result<Vec<Row>, Fault> {
     for name in configured()? {
         if !rows.iter().any(|r| r.resource == name.as_str()) {
             rows.extend(
-                volumes(&name)?
+                ask_drbdadm(|limit| volumes(&name, limit))?
                     .into_iter()
                     .map(|(volume, minor)| Row::unconfigured(name.as_str(), volume, Some(minor))),
             );
@@ -129,12 +191,13 @@ pub fn with_users(row: Row) -> Volume {
     }
 }
 
-/// Builds this node's report on a resource, using the first peer's row for each volume.
+/// Builds this node's report on a resource. Fails if there are several peers, because a report describes only one.
 pub fn account(node: &NodeName, resource: &DrbdName) -> Result<Account, Fault> {
     let mut volumes: Vec<Volume> = Vec::new();
     for row in rows_of(resource)? {
         if volumes.iter().any(|v| v.row.volume == row.volume) {
-            continue;
+            let why = "more than two nodes are not supported; use drbdadm";
+            return Err(Fault::NoResult(resource.to_string(), why.to_owned()));
         }
         let which = format!("{resource}/{}", row.volume);
         let mut volume = with_users(row);
@@ -265,11 +328,7 @@ pub fn users(minor: u32) -> String {
 
 /// Returns the hosts in the resource's `on NAME {` sections in drbd.conf.
 pub fn hosts(resource: &DrbdName) -> Result<Vec<String>, Fault> {
-    Ok(hosts_of(&programs::good(
-        "drbdadm",
-        &["dump", resource.as_str()],
-        QUESTION,
-    )?))
+    Ok(hosts_of(&ask_drbdadm(|limit| about(resource, "dump", limit))?))
 }
 
 fn hosts_of(dump: &str) -> Vec<String> {

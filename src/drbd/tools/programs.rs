@@ -4,16 +4,20 @@ use crate::promotion::last_reason;
 use ha_base::time::Duration;
 use ha_scripts::environment::SAFE_PATH;
 use ha_scripts::job::Exit;
+use ha_scripts::patience::Patience;
 use ha_scripts::runner::{Program, run_program};
 use std::fmt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
-/// The timeout for queries. They normally take milliseconds, but can take seconds if the machine is swapping.
+/// The timeout for optional details, which are queried only once. Queries normally take milliseconds, but can
+/// take seconds if the machine is swapping.
 pub const QUESTION: Duration = Duration::from_secs(20);
 /// The timeout for changes. A promotion may wait for the fence-peer handler, which can take a minute.
 pub const CHANGE: Duration = Duration::from_secs(120);
-/// The maximum amount of output to keep. This is enough for `events2` with a thousand resources.
-const LONGEST: usize = 1 << 20;
+/// The maximum amount of output to keep. This is more than the longest `events2` listing that is parsed, so a
+/// listing that has lost its beginning is never taken to be complete.
+const LONGEST: usize = 16 << 20;
 
 /// The exit status and output of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,7 +38,8 @@ impl Ran {
 pub enum Fault {
     /// The DRBD tools are not installed.
     Missing(String),
-    CannotRun(String, String),
+    /// The command line, and the reason why it gave no usable result.
+    NoResult(String, String),
     /// The command line, exit status and reason.
     Refused(String, Option<i32>, String),
 }
@@ -43,7 +48,7 @@ impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Missing(name) => write!(f, "{name}: not found in {SAFE_PATH}; install drbd-utils"),
-            Self::CannotRun(what, why) => write!(f, "{what}: {why}"),
+            Self::NoResult(what, why) => write!(f, "{what}: {why}"),
             Self::Refused(what, Some(code), why) => write!(f, "{what}: {why} (exit code {code})"),
             Self::Refused(what, None, why) => write!(f, "{what}: timed out or was killed: {why}"),
         }
@@ -52,14 +57,26 @@ impl fmt::Display for Fault {
 
 impl std::error::Error for Fault {}
 
+/// Repeats a query until it gives an answer. All queries of this process share the operation's timeout.
+pub fn ask<T>(query: impl FnMut(Duration) -> Result<T, Fault>) -> Result<T, Fault> {
+    static PATIENCE: LazyLock<Patience> = LazyLock::new(Patience::from_environment);
+    PATIENCE.ask(query)
+}
+
+/// Returns the path of an installed program.
+pub fn find(program: &str) -> Result<PathBuf, Fault> {
+    let mut places = SAFE_PATH.split(':').map(|dir| Path::new(dir).join(program));
+    places
+        .find(|p| p.is_file())
+        .ok_or_else(|| Fault::Missing(program.to_owned()))
+}
+
 /// Runs a program until it exits or times out.
 pub fn run(program: &str, args: &[&str], limit: Duration) -> Result<Ran, Fault> {
     let title = format!("{program} {}", args.join(" "));
-    let places = SAFE_PATH.split(':').map(|dir| Path::new(dir).join(program));
-    let path = places.into_iter().find(|p| p.is_file());
     let outcome = run_program(Program {
         title: title.clone(),
-        path: path.ok_or_else(|| Fault::Missing(program.to_owned()))?,
+        path: find(program)?,
         args: args.iter().map(|a| (*a).to_owned()).collect(),
         env: vec![("PATH".to_owned(), SAFE_PATH.to_owned())],
         limit,
@@ -70,7 +87,7 @@ pub fn run(program: &str, args: &[&str], limit: Duration) -> Result<Ran, Fault> 
     let code = match outcome.exit {
         Exit::Code(code) => Some(code),
         Exit::Signal(_) | Exit::TimedOut => None,
-        Exit::CannotRun(why) | Exit::NotStarted(why) => return Err(Fault::CannotRun(title, why)),
+        Exit::CannotRun(why) | Exit::NotStarted(why) => return Err(Fault::NoResult(title, why)),
     };
     Ok(Ran {
         code,
