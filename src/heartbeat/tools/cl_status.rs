@@ -60,6 +60,7 @@ Options:
       --json              With status, print JSON
       --prometheus        With status, print Prometheus metrics
   -n, --interval SECONDS  With watch, set the polling interval [default: 1]
+  -t, --timeout SECONDS   With check, set the timeout [default: 5]
       --once              With watch, print one screen and exit
   -h, --help              Print help
       --version           Print version
@@ -114,6 +115,7 @@ struct Line {
     prometheus: bool,
     once: bool,
     every: Option<String>,
+    timeout: Option<String>,
     help: bool,
     parameter: Option<String>,
 }
@@ -129,6 +131,8 @@ impl Line {
                 "--once" => line.once = true,
                 "--help" => line.help = true,
                 "-n" if line.verb == "watch" => line.every = args.next().cloned().or(Some(String::new())),
+                "-t" if line.verb == "check" => line.timeout = args.next().cloned().or(Some(String::new())),
+                a if a.starts_with("-t") && line.verb == "check" => line.timeout = Some(a[2..].to_owned()),
                 "-p" if line.verb == "hbparameter" => line.parameter = args.next().cloned(),
                 a if a.starts_with('-') && a.len() > 1 => {
                     for letter in a.chars().skip(1) {
@@ -169,6 +173,21 @@ fn bad(text: String) -> Failure {
     }
 }
 
+fn is_check(args: &[String]) -> bool {
+    args.iter()
+        .find(|arg| !arg.starts_with('-'))
+        .is_some_and(|verb| verb == "check")
+}
+
+/// The exit status for an invalid command line.
+pub fn usage_status(args: &[String]) -> u8 {
+    if is_check(args) {
+        verdict::UNKNOWN.0
+    } else {
+        BAD_PARAMETER
+    }
+}
+
 /// Does what the command line says, against the daemon with this state directory.
 pub fn run(args: &[String], state: &Path) -> Outcome {
     let mut out = String::new();
@@ -176,6 +195,12 @@ pub fn run(args: &[String], state: &Path) -> Outcome {
     match answered {
         Ok(code) => Outcome {
             code,
+            out,
+            err: String::new(),
+        },
+        // A monitoring system shows the first line of standard output.
+        Err(failure) if is_check(args) => Outcome {
+            code: verdict::usage_error(&failure.text, &mut out),
             out,
             err: String::new(),
         },
@@ -202,7 +227,15 @@ fn answer(args: &[String], state: &Path, out: &mut String) -> Result<u8, Failure
     }
     if line.verb == "check" {
         line.parameters([])?;
-        return Ok(verdict::check(state, TIMEOUT, out));
+        let timeout = line.timeout.as_ref().map_or(Ok(TIMEOUT), |word| {
+            let time = parse_time(word).ok().filter(|time| !time.is_zero());
+            time.ok_or_else(|| {
+                bad(format!(
+                    "cl_status: -t: invalid timeout \"{word}\" (expected e.g. 10 or 500ms)"
+                ))
+            })
+        })?;
+        return Ok(verdict::check(state, timeout, out));
     }
     let question: fn(&mut Asking, &Line) -> Result<u8, Failure> = match line.verb.as_str() {
         "hbstatus" => Asking::hbstatus,

@@ -14,7 +14,7 @@ use std::path::Path;
 const OK: (u8, &str) = (0, "OK");
 const WARNING: (u8, &str) = (1, "WARNING");
 const CRITICAL: (u8, &str) = (2, "CRITICAL");
-const UNKNOWN: (u8, &str) = (3, "UNKNOWN");
+pub const UNKNOWN: (u8, &str) = (3, "UNKNOWN");
 
 /// The verdict and the worst problem in the first line, then the others.
 pub fn check(state: &Path, timeout: Duration, out: &mut String) -> u8 {
@@ -30,6 +30,15 @@ pub fn check(state: &Path, timeout: Duration, out: &mut String) -> u8 {
     };
     // What follows a bar would be taken for figures.
     *out += &format!("{word}: {}\n", text.replace('|', "/"));
+    code
+}
+
+pub fn usage_error(text: &str, out: &mut String) -> u8 {
+    let (code, word) = UNKNOWN;
+    *out += &format!(
+        "{word}: {}\n",
+        clean(text.lines().next().unwrap_or_default()).replace('|', "/")
+    );
     code
 }
 
