@@ -1,6 +1,6 @@
 //! The command that starts, stops and checks the daemon. See heartbeat(8).
 
-use clap::{Arg, ArgAction, Command};
+use clap::{Arg, ArgAction, ArgGroup, Command};
 use ha::heartbeat::process::start;
 use std::io::Write;
 use std::process::ExitCode;
@@ -31,9 +31,10 @@ fn command() -> Command {
             Arg::new("force")
                 .long("force")
                 .action(ArgAction::SetTrue)
-                .requires("k")
-                .help("With -k, stop even if a node would self-fence as a result"),
+                .requires("refusable")
+                .help("Stop (-k) or reload (-r) even if that would cause an outage"),
         )
+        .group(ArgGroup::new("refusable").args(["k", "r", "R"]).multiple(true))
         .arg(flag("r", "Check the configuration, then make the daemon reload it").long("reload"))
         .arg(flag("t", "Check ha.cf, haresources and authkeys, and report each error").long("test"))
         .arg(
@@ -101,9 +102,9 @@ pub fn main() -> ExitCode {
     } else if on("k") {
         start::stop(on("force"))
     } else if on("R") {
-        start::resume()
+        start::resume(on("force"))
     } else if on("r") {
-        start::reload()
+        start::reload(on("force"))
     } else {
         if on("v") {
             start::test_files(false, false, false);

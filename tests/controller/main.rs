@@ -121,7 +121,7 @@ fn rare_races_under_the_quorum_protocol() {
             5926,  // A frozen partition counts on an instance that is on a lost node.
             7437,  // The record of a failure keeps a cancelled monitor active.
             8677,  // A failure expires while its recovery is blocked.
-            1457, // A target that has completed its migration stops without a reset.
+            1457,  // A target that has completed its migration stops without a reset.
             11063, // The target of a migration returns without a watchdog.
             11873, // With startup-fencing=false, a lost node that has just joined counts as clean.
             12194, // Only a recurring monitor has detected an unmanaged resource.

@@ -4,5 +4,6 @@ mod actions;
 mod container;
 mod managers;
 mod node;
+mod preflight;
 #[path = "../wait.rs"]
 mod wait;

@@ -10,6 +10,9 @@ use ha_base::time::Duration;
 
 /// The network may take this long to come up after a boot. heartbeat 3.0.6 also warns about a shorter initdead.
 const SHORT_INITDEAD: Duration = Duration::from_secs(10);
+/// Timers of this length were probably meant as milliseconds.
+const LONG_DEADTIME: Duration = Duration::from_secs(500);
+const LONG_INITDEAD: Duration = Duration::from_secs(5000);
 
 /// How long to wait for crmd, which exits after stopping its node's resources. Its own `shutdown-escalation` timeout
 /// expires first.
@@ -152,6 +155,19 @@ fn times(draft: &mut Draft, bad: &mut Complaints) {
                 written(initdead)
             ),
         );
+    }
+    for (name, time, most) in [
+        ("deadtime", deadtime, LONG_DEADTIME),
+        ("deadping", deadping, LONG_DEADTIME),
+        ("initdead", initdead, LONG_INITDEAD),
+    ] {
+        if line(&[name]) > 0 && known(&[name]) && time >= most {
+            let (seconds, minutes) = (time.as_secs(), time.as_secs() / 60);
+            let message = format!(
+                "{name}: a takeover would have to wait {minutes} minutes; if you meant milliseconds, write {seconds}ms"
+            );
+            bad.warn(line(&[name]), message);
+        }
     }
     if draft.warntime.is_some() && known(&["warntime", "deadtime"]) && warntime >= deadtime {
         bad.warn(

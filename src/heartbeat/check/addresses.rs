@@ -9,7 +9,7 @@ use crate::groups::group::ADDRESS_SCRIPTS;
 use ha_address::place::{NoPlace, find_place};
 use ha_address::{Spec, as_listed};
 use ha_base::wire::route::{Address, Family, Link, Route};
-use ha_conf::{Complaint, HaCf, Haresources, MediumKind, ResourceSpec, Severity};
+use ha_conf::{Complaint, HaCf, Haresources, MediumKind, MediumSpec, ResourceSpec, Severity};
 use ha_ipc::pid_file;
 use ha_sys::netlink::Netlink;
 use std::io;
@@ -157,6 +157,30 @@ fn misused_on(files: &Files, cf: &HaCf, groups: &Haresources, machine: &Machine)
         );
         risk(&mut all, &files.haresources, line, Severity::Error, message);
     }
+    let is_own = |medium: &MediumSpec| {
+        let mut on_its_line = targets.iter().filter(|(_, line)| *line == medium.line);
+        on_its_line.any(|(ip, _)| machine.owns(*ip).is_some())
+    };
+    for medium in cf
+        .media
+        .iter()
+        .filter(|m| is_own(m) && cf.normal_nodes().nth(1).is_some())
+    {
+        if cf
+            .media
+            .iter()
+            .filter(|other| other.link() == medium.link())
+            .all(is_own)
+        {
+            let message = format!(
+                "{} {}: this is the local node's address, so no peer receives its heartbeats on this link; add a line \
+                 with the peer's address",
+                medium.medium(),
+                medium.link()
+            );
+            complain(&mut all, &files.ha_cf, medium.line, Severity::Warning, message);
+        }
+    }
     for &(ip, line) in &pings {
         let why = match (line_of(&services, ip), line_of(&targets, ip), machine.owns(ip)) {
             (Some(service), ..) => format!("is a virtual IP (haresources:{service})"),
@@ -262,6 +286,8 @@ mod tests {
             ("bcast eth0",                                 "n1 10.0.0.61",          false, vec![]),
             ("ucast eth0 10.0.0.1\nucast eth0 10.0.0.2",   "n1 10.0.0.2 web",       true,  vec!["haresources:1 address 10.0.0.2: ha.cf:2 sends heartbeats to it"]),
             ("ucast eth0 10.0.0.2",                        "n1 OCF::IPaddr2::ip=10.0.0.2", true, vec!["haresources:1 address 10.0.0.2: ha.cf:1 sends heartbeats to it"]),
+            ("ucast eth0 10.0.0.1",                        "n1 10.0.0.50",          true,  vec!["ha.cf:1 ucast eth0: this is the local node's address"]),
+            ("ucast eth0 10.0.0.1\nbcast eth0",            "n1 10.0.0.50",          true,  vec![]),
             ("bcast eth0\nping 10.0.0.50",                 "n1 10.0.0.50",          true,  vec!["ha.cf:2 ping node 10.0.0.50 is a virtual IP (haresources:1)"]),
             ("ucast eth0 10.0.0.2\nping 10.0.0.2",         "n1 10.0.0.50",          true,  vec!["ha.cf:2 ping node 10.0.0.2 is a cluster node (line 1)"]),
             ("bcast eth0\nping_group g 10.0.0.1 10.0.0.9", "n1 10.0.0.50",          true,  vec!["ha.cf:2 ping node 10.0.0.1 is the local node"]),

@@ -146,7 +146,7 @@ pub fn edited_files(loaded: &Texts, crm: bool) -> Vec<PathBuf> {
     all.into_iter().map(|(file, _)| file).collect()
 }
 
-fn statements(text: &str) -> impl Iterator<Item = Vec<&str>> {
+pub(super) fn statements(text: &str) -> impl Iterator<Item = Vec<&str>> {
     let words = |line| str::split_whitespace(line).take_while(|word| !word.starts_with('#'));
     let lines = text.lines().map(move |line| words(line).collect::<Vec<_>>());
     lines.filter(|words| !words.is_empty())

@@ -6,7 +6,7 @@ use ha_base::paths;
 use ha_base::sorted::{Map, Set};
 use ha_conf::ha_cf::ClientLine;
 use ha_conf::{ApiAuth, Complaint, HaCf, Haresources, MediumKind, MediumSpec, ResourceSpec, Severity};
-use ha_scripts::{fence, ocf};
+use ha_scripts::{fence, ocf, unit};
 use ha_sys::files::{self, Interface};
 use ha_sys::watchdog;
 use std::fs;
@@ -16,9 +16,6 @@ use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 const SERVICES: &str = "/etc/services";
-/// This exists if and only if the machine is running systemd. See sd_booted(3).
-const SYSTEMD_RUNS: &str = "/run/systemd/system";
-const UNITS: [&str; 3] = ["/etc/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
 pub(super) fn ha_cf(file: &Path, cf: &HaCf, all: &mut Vec<Complaint>) {
     media(file, cf, all);
@@ -290,13 +287,13 @@ pub(super) fn haresources(file: &Path, groups: &Haresources, all: &mut Vec<Compl
 fn agent_fault(resource: &ResourceSpec) -> Option<(Severity, String)> {
     match resource.script.as_str() {
         ocf::SCRIPT => ocf::fault(resource).map(|why| (Severity::Warning, why)),
-        "systemd" => systemd_fault(resource, Path::new(SYSTEMD_RUNS)),
+        "systemd" => systemd_fault(resource, unit::name::has_systemd()),
         _ => None,
     }
 }
 
 /// A unit can never work without systemd, so this is an error, unlike a script that is not installed yet.
-fn systemd_fault(resource: &ResourceSpec, runs: &Path) -> Option<(Severity, String)> {
+fn systemd_fault(resource: &ResourceSpec, has_systemd: bool) -> Option<(Severity, String)> {
     let name = &resource.name;
     if resource.args.len() != 1 || resource.args[0].is_empty() {
         return Some((
@@ -304,7 +301,7 @@ fn systemd_fault(resource: &ResourceSpec, runs: &Path) -> Option<(Severity, Stri
             format!("{name}: expected one unit, as in systemd::UNIT"),
         ));
     }
-    (!runs.is_dir()).then(|| {
+    (!has_systemd).then(|| {
         let why = format!(
             "{name}: this machine is not running systemd; use a script in /etc/init.d or an OCF agent (OCF::AGENT)"
         );
@@ -312,12 +309,10 @@ fn systemd_fault(resource: &ResourceSpec, runs: &Path) -> Option<(Severity, Stri
     })
 }
 
-/// Whether a unit of this name exists, for sites that have moved from init scripts to units.
-fn has_unit(name: &str) -> bool {
-    Path::new(SYSTEMD_RUNS).is_dir()
-        && UNITS
-            .iter()
-            .any(|dir| Path::new(dir).join(format!("{name}.service")).exists())
+/// Why the script or agent of a resource cannot be run.
+pub(super) fn missing_program(resource: &ResourceSpec) -> Option<String> {
+    let places = [paths::resource_d(), paths::init_d()];
+    script_fault(&resource.script, &places).or_else(|| Some(agent_fault(resource)?.1))
 }
 
 fn script_fault(script: &str, places: &[PathBuf; 2]) -> Option<String> {
@@ -337,7 +332,7 @@ fn script_fault(script: &str, places: &[PathBuf; 2]) -> Option<String> {
             path.display(),
             path.display()
         ),
-        None if has_unit(unit) => format!(
+        None if unit::name::has_systemd() && unit::name::is_installed(unit) => format!(
             "script {script}: not found in {} or {}, but a systemd unit of that name exists; use systemd::{unit}",
             places[0].display(),
             places[1].display()
@@ -426,14 +421,13 @@ mod tests {
 
     #[test]
     fn units_need_systemd_and_agents_have_to_be_there() {
-        let (here, nowhere) = (Path::new("/"), Path::new("/no/such/directory"));
         #[rustfmt::skip]
         let table = [
             // resource            systemd runs  complaint
-            ("systemd::nginx",     here,         None),
-            ("systemd::nginx",     nowhere,      Some("systemd::nginx: this machine is not running systemd")),
-            ("systemd",            here,         Some("systemd: expected one unit")),
-            ("systemd::a::b",      here,         Some("systemd::a::b: expected one unit")),
+            ("systemd::nginx",     true,         None),
+            ("systemd::nginx",     false,        Some("systemd::nginx: this machine is not running systemd")),
+            ("systemd",            true,         Some("systemd: expected one unit")),
+            ("systemd::a::b",      true,         Some("systemd::a::b: expected one unit")),
         ];
         let resource = |word: &str| {
             let mut words = word.split("::").map(str::to_owned);

@@ -2,7 +2,7 @@
 //! all use [`load`].
 //!
 //! * `read`: reads files as text; `machine`: checks against the machine; `addresses`: conflicting uses of addresses;
-//!   `node`: this node's name;
+//!   `node`: this node's name; [`resources`]: whether they can start;
 //! * [`monitors`]: checks that file; [`hb3`]: differences from 3.0.6; [`keygen`]: key generation;
 //! * [`refusals`]: why a start or a reload was refused; [`edits`]: what a reload would change.
 //!
@@ -19,6 +19,7 @@ mod node;
 pub mod quorum;
 mod read;
 pub mod refusals;
+pub mod resources;
 
 pub use crate::texts::Texts;
 pub use node::node_name;
@@ -101,6 +102,7 @@ impl Files {
         );
         if let Some(cf) = &cf {
             machine::ha_cf(&self.ha_cf, cf, &mut complaints);
+            monitors::never_run(cf, &mut complaints);
         }
         if let Some(groups) = &groups {
             machine::haresources(&self.haresources, groups, &mut complaints);

@@ -1,5 +1,4 @@
-//! Checks the `monitors` file against this machine. hb_monitor and `heartbeat -t` read this file, but the daemon does
-//! not.
+//! Checks the `monitors` file against this machine. Its errors concern only hb_monitor and `heartbeat -t`.
 
 use super::{Texts, machine, read};
 use ha_base::ids::{NodeName, ResourceName};
@@ -10,23 +9,32 @@ use std::path::Path;
 /// The monitor's name in ha.cf.
 const PROGRAM: &str = "hb_monitor";
 
-/// The errors in the installed file, if it exists.
+const NO_CHECKS: &str = "nothing to check, although hb_monitor is in ha.cf; add checks as described in monitors(5)";
+
+/// The errors in the installed file.
 pub fn complaints(cf: Option<&HaCf>, groups: Option<&Haresources>) -> Vec<Complaint> {
-    let file = paths::monitors();
-    if !file.exists() {
-        return Vec::new();
+    let (file, mut found) = (paths::monitors(), Vec::new());
+    if file.exists() {
+        of(&file, groups, &mut found);
     }
-    let mut found = Vec::new();
-    let monitors = of(&file, groups, &mut found);
-    let starts = |cf: &HaCf| cf.clients.iter().any(is_hb_monitor);
-    if let (Some(cf), Some(monitors)) = (cf, monitors)
-        && !monitors.groups.is_empty()
-        && !starts(cf)
-    {
-        let message = "these checks are not run; add `respawn root /usr/lib/heartbeat/hb_monitor` to ha.cf";
-        read::complain(&mut found, &file, 0, Severity::Warning, message.to_owned());
+    if cf.is_some_and(starts_hb_monitor) && found.is_empty() && !has_statements(&file) {
+        read::complain(&mut found, &file, 0, Severity::Warning, NO_CHECKS.to_owned());
     }
     found
+}
+
+/// Warns if the file has checks but nothing runs them.
+pub(super) fn never_run(cf: &HaCf, all: &mut Vec<Complaint>) {
+    let file = paths::monitors();
+    if !starts_hb_monitor(cf) && has_statements(&file) {
+        let message = "these checks are not run; add `respawn root /usr/lib/heartbeat/hb_monitor` to ha.cf";
+        read::risk(all, &file, 0, Severity::Warning, message.to_owned());
+    }
+}
+
+fn has_statements(file: &Path) -> bool {
+    let text = read::text(file, "monitors", &mut Vec::new()).unwrap_or_default();
+    super::edits::statements(&text).next().is_some()
 }
 
 /// Loads the checks of the groups in `groups_file`. Returns `None` with the reasons if either file has an error. A missing
@@ -50,9 +58,8 @@ pub fn load(groups_file: &Path) -> (Option<Monitors>, Vec<Complaint>) {
 /// The groups that have a standby check that hb_monitor will run.
 pub fn for_standby(texts: &Texts, me: &NodeName) -> Vec<ResourceName> {
     let cf = ha_cf::parse(Path::new("ha.cf"), &texts.ha_cf, me).value;
-    let starts = |cf: &HaCf| cf.clients.iter().any(is_hb_monitor);
     match load(&paths::haresources()).0 {
-        Some(monitors) if cf.as_ref().is_some_and(starts) => {
+        Some(monitors) if cf.as_ref().is_some_and(starts_hb_monitor) => {
             let checked = monitors.groups.into_iter().filter(|g| !g.standby.is_empty());
             checked.map(|g| g.key).collect()
         }
@@ -60,8 +67,9 @@ pub fn for_standby(texts: &Texts, me: &NodeName) -> Vec<ResourceName> {
     }
 }
 
-fn is_hb_monitor(client: &ClientLine) -> bool {
-    client.program.file_name().is_some_and(|n| n == PROGRAM)
+fn starts_hb_monitor(cf: &HaCf) -> bool {
+    let is_it = |client: &ClientLine| client.program.file_name().is_some_and(|n| n == PROGRAM);
+    cf.clients.iter().any(is_it)
 }
 
 fn of(file: &Path, groups: Option<&Haresources>, found: &mut Vec<Complaint>) -> Option<Monitors> {

@@ -139,7 +139,10 @@ impl Monitor {
         };
         let number: usize = monitors.groups.iter().map(|g| g.checks.len() + g.standby.len()).sum();
         match number {
-            0 => log::info!("{}: nothing to check", paths::monitors().display()),
+            0 => log::warn!(
+                target: &Condition::UselessCheck.raise(""), "{}: nothing to check; add checks as described in monitors(5)",
+                paths::monitors().display()
+            ),
             n => log::info!(
                 "{} for {}",
                 ha_base::text::count(n, "check"),

@@ -9,6 +9,7 @@ use ha_address::lease_filter::LeaseFilter;
 use ha_base::ids::NodeName;
 use ha_base::json::Json;
 use ha_base::paths;
+use ha_base::text::count;
 use ha_base::time::Duration;
 use ha_conf::{Complaint, Severity, ha_cf};
 use ha_ipc::pid_file;
@@ -210,7 +211,7 @@ pub fn stop(is_forced: bool) -> ExitCode {
 }
 
 /// `-r`: check the files, and have the running daemon reload them. Starts the daemon if it is not running.
-pub fn reload() -> ExitCode {
+pub fn reload(is_forced: bool) -> ExitCode {
     let me = match node() {
         Ok(me) => me,
         Err(code) => return code,
@@ -220,6 +221,9 @@ pub fn reload() -> ExitCode {
     };
     let mut loaded = check::load(&me);
     loaded.complaints.extend(check::stops_all(runs_groups(), &loaded));
+    if !is_forced {
+        loaded.complaints.extend(bad_replacements(&loaded));
+    }
     complain(&check::report(&loaded.warnings()));
     if !loaded.is_usable() {
         check::refusals::tell_of_reload(&loaded);
@@ -249,6 +253,15 @@ pub fn reload() -> ExitCode {
     }
 }
 
+fn bad_replacements(loaded: &check::Loaded) -> Vec<Complaint> {
+    let find = || {
+        let (old, new) = (check::edits::loaded_haresources()?, loaded.haresources.as_ref()?);
+        let status = (old != *new).then(reload_report::ask_status)??;
+        Some(check::resources::bad_replacements(&old, new, &status))
+    };
+    find().unwrap_or_default()
+}
+
 /// The missing device that would replace a working watchdog under the quorum protocol.
 fn lost_watchdog(loaded: &check::Loaded) -> Option<&Path> {
     let cf = loaded.cf.as_ref().filter(|cf| cf.quorum.is_some())?;
@@ -263,12 +276,12 @@ fn runs_groups() -> bool {
 }
 
 /// A manual `-R`. The heir process does this automatically.
-pub fn resume() -> ExitCode {
+pub fn resume(is_forced: bool) -> ExitCode {
     if pid_file::running().is_none() {
         complain("ERROR: heartbeat is not running.\n");
         return ExitCode::from(NOT_CONFIGURED);
     }
-    reload()
+    reload(is_forced)
 }
 
 /// `-t`: report every error in every file.
@@ -290,8 +303,14 @@ pub fn test_files(json: bool, hb3: bool, as_at_start: bool) -> ExitCode {
             .complaints
             .extend(check::host_names(&check::Files::installed().ha_cf, cf));
     }
-    if let Some(cf) = loaded.cf.as_ref().filter(|_| !as_at_start) {
-        loaded.complaints.extend(check::quorum::examine(cf));
+    if !as_at_start {
+        loaded
+            .complaints
+            .extend(loaded.cf.iter().flat_map(check::quorum::examine));
+        loaded
+            .complaints
+            .extend(loaded.haresources.iter().flat_map(check::resources::examine));
+        loaded.complaints.extend(bad_replacements(&loaded));
     }
     if hb3 {
         let files = check::Files::installed();
@@ -320,6 +339,10 @@ pub fn test_files(json: bool, hb3: bool, as_at_start: bool) -> ExitCode {
         say(&to_json(&loaded.complaints, errors == 0));
     } else {
         complain(&check::report(&loaded.complaints));
+        let warnings = match loaded.complaints.len() - errors {
+            0 => String::new(),
+            number => format!(", {}", count(number, "warning")),
+        };
         if errors == 0 {
             let old = pid_file::running().and_then(|_| check::edits::loaded_haresources());
             let preview = old.as_ref().zip(loaded.haresources.as_ref());
@@ -331,11 +354,13 @@ pub fn test_files(json: bool, hb3: bool, as_at_start: bool) -> ExitCode {
                 .map(check::quorum::timers);
             let groups = loaded.haresources.map_or(0, |h| h.groups.len());
             let media = loaded.cf.map_or(0, |c| c.media.iter().filter(|m| !m.is_ping()).count());
-            say(&format!(
-                "heartbeat: configuration OK (node {me}, media: {media}, resource groups: {groups})\n"
-            ));
             say(&timers.unwrap_or_default());
             say(&preview.unwrap_or_default());
+            say(&format!(
+                "heartbeat: configuration OK (node {me}, media: {media}, resource groups: {groups}){warnings}\n"
+            ));
+        } else {
+            complain(&format!("heartbeat: {}{warnings}\n", count(errors, "error")));
         }
     }
     if errors == 0 {
