@@ -1,6 +1,6 @@
 //! Parses the agent name and parameters that follow `OCF::`.
 
-use super::limits::{Action, Limits};
+use super::limits::{Action, Limits, attribute, without_comments};
 use ha_base::time::{self, Duration};
 
 /// The provider searched first if none is given. It is the provider of Debian's resource-agents package.
@@ -153,12 +153,53 @@ fn unquoted(value: &str) -> &str {
     value.split(" #").next().unwrap_or(value).trim_end()
 }
 
+/// A parameter that an agent declares.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Declared {
+    pub name: String,
+    /// It is marked as required, and has no default.
+    pub is_needed: bool,
+}
+
+/// Extracts the parameters from an agent's metadata, which is often not well-formed XML.
+pub fn declared_parameters(meta_data: &str) -> Vec<Declared> {
+    fn tags<'a>(text: &'a str, start: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let elements = text
+            .split(start)
+            .skip(1)
+            .filter(|rest| rest.starts_with(char::is_whitespace));
+        elements.filter_map(|rest| rest.split_once('>'))
+    }
+    let read = |(tag, body): (&str, &str)| {
+        let has_default =
+            tags(body, "<content").any(|(tag, _)| attribute(tag, "default").is_some_and(|d| !d.is_empty()));
+        Some(Declared {
+            name: attribute(tag, "name")?.to_owned(),
+            is_needed: matches!(attribute(tag, "required"), Some("1" | "true")) && !has_default,
+        })
+    };
+    tags(&without_comments(meta_data), "<parameter")
+        .filter_map(read)
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn words(text: &str) -> Vec<String> {
         text.split("::").map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn a_required_parameter_is_needed_unless_it_has_a_default() {
+        let text = r#"<parameters> & <!-- <parameter name="old" required="1"> -->
+            <parameter name="ip" required="1"><content type="string" default=""/></parameter>
+            <parameter required='true' name='port'><content default="80"/></parameter>
+            <parameter name="nic" required="0"/>"#;
+        let found = declared_parameters(text);
+        let found: Vec<_> = found.iter().map(|p| (&*p.name, p.is_needed)).collect();
+        assert_eq!(found, [("ip", true), ("port", false), ("nic", false)]);
     }
 
     #[test]

@@ -108,7 +108,7 @@ pub fn of_meta_data(text: &str) -> Limits {
     limits
 }
 
-fn without_comments(text: &str) -> String {
+pub(crate) fn without_comments(text: &str) -> String {
     let mut out = String::new();
     let mut rest = text;
     while let Some((before, comment)) = rest.split_once("<!--") {
@@ -119,7 +119,7 @@ fn without_comments(text: &str) -> String {
 }
 
 /// Returns the value of the attribute `name="…"`.
-fn attribute<'a>(element: &'a str, name: &str) -> Option<&'a str> {
+pub(crate) fn attribute<'a>(element: &'a str, name: &str) -> Option<&'a str> {
     let mut rest = element;
     while let Some((before, after)) = rest.split_once('=') {
         let value = after.trim_start();
