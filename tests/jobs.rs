@@ -216,7 +216,7 @@ env | grep -v -e '^PWD=' -e '^OLDPWD=' -e '^_=' -e '^SHLVL=' | sort"#,
     let expected = format!(
         "/\n0022\nown group and session\nnice {nice} policy 0\n\
          SigBlk:\t0000000000000000\nSigIgn:\t0000000000000000\n0\n\
-         0 /dev/null\n1 pipe\n2 pipe\n1\nPATH=/usr/sbin:/usr/bin:/sbin:/bin\nSITE={}\n",
+         0 /dev/null\n1 pipe\n2 pipe\n1\nHA_TIMEOUT_MS=300000\nPATH=/usr/sbin:/usr/bin:/sbin:/bin\nSITE={}\n",
         site.0.display()
     );
     assert_eq!(outcome.output, expected);

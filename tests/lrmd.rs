@@ -370,6 +370,21 @@ fn an_agent_finds_its_environment_and_nothing_else() {
 }
 
 #[test]
+fn a_status_that_is_unknown_is_repeated_until_the_timeout() {
+    test(|| {
+        let (node, mut crmd) = Node::started()?;
+        node.script("init.d/once", "mkdir $D/asked && exit 4; exit 0");
+        assert_eq!(crmd.rc("lsb:once", "a", "monitor", &[]), 0);
+        node.script("init.d/always", "exit 4");
+        let mut order = crmd.order("lsb:always", "b", "monitor", &[]);
+        order.timeout = Duration::from_secs(2);
+        assert!(crmd.lrm.exec(order));
+        assert_eq!(crmd.result("b", "monitor").rc, 1);
+        Some(())
+    });
+}
+
+#[test]
 fn scripts_of_init_d_and_of_resource_d() {
     test(|| {
         let (node, mut crmd) = Node::started()?;
@@ -378,7 +393,7 @@ fn scripts_of_init_d_and_of_resource_d() {
             "echo \"$@\" >> $D/lsb; case $1 in status) exit $(cat $D/lsb.rc);; start) exit 150;; esac",
         );
         #[rustfmt::skip]
-        let table = [("0", 0), ("1", 7), ("2", 7), ("3", 7), ("4", 1)];
+        let table = [("0", 0), ("1", 7), ("2", 7), ("3", 7), ("5", 1)];
         for (code, rc) in table {
             std::fs::write(node.path("lsb.rc"), code).unwrap();
             assert_eq!(crmd.rc("lsb:svc", "l", "monitor", &[]), rc, "status {code}");

@@ -176,7 +176,7 @@ fn an_edit_is_reported_until_it_is_reloaded_and_the_reload_says_what_it_does() {
     }
     let check = c.run("hello", &[&c.program("heartbeat"), "-t"]).good("heartbeat -t");
     assert!(
-        check.ends_with("a reload would:\n  start db in group 10.77.0.100\n"),
+        check.contains("a reload would:\n  start db in group 10.77.0.100\nheartbeat: configuration OK"),
         "{check}"
     );
     let standby = c.run("hello", &["hb_standby"]);

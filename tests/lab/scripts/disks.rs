@@ -190,7 +190,7 @@ fn nothing_is_mounted_that_could_be_damaged_by_it() {
     )
     .good("mount");
     script.refuses("start", "is mounted at");
-    assert!(!script.runs());
+    assert_eq!(script.run("status").code, Some(150), "neither running nor stopped");
     // The other node must not get a disk that is mounted anywhere on this node.
     script.refuses("stop", "unmount it there manually");
     c.shell(NODE, &format!("umount {elsewhere} && mount {} {place}", other.device))

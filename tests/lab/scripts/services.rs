@@ -79,7 +79,7 @@ fn apache_is_known_by_its_pid_file_and_serves() {
     c.wait("it serves", || answer(&c, 8081).contains("the page"));
     c.shell(NODE, &format!("kill -9 $(cat {}/made/httpd.pid)", dir.display()))
         .good("kill");
-    c.wait("it is seen to be gone", || !script.runs());
+    c.wait("it is seen to be gone", || !script.run("status").runs());
     // A configuration error is reported before anything is changed.
     std::fs::write(&file, text + "NoSuchDirective on\n").expect("written");
     let said = script.refuses("start", "rejected by the server");
