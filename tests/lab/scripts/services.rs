@@ -80,6 +80,9 @@ fn apache_is_known_by_its_pid_file_and_serves() {
     c.shell(NODE, &format!("kill -9 $(cat {}/made/httpd.pid)", dir.display()))
         .good("kill");
     c.wait("it is seen to be gone", || !script.run("status").runs());
+    // Its children may or may not have exited yet.
+    let said = script.run("status");
+    assert!(matches!(said.code, Some(7 | 150)), "{said:?}");
     // A configuration error is reported before anything is changed.
     std::fs::write(&file, text + "NoSuchDirective on\n").expect("written");
     let said = script.refuses("start", "rejected by the server");
