@@ -443,6 +443,45 @@ fn start_and_stop_are_idempotent_and_status_is_accurate() {
 }
 
 #[test]
+fn a_failed_query_is_repeated_and_never_means_stopped() {
+    on_a_node(|_| {
+        if Command::new("strace").arg("-V").output().is_err() {
+            println!("SKIPPED: failing netlink queries: strace is not installed");
+            return;
+        }
+        const IP: &str = "10.66.0.240";
+        #[rustfmt::skip]
+        let table = [
+            // failing calls, action, exit status, address remains
+            ("1",  "status",  0, true),
+            ("1",  "monitor", 0, true),
+            ("1",  "stop",    0, false),
+            ("1+", "status",  4, true),
+            ("1+", "monitor", 1, true),
+            ("1+", "stop",    1, true),
+        ];
+        for call in ["socket", "sendto"] {
+            for (when, action, expected, remains) in table {
+                start(IP);
+                let timeout = if when == "1" { "20000" } else { "1000" };
+                let (code, out, err) = run(Command::new("strace")
+                    .args([
+                        "-o",
+                        "/dev/null",
+                        "-e",
+                        &format!("inject={call}:error=ENOBUFS:when={when}"),
+                    ])
+                    .args([env!("CARGO_BIN_EXE_IPaddr"), IP, action])
+                    .env("HA_TIMEOUT_MS", timeout));
+                let case = format!("{call} {when} {action}: {out}{err}");
+                assert_eq!((code, addresses().contains(IP)), (expected, remains), "{case}");
+                assert!(!out.contains("stopped"), "{case}");
+            }
+        }
+    });
+}
+
+#[test]
 fn works_without_iproute2() {
     on_a_node(|_| {
         let bare = |words: &[&str]| {

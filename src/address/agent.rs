@@ -10,6 +10,7 @@ use super::place::find_place;
 use super::spec::BadSpec;
 use super::{Error, Held, Spec, Survey, announce, as_listed, sockets};
 use ha_sys::netlink::Netlink;
+use ha_sys::patience::Patience;
 use std::io::{self, Write};
 use std::time::Duration;
 
@@ -17,6 +18,8 @@ const DONE: u8 = 0;
 const FAILED: u8 = 1;
 const NOT_IMPLEMENTED: u8 = 3;
 const NOT_PERMITTED: u8 = 4;
+/// The meaning of that number for `status`.
+const UNKNOWN: u8 = 4;
 const NOT_CONFIGURED: u8 = 6;
 const NOT_RUNNING: u8 = 7;
 
@@ -141,12 +144,19 @@ impl Agent<'_> {
     }
 
     fn act(&mut self, spec: &Spec, action: Action) -> u8 {
-        let mut netlink = match Netlink::open() {
-            Ok(netlink) => netlink,
-            Err(e) => return self.fail(&Error::from(e).to_string(), FAILED),
-        };
         let mut tell = |held: &Held| announce::start(held.link.index, spec.ip);
-        let code = self.act_with(&mut Survey::new(&mut netlink), spec, action, &mut tell);
+        let mut attempt = || self.attempt(&mut Survey::new(&mut Netlink::open()?), spec, action, &mut tell);
+        let result = match action {
+            // Repeating a start would only delay the failover.
+            Action::Start | Action::Validate => attempt(),
+            Action::Stop | Action::Status | Action::Monitor => Patience::from_environment()
+                .ask(|_| match attempt() {
+                    Err(e @ Error::Kernel(_)) if !e.is_permission() => Err(e),
+                    answer => Ok(answer),
+                })
+                .flatten(),
+        };
+        let code = self.exit_status(action, result);
         self.leave_lease_filter(spec, action, code);
         code
     }
@@ -165,15 +175,30 @@ impl Agent<'_> {
     }
 
     pub(super) fn act_with(&mut self, survey: &mut Survey<'_>, spec: &Spec, action: Action, tell: Announce<'_>) -> u8 {
-        let result = match action {
+        let result = self.attempt(survey, spec, action, tell);
+        self.exit_status(action, result)
+    }
+
+    fn attempt(
+        &mut self,
+        survey: &mut Survey<'_>,
+        spec: &Spec,
+        action: Action,
+        tell: Announce<'_>,
+    ) -> Result<u8, Error> {
+        match action {
             Action::Start => self.start(survey, spec, tell),
             Action::Stop => self.stop(survey, spec),
             Action::Status => self.status(survey, spec),
             Action::Monitor => self.monitor(survey, spec),
             Action::Validate => validate(survey, spec),
-        };
+        }
+    }
+
+    fn exit_status(&mut self, action: Action, result: Result<u8, Error>) -> u8 {
         match result {
             Ok(code) => code,
+            Err(e) if action == Action::Status => self.fail(&format!("state unknown: {e}"), UNKNOWN),
             Err(e) if e.is_permission() => self.fail(&format!("{e}; root privileges are required"), NOT_PERMITTED),
             Err(e) => self.fail(&e.to_string(), FAILED),
         }

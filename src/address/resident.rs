@@ -95,11 +95,12 @@ impl Resident {
                 return true;
             }
             series.left = &series.left[1..];
-            let Ok(Some(held)) = survey.find(&series.spec) else {
-                return false;
-            };
             // Continue after an error, which may be transient, for example if the interface is briefly down.
-            let _ = self.speaker.announce(&held.link, held.address.ip);
+            match survey.find(&series.spec) {
+                Ok(None) => return false,
+                Ok(Some(held)) => drop(self.speaker.announce(&held.link, held.address.ip)),
+                Err(_) => {}
+            }
             !series.left.is_empty()
         });
         self.series = all;

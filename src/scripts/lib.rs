@@ -11,7 +11,6 @@
 //! * [`ocf`]: OCF agents as resource scripts; [`unit`]: systemd units as resources;
 //! * [`job`]: requests and results; [`agent`]: agent names;
 //! * [`status`]: interprets the output and exit status of `status`;
-//! * [`patience`]: repeats a query that gives no answer;
 //! * [`time_limit`]: enforces timeouts with SIGTERM and SIGKILL, and finally abandons the process.
 //!
 //! May use `sys`. Used by the master and by the commands. No call blocks on a script, no script runs indefinitely, and
@@ -27,7 +26,6 @@ pub mod job;
 pub mod left;
 pub mod ocf;
 pub mod output;
-pub mod patience;
 pub mod rc;
 pub mod runner;
 pub mod status;

@@ -4,7 +4,8 @@
 //! * communication: [`mailbox`] (threads), [`pair`], [`fifo`], [`local`], [`mark`], [`slate`], [`poll`];
 //! * networking: [`udp`], [`icmp`], [`raw_ip`], [`packet`], [`ethernet`], [`tcp`], [`netlink`], [`inet_diag`],
 //!   [`namespace`];
-//! * the system: [`mod@clock`], [`files`], [`disk`], [`tty`], [`terminal`], [`watchdog`], [`reboot`], [`systemd`].
+//! * the system: [`mod@clock`], [`patience`], [`files`], [`disk`], [`tty`], [`terminal`], [`watchdog`], [`reboot`],
+//!   [`systemd`].
 //!
 //! The wrappers use `OwnedFd` and `BorrowedFd` rather than raw descriptors, and all descriptors are close-on-exec. This
 //! crate contains no policy.
@@ -29,6 +30,7 @@ pub mod namespace;
 pub mod netlink;
 pub mod packet;
 pub mod pair;
+pub mod patience;
 pub mod poll;
 pub mod process;
 pub mod program;

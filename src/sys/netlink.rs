@@ -20,7 +20,7 @@ use std::time::Duration;
 
 /// The receive timeout. It is only a safeguard, because the kernel normally replies before `send` returns.
 const PATIENCE_SECONDS: u8 = 5;
-/// The maximum number of attempts at a dump that is interrupted by concurrent changes.
+/// The maximum number of attempts at a dump that is interrupted by concurrent changes, or fails for lack of memory.
 const TRIES: u32 = 5;
 
 /// Opens a request socket for a netlink protocol.
@@ -157,7 +157,11 @@ impl Netlink {
         let mut tries = 1;
         loop {
             match self.ask(&request, &pick) {
-                Err(e) if e.kind() == io::ErrorKind::Interrupted && tries < TRIES => tries += 1,
+                Err(e)
+                    if (e.kind() == io::ErrorKind::Interrupted || crate::child::is_shortage(&e)) && tries < TRIES =>
+                {
+                    tries += 1
+                }
                 answer => return answer,
             }
         }

@@ -9,10 +9,10 @@ mod state;
 mod systemctl;
 
 use crate::job::Finding;
-use crate::patience::Patience;
 use crate::status::{BROKEN, FAILED, NOT_INSTALLED, NOT_RUNNING, OK, UNKNOWN};
 use family::{Family, Health, describe, load_fault};
 use ha_base::time::Duration;
+use ha_sys::patience::Patience;
 use state::Active;
 use std::io::Write;
 use std::os::unix::process::CommandExt;

@@ -21,18 +21,18 @@ impl Patience {
     pub fn from_environment() -> Self {
         let millis = std::env::var(TIMEOUT).ok().and_then(|text| text.parse::<u32>().ok());
         Self {
-            until: millis.map(|millis| ha_sys::now() + Duration::from_millis(millis.into()) * 9 / 10),
+            until: millis.map(|millis| crate::now() + Duration::from_millis(millis.into()) * 9 / 10),
         }
     }
 
     /// The moment at which a wait that begins now must end.
     pub fn deadline(self) -> Instant {
-        self.until.unwrap_or_else(|| ha_sys::now() + DEFAULT)
+        self.until.unwrap_or_else(|| crate::now() + DEFAULT)
     }
 
     /// The timeout of a first attempt. It leaves time for another, in case the tool hangs.
     pub fn first_limit(self) -> Duration {
-        ((self.deadline() - ha_sys::now()) / 3).clamp(PAUSE, DEFAULT)
+        ((self.deadline() - crate::now()) / 3).clamp(PAUSE, DEFAULT)
     }
 
     /// Calls `query` with a timeout until it succeeds, and otherwise returns its last error. Later attempts get all the
@@ -42,10 +42,10 @@ impl Patience {
         let mut limit = self.first_limit();
         loop {
             match query(limit.max(PAUSE)) {
-                Err(_) if ha_sys::now() + PAUSE * 2 < until => std::thread::sleep(PAUSE),
+                Err(_) if crate::now() + PAUSE * 2 < until => std::thread::sleep(PAUSE),
                 result => return result,
             }
-            limit = until - ha_sys::now();
+            limit = until - crate::now();
         }
     }
 }
@@ -56,7 +56,7 @@ mod tests {
 
     fn within(seconds: u64) -> Patience {
         Patience {
-            until: Some(ha_sys::now() + Duration::from_secs(seconds)),
+            until: Some(crate::now() + Duration::from_secs(seconds)),
         }
     }
 
