@@ -6,7 +6,7 @@ use ha_base::ids::JobId;
 use ha_base::paths;
 use ha_base::problem::Condition;
 use ha_base::secret;
-use ha_base::sorted::{Map, Set};
+use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 use ha_conf::{CheckKind, CheckSpec};
 use ha_scripts::environment::of_client;
@@ -53,8 +53,8 @@ pub struct Probes {
     over: Vec<Seen>,
     /// Check and run: this machine had no process, memory or descriptor to look with, which says nothing of the service.
     skipped: Vec<(usize, u64)>,
-    /// The checks whose last `status` timed out.
-    slow: Set<usize>,
+    /// The checks whose last `status` timed out or was killed, each with the end of its second timeout.
+    unanswered: Map<usize, Instant>,
     /// Resource scripts, by the titles of their runs, and whether `status` has ever said that the service runs. Those that
     /// have not are believed whatever they say well: each was named once.
     speak: Map<String, bool>,
@@ -76,7 +76,7 @@ impl Probes {
             late: Vec::new(),
             over: Vec::new(),
             skipped: Vec::new(),
-            slow: Set::new(),
+            unanswered: Map::new(),
             speak: Map::new(),
         }
     }
@@ -92,7 +92,9 @@ impl Probes {
 
     /// Like `begin`, for a check that is not from monitors(5).
     pub fn start(&mut self, now: Instant, check: usize, run: u64, kind: &CheckKind, timeout: Duration) {
+        let has_time = self.unanswered.get(&check).is_some_and(|until| now < *until);
         let progress = match kind {
+            CheckKind::Status(_) if self.hangs(check) && has_time => return self.skipped.push((check, run)),
             CheckKind::Status(_) | CheckKind::Script { .. } if self.hangs(check) => Err(Failure::StillRunning),
             CheckKind::Status(resource) => {
                 let command = Command {
@@ -143,7 +145,7 @@ impl Probes {
 
     pub fn drop_one(&mut self, check: usize) {
         self.over.retain(|(c, _, _)| *c != check);
-        self.slow.remove(&check);
+        self.unanswered.remove(&check);
         while let Some(at) = self.now.iter().position(|p| p.check == check) {
             let probe = self.now.remove(at);
             if matches!(probe.progress, Progress::Script { .. }) {
@@ -156,7 +158,7 @@ impl Probes {
     pub fn drop_all(&mut self) {
         (self.now, self.late, self.over) = (Vec::new(), Vec::new(), Vec::new());
         self.skipped.clear();
-        self.slow.clear();
+        self.unanswered.clear();
     }
 
     pub fn wants(&self) -> Vec<Want<'_>> {
@@ -202,12 +204,17 @@ impl Probes {
         known != Some(true)
     }
 
-    /// A single slow `status` is no evidence against the service, so it is repeated. A second one in a row is a failure.
-    fn repeats(&mut self, probe: &Probe, timed_out: bool) -> bool {
-        if timed_out && matches!(probe.progress, Progress::Script { by_words: true }) {
-            return self.slow.insert(probe.check);
+    /// A single `status` without an answer is no evidence against the service, so it is repeated. A second one in a row
+    /// is a failure.
+    fn repeats(&mut self, now: Instant, probe: &Probe, is_unanswered: bool) -> bool {
+        if is_unanswered && matches!(probe.progress, Progress::Script { by_words: true }) {
+            let is_first = self.unanswered.get(&probe.check).is_none();
+            if is_first {
+                self.unanswered.insert(probe.check, now + probe.timeout);
+            }
+            return is_first;
         }
-        self.slow.remove(&probe.check);
+        self.unanswered.remove(&probe.check);
         false
     }
 
@@ -221,7 +228,8 @@ impl Probes {
                 let probe = self.now.remove(at);
                 let by_words = matches!(probe.progress, Progress::Script { by_words: true });
                 let silent = by_words && self.is_mute(&ended.title, &ended.outcome);
-                let is_repeated = self.repeats(&probe, ended.outcome.exit == Exit::TimedOut);
+                let is_unanswered = matches!(ended.outcome.exit, Exit::TimedOut | Exit::Signal(_));
+                let is_repeated = self.repeats(now, &probe, is_unanswered);
                 match verdict(&ended.outcome, by_words) {
                     _ if is_repeated => self.skipped.push((probe.check, run)),
                     _ if silent => seen.push((probe.check, run, Ok(()))),
@@ -254,7 +262,7 @@ impl Probes {
             if matches!(probe.progress, Progress::Script { .. }) {
                 self.late.push((probe.check, probe.run));
             }
-            match self.repeats(&probe, true) {
+            match self.repeats(now, &probe, true) {
                 true => self.skipped.push((probe.check, probe.run)),
                 false => seen.push((probe.check, probe.run, result)),
             }

@@ -261,6 +261,7 @@ pub fn main(args: &[String]) -> u8 {
             NOT_RUNNING
         }
         Err(NoAgent::Missing(why)) => fail(&why, NOT_INSTALLED),
+        Err(NoAgent::Unknown(why)) if action == "status" => unknown(&why),
         Err(NoAgent::Unknown(why)) => fail(&why, FAILED),
     }
 }
@@ -400,7 +401,11 @@ fn of_error(error: &io::Error) -> u8 {
 fn tell_status(agent: &Agent, env: &BTreeMap<String, String>) -> u8 {
     let (code, said) = match captured(agent, env) {
         Ok(both) => both,
-        Err(e) => return fail(&format!("{}: {e}", agent.path.display()), of_error(&e)),
+        Err(e) if of_error(&e) == FAILED => return unknown(&format!("{}: {e}", agent.path.display())),
+        Err(e) => return fail(&format!("{}: {e}", agent.path.display()), NOT_INSTALLED),
+    };
+    let Some(code) = code else {
+        return unknown(&format!("{} monitor was killed by a signal", agent.title()));
     };
     match status::answer(code) {
         Answer::Running => print(&format!("INFO:  Running OK: {}\n", agent.title())),
@@ -426,7 +431,7 @@ fn sounds_like_an_answer(line: &str) -> bool {
     line.contains("OK") || line.to_ascii_lowercase().contains("running") || status::says_stopped(status::FAILED, line)
 }
 
-fn captured(agent: &Agent, env: &BTreeMap<String, String>) -> io::Result<(i32, String)> {
+fn captured(agent: &Agent, env: &BTreeMap<String, String>) -> io::Result<(Option<i32>, String)> {
     let (mut ours, theirs) = io::pipe()?;
     let mut child = command(agent, env, "monitor")
         .stdout(theirs.try_clone()?)
@@ -449,8 +454,7 @@ fn captured(agent: &Agent, env: &BTreeMap<String, String>) -> io::Result<(i32, S
         let excess = kept.len().saturating_sub(SHOWN);
         kept.drain(..excess);
     }
-    let code = ended.code().unwrap_or(i32::from(FAILED));
-    Ok((code, String::from_utf8_lossy(&kept).into_owned()))
+    Ok((ended.code(), String::from_utf8_lossy(&kept).into_owned()))
 }
 
 fn print(text: &str) -> u8 {
@@ -465,6 +469,11 @@ fn complain(sentence: &str) {
 fn fail(sentence: &str, code: u8) -> u8 {
     complain(sentence);
     code
+}
+
+/// Ends a `status` that received no result from the agent.
+fn unknown(why: &str) -> u8 {
+    fail(&format!("state unknown: {why}"), status::UNKNOWN as u8)
 }
 
 fn wrong(sentence: &str) -> u8 {

@@ -92,6 +92,47 @@ fn resource_scripts_are_judged_by_their_output() {
 }
 
 #[test]
+fn a_status_without_an_answer_fails_only_the_second_time() {
+    let directory = std::env::temp_dir().join(format!("ha-probes-{}", std::process::id()));
+    std::fs::create_dir_all(&directory).unwrap();
+    let scripts =
+        "printf '#!/bin/sh\\nkill -9 $$\\n' >killed; printf '#!/bin/sh\\nexec sleep 60\\n' >hangs; chmod 755 *";
+    let written = std::process::Command::new("sh")
+        .args(["-c", scripts])
+        .current_dir(&directory)
+        .status();
+    assert!(written.unwrap().success());
+    let mut probes = Probes {
+        jobs: Jobs::new(vec![directory.clone()], Vec::new()),
+        ..Probes::default()
+    };
+    let status = |name: &str| spec(CheckKind::Status(ha_conf::haresources::resource(name).unwrap()), 30_000);
+
+    probes.begin(ha_sys::now(), 0, 1, &status("killed"));
+    while probes.take_skipped().is_empty() {
+        wait(&probes.wants(), probes.deadline()).unwrap();
+        assert_eq!(probes.tick(ha_sys::now()), []);
+    }
+    probes.begin(ha_sys::now(), 0, 2, &status("killed"));
+    assert_eq!(run_check(&mut probes), [(0, 2, Err(Failure::Signal(9)))]);
+
+    // The process outlives its timeout, as if it were waiting for a disk.
+    let (hangs, begun) = (status("hangs"), ha_sys::now());
+    probes.begin(begun, 1, 3, &hangs);
+    probes.now[0].until = begun;
+    assert_eq!((probes.tick(begun), probes.take_skipped()), (vec![], vec![(1, 3)]));
+    probes.begin(begun + Duration::from_secs(1), 1, 4, &hangs);
+    assert_eq!((probes.tick(begun), probes.take_skipped()), (vec![], vec![(1, 4)]));
+    probes.begin(begun + hangs.timeout, 1, 5, &hangs);
+    assert_eq!(probes.tick(begun), [(1, 5, Err(Failure::StillRunning))]);
+    while !probes.late.is_empty() {
+        probes.tick(begun + hangs.timeout * 2);
+        thread::yield_now();
+    }
+    std::fs::remove_dir_all(directory).unwrap();
+}
+
+#[test]
 fn a_hung_script_fails_and_is_not_run_twice_concurrently() {
     let mut probes = Probes::default();
     let hangs = sh("trap '' TERM; sleep 600 & wait; wait", 100);

@@ -80,6 +80,7 @@ fi
 echo "limit ${OCF_RESKEY_CRM_meta_timeout:-none} action $1 level ${OCF_CHECK_LEVEL:-none} programs ${HA_BIN:-its own}"
 echo "interval $OCF_RESKEY_CRM_meta_interval"
 echo "it is running, OK" >&2
+[ "${OCF_RESKEY_code:-}" != kill ] || kill -KILL $$
 exit "${OCF_RESKEY_code:-0}"
 "#;
     put(&c, NODE, "lib/ocf/resource.d/mine/codes", agent);
@@ -99,6 +100,7 @@ exit "${OCF_RESKEY_code:-0}"
         ("8",     "status", 0,    true,    "Running OK: mine:codes"),
         ("1",     "status", 1,    false,   "mine:codes monitor: failed (exit status 1)"),
         ("5",     "status", 5,    false,   "a required component is not installed (exit status 5)"),
+        ("kill",  "status", 4,    false,   "state unknown: mine:codes monitor was killed"),
         ("6",     "start",  6,    true,    "mine:codes start: its configuration is invalid (exit status 6)"),
         ("2",     "stop",   2,    true,    "mine:codes stop: a parameter is missing or invalid (exit status 2)"),
         ("0",     "stop",   0,    true,    "action stop"),
