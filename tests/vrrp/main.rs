@@ -16,6 +16,7 @@ mod observer;
 mod original;
 mod pair;
 mod programs;
+mod queries;
 mod rehearsal;
 mod simulator;
 mod vmac;

@@ -108,6 +108,19 @@ fn entries_of(entries: &mut BTreeMap<Spec, Entry>, ip: IpAddr) -> impl Iterator<
         .take_while(move |(spec, _)| spec.ip == ip)
 }
 
+/// Removes an address from the interface with this index, which may have been renamed since `spec` was written.
+fn remove_from(survey: &mut Survey<'_>, spec: &Spec, index: Option<u32>) -> Result<Vec<Held>, Error> {
+    let link = survey
+        .links()?
+        .iter()
+        .find(|link| Some(link.index) == index && spec.interface.is_some());
+    let current = Spec {
+        interface: link.map(|link| link.name.clone()).or_else(|| spec.interface.clone()),
+        ..spec.clone()
+    };
+    remove_in(survey, &current)
+}
+
 impl Keeper {
     pub fn new() -> io::Result<Self> {
         Ok(Self {
@@ -150,17 +163,13 @@ impl Keeper {
 
     /// Removes an address, and returns where it was.
     pub fn remove(&mut self, survey: &mut Survey<'_>, spec: &Spec) -> Result<Vec<Held>, Error> {
-        let index = self.entries.remove(spec).and_then(|entry| Some(entry.address?.index));
-        // The interface may have been renamed.
-        let link = survey
-            .links()?
-            .iter()
-            .find(|link| Some(link.index) == index && spec.interface.is_some());
-        let current = Spec {
-            interface: link.map(|link| link.name.clone()).or_else(|| spec.interface.clone()),
-            ..spec.clone()
+        let known = self.entries.remove(spec).and_then(|entry| entry.address);
+        let index = known.as_ref().map(|address| address.index);
+        let removed = match remove_from(survey, spec, index) {
+            // The kernel cannot list its tables, but the address must not remain on two nodes.
+            Err(Error::Kernel(_)) if known.is_some_and(|address| self.netlink.delete(&address).is_ok()) => Vec::new(),
+            result => result?,
         };
-        let removed = remove_in(survey, &current)?;
         if entries_of(&mut self.entries, spec.ip).next().is_none() {
             self.guard.release(&[spec.ip]);
         }

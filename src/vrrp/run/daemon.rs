@@ -37,6 +37,8 @@ use std::net::IpAddr;
 const END_WITHIN: Duration = Duration::from_secs(5);
 /// The minimum interval between starts of the heir process.
 const NEXT_HEIR: Duration = Duration::from_secs(10);
+/// The pause before the interfaces are listed again after a failure.
+const REFRESH_AGAIN: Duration = Duration::from_secs(1);
 
 pub struct Daemon {
     options: Options,
@@ -56,6 +58,8 @@ pub struct Daemon {
     heir: Option<Heir>,
     /// The earliest time at which a new heir process may be started.
     next_heir: Instant,
+    /// When to repeat a failed listing of the interfaces. The notifications that caused it do not come again.
+    next_refresh: Instant,
     /// `None` if the set of descriptors has changed.
     watch: Option<Watch>,
     /// The host's own addresses that an instance with priority 255 advertises. They are never removed.
@@ -169,6 +173,7 @@ impl Daemon {
             watch: None,
             own,
             hangs: false,
+            next_refresh: Instant::NEVER,
             options,
         };
         // Remove addresses left by keepalived or an earlier run, because no instance starts as master.
@@ -205,8 +210,14 @@ impl Daemon {
         self.ports.follow(self.machine.config(), &self.interfaces);
         self.neighbours.follow(self.machine.config(), &self.interfaces);
         self.watch = None;
+        self.next_refresh = Instant::NEVER;
         self.event(Event::Interfaces(all));
         Ok(())
+    }
+
+    fn refresh_later(&mut self, error: &io::Error) {
+        log::error!("cannot list the interfaces: {error}");
+        self.next_refresh = ha_sys::now() + REFRESH_AGAIN;
     }
 
     pub fn serve(&mut self) -> u8 {
@@ -221,7 +232,7 @@ impl Daemon {
                 Some(_) | None => Instant::NEVER,
             };
             // Read only the ready descriptors, because a system call costs more than all the logic here.
-            let ready = self.wait(checks.min(heir));
+            let ready = self.wait(checks.min(heir).min(self.next_refresh));
             // Process received adverts before timers, because this process may have been paused.
             for (interface, bytes) in self.ports.receive(&ready.ports) {
                 self.event(Event::Packet {
@@ -240,10 +251,11 @@ impl Daemon {
                     self.event(Event::Claimed(ip));
                 }
             }
-            if ready.interfaces
-                && let Err(e) = self.changes()
-            {
-                log::error!("cannot list the interfaces: {e}");
+            if ready.interfaces {
+                self.changes().unwrap_or_else(|e| self.refresh_later(&e));
+            }
+            if ha_sys::now() >= self.next_refresh {
+                self.refresh().unwrap_or_else(|e| self.refresh_later(&e));
             }
             if ready.worker {
                 self.hear_worker();
@@ -559,9 +571,7 @@ impl Daemon {
         self.addresses.fix(&mut Survey::new(&mut self.netlink), &stay, &fixed);
         self.interfaces
             .set_ours(&service_addresses(self.machine.config()) - &self.own);
-        if let Err(e) = self.refresh() {
-            log::error!("cannot list the interfaces: {e}");
-        }
+        self.refresh().unwrap_or_else(|e| self.refresh_later(&e));
         self.tell_heir();
         self.write_status();
     }

@@ -3,8 +3,9 @@
 use crate::conf::{Arguments, Process};
 use crate::machine::tracking::{Source, Status};
 use ha_base::time::Instant;
+use ha_sys::child::is_shortage;
 use std::collections::BTreeMap;
-use std::fs;
+use std::{fs, io};
 
 /// The kernel truncates process names to this length.
 const NAME: usize = 15;
@@ -21,15 +22,19 @@ struct Seen {
 }
 
 impl Processes {
-    /// Returns the changes that have persisted for the configured delay.
+    /// Returns the changes that have persisted for the configured delay. Nothing changes while /proc cannot be read.
     pub fn refresh(&mut self, now: Instant, tracked: &[Process]) -> Vec<(Source, Status)> {
         if tracked.is_empty() {
             return Vec::new();
         }
-        let running = all();
+        let Ok(running) = all() else {
+            return Vec::new();
+        };
         let mut news = Vec::new();
         for process in tracked {
-            let count = running.iter().filter(|r| r.is(process)).count() as u32;
+            let Ok(count) = count(&running, process) else {
+                continue;
+            };
             let good = count >= process.least && process.most.is_none_or(|most| count <= most);
             let seen = self.0.entry(process.name.clone()).or_insert(Seen {
                 told: None,
@@ -61,33 +66,48 @@ struct Running {
     pid: u32,
 }
 
+/// Reads a file of a process. The result is empty if the process has exited or is hidden.
+fn read(pid: u32, file: &str) -> io::Result<Vec<u8>> {
+    match fs::read(format!("/proc/{pid}/{file}")) {
+        Err(e) if is_shortage(&e) => Err(e),
+        result => Ok(result.unwrap_or_default()),
+    }
+}
+
 /// Lists all processes except zombies.
-fn all() -> Vec<Running> {
-    let pids = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let pids = pids.filter_map(|e| e.file_name().to_str()?.parse::<u32>().ok());
-    let running = pids.filter_map(|pid| {
-        let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        let (head, rest) = stat.rsplit_once(')')?;
-        let name = head.split_once('(')?.1.to_owned();
-        (!rest.trim_start().starts_with(['Z', 'X'])).then_some(Running { name, pid })
-    });
-    running.collect()
+fn all() -> io::Result<Vec<Running>> {
+    let mut running = Vec::new();
+    for entry in fs::read_dir("/proc")? {
+        if let Ok(pid) = entry?.file_name().to_string_lossy().parse()
+            && let Some((head, rest)) = String::from_utf8_lossy(&read(pid, "stat")?).rsplit_once(')')
+            && let Some((_, name)) = head.split_once('(')
+            && !rest.trim_start().starts_with(['Z', 'X'])
+        {
+            let name = name.to_owned();
+            running.push(Running { name, pid });
+        }
+    }
+    Ok(running)
+}
+
+fn count(running: &[Running], wanted: &Process) -> io::Result<u32> {
+    running.iter().map(|r| r.is(wanted).map(u32::from)).sum()
 }
 
 impl Running {
-    fn is(&self, wanted: &Process) -> bool {
+    fn is(&self, wanted: &Process) -> io::Result<bool> {
         let first = &wanted.words[0];
         if !wanted.whole_command && wanted.arguments == Arguments::Ignored {
             let name = first.rsplit('/').next().unwrap_or(first);
-            return self.name.as_bytes() == &name.as_bytes()[..name.len().min(NAME)];
+            return Ok(self.name.as_bytes() == &name.as_bytes()[..name.len().min(NAME)]);
         }
-        let command = fs::read(format!("/proc/{}/cmdline", self.pid)).unwrap_or_default();
+        let command = read(self.pid, "cmdline")?;
         let words: Vec<&[u8]> = command
             .strip_suffix(&[0])
             .unwrap_or(&command)
             .split(|b| *b == 0)
             .collect();
-        is_command(&words, wanted)
+        Ok(is_command(&words, wanted))
     }
 }
 
@@ -157,11 +177,12 @@ mod tests {
                 Arguments::Ignored
             },
         };
+        let exists = |wanted| count(&all().unwrap(), &wanted).unwrap() > 0;
         // Wait until the child has executed sleep.
-        while !all().iter().any(|r| r.is(&process(&["sleep", "61.25"], true))) {
+        while !exists(process(&["sleep", "61.25"], true)) {
             std::thread::yield_now();
         }
-        assert!(all().iter().any(|r| r.is(&process(&["sleep"], false))));
+        assert!(exists(process(&["sleep"], false)));
         let wanted = [process(&["sleep", "61.25"], false)];
         let at = Instant::from_millis;
         let told = |status| vec![(Source::Process("p".to_owned()), status)];

@@ -9,6 +9,7 @@ use ha_base::ids::JobId;
 use ha_base::time::{Duration, Instant};
 use ha_scripts::job::Exit;
 use ha_scripts::runner::{Ended, Jobs};
+use ha_sys::child::is_shortage;
 use ha_sys::files::{put_note, read_note};
 use std::collections::BTreeMap;
 use std::os::fd::BorrowedFd;
@@ -133,10 +134,15 @@ impl Tracked {
     fn probe(&mut self, now: Instant, config: &Config) -> Vec<(Source, Status)> {
         let mut news = self.processes.refresh(now, &config.processes);
         for file in &config.files {
+            let text = match std::fs::canonicalize(&file.path).and_then(|path| read_note(&path)) {
+                Err(e) if is_shortage(&e) => continue,
+                result => result.unwrap_or_default(),
+            };
             // A missing, empty or invalid file counts as 0.
-            let value = read_note(Path::new(&file.path))
-                .ok()
-                .and_then(|t| t.split_whitespace().next()?.parse().ok())
+            let value = text
+                .split_whitespace()
+                .next()
+                .and_then(|word| word.parse().ok())
                 .unwrap_or(0);
             if self.values.insert(file.name.clone(), value) != Some(value) {
                 news.push((Source::File(file.name.clone()), Status::Value(value)));
