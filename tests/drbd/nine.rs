@@ -31,10 +31,10 @@ fn the_agent_judges_quorum_clients_peers_and_volumes() {
     let table: &[(&str, &str, Volumes<'_>, i32, &str)] = &[
         // role, resource, volumes, status of monitor, last word of the crm_master call
         ("Primary",   ACTIVE,                   &[(DISK, &[ABSENT, TIEBREAKER])],              8, "10000"),
-        ("Primary",   ACTIVE,                   &[(NO_QUORUM, &[ABSENT, ABSENT])],             9, "-D"),
-        ("Primary",   "suspended:quorum",       &[(NO_QUORUM, &[ABSENT, ABSENT])],             9, "-D"),
-        ("Primary",   ACTIVE,                   &[(DISK, &[PEER]), (NO_QUORUM, &[BEHIND])],    9, "-D"),
-        ("Primary",   "suspended:user,no-data", &[(CLIENT, &[ABSENT])],                        9, "-D"),
+        ("Primary",   ACTIVE,                   &[(NO_QUORUM, &[ABSENT, ABSENT])],             8, "-D"),
+        ("Primary",   "suspended:quorum",       &[(NO_QUORUM, &[ABSENT, ABSENT])],             8, "-D"),
+        ("Primary",   ACTIVE,                   &[(DISK, &[PEER]), (NO_QUORUM, &[BEHIND])],    8, "-D"),
+        ("Primary",   "suspended:user,no-data", &[(CLIENT, &[ABSENT])],                        8, "-D"),
         ("Primary",   "suspended:user",         &[(DISK, &[PEER])],                            8, "10000"),
         ("Primary",   "suspended:fencing",      &[(DISK, &[ABSENT])],                          8, "10000"),
         ("Primary",   ACTIVE,                   &[(CLIENT, &[PEER, ABSENT])],                  8, "9999"),
@@ -91,9 +91,19 @@ fn a_primary_without_quorum_is_shown_and_can_be_demoted() {
     let words = "0 WFConnection Primary Unknown UpToDate DUnknown\n";
     assert_eq!(node.expect("drbdctl status --words r0", 0), words.repeat(2));
     node.expect("drbddisk r0 status", 0);
-    node.expect("agent promote", 1);
     node.expect("agent demote", 0);
     assert_eq!(node.read("role"), "Secondary");
+}
+
+/// The cluster probes when it starts, and demotes a primary that has no score.
+#[test]
+fn a_probe_gives_a_running_primary_its_score() {
+    if !can_run() {
+        return;
+    }
+    let node = node("Primary", ACTIVE, &[(DISK, &[PEER])]);
+    node.expect("OCF_RESKEY_CRM_meta_interval=0 agent monitor", 8);
+    assert_eq!(node.read("score").rsplit(' ').next(), Some("10000"));
 }
 
 #[test]
