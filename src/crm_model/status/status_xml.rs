@@ -242,7 +242,7 @@ pub fn resource(view: &View<'_>, choice: &Choice, r: ResourceIndex) -> Element {
 
 /// Reports a pending role change, so that an agent that is being promoted does not mistake itself for an existing
 /// master.
-fn pending_role(view: &View<'_>, r: ResourceIndex) -> Option<&'static str> {
+pub(super) fn pending_role(view: &View<'_>, r: ResourceIndex) -> Option<&'static str> {
     let all = [
         ("start", "Starting"),
         ("stop", "Stopping"),
