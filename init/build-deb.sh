@@ -11,7 +11,7 @@ source_dir=$(cd "$(dirname "$0")/.." && pwd)
 to=$source_dir/target/debian
 # shellcheck source=build-options.sh
 . "$source_dir/init/build-options.sh"
-needs "apt-get install dpkg-dev binutils" dpkg-deb dpkg-shlibdeps strip
+needs "apt-get install dpkg-dev binutils" dpkg-deb dpkg-shlibdeps strip objdump
 
 # Make the build reproducible.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$source_dir" log -1 --format=%ct 2>/dev/null || date +%s)}
@@ -24,6 +24,11 @@ mkdir -p "$to"
 
 # Installs a part in $tree, in Debian's layout.
 stage() { # PART
+	if [ "$1" = core ]; then
+		# install.sh adds the apt preference only where apt is present.
+		mkdir -p "$tree/etc/apt"
+		install -D -m 644 "$source_dir/init/deb/lintian-overrides" "$tree/usr/share/lintian/overrides/$package"
+	fi
 	DESTDIR=$tree PREFIX=/usr sh "$source_dir/init/install.sh" --from "$from" "$1" >/dev/null
 	# dpkg keeps the list of files, update-rc.d makes the rcN.d links, and postinst makes the directory for the witness's keys.
 	rm -rf "$tree/usr/lib/heartbeat/installed" "$tree"/usr/share/doc/heartbeat/LICENSE-* "$tree"/etc/rc?.d "$tree/etc/ha.d/witness.d"
@@ -92,7 +97,11 @@ libraries() {
 	printf 'Source: heartbeat\n\nPackage: heartbeat\nArchitecture: any\n' >"$work/shlibs/debian/control"
 	# For static binaries, dpkg-shlibdeps prints only a warning.
 	(cd "$work/shlibs" && find "$tree/usr" -type f -perm -u+x -exec dpkg-shlibdeps -O {} + 2>/dev/null) |
-		sed -n 's/^shlibs:Depends=/, /p'
+		sed -n 's/^shlibs:Depends=/, /p' | tr -d '\n'
+	# Some toolchains pack relocations by default. dpkg-shlibdeps overlooks that requirement, because no symbol has it.
+	if find "$tree/usr" -type f -perm -u+x -exec objdump -p {} + 2>/dev/null | grep -q GLIBC_ABI_DT_RELR; then
+		echo ", libc6 (>= 2.36)"
+	fi
 }
 
 add_scripts() {
@@ -108,7 +117,9 @@ add_scripts() {
 
 add_control() {
 	size=$(du -sk --exclude=DEBIAN "$tree" | cut -f 1)
-	if [ -d "$tree/etc/init.d" ]; then find "$tree/etc" -type f | sed "s|^$tree||" | sort >"$tree/DEBIAN/conffiles"; fi
+	if [ -d "$tree/etc/init.d" ]; then
+		find "$tree/etc" -type f ! -path "$tree/etc/apt/*" | sed "s|^$tree||" | sort >"$tree/DEBIAN/conffiles"
+	fi
 	(cd "$tree" && find . -path ./DEBIAN -prune -o -path ./etc -prune -o -type f -print | sed 's|^\./||' | sort |
 		xargs -d '\n' md5sum) >"$tree/DEBIAN/md5sums"
 	{

@@ -56,6 +56,8 @@ fi
 umask 022
 
 libdir=$PREFIX/lib/heartbeat
+# What systemd executes is installed here, because Red Hat's SELinux policy labels /usr/lib/heartbeat as data.
+execdir=$PREFIX/libexec/heartbeat
 docdir=$PREFIX/share/doc/heartbeat
 # Where the replaced programs of another heartbeat installation are kept.
 aside=$libdir/replaced
@@ -127,16 +129,20 @@ put_link() { # TARGET PATH
 	echo "file $2" >>"$new"
 }
 
-# Substitutes the directories of this installation.
+# Prints the file with the directories of this installation.
+with_directories() { # FILE
+	sed -e "s|/usr/lib/heartbeat|$libdir|g" -e "s|/usr/libexec/heartbeat|$execdir|g" "$1"
+}
+
 put_text() { # MODE SOURCE PATH
-	sed "s|/usr/lib/heartbeat|$libdir|g" "$2" >"$new.1"
+	with_directories "$2" >"$new.1"
 	put "$1" "$new.1" "$3"
 }
 
 # Installs a configuration file. It is replaced only if it has not changed since the last installation.
 put_conf() { # MODE SOURCE PATH
 	make_dir "$(dirname "$3")"
-	sed "s|/usr/lib/heartbeat|$libdir|g" "$2" >"$new.1"
+	with_directories "$2" >"$new.1"
 	if [ -e "$DESTDIR$3" ] && ! cmp -s "$new.1" "$DESTDIR$3"; then
 		old=$(known_sum "$3")
 		if [ "$old" != "$(sum_of "$DESTDIR$3")" ]; then
@@ -172,13 +178,21 @@ has_lib64() {
 	[ -d "$DESTDIR$PREFIX/lib64" ] && [ ! -L "$DESTDIR$PREFIX/lib64" ] && [ ! -e "$DESTDIR$SYSCONFDIR/debian_version" ]
 }
 
+put_for_systemd() { # SOURCE NAME
+	put 755 "$1" "$execdir/$2"
+	put_link "../../libexec/heartbeat/$2" "$libdir/$2"
+}
+
 put_program() { # NAME
 	if binary=$(multi_call_of "$1"); then
 		put_link "$binary" "$libdir/$1"
 	else
 		# The symbol table is half of a release binary.
 		strip --strip-unneeded -R .comment -R .note -o "$new.1" "$from/$1" 2>/dev/null || cp "$from/$1" "$new.1"
-		put 755 "$new.1" "$libdir/$1"
+		case $1 in
+		hb_vrrp | hb_witness) put_for_systemd "$new.1" "$1" ;;
+		*) put 755 "$new.1" "$libdir/$1" ;;
+		esac
 	fi
 }
 
@@ -192,7 +206,7 @@ link_to_program() { # NAME
 	esac
 	# Debian's locations, for existing respawn lines, cron jobs and checks.
 	case $1 in
-	heartbeat | ipfail | dopd | drbd-peer-outdater | send_arp) link_program "../../lib/heartbeat/$1" "$PREFIX/libexec/heartbeat/$1" ;;
+	heartbeat | ipfail | dopd | drbd-peer-outdater | send_arp) link_program "../../lib/heartbeat/$1" "$execdir/$1" ;;
 	esac
 	# The locations that scripts written for heartbeat 3.0.6 use.
 	case $1 in
@@ -266,6 +280,7 @@ put_docs() { # FILE...
 put_service() { # NAME
 	put_conf 755 "$source_dir/init/$1" "$SYSCONFDIR/init.d/$1"
 	put_text 644 "$source_dir/init/$1.service" "$PREFIX/lib/systemd/system/$1.service"
+	put_conf 644 "$source_dir/init/needrestart.conf" "$SYSCONFDIR/needrestart/conf.d/$1.conf"
 }
 
 # A 3.0.6 script, recognized by words that ours lack, is moved aside. A local script is kept.
@@ -312,7 +327,8 @@ install_service() {
 	fi
 	put_service heartbeat
 	# The unit runs this copy, because an administrator may change or remove the other one.
-	put_text 755 "$source_dir/init/heartbeat" "$libdir/init"
+	with_directories "$source_dir/init/heartbeat" >"$new.1"
+	put_for_systemd "$new.1" init
 	put_conf 644 "$source_dir/init/logrotate" "$SYSCONFDIR/logrotate.d/heartbeat"
 	rc=$SYSCONFDIR init=../init.d/heartbeat
 	if [ -d "$DESTDIR$SYSCONFDIR/rc.d/rc3.d" ]; then rc=$SYSCONFDIR/rc.d init=../../init.d/heartbeat; fi
@@ -384,6 +400,7 @@ install_core() {
 	put 600 "$source_dir/ha.d/authkeys" "$docdir/authkeys"
 	install_site
 	install_service
+	if [ -d "$DESTDIR/etc/apt" ]; then put 644 "$source_dir/init/apt-preferences" /etc/apt/preferences.d/heartbeat-core.pref; fi
 	make_dir "$STATEDIR" 755
 	if [ -z "$DESTDIR" ]; then
 		# Allow any user to query the cluster status.

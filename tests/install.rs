@@ -294,11 +294,70 @@ fn every_command_is_there_under_its_name_within_the_size_limit() {
     let mut bytes = 0;
     walk(&tree.0, &mut |path| {
         let meta = path.symlink_metadata().unwrap();
-        bytes += if meta.is_file() { meta.len() } else { 0 };
+        if meta.is_file() {
+            bytes += meta.len() - relocation_bytes(path);
+        }
     });
-    // The limit is 5 % above the 26.9 MB of this build, which has no link-time optimization. tests/package holds the
-    // packaged programs to 25 MB.
+    // This build has no link-time optimization. tests/package holds the packaged programs to 25 MB, with everything.
     assert!(bytes < 28_250_000, "{bytes}");
+}
+
+/// The output of objdump, or nothing if the file is not a binary.
+fn objdump(option: &str, path: &Path) -> String {
+    if !std::fs::read(path).unwrap().starts_with(b"\x7fELF") {
+        return String::new();
+    }
+    let output = Command::new("objdump").arg(option).arg(path).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// The size of the relocation table, whose format depends on the toolchain.
+fn relocation_bytes(path: &Path) -> u64 {
+    let headers = objdump("-p", path);
+    let size = headers.lines().find_map(|line| line.trim().strip_prefix("RELASZ"));
+    size.map_or(0, |hex| u64::from_str_radix(&hex.trim()[2..], 16).unwrap())
+}
+
+/// Packed relocations require glibc 2.36, which Ubuntu 22.04 and RHEL 9 do not have.
+#[test]
+fn the_programs_need_no_loader_feature_beyond_what_the_toolchain_asks_for() {
+    let tree = Tree::new("loader");
+    tree.write("/plain.c", "int main(void) { return 0; }\n");
+    let compiled = Command::new("cc")
+        .args(["-o", "plain", "plain.c"])
+        .current_dir(&tree.0)
+        .status();
+    assert!(compiled.unwrap().success());
+    let is_packed = |path: &Path| objdump("-p", path).contains("GLIBC_ABI_DT_RELR");
+    for name in programs::names() {
+        assert!(
+            !is_packed(&programs().join(&name)) || is_packed(&tree.path("/plain")),
+            "{name}"
+        );
+    }
+}
+
+/// Red Hat's SELinux policy lets systemd execute files in /usr/libexec, but labels /usr/lib/heartbeat as data. The label of
+/// a link does not count.
+#[test]
+fn the_units_execute_regular_files_in_libexec() {
+    let tree = Tree::installed("libexec");
+    tree.install_part("witness");
+    for unit in ["heartbeat", "hb_vrrp", "hb_witness"] {
+        let text = tree.text(&format!("/usr/lib/systemd/system/{unit}.service"));
+        let commands = text.lines().filter(|line| line.starts_with("Exec"));
+        let mut ours: Vec<&str> = commands.filter_map(|line| line.split(['=', ' ']).nth(1)).collect();
+        ours.retain(|program| !program.starts_with("/bin/"));
+        assert!(!ours.is_empty(), "{unit}");
+        for program in ours {
+            let name = program.strip_prefix("/usr/libexec/heartbeat/").expect(program);
+            let path = tree.path(program);
+            assert!(!path.is_symlink() && mode(&path) == 0o755, "{program}");
+            let former = tree.path("/usr/lib/heartbeat").join(name);
+            assert_eq!(former.canonicalize().unwrap(), path.canonicalize().unwrap());
+        }
+    }
 }
 
 #[test]
@@ -525,8 +584,11 @@ fn another_prefix_is_known_to_everything_installed() {
         "/usr/local/lib/systemd/system/heartbeat.service",
     ] {
         let text = tree.text(path);
-        assert!(text.contains("/usr/local/lib/heartbeat"), "{path}");
-        assert!(!text.contains("/usr/lib/heartbeat"), "{path}");
+        assert!(text.contains("/usr/local/lib"), "{path}");
+        assert!(
+            !text.contains("/usr/lib/heartbeat") && !text.contains("/usr/libexec/heartbeat"),
+            "{path}"
+        );
     }
     let link = std::fs::read_link(tree.path("/etc/ha.d/resource.d/IPaddr")).unwrap();
     assert_eq!(link, Path::new("/usr/local/lib/heartbeat/IPaddr"));

@@ -109,8 +109,8 @@ for part in core crm vrrp gui %{?with_witness:witness}; do
 	fi
 	find . -mindepth 1 \( -path ./usr/lib/heartbeat/cl_status -o -path ./etc/ha.d/witness.d \) -prune \
 		-o -type d \( -name heartbeat -o -path './etc/ha.d*' -o -path './usr/lib/firewalld*' -o -path './usr/lib/ocf*' \
-			-o -path './usr/lib/pacemaker*' -o -path './usr/share/zsh*' -o -path './usr/share/bash-completion*' \) \
-			-printf '%%%%dir /%%P\n' \
+			-o -path './usr/lib/pacemaker*' -o -path './usr/share/zsh*' -o -path './usr/share/bash-completion*' \
+			-o -path './etc/needrestart*' \) -printf '%%%%dir /%%P\n' \
 		-o -type d \
 		-o -path './etc/*' -type f -printf '%%%%config(noreplace) /%%P\n' \
 		-o \( -path './usr/share/man/*' -o -path './usr/share/doc/*' \) -printf '%%%%doc /%%P\n' \
