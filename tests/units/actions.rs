@@ -53,6 +53,8 @@ fn a_unit_that_cannot_run_is_stopped_and_fails_to_start() {
             "[Unit] | PartOf=hollow.target | [Service] | Type=exec | ExecStart=/nonexistent",
         ),
         ("hollow.target", "[Unit] | Wants=fails.service"),
+        ("absent.service", "[Service] | ExecStart=/nonexistent"),
+        ("dies.service", "[Service] | ExecStart=/bin/sh -c 'sleep 0.3; exit 1'"),
         (
             "needy.service",
             &format!("[Unit] | Requires=fails.service | After=fails.service | {SERVICE}"),
@@ -66,6 +68,7 @@ fn a_unit_that_cannot_run_is_stopped_and_fails_to_start() {
     let table = [
         ("missing", 5), ("masked", 5), ("invalid", 5), ("postgresql@", 5),
         ("skipped", 1), ("asserts", 1), ("fails", 1), ("hollow.target", 1), ("needy", 1), ("orphan", 1),
+        ("absent", 1), ("dies", 1),
     ];
     for (unit, code) in table {
         expect(
@@ -152,6 +155,46 @@ fn neither_a_socket_nor_a_timer_starts_a_stopped_resource() {
     expect(&machine, "web.socket", &[
         ("start", 0, 0), ("status", 0, 0), (connect, 0, 1), ("stop", 0, 0), (connect, 1, 0),
     ]);
+}
+
+#[test]
+fn a_service_that_systemd_keeps_restarting_fails_to_start() {
+    let Some(machine) = Container::boot() else { return };
+    let unit = "[Unit] | StartLimitIntervalSec=0 | [Service] | ExecStart=/bin/sleep 0.3 | Restart=always";
+    machine.install(&[("web.service", unit)]);
+    expect(&machine, "web", &[("start", 1, 0), ("stop", 0, 0), ("status", 7, 0)]);
+}
+
+#[test]
+fn a_unit_is_still_found_after_its_alias_has_been_removed() {
+    let Some(machine) = Container::boot() else { return };
+    machine.install(&[("web.service", &format!("{SERVICE} | [Install] | Alias=www.service"))]);
+    #[rustfmt::skip]
+    expect(&machine, "www", &[
+        ("systemctl enable --now web", 0, 1), ("status", 0, 1), ("systemctl disable web", 0, 1), ("status", 0, 1),
+        ("stop", 0, 0), ("status", 7, 0), ("start", 5, 0),
+    ]);
+}
+
+#[test]
+fn a_stop_waits_for_a_daemon_that_its_init_script_has_only_signalled() {
+    let Some(machine) = Container::boot() else { return };
+    let script = "#!/bin/sh\ncase $1 in\nstart) /bin/sleep 1001 >/dev/null 2>&1 & echo $! >/run/old.pid ;;\n\
+                  stop) systemd-run -q --on-active=1 --timer-property=AccuracySec=1ms kill $(cat /run/old.pid) ;;\nesac\n";
+    machine.write("/etc/init.d/old", script);
+    machine.run("chmod 755 /etc/init.d/old; systemctl daemon-reload");
+    expect(&machine, "old", &[("start", 0, 1), ("stop", 0, 0), ("status", 7, 0)]);
+}
+
+#[test]
+fn a_stopped_unit_gets_its_own_settings_back() {
+    let Some(machine) = Container::boot() else { return };
+    machine.install(&[("web.service", &format!("{SERVICE} | Restart=always"))]);
+    expect(&machine, "web", &[("start", 0, 1)]);
+    machine.until("systemctl show -p Before web | grep heartbeat");
+    expect(&machine, "web", &[("stop", 0, 0)]);
+    machine.until("systemctl show -p Restart web | grep always");
+    machine.run("! systemctl show -p Before web | grep heartbeat");
 }
 
 #[test]

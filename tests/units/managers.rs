@@ -64,10 +64,15 @@ fn a_stop_that_leaves_a_process_fails_and_keeps_the_disk() {
 #[test]
 fn a_unit_that_cannot_be_started_does_not_fail_to_stop() {
     let skipped = "[Unit] | ConditionPathExists=/nonexistent | [Service] | ExecStart=/bin/sleep 1001";
-    for (unit, reason) in [("ngnix", "no such unit"), ("skipped", "has been skipped")] {
+    for (unit, reason) in [
+        ("ngnix", "no such unit"),
+        ("skipped", "has been skipped"),
+        ("hidden", "masked"),
+    ] {
         each_manager(|node| {
             let machine = &node.machine;
             machine.install(&[("skipped.service", skipped)]);
+            machine.run("systemctl mask hidden");
             node.manage(&format!("systemd:{unit}"), SLEEPS, 90);
             machine.until(&format!("grep 'start.*{reason}' /var/log/ha-log"));
             node.stop();
@@ -75,6 +80,41 @@ fn a_unit_that_cannot_be_started_does_not_fail_to_stop() {
             machine.run("! test -e /run/disk && ! grep -E 'stop: .*exit code [1-9]' /var/log/ha-log");
         });
     }
+}
+
+#[test]
+fn a_client_cannot_start_a_released_service_through_its_socket() {
+    each_manager(|node| {
+        let machine = &node.machine;
+        machine.install(&[
+            ("web.service", SLOW),
+            ("web.socket", "[Socket] | ListenStream=127.0.0.1:8080"),
+            ("web.timer", "[Timer] | OnActiveSec=1h"),
+        ]);
+        machine.run("systemctl start web.socket web.timer");
+        node.manage("systemd:web", SLEEPS, 90);
+        node.until_started();
+        node.stop();
+        node.expect_clean_release();
+        machine.run("! bash -c ': </dev/tcp/127.0.0.1/8080' && ! systemctl is-active web.timer web.service");
+    });
+}
+
+#[test]
+fn a_unit_is_not_shown_as_started_while_it_is_starting() {
+    each_manager(|node| {
+        let machine = &node.machine;
+        let waits = "ExecStartPre=/bin/sh -c 'touch /run/waiting; until [ -e /run/go ]; do sleep 0.1; done'";
+        machine.install(&[("web.service", &format!("{SLOW} | {waits}"))]);
+        node.manage("systemd:web", SLEEPS, 90);
+        machine.until("test -e /run/waiting");
+        machine.until(match node.manager {
+            Manager::Haresources => "cl_status status | grep -i starting",
+            Manager::Crm => "crm_mon -1 | grep 'svc.*Starting n1'",
+        });
+        machine.run("touch /run/go");
+        node.until_started();
+    });
 }
 
 #[test]
@@ -101,11 +141,11 @@ fn the_init_script_controls_the_unit_of_heartbeat() {
         node.manage("systemd:nginx", "nginx: ", 90);
         node.until_started();
         let before = machine.pids("nginx: master");
-        machine.run("for verb in start reload status; do /usr/lib/heartbeat/init $verb; done");
+        machine.run("for verb in start reload status; do /usr/libexec/heartbeat/init $verb; done");
         assert_eq!(machine.pids("nginx: master"), before);
-        machine.run("/usr/lib/heartbeat/init stop; ! systemctl is-active heartbeat && ! heartbeat -s");
+        machine.run("/usr/libexec/heartbeat/init stop; ! systemctl is-active heartbeat && ! heartbeat -s");
         node.expect_clean_release();
-        machine.run("/usr/lib/heartbeat/init start; systemctl is-active heartbeat");
+        machine.run("/usr/libexec/heartbeat/init start; systemctl is-active heartbeat");
         machine.until("pgrep nginx");
     });
 }
@@ -125,7 +165,7 @@ fn at_shutdown_the_parts_of_a_target_wait_for_heartbeat_and_stop_in_order() {
             (
                 "heartbeat.service.d/slow.conf",
                 "[Service] | ExecStop= | ExecStop=/bin/sleep 2 | \
-              ExecStop=/bin/sh -c 'echo heartbeat is stopping >/dev/console' | ExecStop=/usr/lib/heartbeat/init stop",
+              ExecStop=/bin/sh -c 'echo heartbeat is stopping >/dev/console' | ExecStop=/usr/libexec/heartbeat/init stop",
             ),
         ]);
         node.manage("systemd:app.target", SLEEPS, 90);

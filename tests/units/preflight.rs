@@ -35,7 +35,7 @@ fn the_check_reports_what_would_fail_later_and_counts_its_warnings() {
         ("add systemd::ngnix",                          &["haresources:2: warning: systemd::ngnix: no such unit"]),
         ("add systemd::cron",                           &["cron.service is masked"]),
         ("add systemd::postgresql@",                    &["is a template"]),
-        ("add systemd::mysql",                          &["mariadb.service is enabled at boot"]),
+        ("add systemd::mysql",                          &["write mariadb.service instead", "mariadb.service is enabled at boot"]),
         ("add systemd::web",                            &["web.socket is enabled at boot"]),
         ("add systemd::late",                           &["late.service is ordered after heartbeat"]),
         ("add systemd::loose.target",                   &["no unit stops with loose.target"]),

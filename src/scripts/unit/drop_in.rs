@@ -1,11 +1,13 @@
-//! The settings that heartbeat adds to the units that it manages. They last until the next boot.
+//! The settings that heartbeat adds to the units that it manages. None of them outlasts a reboot.
 
 use super::family::{Family, HEARTBEAT};
 use super::state::Unit;
 use super::systemctl::Systemd;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+const WHILE_RUNNING: &str = "50-heartbeat.conf";
 
 /// At shutdown, systemd stops all units in parallel, so a service could stop while its virtual IP is still up. The units
 /// therefore wait for heartbeat. The named unit is also not restarted, because heartbeat decides where it runs.
@@ -23,11 +25,20 @@ pub fn take_charge(systemd: Systemd, family: &Family) -> Result<(), String> {
         if unit.id == named.id && unit.id.ends_with(".service") {
             text += "\n[Service]\nRestart=no\n";
         }
-        has_changed |= write(unit, "50-heartbeat.conf", &text)?;
+        has_changed |= write(unit, WHILE_RUNNING, &text)?;
     }
     match has_changed {
         true => systemd.reload_in_background().map_err(|e| e.to_string()),
         false => Ok(()),
+    }
+}
+
+/// Undoes [`take_charge`]. Otherwise, an init script that stops the unit while heartbeat is stopping would wait forever.
+pub fn give_back(systemd: Systemd, family: &Family) -> Result<(), String> {
+    let is_removed = |unit: &&Unit| fs::remove_file(directory(unit).join(WHILE_RUNNING)).is_ok();
+    match family.services().filter(is_removed).count() {
+        0 => Ok(()),
+        _ => systemd.reload_in_background().map_err(|e| e.to_string()),
     }
 }
 
@@ -63,9 +74,13 @@ pub fn remember_triggers(systemd: Systemd, family: &Family) -> Result<(), String
     }
 }
 
+fn directory(unit: &Unit) -> PathBuf {
+    Path::new("/run/systemd/system").join(format!("{}.d", unit.id))
+}
+
 /// Returns whether the file has changed.
 fn write(unit: &Unit, name: &str, text: &str) -> Result<bool, String> {
-    let directory = Path::new("/run/systemd/system").join(format!("{}.d", unit.id));
+    let directory = directory(unit);
     let file = directory.join(name);
     if fs::read_to_string(&file).is_ok_and(|old| old == text) {
         return Ok(false);

@@ -124,8 +124,8 @@ impl Family {
         }
     }
 
-    /// What the administrator should correct in the units.
-    pub fn warnings(&self) -> Vec<String> {
+    /// What the administrator should correct in the units. `name` is what the configuration calls the named unit.
+    pub fn warnings(&self, name: &str) -> Vec<String> {
         let named = self.named();
         let enabled = [named]
             .into_iter()
@@ -136,6 +136,13 @@ impl Family {
                 format!("{id} is enabled at boot, so it starts on every node; run systemctl disable {id}")
             })
             .collect();
+        if named.is_enabled && named.id != name {
+            let advice = format!(
+                "{name} is an alias, which systemctl disable may remove; write {} instead",
+                named.id
+            );
+            all.insert(0, advice);
+        }
         if named.id.ends_with(".target") && self.members.len() == 1 {
             all.push(format!(
                 "no unit stops with {0}; add PartOf={0} to its services",
@@ -214,6 +221,7 @@ pub fn pids(unit: &Unit) -> String {
 
 #[cfg(test)]
 mod tests {
+    use super::super::state::Kind;
     use super::*;
 
     /// Each member is a name and words that describe it. The first has the others as parts that start with it.
@@ -238,6 +246,7 @@ mod tests {
                 ("job", _) => unit.has_job = true,
                 ("main", _) => unit.has_main_process = true,
                 ("spares", _) => unit.spares_processes = true,
+                ("forking", _) => unit.kind = Kind::Forking,
                 ("left", _) => unit.left_over = vec![7],
                 ("was", pid) => unit.last_main_process = pid.parse().unwrap(),
                 ("finished", _) => unit.has_finished = true,
@@ -257,6 +266,7 @@ mod tests {
             ("a",                                   "Stopped"),
             ("a failed=signal",                     "Stopped"),
             ("a failed=timeout left spares was=6",  "Stopped"),
+            ("a left spares forking was=6",         "Stopped"),
             ("a, s up triggers=a",                  "Stopped"),
             ("a up",                                "Running"),
             ("a up job",                            "Running"),
@@ -271,6 +281,7 @@ mod tests {
             ("a, s stopping triggers=a",            "Broken"),
             ("a left",                              "Broken"),
             ("a left spares was=7",                 "Broken"),
+            ("a left spares forking",               "Broken"),
             ("a up, b exited=20 finished",          "Broken"),
             ("a starting",                          "Broken"),
             ("a stopping",                          "Broken"),

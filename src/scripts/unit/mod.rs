@@ -2,6 +2,7 @@
 //!
 //! The result of a command is never taken as proof. Each action queues its jobs, and then observes the units.
 
+mod alias;
 mod drop_in;
 mod family;
 pub mod name;
@@ -13,7 +14,7 @@ use crate::status::{BROKEN, FAILED, NOT_INSTALLED, NOT_RUNNING, OK, UNKNOWN};
 use family::{Family, Health, describe, load_fault};
 use ha_base::time::Duration;
 use ha_sys::patience::Patience;
-use state::Active;
+use state::{Active, Kind};
 use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -38,6 +39,8 @@ const STOPPED: &str = "INFO:  Resource is stopped";
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 /// How often a start is requested before systemd's refusal is believed. A request also fails during `daemon-reexec`.
 const START_REQUESTS: u32 = 3;
+/// How long a service that does not report its readiness must stay active for its start to succeed, as in Pacemaker.
+const PROBATION: Duration = Duration::from_secs(2);
 const QUEUE_START: [&str; 2] = ["start", "--no-block"];
 const QUEUE_STOP: [&str; 2] = ["stop", "--no-block"];
 /// Runs a job that would otherwise wait for heartbeat's stop.
@@ -121,7 +124,7 @@ fn status(systemd: Systemd, name: &str) -> Result<(), Failure> {
         Health::Changing(why) => Err(why),
         health => Ok(health),
     };
-    match watch(systemd, name, settled) {
+    match alias::resolve(systemd, name).and_then(|name| watch(systemd, &name, settled)) {
         Ok(Health::Running) => Ok(()),
         Ok(Health::Stopped) => Err((NOT_RUNNING, STOPPED.to_owned())),
         Ok(Health::Broken(why)) => Err((BROKEN, why)),
@@ -136,13 +139,14 @@ fn start(systemd: Systemd, name: &str) -> Result<(), Failure> {
     if let Some(why) = load_fault(named).filter(|_| named.active != Active::Up) {
         return Err((NOT_INSTALLED, why));
     }
-    family.warnings().iter().for_each(|warning| warn(warning));
+    family.warnings(name).iter().for_each(|warning| warn(warning));
     // Recent failures must not prevent this attempt. The command fails for a unit that has never been loaded.
     let _ = systemd.tell(&["reset-failed"], &family.essential());
-    if named.is_one_shot {
+    if named.kind == Kind::OneShot {
         // It leaves nothing to observe.
         return systemd.wait_for("start", name).map_err(failed);
     }
+    let is_on_probation = named.kind == Kind::Simple && named.active != Active::Up;
     queue_start(systemd, &family).map_err(failed)?;
     let finished = |family: &Family| {
         let Some(waiting) = family.starting().first().map(|unit| describe(unit)) else {
@@ -167,7 +171,23 @@ fn start(systemd: Systemd, name: &str) -> Result<(), Failure> {
     if let Err(why) = drop_in::take_charge(systemd, &family) {
         warn(&format!("{name} will not wait for heartbeat at shutdown: {why}"));
     }
-    Ok(())
+    match is_on_probation {
+        true => stays_active(systemd, &family).map_err(failed),
+        false => Ok(()),
+    }
+}
+
+fn stays_active(systemd: Systemd, started: &Family) -> Result<(), String> {
+    let before = started.named();
+    std::thread::sleep(PROBATION.min(systemd.patience.first_limit()));
+    let now = &systemd.show(&[&before.id])?[0];
+    match now.active == Active::Up && now.entered == before.entered {
+        true => Ok(()),
+        false => Err(format!(
+            "{0} has exited right after its start; see journalctl -u {0}",
+            now.id
+        )),
+    }
 }
 
 fn queue_start(systemd: Systemd, family: &Family) -> Result<(), String> {
@@ -183,11 +203,17 @@ fn queue_start(systemd: Systemd, family: &Family) -> Result<(), String> {
 }
 
 fn stop(systemd: Systemd, name: &str) -> Result<(), Failure> {
+    let name = &alias::resolve(systemd, name).map_err(failed)?;
     let finished = |family: &Family| {
         let Some(running) = family.members.iter().find(|unit| !unit.is_down()) else {
             for unit in family.members.iter().filter(|unit| !unit.left_over.is_empty()) {
                 let (id, pids) = (&unit.id, family::pids(unit));
                 warn(&format!("{id} has left processes because of its KillMode (PID {pids})"));
+            }
+            if let Err(why) = drop_in::give_back(systemd, family) {
+                warn(&format!(
+                    "{name} keeps heartbeat's settings until systemd is reloaded: {why}"
+                ));
             }
             return Ok(());
         };
@@ -218,7 +244,10 @@ pub fn check(word: &str) -> Vec<Finding> {
             .essential()
             .into_iter()
             .filter(|unit| drop_in::is_late(unit, &later));
-        let advice = family.warnings().into_iter().chain(late.map(drop_in::cycle_warning));
+        let advice = family
+            .warnings(name)
+            .into_iter()
+            .chain(late.map(drop_in::cycle_warning));
         Ok(advice.map(Finding::Advice).collect())
     };
     match name::complete(word) {

@@ -24,6 +24,17 @@ pub enum Active {
     Failed,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Kind {
+    /// It runs a command and is inactive afterwards.
+    OneShot,
+    /// It becomes active as soon as its process exists, before that can have found any fault.
+    Simple,
+    Forking,
+    #[default]
+    Other,
+}
+
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Unit {
     /// The primary name, even if an alias was asked for.
@@ -34,8 +45,7 @@ pub struct Unit {
     /// Why it has failed, such as `exit-code` or `timeout`.
     pub result: String,
     pub is_enabled: bool,
-    /// It runs a command and is inactive afterwards.
-    pub is_one_shot: bool,
+    pub kind: Kind,
     pub has_main_process: bool,
     /// The most recent main process, even if systemd has given up on it.
     pub last_main_process: u32,
@@ -69,7 +79,9 @@ impl Unit {
 
     /// Whether processes have outlived a stop that should have ended them.
     pub fn has_survivors(&self) -> bool {
-        let is_meant = |pid: &u32| self.spares_processes && *pid != self.last_main_process;
+        // In a unit that was generated from an init script, any process may be the daemon.
+        let is_daemon_known = self.kind != Kind::Forking || self.last_main_process != 0;
+        let is_meant = |pid: &u32| self.spares_processes && is_daemon_known && *pid != self.last_main_process;
         !self.left_over.iter().all(is_meant)
     }
 
@@ -119,7 +131,12 @@ fn unit(block: &str) -> Option<Unit> {
         has_job: number("Job") != 0,
         result: text("Result").to_owned(),
         is_enabled: text("UnitFileState") == "enabled",
-        is_one_shot: text("Type") == "oneshot" && text("RemainAfterExit") == "no",
+        kind: match text("Type") {
+            "oneshot" if text("RemainAfterExit") == "no" => Kind::OneShot,
+            "simple" | "exec" | "idle" => Kind::Simple,
+            "forking" => Kind::Forking,
+            _ => Kind::Other,
+        },
         has_main_process: number("MainPID") != 0,
         last_main_process: text("ExecMainPID").parse().unwrap_or(0),
         // This is CLD_EXITED.

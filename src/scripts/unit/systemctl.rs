@@ -41,6 +41,7 @@ impl Systemd {
         let mut members = self.show(&[name, HEARTBEAT])?;
         let is_blocked = members.pop().is_some_and(|own| own.active == Active::Stopping);
         let mut family = Family { members, is_blocked };
+        super::alias::remember(name, &family.named().id);
         loop {
             let (missing, known) = (family.missing(), family.members.len());
             if !missing.is_empty() {
