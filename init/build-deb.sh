@@ -90,6 +90,8 @@ list_diversions() {
 	foreign cluster-glue /usr/sbin/hb_report /usr/share/man/man8/hb_report.8.gz
 	foreign resource-agents /usr/libexec/heartbeat/send_arp
 	foreign drbd-utils /usr/share/man/man8/drbddisk.8.gz
+	foreign corosync /usr/share/man/man8/corosync-cmapctl.8.gz
+	foreign fake /usr/share/man/man8/send_arp.8.gz
 }
 
 libraries() {

@@ -400,7 +400,9 @@ install_core() {
 	put 600 "$source_dir/ha.d/authkeys" "$docdir/authkeys"
 	install_site
 	install_service
-	if [ -d "$DESTDIR/etc/apt" ]; then put 644 "$source_dir/init/apt-preferences" /etc/apt/preferences.d/heartbeat-core.pref; fi
+	if [ -d "$DESTDIR$SYSCONFDIR/apt" ]; then
+		put 644 "$source_dir/init/apt-preferences" "$SYSCONFDIR/apt/preferences.d/heartbeat-core.pref"
+	fi
 	make_dir "$STATEDIR" 755
 	if [ -z "$DESTDIR" ]; then
 		# Allow any user to query the cluster status.
