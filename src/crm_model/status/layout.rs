@@ -1,6 +1,5 @@
 //! The cluster state in the layout of crm_mon 1.1.7, as printed by `crm_mon` and `crm status`.
 
-use super::status_xml::pending_role;
 use super::view::View;
 use super::{summary, words};
 use crate::cib::Cib;
@@ -292,9 +291,8 @@ fn instance(view: &View<'_>, r: ResourceIndex, options: Options) -> Instance {
         || here.len() < parts.len()
         || !alike
         || here.iter().any(|(_, h)| h.failed || h.blocked || h.ignored)
-        || parts
-            .iter()
-            .any(|p| !view.input.resources[*p].managed || pending_role(view, *p).is_some())
+        || words::changing_role(here.iter().map(|(_, h)| *h)).is_some()
+        || parts.iter().any(|p| !view.input.resources[*p].managed)
         || !lost.online
         || lost.unclean;
     if special {
@@ -357,7 +355,7 @@ fn primitive(view: &View<'_>, r: ResourceIndex, options: Options, only: Option<N
     };
     let here: Vec<&OnNode> = running.iter().map(|n| &view.state.on[&(r, *n)]).collect();
     let role = here.iter().map(|h| h.role).max().unwrap_or_default();
-    let role = pending_role(view, r).unwrap_or(words::role(&view.input, r, role));
+    let role = words::changing_role(here.iter().copied()).unwrap_or(words::role(&view.input, r, role));
     let mut out = format!("{}\t({agent}){orphan}:\t{role}", rsc.id);
     let names: Vec<&str> = running.iter().map(|n| &*view.input.nodes[*n].uname).collect();
     match &names[..] {

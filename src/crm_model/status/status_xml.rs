@@ -242,14 +242,7 @@ pub fn resource(view: &View<'_>, choice: &Choice, r: ResourceIndex) -> Element {
 
 /// Reports a pending role change, so that an agent that is being promoted does not mistake itself for an existing
 /// master.
-pub(super) fn pending_role(view: &View<'_>, r: ResourceIndex) -> Option<&'static str> {
-    let all = [
-        ("start", "Starting"),
-        ("stop", "Stopping"),
-        ("promote", "Promoting"),
-        ("demote", "Demoting"),
-    ];
-    all.into_iter()
-        .find(|(op, _)| anywhere(view, r, |h| h.pending.as_deref() == Some(op)))
-        .map(|(_, role)| role)
+fn pending_role(view: &View<'_>, r: ResourceIndex) -> Option<&'static str> {
+    let running = view.state.running_on(r).into_iter();
+    words::changing_role(running.map(|n| &view.state.on[&(r, n)]))
 }

@@ -1,6 +1,7 @@
 //! The names of exit statuses, operations and roles in Pacemaker 1.1 or, where noted, 2.1.
 
 use crate::policy::history::Entry;
+use crate::policy::history::OnNode;
 use crate::policy::input::{Input, Primitive, ResourceIndex, Role};
 
 /// What an agent's exit status means.
@@ -43,6 +44,17 @@ pub fn role(input: &Input, r: ResourceIndex, role: Role) -> &'static str {
         Role::Started | Role::Slave if input.is_promotable(r) => "Slave",
         Role::Started | Role::Slave => "Started",
     }
+}
+
+/// The word for the role change that is pending on any of these nodes.
+pub fn changing_role<'a>(mut places: impl Iterator<Item = &'a OnNode>) -> Option<&'static str> {
+    places.find_map(|here| match here.pending.as_deref()? {
+        "start" => Some("Starting"),
+        "stop" => Some("Stopping"),
+        "promote" => Some("Promoting"),
+        "demote" => Some("Demoting"),
+        _ => None,
+    })
 }
 
 /// `ocf::heartbeat:IPaddr`, `lsb:httpd`.
