@@ -172,18 +172,19 @@ fn a_unit_is_still_found_after_its_alias_has_been_removed() {
     #[rustfmt::skip]
     expect(&machine, "www", &[
         ("systemctl enable --now web", 0, 1), ("status", 0, 1), ("systemctl disable web", 0, 1), ("status", 0, 1),
-        ("stop", 0, 0), ("status", 7, 0), ("start", 5, 0),
+        ("stop", 0, 0), ("status", 7, 0), ("start", 0, 1),
     ]);
 }
 
 #[test]
-fn a_stop_waits_for_a_daemon_that_its_init_script_has_only_signalled() {
+fn a_stop_ends_the_slow_daemon_and_the_helper_that_an_init_script_has_left() {
     let Some(machine) = Container::boot() else { return };
-    let script = "#!/bin/sh\ncase $1 in\nstart) /bin/sleep 1001 >/dev/null 2>&1 & echo $! >/run/old.pid ;;\n\
-                  stop) systemd-run -q --on-active=1 --timer-property=AccuracySec=1ms kill $(cat /run/old.pid) ;;\nesac\n";
+    let script = "#!/bin/sh\nexec >/dev/null 2>&1\ncase $1 in\n\
+                  start) /bin/sleep 1002 & trap '' TERM; /bin/sleep 1001 & echo $! >/run/old.pid ;;\n\
+                  stop) systemd-run -q --on-active=1 --timer-property=AccuracySec=1ms kill -9 $(cat /run/old.pid) ;;\nesac\n";
     machine.write("/etc/init.d/old", script);
     machine.run("chmod 755 /etc/init.d/old; systemctl daemon-reload");
-    expect(&machine, "old", &[("start", 0, 1), ("stop", 0, 0), ("status", 7, 0)]);
+    expect(&machine, "old", &[("start", 0, 2), ("stop", 0, 0), ("status", 7, 0)]);
 }
 
 #[test]

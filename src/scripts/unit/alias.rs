@@ -1,7 +1,8 @@
-//! Remembers which unit an alias stood for. `systemctl disable` removes aliases, even while their unit is running.
+//! Remembers the unit name for each alias. `systemctl disable` removes aliases, even while their unit is running.
 
 use super::state::Load;
 use super::systemctl::Systemd;
+use ha_sys::child::is_shortage;
 use ha_sys::files::{put_note, read_note};
 use std::path::PathBuf;
 
@@ -20,8 +21,10 @@ pub fn remember(name: &str, id: &str) {
 
 /// The name under which the unit can be found now.
 pub fn resolve(systemd: Systemd, name: &str) -> Result<String, String> {
-    match read_note(&note(name)) {
+    let path = note(name);
+    match read_note(&path) {
         Ok(id) if systemd.show(&[name])?[0].load == Load::NotFound => Ok(id),
+        Err(e) if is_shortage(&e) => Err(format!("{}: {e}", path.display())),
         _ => Ok(name.to_owned()),
     }
 }

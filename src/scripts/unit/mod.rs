@@ -84,6 +84,12 @@ fn act(verb: &str, word: &str) -> Result<(), Failure> {
         patience: Patience::from_environment(),
     };
     let name = name::complete(word).and_then(|name| name::has_systemd().then_some(name).ok_or(NO_SYSTEMD.to_owned()));
+    let name = match name {
+        Ok(name) => {
+            Ok(alias::resolve(systemd, &name).map_err(|why| (if verb == "status" { UNKNOWN } else { FAILED }, why))?)
+        }
+        invalid => invalid,
+    };
     match (verb, name) {
         ("start", Ok(name)) => start(systemd, &name),
         ("stop", Ok(name)) => stop(systemd, &name),
@@ -124,7 +130,7 @@ fn status(systemd: Systemd, name: &str) -> Result<(), Failure> {
         Health::Changing(why) => Err(why),
         health => Ok(health),
     };
-    match alias::resolve(systemd, name).and_then(|name| watch(systemd, &name, settled)) {
+    match watch(systemd, name, settled) {
         Ok(Health::Running) => Ok(()),
         Ok(Health::Stopped) => Err((NOT_RUNNING, STOPPED.to_owned())),
         Ok(Health::Broken(why)) => Err((BROKEN, why)),
@@ -184,7 +190,7 @@ fn stays_active(systemd: Systemd, started: &Family) -> Result<(), String> {
     match now.active == Active::Up && now.entered == before.entered {
         true => Ok(()),
         false => Err(format!(
-            "{0} has exited right after its start; see journalctl -u {0}",
+            "{0} exited immediately after starting; see journalctl -u {0}, or use Type=oneshot if that is intended",
             now.id
         )),
     }
@@ -203,7 +209,7 @@ fn queue_start(systemd: Systemd, family: &Family) -> Result<(), String> {
 }
 
 fn stop(systemd: Systemd, name: &str) -> Result<(), Failure> {
-    let name = &alias::resolve(systemd, name).map_err(failed)?;
+    let mut signalled = Vec::new();
     let finished = |family: &Family| {
         let Some(running) = family.members.iter().find(|unit| !unit.is_down()) else {
             for unit in family.members.iter().filter(|unit| !unit.left_over.is_empty()) {
@@ -220,6 +226,13 @@ fn stop(systemd: Systemd, name: &str) -> Result<(), Failure> {
         let queued = systemd.tell(&QUEUE_STOP, &family.unstopped());
         if let Err(why) = drop_in::remember_triggers(systemd, family) {
             warn(&format!("the next start may not restore the triggers of {name}: {why}"));
+        }
+        for unit in family.members.iter().filter(|unit| unit.may_have_left_its_daemon()) {
+            // Some daemons skip their clean shutdown if the signal is repeated.
+            if !signalled.contains(&unit.id) {
+                systemd.tell(&["kill"], &[unit])?;
+                signalled.push(unit.id.clone());
+            }
         }
         if family.is_blocked {
             systemd.tell(&[&QUEUE_STOP[..], &[OUT_OF_ORDER]].concat(), &family.next_to_stop())?;

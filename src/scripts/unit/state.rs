@@ -28,7 +28,7 @@ pub enum Active {
 pub enum Kind {
     /// It runs a command and is inactive afterwards.
     OneShot,
-    /// It becomes active as soon as its process exists, before that can have found any fault.
+    /// It becomes active as soon as its process exists, before the process can report an error.
     Simple,
     Forking,
     #[default]
@@ -79,10 +79,13 @@ impl Unit {
 
     /// Whether processes have outlived a stop that should have ended them.
     pub fn has_survivors(&self) -> bool {
-        // In a unit that was generated from an init script, any process may be the daemon.
-        let is_daemon_known = self.kind != Kind::Forking || self.last_main_process != 0;
-        let is_meant = |pid: &u32| self.spares_processes && is_daemon_known && *pid != self.last_main_process;
-        !self.left_over.iter().all(is_meant)
+        let is_meant = |pid: &u32| self.spares_processes && *pid != self.last_main_process;
+        self.may_have_left_its_daemon() || !self.left_over.iter().all(is_meant)
+    }
+
+    /// Whether systemd has left processes running without knowing which is the daemon, as it does for init scripts.
+    pub fn may_have_left_its_daemon(&self) -> bool {
+        self.kind == Kind::Forking && self.last_main_process == 0 && self.spares_processes && !self.left_over.is_empty()
     }
 
     pub fn is_down(&self) -> bool {
