@@ -476,6 +476,22 @@ fn the_name_of_a_node_may_have_been_written_with_notepad() {
 
 /// Before Linux 5.3, and in containers that forbid pidfd_open, no script could be run.
 #[test]
+fn a_start_waits_for_its_only_medium_on_a_slow_machine() {
+    let Some(c) = Setup::default().make("slow-medium") else {
+        return;
+    };
+    if c.run("hello", &["strace", "-V"]).code != Some(0) {
+        return skipped("a medium that opens slowly: strace is not installed");
+    }
+    // Delays the first socket option of every thread, including the one that opens the medium.
+    let slow = "strace -D -f -o /dev/null -e trace=setsockopt -e inject=setsockopt:delay_enter=6000000:when=1";
+    let start = format!("{slow} heartbeat >/var/log/said 2>&1 </dev/null || {{ cat /var/log/said; exit 1; }}");
+    c.shell("hello", &start).good("the start");
+    c.start("web");
+    c.all_active(&["hello", "web"]);
+}
+
+#[test]
 fn a_kernel_without_pidfd_open_is_reported_at_startup() {
     let setup = Setup {
         nodes: vec!["hello"],

@@ -45,6 +45,8 @@ const BREATH: Duration = Duration::from_millis(2);
 const CATCH_UP_ROUNDS: usize = 64;
 /// How long to wait for the media to open before the first heartbeat.
 const OPEN_WITHIN: Duration = Duration::from_secs(3);
+/// The same for the first medium at startup, which fails without one. The `heartbeat` command waits longer than this.
+const FIRST_WITHIN: Duration = Duration::from_secs(20);
 /// The minimum interval between reads of the load average, which heartbeats report.
 const LOAD_EVERY: Duration = Duration::from_secs(1);
 
@@ -158,7 +160,11 @@ fn ask_for(master: &mut End, medium: MediumId) {
 impl Driver {
     /// Opens the media, starts the state machine, and notifies the master.
     fn begin(&mut self, settings: Settings) -> io::Result<()> {
-        let broken = self.open_all()?;
+        let broken = self.open_all(if settings.is_replacement {
+            OPEN_WITHIN
+        } else {
+            FIRST_WITHIN
+        })?;
         let silent = match settings.is_replacement {
             true => self.last_heartbeat.age().unwrap_or_default(),
             false => Duration::ZERO,
@@ -181,24 +187,25 @@ impl Driver {
     }
 
     /// Waits until every medium has either opened or failed, before the first heartbeat.
-    fn open_all(&mut self) -> io::Result<Vec<(MediumId, String)>> {
-        let deadline = ha_sys::now() + OPEN_WITHIN;
+    fn open_all(&mut self, first_within: Duration) -> io::Result<Vec<(MediumId, String)>> {
+        let begun = ha_sys::now();
+        let mut deadline = begun + first_within;
         let mut broken = Vec::new();
         while ha_sys::now() < deadline && self.ports.awaited().next().is_some() {
             wait(&[self.master_want()], deadline)?;
             self.master.flush();
             match self.master.receive()? {
                 Got::Message { bytes, fd } => match ToCore::decode(&bytes) {
-                    Some(ToCore::Opened { medium, to, .. }) => {
-                        if let Some(why) = self.ports.opened(medium, to, fd) {
-                            broken.push((medium, why));
-                        }
-                    }
+                    Some(ToCore::Opened { medium, to, .. }) => match self.ports.opened(medium, to, fd) {
+                        Some(why) => broken.push((medium, why)),
+                        None if self.ports.of_nodes().any(|m| m == medium) => deadline = begun + OPEN_WITHIN,
+                        None => {}
+                    },
                     Some(ToCore::NotOpened { medium, why, .. }) => {
                         self.ports.broken(medium);
                         broken.push((medium, why));
                     }
-                    Some(ToCore::Stop) => self.stop_early = true,
+                    Some(ToCore::Stop) => (self.stop_early, deadline) = (true, begun + OPEN_WITHIN),
                     Some(said) => self.early.push((said, fd)),
                     None => {}
                 },
