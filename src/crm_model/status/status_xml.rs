@@ -205,11 +205,9 @@ pub fn resource(view: &View<'_>, choice: &Choice, r: ResourceIndex) -> Element {
             );
             let (agent, role) = match choice.classic {
                 true => (words::agent(primitive), role),
-                false => (
-                    primitive.agent(),
-                    pending_role(view, r).unwrap_or(words::modern_role(role)),
-                ),
+                false => (primitive.agent(), words::modern_role(role)),
             };
+            let role = pending_role(view, r).unwrap_or(role);
             let nodes = running.iter().map(|n| &view.input.nodes[*n]);
             let nodes = nodes.map(|n| {
                 Element::new("node")
