@@ -91,6 +91,7 @@ fn a_primary_without_quorum_is_shown_and_can_be_demoted() {
     let words = "0 WFConnection Primary Unknown UpToDate DUnknown\n";
     assert_eq!(node.expect("drbdctl status --words r0", 0), words.repeat(2));
     node.expect("drbddisk r0 status", 0);
+    node.expect("agent promote", 0);
     node.expect("agent demote", 0);
     assert_eq!(node.read("role"), "Secondary");
 }
