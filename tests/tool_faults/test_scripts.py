@@ -97,6 +97,11 @@ class Scripts(unittest.TestCase):
         def has_stopped() -> bool:
             return wait_until(lambda: not is_running()) if lags else not is_running()
 
+        def bring_down() -> Outcome:
+            outcome = self.good(line, "stop")
+            self.assertTrue(has_stopped(), line)
+            return outcome
+
         bring_up()
         for verb in queries:
             for fault in faults(self.good(line, verb).calls):
@@ -107,16 +112,17 @@ class Scripts(unittest.TestCase):
                 with self.subTest(line=line, verb=verb, fault=fault):
                     self.assertIn(outcome.status, allowed, outcome.output)
                     self.assertTrue(is_running())
-        calls = self.good(line, "stop").calls
-        self.assertTrue(has_stopped(), line)
-        for fault in faults(calls):
+        # Starting a running resource is harmless.
+        bring_up()
+        for fault in faults(bring_down().calls):
             bring_up()
             outcome = self.call(line, "stop", fault)
             with self.subTest(line=line, verb="stop", fault=fault):
                 self.assertTrue(outcome.status != 0 or has_stopped(), outcome.output)
+            # After a failed stop the resource may still be exiting, so the next start must follow a successful one.
+            bring_down()
         bring_up()
-        self.good(line, "stop")
-        self.assertTrue(has_stopped(), line)
+        bring_down()
         self.check_absent(line)
 
     def check_absent(self, line: str) -> None:
