@@ -115,6 +115,8 @@ add_scripts() {
 			"$source_dir/init/deb/$name" >"$tree/DEBIAN/$name"
 		chmod 755 "$tree/DEBIAN/$name"
 	done
+	# When another package's file is purged, our link takes its place.
+	if [ -s "$tree.links" ]; then sed 's/^\([^ ]*\).*/interest-noawait \1/' "$tree.links" >"$tree/DEBIAN/triggers"; fi
 }
 
 add_control() {

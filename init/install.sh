@@ -62,7 +62,8 @@ docdir=$PREFIX/share/doc/heartbeat
 # Where the replaced programs of another heartbeat installation are kept.
 aside=$libdir/replaced
 # One line for each installed part, "part NAME", and for each path, without DESTDIR: "file PATH", "conf CKSUM PATH",
-# "dir PATH", "alias PATH" for a link with a keepalived name, and "aside PATH" for a file that was moved aside.
+# "dir PATH", "alias PATH" for a link with a keepalived name, "aside PATH" for a file that was moved aside, and
+# "diverted PATH" for a dpkg diversion.
 manifest=$libdir/installed
 new=$(mktemp)
 trap 'rm -f "$new" "$new.1"' EXIT
@@ -436,9 +437,29 @@ install_witness() {
 # Remove the files that only the previous version had. Its directories stay in the manifest.
 remove_leftovers() {
 	[ -f "$DESTDIR$manifest" ] || return 0
-	grep -e '^dir ' -e '^aside ' "$DESTDIR$manifest" >>"$new" || true
+	grep -e '^dir ' -e '^aside ' -e '^diverted ' "$DESTDIR$manifest" >>"$new" || true
 	awk '$1 == "file" { print $2 }' "$DESTDIR$manifest" | while read -r path; do
 		if ! grep -qxF "file $path" "$new"; then rm -f "$DESTDIR$path"; fi
+	done
+}
+
+# The installed paths that a Debian package also contains, whether or not that package is installed.
+shared_paths() {
+	sed -n 's/^aside //p' "$new"
+	for path in /etc/ha.d/resource.d/drbddisk /etc/ha.d/shellfuncs /usr/libexec/heartbeat/send_arp /usr/lib/heartbeat/lrmd \
+		/usr/sbin/hb_report /usr/sbin/meatclient; do
+		if grep -qx -e "file $path" -e "conf [^ ]* $path" "$new"; then echo "$path"; fi
+	done
+}
+
+# Without a diversion, dpkg would overwrite our file or delete it. A purge would even follow our link and delete the program.
+divert_shared_paths() {
+	if [ -n "$DESTDIR" ] || ! command -v dpkg-divert >/dev/null; then return 0; fi
+	for path in $(shared_paths); do
+		[ -z "$(dpkg-divert --listpackage "$path")" ] || continue
+		mkdir -p "$aside$(dirname "$path")"
+		dpkg-divert --quiet --local --add --no-rename --divert "$aside$path" "$path"
+		echo "diverted $path" >>"$new"
 	done
 }
 
@@ -502,6 +523,7 @@ install_all() {
 		esac
 	done
 	remove_leftovers
+	divert_shared_paths
 	echo "file $manifest" >>"$new"
 	sort -u "$new" >"$new.1"
 	cp "$new.1" "$DESTDIR$manifest"
@@ -531,6 +553,7 @@ uninstall_all() {
 	while read -r kind first second; do
 		case $kind in
 		file) rm -f "$DESTDIR$first" ;;
+		diverted) dpkg-divert --quiet --local --remove --no-rename "$first" ;;
 		# A later keepalived installation has replaced the link.
 		alias) if [ -L "$DESTDIR$first" ]; then rm -f "$DESTDIR$first"; fi ;;
 		conf)
@@ -545,7 +568,11 @@ uninstall_all() {
 		esac
 	done <"$new"
 	while read -r kind path; do
-		if [ "$kind" = aside ] && [ ! -e "$DESTDIR$path" ] && [ ! -L "$DESTDIR$path" ]; then
+		case $kind in
+		aside | diverted) [ -e "$DESTDIR$aside$path" ] || [ -L "$DESTDIR$aside$path" ] || continue ;;
+		*) continue ;;
+		esac
+		if [ ! -e "$DESTDIR$path" ] && [ ! -L "$DESTDIR$path" ]; then
 			mv "$DESTDIR$aside$path" "$DESTDIR$path"
 			say "restored $path"
 		fi
