@@ -10,6 +10,10 @@ if [ -f /usr/lib/heartbeat/installed ]; then
 	echo "heartbeat was installed with init/install.sh: run init/install.sh --uninstall first, which keeps configuration and state" >&2
 	exit 1
 fi}
+# rpm puts the files of a package in place in alphabetical order. A link to a new path would dangle until its target has
+# followed, so the previous program is put there first.
+%define stand_in() %{expand:
+if [ -f /usr/lib/heartbeat/%1 ] && [ ! -e %2 ]; then mkdir -p "$(dirname %2)" && cp -L /usr/lib/heartbeat/%1 %2 || :; fi}
 
 Name:      heartbeat
 # The version of Linux-HA heartbeat is 3.0.6.
@@ -142,6 +146,7 @@ if [ ! -e /usr/lib/heartbeat/init ]; then
 	# $1 cannot distinguish a first installation from an upgrade of the single package that preceded the parts.
 	mkdir -p /run && : >/run/heartbeat.first-installation
 fi
+%{stand_in init /usr/libexec/heartbeat/init}
 getent group haclient >/dev/null || groupadd -r haclient
 getent passwd hacluster >/dev/null ||
 	useradd -r -g haclient -d /var/lib/heartbeat -s /sbin/nologin -c heartbeat hacluster
@@ -174,6 +179,9 @@ fi
 %postun core
 %{reload_systemd}
 
+%pre crm
+%{stand_in hb_tools.old /usr/lib/heartbeat/crm_tools}
+
 %preun crm
 # Resources can be stopped cleanly only while lrmd and the commands that agents call are installed.
 if [ "$1" -eq 0 ] && /usr/lib/heartbeat/cl_status status --json 2>/dev/null | grep -q '"crm": *{'; then
@@ -182,6 +190,7 @@ fi
 
 %pre vrrp
 %{refuse_over_source_installation}
+%{stand_in hb_vrrp /usr/libexec/heartbeat/hb_vrrp}
 
 %post vrrp
 %{reload_systemd}
