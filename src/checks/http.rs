@@ -10,6 +10,9 @@ const LONGEST_LINE: usize = 4096;
 const LONGEST_HEAD: usize = 256 << 10;
 /// How much of a body a regular expression is matched against. A digest covers all of it.
 const LONGEST_BODY: usize = 16 << 20;
+/// Up to this size, a body is searched as it arrives. Each search begins a little before the new bytes.
+const SEARCHED_EARLY: usize = 1 << 20;
+const OVERLAP: usize = 4096;
 
 pub fn request(page: &Page) -> String {
     let (minor, close) = match page.version {
@@ -105,7 +108,28 @@ impl Body {
             self.kept.extend_from_slice(&bytes[..room.min(bytes.len())]);
         }
         let is_last_chunk = self.is_chunked && self.kept.ends_with(b"0\r\n\r\n") && unchunked(&self.kept).1;
-        (self.left == Some(0) || is_last_chunk).then(|| self.judge(page))
+        let is_settled =
+            || page.digest.is_none() && (self.kept.len() == LONGEST_BODY || self.has_match(page, bytes.len()));
+        (self.left == Some(0) || is_last_chunk || is_settled()).then(|| self.judge(page))
+    }
+
+    /// Whether the regular expression has a match that the rest of the body cannot undo. Some pages never end.
+    fn has_match(&self, page: &Page, new: usize) -> bool {
+        let Some(regex) = page.regex.as_ref().filter(|_| self.kept.len() <= SEARCHED_EARLY) else {
+            return false;
+        };
+        let decoded = self.is_chunked.then(|| unchunked(&self.kept).0);
+        let bytes = decoded.as_ref().unwrap_or(&self.kept);
+        // A character may have arrived only in part.
+        let partial = bytes.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len());
+        let text = String::from_utf8_lossy(&bytes[..bytes.len() - partial]);
+        let start = (0..=text.len().saturating_sub(new + OVERLAP)).rfind(|at| text.is_char_boundary(*at));
+        let looks_ahead = ["$", r"\z", r"\b", r"\B", r"\>"]
+            .iter()
+            .any(|word| regex.contains(word));
+        let end = Regex::new(regex).ok().zip(start);
+        let end = end.and_then(|(regex, start)| regex.shortest_match_at(&text, start));
+        end.is_some_and(|end| end < text.len() || !looks_ahead)
     }
 
     fn judge(&self, page: &Page) -> Verdict {
@@ -244,6 +268,35 @@ mod tests {
             };
             let (verdict, _) = judge(&page, b"HTTP/1.0 200 OK\r\n\r\nhello\n", 5);
             assert_eq!(verdict.is_ok(), passes, "{regex}");
+        }
+    }
+
+    #[test]
+    fn a_match_decides_without_the_end_of_the_page() {
+        let long = "x".repeat(100_000) + "ready";
+        #[rustfmt::skip]
+        let table = [
+            // regex   no_match  response                                        passes, before the end
+            ("ready",  false,    "\r\nready",                                    (true, true)),
+            ("ready",  false,    "Transfer-Encoding: chunked\r\n\r\n2\r\nre\r\n3\r\nady\r\n", (true, true)),
+            ("ready",  false,    &format!("\r\n{long}"),                         (true, true)),
+            ("^ready", false,    &format!("\r\n{long}"),                         (false, false)),
+            ("error",  true,     "\r\nan error",                                 (false, true)),
+            ("up$",    false,    "\r\nupgrading",                                (false, false)),
+            ("up$",    false,    "\r\nup",                                       (true, false)),
+        ];
+        for (regex, no_match, text, expected) in table {
+            let page = Page {
+                regex: Some(regex.to_owned()),
+                no_match,
+                ..page()
+            };
+            let (verdict, is_early) = judge(
+                &page,
+                format!("HTTP/1.1 200 OK\r\n{text}").as_bytes(),
+                1 + text.len() / 40,
+            );
+            assert_eq!((verdict.is_ok(), is_early), expected, "{regex}");
         }
     }
 
