@@ -14,10 +14,9 @@ const FILE: &str = "/etc/keepalived/keepalived.conf";
 const WRONG_ARGUMENTS: u8 = 2;
 
 /// keepalived's options that have no effect here: the name, the letter, and whether a value follows.
-const WITHOUT_EFFECT: [(&str, Option<char>, bool); 13] = [
+const WITHOUT_EFFECT: [(&str, Option<char>, bool); 12] = [
     ("no_bfd", Some('B'), false),
     ("all", None, false),
-    ("umask", Some('u'), true),
     ("release-vips", Some('X'), false),
     ("dont-respawn", Some('R'), false),
     ("flush-log-file", None, false),
@@ -116,6 +115,10 @@ fn command() -> Command {
                 .value_parser(["on", "off"])
                 .help("Let virtual IPs expire if the daemon is killed [default: on; off as keepalived]"),
         )
+        .arg(
+            value("umask", 'u', "MASK", "Set the umask of scripts, FIFOs and dumps")
+                .value_parser(|text: &str| ha::vrrp::conf::parse_umask(text).ok_or("expected e.g. 022")),
+        )
         .arg(flag("dump-conf", 'd', "Print the parsed configuration"))
         .arg(value(
             "pid",
@@ -175,6 +178,7 @@ fn options(m: &ArgMatches) -> Option<Options> {
         pid_file: path("pid"),
         vrrp_pid_file: path("vrrp_pid"),
         checkers_pid_file: path("checkers_pid"),
+        umask: m.get_one("umask").copied(),
         console: m.get_flag("log-console"),
         facility: Some(facility).filter(|_| !m.get_flag("log-console") && !m.get_flag("no-syslog")),
         log_file: path("log-file"),
@@ -242,11 +246,8 @@ fn main() -> ExitCode {
         return ExitCode::from(code);
     }
     let args: Vec<OsString> = std::env::args_os().skip(1).collect();
-    if let [first, user, program, rest @ ..] = args.as_slice()
-        && first == run::AS_USER
-    {
-        let rest: Vec<String> = rest.iter().map(|a| a.to_string_lossy().into_owned()).collect();
-        return ExitCode::from(run::run_as(&user.to_string_lossy(), Path::new(program), &rest));
+    if let Some(code) = run::launch(&args) {
+        return ExitCode::from(code);
     }
     if args.first().is_some_and(|first| first == "-T" || first == "--genhash") {
         return print_digest(&args);

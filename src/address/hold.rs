@@ -6,7 +6,7 @@
 
 use super::around::{Around, keep_others};
 use super::place::{NoPlace, find_place, same_network};
-use super::spec::{Spec, Style};
+use super::spec::{Extras, Spec, Style};
 use super::survey::Survey;
 use super::{own_routes, prefix_route};
 use ha_base::wire::route::{Address, DEPRECATED, DUPLICATE, Existing, Link, NO_DUPLICATE_CHECK, SECONDARY};
@@ -157,6 +157,7 @@ pub fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duration>) -> 
         if held.address.valid.or(valid).is_some() {
             held.address.valid = valid;
             prefix_route::adjust(survey, &mut held.address, false)?;
+            spec.complete(&mut held.address);
             set(survey.netlink, &held, Existing::Renew)?;
         }
         return Ok(Added {
@@ -171,7 +172,7 @@ pub fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duration>) -> 
     let mut warnings = Vec::new();
     let label = if spec.ip.is_ipv6() {
         None
-    } else if spec.style == Style::Literal {
+    } else if spec.is_literal() {
         spec.label.clone()
     } else {
         let label = survey.labels()?.choose(&place.link.name, spec.label.as_deref());
@@ -187,18 +188,23 @@ pub fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duration>) -> 
     let all = survey.addresses(spec.ip)?;
     let there = || all.iter().filter(|a| a.index == place.link.index);
     let is_first = there().next().is_none();
-    let sibling = there().find(|a| a.prefix == place.prefix && same_network(a.ip, spec.ip, a.prefix));
+    let extras = match spec.style {
+        Style::Derived => Extras::default(),
+        Style::Literal(extras) => extras,
+    };
+    let network = extras.peer.unwrap_or(spec.ip);
+    let sibling = there().find(|a| a.prefix == place.prefix && same_network(a.peer.unwrap_or(a.ip), network, a.prefix));
     let is_host = place.prefix == if spec.ip.is_ipv4() { 32 } else { 128 };
     let brings_network = sibling.is_none() && !is_host;
     let mut held = Held {
         address: Address {
             index: place.link.index,
             ip: spec.ip,
-            peer: None,
+            peer: extras.peer,
             prefix: place.prefix,
             broadcast: match spec.style {
                 Style::Derived => place.broadcast,
-                Style::Literal => spec.broadcast,
+                Style::Literal(_) => spec.broadcast,
             },
             label,
             // Skip duplicate address detection, which would delay the address by a second. The peer is already known to
@@ -209,9 +215,13 @@ pub fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duration>) -> 
                 (IpAddr::V4(_), None) => 0,
             },
             // All addresses in one IPv4 subnet of an interface must have the same scope.
-            scope: sibling.filter(|a| a.ip.is_ipv4()).map_or(0, |a| a.scope),
+            scope: sibling
+                .filter(|a| a.ip.is_ipv4())
+                .map_or(extras.scope.unwrap_or(0), |a| a.scope),
             valid,
             created: 0,
+            preferred: None,
+            protocol: 0,
         },
         link: place.link,
     };
@@ -227,6 +237,7 @@ pub fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duration>) -> 
         }
     }
     prefix_route::adjust(survey, &mut held.address, true)?;
+    spec.complete(&mut held.address);
     set(survey.netlink, &held, Existing::Refuse)?;
     survey.came(held.address.clone());
     if brings_network {

@@ -332,6 +332,8 @@ mod tests {
             scope: 0,
             valid: None,
             created: 0,
+            preferred: None,
+            protocol: 0,
         };
         let taken = ["eth0", "eth0:0", "eth0:2", "eth1:1"].map(labelled);
         #[rustfmt::skip]

@@ -6,7 +6,7 @@
 
 use super::Survey;
 use super::place::same_network;
-use ha_base::wire::route::{Address, DEPRECATED, NO_PREFIX_ROUTE, Route};
+use ha_base::wire::route::{Address, DEPRECATED, NO_PREFIX_ROUTE, Route, VRRP_PROTOCOL};
 use std::io;
 use std::net::{IpAddr, Ipv6Addr};
 
@@ -23,8 +23,8 @@ pub(super) fn adjust(survey: &mut Survey<'_>, address: &mut Address, is_new: boo
             && a.ip != address.ip
             && same_network(a.ip, address.ip, a.prefix)
     };
-    let is_leased =
-        |a: &Address| a.valid.is_some_and(|left| left <= lease.saturating_add(LASTING)) && a.flags & DEPRECATED != 0;
+    let is_virtual = |a: &Address| a.flags & DEPRECATED != 0 || a.protocol == VRRP_PROTOCOL;
+    let is_leased = |a: &Address| a.valid.is_some_and(|left| !outlives(left, lease)) && is_virtual(a);
     let has_sibling = survey
         .addresses(address.ip)?
         .iter()

@@ -1,6 +1,7 @@
 //! The address syntax of haresources: `IP[/MASK[/INTERFACE[/BROADCAST]]]`, `IP/MASK/BROADCAST`, and for IPv6,
 //! `ADDRESS[/PREFIX[/INTERFACE]]`. This module is pure.
 
+use ha_base::wire::route::{Address, VRRP_PROTOCOL};
 use ha_conf::haresources::AddressFields;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
@@ -24,7 +25,17 @@ pub enum Style {
     /// As by `IPaddr`. A host has each address only once, and the label and broadcast address have defaults.
     Derived,
     /// As by ip(8). Other interfaces may have the same address, the label is complete, and there are no defaults.
-    Literal,
+    Literal(Extras),
+}
+
+/// The further settings that ip(8) accepts for an address.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub struct Extras {
+    pub peer: Option<IpAddr>,
+    pub scope: Option<u8>,
+    pub flags: u32,
+    /// `preferred_lft`, in seconds.
+    pub preferred: Option<u32>,
 }
 
 /// The error for an invalid address specification.
@@ -87,6 +98,18 @@ impl From<IpAddr> for Spec {
 }
 
 impl Spec {
+    pub(super) fn is_literal(&self) -> bool {
+        self.style != Style::Derived
+    }
+
+    /// Adds the settings that every request for the address must repeat, because the kernel would reset them.
+    pub(super) fn complete(&self, address: &mut Address) {
+        if let Style::Literal(extras) = self.style {
+            address.flags |= extras.flags;
+            (address.preferred, address.protocol) = (extras.preferred, VRRP_PROTOCOL);
+        }
+    }
+
     /// Builds a specification from separate parts, as OCF supplies them. An empty string means that the part is
     /// omitted.
     pub fn from_parts(ip: &str, mask: &str, interface: &str, broadcast: &str) -> Result<Self, BadSpec> {

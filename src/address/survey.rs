@@ -2,7 +2,7 @@
 
 use super::Held;
 use super::place::Labels;
-use super::{Spec, Style, as_listed};
+use super::{Spec, as_listed};
 use ha_base::sorted::{self, Set};
 use ha_base::wire::route::{Address, DUPLICATE, Family, Link, Route};
 use ha_sys::netlink::{NamespaceLock, Netlink};
@@ -139,17 +139,13 @@ impl<'a> Survey<'a> {
             return Ok(Vec::new());
         }
         let links = self.links()?;
-        let only = as_listed(spec, links)
-            .interface
-            .filter(|_| spec.style == Style::Literal);
+        let only = as_listed(spec, links).interface.filter(|_| spec.is_literal());
         let held = there.into_iter().filter_map(|address| {
             let link = links.iter().find(|l| l.index == address.index)?.clone();
             Some(Held { address, link })
         });
         // An interface may have one IPv4 address with several prefix lengths.
-        let prefix = spec
-            .prefix
-            .filter(|_| spec.style == Style::Literal && spec.ip.is_ipv4());
+        let prefix = spec.prefix.filter(|_| spec.is_literal() && spec.ip.is_ipv4());
         Ok(held
             .filter(|h| prefix.is_none_or(|prefix| prefix == h.address.prefix))
             .filter(|h| only.as_ref().is_none_or(|name| *name == h.link.name))

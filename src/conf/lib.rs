@@ -41,6 +41,8 @@ use std::path::PathBuf;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Severity {
+    /// Information about a valid line. It never changes an exit status or the outcome of a reload.
+    Note,
     Warning,
     /// An error prevents the daemon from starting or reloading.
     Error,
@@ -72,6 +74,7 @@ impl Complaint {
 impl fmt::Display for Complaint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let word = match self.severity {
+            Severity::Note => "note: ",
             Severity::Warning => "warning: ",
             Severity::Error => "",
         };

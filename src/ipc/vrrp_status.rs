@@ -7,21 +7,22 @@ use ha_base::sorted::Set;
 use ha_base::status::vrrp::{Daemon, Instance};
 use std::fs;
 use std::net::IpAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 pub fn file() -> PathBuf {
     paths::run().join("hb_vrrp.status")
 }
 
 /// Formats the status. It includes the PID, so that a file left by a killed process can be recognized as stale.
-pub fn text(instances: &Vec<Instance>, daemon: &Daemon, fixed: &Set<IpAddr>) -> String {
-    let fixed = list(fixed, |ip| ip.to_string().as_str().into());
+pub fn text(instances: &Vec<Instance>, daemon: &Daemon, added: &Set<IpAddr>, fifo: &Path) -> String {
+    let added = list(added, |ip| ip.to_string().as_str().into());
     let pid = u64::from(std::process::id());
     object([
         ("pid", pid.into()),
         ("instances", instances.to_json()),
         ("daemon", daemon.to_json()),
-        ("static", fixed),
+        ("static", added),
+        ("fifo", fifo.to_string_lossy().as_ref().into()),
     ])
     .to_string()
 }
@@ -30,8 +31,24 @@ fn parsed() -> Option<Json> {
     Json::parse(fs::read_to_string(file()).ok()?.trim()).ok()
 }
 
-/// Returns the static addresses left by a killed hb_vrrp, so that they are not mistaken for the host's own addresses.
-pub fn fixed_before() -> Set<IpAddr> {
+/// Returns the FIFO for a [`Request`], unless the daemon is of a version that has none.
+pub fn fifo() -> Option<PathBuf> {
+    let status = parsed()?;
+    let path = status.get("fifo").text();
+    (!path.is_empty()).then(|| path.into())
+}
+
+ha_base::words! {
+    /// A request to the daemon is a line with one of these words and the name of an instance.
+    pub enum Request {
+        Failback = "failback",
+        Standby = "standby",
+        Takeover = "takeover",
+    }
+}
+
+/// Returns the addresses that a killed hb_vrrp had added, so that they are not mistaken for the host's own addresses.
+pub fn added_before() -> Set<IpAddr> {
     let status = parsed();
     let all = status.iter().flat_map(|status| status.get("static").items());
     all.filter_map(|ip| ip.text().parse().ok()).collect()

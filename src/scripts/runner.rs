@@ -4,7 +4,7 @@ use super::find::{NoScript, find};
 use super::left::Notes;
 use super::ocf;
 use super::output::Output;
-use super::time_limit::TimeLimit;
+use super::time_limit::{TERM_TO_KILL, TimeLimit};
 use crate::job::{Command, Exit, Outcome, Verb};
 use crate::status::says_unknown;
 use ha_base::ids::{JobId, ResourceName};
@@ -350,6 +350,14 @@ impl Jobs {
     pub fn abort(&mut self, now: Instant, job: JobId) {
         for running in self.running.iter_mut().filter(|j| j.wanted && j.job == job) {
             running.limit = TimeLimit::end(now, &running.child, Duration::from_millis(100));
+        }
+    }
+
+    /// Sends SIGTERM to a running program, as its timeout would.
+    pub fn terminate(&mut self, now: Instant, job: JobId) {
+        self.pending.retain(|p| p.job != job);
+        for running in self.running.iter_mut().filter(|j| j.job == job) {
+            running.limit = TimeLimit::end(now, &running.child, TERM_TO_KILL);
         }
     }
 

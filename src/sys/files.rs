@@ -21,6 +21,14 @@ pub fn user_id(name: &str) -> Option<u32> {
     User::from_name(name).ok().flatten().map(|u| u.uid.as_raw())
 }
 
+/// Looks up the IDs of a user's groups, beginning with the primary one. This may block on a name service.
+pub fn group_ids(user: &str) -> Option<Vec<u32>> {
+    let primary = User::from_name(user).ok()??.gid;
+    let all = nix::unistd::getgrouplist(&std::ffi::CString::new(user).ok()?, primary).ok()?;
+    let others = all.into_iter().filter(|id| *id != primary);
+    Some([primary].into_iter().chain(others).map(u32::from).collect())
+}
+
 /// Looks up a user name by ID. This may block on a name service.
 pub fn user_name(id: u32) -> Option<String> {
     User::from_uid(id.into()).ok().flatten().map(|u| u.name)

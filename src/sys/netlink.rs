@@ -274,9 +274,10 @@ impl News {
         Self::of(libc::RTMGRP_LINK)
     }
 
-    /// Subscribes only to deletions of routes with this protocol.
+    /// Subscribes only to deletions of rules, and of routes with this protocol.
     pub fn of_lost_routes(protocol: u8) -> io::Result<Self> {
-        let news = Self::of(libc::RTMGRP_IPV4_ROUTE | libc::RTMGRP_IPV6_ROUTE)?;
+        const IPV6_RULE: libc::c_int = 1 << (libc::RTNLGRP_IPV6_RULE - 1);
+        let news = Self::of(libc::RTMGRP_IPV4_ROUTE | libc::RTMGRP_IPV6_ROUTE | libc::RTMGRP_IPV4_RULE | IPV6_RULE)?;
         attach_filter(news.fd(), &lost_routes(protocol))?;
         Ok(news)
     }

@@ -153,6 +153,11 @@ pub(super) fn schedule(policy: libc::c_int, priority: libc::c_int) -> io::Result
     Ok(())
 }
 
+/// Requests SIGTERM when the thread that started this process exits. Changing the user cancels the request.
+pub fn end_with_parent() -> io::Result<()> {
+    Ok(nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGTERM)?)
+}
+
 /// Sets the name, of up to 15 characters, that `ps -C`, `pkill` and `killall` match. Must be called by the main thread.
 pub fn set_name(name: &str) {
     if let Ok(name) = std::ffi::CString::new(name) {

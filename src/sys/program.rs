@@ -174,7 +174,8 @@ pub fn become_program(user: &str, program: &Path, command: &str, env: &[(String,
     format!("/bin/sh: {}", shell.exec())
 }
 
-fn become_user(account: &str) -> Result<(), String> {
+/// Switches to `USER` and its groups, or to `USER:GROUP`.
+pub fn become_user(account: &str) -> Result<(), String> {
     let (name, group) = account.split_once(':').map_or((account, None), |(u, g)| (u, Some(g)));
     let user = match User::from_name(name) {
         Ok(Some(user)) => user,

@@ -1,5 +1,6 @@
 //! Schedules a recurring script, and applies the rise and fall counts to its results.
 
+use crate::machine::tracking::Status;
 use ha_base::time::{Duration, Instant};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -8,7 +9,7 @@ pub struct Check {
     rise: u32,
     fall: u32,
     /// The last reported state.
-    good: Option<bool>,
+    status: Option<Status>,
     /// The number of consecutive results that contradict that state.
     against: u32,
     /// The time of the next run, or `None` while the script is running.
@@ -18,20 +19,26 @@ pub struct Check {
 }
 
 impl Check {
-    pub fn new(now: Instant, interval: Duration, rise: u32, fall: u32, good: Option<bool>) -> Self {
+    pub fn new(now: Instant, interval: Duration, rise: u32, fall: u32, init_fail: bool) -> Self {
         Self {
             interval,
             rise,
             fall,
-            good,
+            status: init_fail.then_some(Status::Unproven),
             against: 0,
             next: Some(now),
             began: now,
         }
     }
 
-    pub fn good(&self) -> Option<bool> {
-        self.good
+    /// Applies an edited definition. The state stays, and the script is due unless it is running.
+    pub fn edit(&mut self, now: Instant, interval: Duration, rise: u32, fall: u32) {
+        (self.interval, self.rise, self.fall) = (interval, rise, fall);
+        self.next = self.next.map(|_| now);
+    }
+
+    pub fn status(&self) -> Option<Status> {
+        self.status
     }
 
     pub fn deadline(&self) -> Instant {
@@ -52,23 +59,25 @@ impl Check {
         self.next = Some(now + self.interval);
     }
 
-    /// Records a result, and returns whether the state changed. The first result always sets the state.
+    /// Records a result, and returns whether the state changed. The first result sets the state, unless it contradicts
+    /// `init_fail`.
     pub fn ended(&mut self, now: Instant, good: bool) -> bool {
         self.next = Some(now.max(self.began + self.interval));
-        if self.good == Some(good) {
+        let result = Some(if good { Status::Good } else { Status::Bad });
+        if self.status == result {
             self.against = 0;
             return false;
         }
         self.against += 1;
-        let needed = match self.good {
-            None => 1,
-            Some(true) => self.fall,
-            Some(false) => self.rise,
+        let needed = match (self.status, good) {
+            (None, _) | (Some(Status::Unproven), false) => 1,
+            (Some(_), false) => self.fall,
+            (Some(_), true) => self.rise,
         };
         if self.against < needed {
             return false;
         }
-        (self.good, self.against) = (Some(good), 0);
+        (self.status, self.against) = (result, 0);
         true
     }
 }
@@ -80,11 +89,11 @@ mod tests {
     #[test]
     fn results_take_effect_after_rise_and_fall() {
         let now = Instant::from_millis(0);
-        let simulate = |start: Option<bool>, results: &str| -> String {
+        let simulate = |start: bool, results: &str| -> String {
             let mut check = Check::new(now, Duration::from_secs(1), 2, 3, start);
             let told = results.chars().map(|c| match check.ended(now, c == '+') {
                 true => {
-                    if check.good() == Some(true) {
+                    if check.status() == Some(Status::Good) {
                         'U'
                     } else {
                         'D'
@@ -96,10 +105,10 @@ mod tests {
         };
         #[rustfmt::skip]
         let table = [
-            (None,        "+",         "U"),
-            (None,        "-",         "D"),
-            (None,        "+--+---+-++", "U.....D...U"),
-            (Some(false), "+-++",      "...U"),
+            (false, "+",         "U"),
+            (false, "-",         "D"),
+            (false, "+--+---+-++", "U.....D...U"),
+            (true,  "+-++",        ".D.U"),
         ];
         for (start, results, told) in table {
             assert_eq!(simulate(start, results), told, "{results}");
@@ -109,7 +118,7 @@ mod tests {
     #[test]
     fn the_interval_counts_from_the_start_of_a_run_and_runs_do_not_overlap() {
         let at = Instant::from_millis;
-        let mut check = Check::new(at(0), Duration::from_secs(2), 1, 1, None);
+        let mut check = Check::new(at(0), Duration::from_secs(2), 1, 1, false);
         assert!(check.begins(at(0)));
         check.ended(at(1500), true);
         assert!(!check.begins(at(1999)) && check.begins(at(2000)) && !check.begins(at(5000)));

@@ -37,8 +37,8 @@ struct Running {
     state: State,
     /// The time of the next run, or `None` while the check is running.
     next: Option<Instant>,
-    /// The last weight reported by `misc_dynamic`.
-    weight: Option<u32>,
+    /// What the check adds to the weight of its server.
+    adjustment: i64,
     has_result: bool,
 }
 
@@ -67,7 +67,7 @@ impl Servers {
                         Running {
                             state,
                             next,
-                            weight: None,
+                            adjustment: 0,
                             has_result: false,
                         },
                     )
@@ -78,11 +78,15 @@ impl Servers {
         Self { all, checks, quorum }
     }
 
-    /// Carries over the state of unchanged checks, so that a reload does not send connections to a dead server.
+    /// Carries over the state of checks that probe the same thing, so that a reload sends no connections to a dead server.
     pub fn with_state_of(mut self, before: &Self) -> Self {
         let of = |servers: &Self, (v, s, c): CheckerIndex| {
             let (around, server) = (&servers.all[v], &servers.all[v].servers[s]);
-            (around.title.clone(), server.title.clone(), server.checkers[c].clone())
+            (
+                around.title.clone(),
+                server.title.clone(),
+                server.checkers[c].probe.clone(),
+            )
         };
         for i in 0..self.checks.len() {
             let this = of(&self, self.checks[i].0);
@@ -167,17 +171,23 @@ impl Servers {
         changes
     }
 
-    /// Records a weight reported by a check. The check's success must already have been recorded.
-    pub fn weigh(&mut self, number: usize, weight: u32) -> Option<Change> {
-        let (v, _, _) = self.checks[number].0;
-        let before = self.checks[number].1.weight.replace(weight);
-        if before == Some(weight) { None } else { self.count(v) }
+    /// The configured weight of the server that a check belongs to.
+    pub fn configured_weight(&self, number: usize) -> u32 {
+        let (v, s, _) = self.checks[number].0;
+        self.all[v].servers[s].weight
+    }
+
+    /// Sets what a check adds to the weight of its server, and returns whether that has changed. The quorum follows with
+    /// the check's result.
+    pub fn adjust(&mut self, number: usize, adjustment: i64) -> bool {
+        std::mem::replace(&mut self.checks[number].1.adjustment, adjustment) != adjustment
     }
 
     fn weight(&self, v: usize, s: usize) -> u32 {
-        let mut own = self.checks.iter().filter(|((a, b, _), _)| (*a, *b) == (v, s));
-        own.find_map(|(_, running)| running.weight)
-            .unwrap_or(self.all[v].servers[s].weight)
+        let own = self.checks.iter().filter(|((a, b, _), _)| (*a, *b) == (v, s));
+        let configured = i64::from(self.all[v].servers[s].weight);
+        let sum = own.fold(configured, |sum, (_, running)| sum.saturating_add(running.adjustment));
+        sum.clamp(0, i32::MAX.into()) as u32
     }
 
     /// Whether a check has not finished yet since it was configured.
@@ -263,7 +273,7 @@ impl Servers {
     fn count(&mut self, v: usize) -> Option<Change> {
         let server = &self.all[v];
         let up = server.servers.iter().enumerate().filter(|(s, _)| self.is_up(v, *s));
-        let weight: u32 = up.map(|(s, _)| self.weight(v, s)).sum();
+        let weight = up.map(|(s, _)| self.weight(v, s)).fold(0, u32::saturating_add);
         let needed = match self.quorum[v] {
             true => server.quorum.saturating_sub(server.hysteresis).max(1),
             false => server.quorum.saturating_add(server.hysteresis),
@@ -409,11 +419,18 @@ mod tests {
         };
         assert_eq!((port("NAT"), port("DR")), (3306, 80));
         let mut all = servers("");
-        assert_eq!(all.weigh(0, 9), None);
+        assert!(all.adjust(0, 7));
         assert_eq!(
             all.table().values().next().unwrap().1.values().next().unwrap().weight,
             9
         );
+    }
+
+    #[test]
+    fn a_dead_server_stays_down_when_a_reload_changes_the_timing_of_its_check() {
+        let mut before = servers("");
+        simulate(&mut before, "0-0-0-");
+        assert!(!servers("delay_loop 3").with_state_of(&before).is_up(0, 0));
     }
 
     #[test]

@@ -45,7 +45,7 @@ fn a_check_asks_as_its_keywords_say() {
         // Each server starts in the opposite state, so that its first result is logged.
         let alpha = if result == "UP" { "alpha" } else { "" };
         text += &format!(
-            "virtual_server 10.0.0.{n} 80 {{\n{alpha}\nretry 0\nconnect_timeout 30\nreal_server 127.0.0.1 {port} {{\n\
+            "virtual_server 10.0.0.{n} 80 {{\nprotocol TCP\n{alpha}\nretry 0\nconnect_timeout 30\nreal_server 127.0.0.1 {port} {{\n\
              {kind} {{\n{words}\nurl {{\npath /\nstatus_code 200\n{url}\n}}\n}}\n}}\n}}\n"
         );
     }

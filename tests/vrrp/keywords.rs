@@ -7,7 +7,7 @@ use std::os::unix::net::UnixDatagram;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-fn instance(id: u8, more: &str) -> String {
+pub fn instance(id: u8, more: &str) -> String {
     format!(
         "vrrp_instance V{id} {{\ninterface eth0\nvirtual_router_id {id}\nversion 3\nadvert_int 0.1\n\
          virtual_ipaddress {{\n10.0.0.{id}/24\n}}\n{more}\n}}\n"
@@ -245,5 +245,91 @@ fn a_master_with_a_failing_script_and_a_lost_quorum_are_critical() {
     host.wait("both are reported", || {
         let said = host.shell(&status);
         said.contains("its script web is failing") && said.contains("has lost its quorum")
+    });
+}
+
+#[test]
+fn the_options_of_addresses_last_with_and_without_a_lease() {
+    let addresses = "virtual_ipaddress_excluded {\n10.5.0.1 peer 10.6.0.1\n10.7.0.1/24 noprefixroute\n10.8.0.1 scope host\n\
+                     fd05::1/64 preferred_lft forever\nfd05::2/64 preferred_lft forever\n}";
+    let Some(host) = Host::with(&instance(9, addresses)) else {
+        return;
+    };
+    for lease in ["on", "off"] {
+        host.shell(&format!(
+            "keepalived --lease {lease} -nlG -f /run/keepalived.conf >>log 2>&1 & pid=$!"
+        ));
+        host.wait("it is master", || host.has("fd05::2"));
+        // Adding an address makes the daemon read its own again, and the next renewal uses the result.
+        let all = host.shell("ip address add fd04::1/64 dev eth0; sleep 1.5; ip address del fd04::1/64 dev eth0; ip -o address; ip route; ip -6 route");
+        for text in [
+            "10.5.0.1 peer 10.6.0.1/32",
+            "10.8.0.1/32 scope host",
+            "fd05::/64 dev eth0",
+        ] {
+            assert!(all.contains(text), "{text}: {all}");
+        }
+        assert!(!all.contains("deprecated") && !all.contains("10.7.0.0/24"), "{all}");
+        host.shell("kill -KILL $pid; wait $pid");
+        host.wait("the heir process has removed them", || {
+            !host.shell("ip -o address").contains(" 10.5.0.1 ")
+        });
+    }
+}
+
+#[test]
+fn deleted_rules_are_restored_once() {
+    let rules = "virtual_rules {\nfrom 10.0.0.9 table 7\nfrom fd05::/64 table 7\n}";
+    let Some(host) = Host::with(&instance(9, rules)) else {
+        return;
+    };
+    let count = || host.shell("{ ip rule; ip -6 rule; } | grep -c 'lookup 7'");
+    host.start();
+    for command in [
+        "ip rule del table 7",
+        "ip -6 rule del table 7",
+        "kill -HUP $pid; sleep 1",
+    ] {
+        host.wait("both rules exist", || count() == "2\n");
+        assert_eq!(host.shell(command), "");
+    }
+    assert_eq!(count(), "2\n");
+    host.shell("kill $pid; wait $pid");
+    assert_eq!(count(), "0\n");
+}
+
+#[test]
+fn a_harmless_keyword_changes_neither_the_test_nor_a_reload() {
+    let global = "global_defs {\nreload_check_config\n}\n";
+    let Some(host) = Host::with(&(global.to_owned() + &instance(9, ""))) else {
+        return;
+    };
+    host.start();
+    host.wait("it is master", || host.has("10.0.0.9"));
+    let harmless = "vrrp_iptables chain\nvrrp_garp_interval 0.001\nnftables\nchecker_log_all_failures\nlog_unknown_vrids\n\
+                    disable_local_igmp\nlvs_flush_on_stop\nenable_snmp_vrrp";
+    host.write("keepalived.conf", &format!("{global}global_defs {{\n{harmless}\n}}\n"));
+    let said = host.shell("keepalived -t -f keepalived.conf; echo status $?; kill -HUP $pid");
+    assert!(
+        said.ends_with("status 0\n") && said.matches(": note: ").count() == 8,
+        "{said}"
+    );
+    host.wait("the address is released", || !host.has("10.0.0.9"));
+}
+
+#[test]
+fn a_monitor_can_read_the_fifo_and_the_dump_and_learns_of_a_lower_priority() {
+    let head = "global_defs {\numask 022\nvrrp_notify_fifo /run/fifo nobody daemon\nvrrp_notify_priority_changes true\n}\n\
+                track_file f {\nfile /run/value\n}\n";
+    let Some(host) = Host::with(&(head.to_owned() + &instance(9, "track_file {\nf\n}"))) else {
+        return;
+    };
+    host.start();
+    host.wait("it is master", || host.has("10.0.0.9"));
+    host.dump("USR1", "keepalived.data");
+    let modes = host.shell("stat -c '%a %U %G' fifo keepalived.data; cat fifo >lines & echo -0x10 >value");
+    assert_eq!(modes, "644 nobody daemon\n644 root root\n");
+    host.wait("the change is reported", || {
+        host.read("lines").ends_with("INSTANCE \"V9\" MASTER_PRIORITY 84\n")
     });
 }

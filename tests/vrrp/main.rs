@@ -3,6 +3,7 @@
 
 mod addresses;
 mod checks;
+mod commands;
 mod deployments;
 mod differential;
 mod dumps;
@@ -18,7 +19,9 @@ mod pair;
 mod programs;
 mod queries;
 mod rehearsal;
+mod restarts;
 mod simulator;
+mod switchover;
 mod vmac;
 #[path = "../wait.rs"]
 mod wait;

@@ -54,10 +54,23 @@ fn a_link_that_returns_is_noticed_after_the_interfaces_could_not_be_listed() {
     host.wait("the instance has failed", || !host.has(VIP));
     break_calls(&host, "sendto", "ENOBUFS");
     host.shell("ip link set eth1 up");
-    let failures = || host.read("log").matches("cannot list the interfaces").count();
+    let failures = || host.read("trace").matches("RTM_GETLINK").count();
     host.wait("the listing has been repeated", || failures() >= 5);
     host.shell("kill $tracer");
     host.wait("the node is master again", || host.has(VIP));
+    assert_eq!(host.read("log").matches("cannot list the interfaces").count(), 1);
+}
+
+#[test]
+fn an_advert_socket_that_cannot_be_opened_is_opened_later() {
+    let Some(host) = master("", "", ":") else { return };
+    let listens = || host.shell("ip maddress show dev eth1").contains("224.0.0.18");
+    host.shell("strace -p $pid -o trace -e trace=setsockopt -e inject=setsockopt:error=ENOBUFS 2>attached & tracer=$!");
+    host.wait("strace has attached", || host.read("attached").contains("attached"));
+    host.shell("sed -i s/eth0/eth1/ keepalived.conf; kill -HUP $pid");
+    host.wait("it has failed", || host.read("log").contains("cannot receive adverts"));
+    host.shell("kill $tracer");
+    host.wait("it listens", listens);
 }
 
 #[test]

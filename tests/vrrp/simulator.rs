@@ -1,9 +1,11 @@
-//! Two to four machines on a virtual network and clock, some of them keepalived, with cuts, crashes, stops and freezes.
+//! Two to four machines on a virtual network and clock, some of them keepalived, with cuts, crashes, stops, freezes and
+//! switchovers.
 
 use crate::original::Original;
+use ha::ipc::vrrp_status::Request;
 use ha::time::{Duration, Instant};
 use ha::vrrp::conf::{self, Config, Site};
-use ha::vrrp::machine::{Action, Again, Event, Interface, Machine, Role};
+use ha::vrrp::machine::{Action, Again, Change, Event, Interface, Machine, Notice, Role};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
@@ -53,6 +55,7 @@ enum Fault {
     Start(usize),
     Freeze(usize),
     Thaw(usize),
+    Request(usize, Request),
 }
 
 enum Happening {
@@ -80,8 +83,11 @@ fn sends(actions: Vec<Action>, is_master: &mut bool) -> Vec<Vec<u8>> {
             Action::Send { packet, .. } => packets.push(packet),
             Action::Serve { .. } => *is_master = true,
             Action::Withdraw { .. } => *is_master = false,
-            Action::Tell { role, .. } => assert_eq!(*is_master, role == Role::Master, "told what is not so"),
-            Action::Announce { .. } | Action::TellLower { .. } => {}
+            Action::Tell(Notice {
+                change: Change::Entered(role),
+                ..
+            }) => assert_eq!(*is_master, role == Role::Master, "told what is not so"),
+            Action::Announce { .. } | Action::Tell(_) => {}
         }
     }
     packets
@@ -212,6 +218,17 @@ impl Network {
                     self.send(now, n, packets);
                 }
             }
+            Fault::Request(n, request) => {
+                if let Node {
+                    program: Some(Program::Ours { machine, is_master }),
+                    frozen: false,
+                    ..
+                } = &mut self.nodes[n]
+                {
+                    let packets = sends(machine.handle(at, Event::Request(request, "V")), is_master);
+                    self.send(now, n, packets);
+                }
+            }
             Fault::Freeze(n) => self.nodes[n].frozen = true,
             Fault::Thaw(n) => {
                 self.nodes[n].frozen = false;
@@ -315,10 +332,16 @@ fn run_schedule(seed: u64) -> Result<(), String> {
         net.plan(at, Happening::Fault(begin));
         net.plan(until, Happening::Fault(end));
     }
+    for _ in 0..net.random.below(4) {
+        let (n, at) = (net.random.below(count as u64) as usize, net.random.below(FAULTS_UNTIL));
+        let request = Request::ALL[net.random.below(3) as usize];
+        net.plan(at, Happening::Fault(Fault::Request(n, request)));
+    }
     // Overlapping faults may not all have been undone.
     for a in 0..count {
         net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Thaw(a)));
         net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Start(a)));
+        net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Request(a, Request::Failback)));
         for b in a + 1..count {
             net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Heal(a, b)));
         }

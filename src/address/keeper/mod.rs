@@ -300,10 +300,11 @@ impl Keeper {
     }
 
     /// Sets the lifetimes, and deletes any address that this has re-created.
-    fn send(&mut self, changed: Vec<(&Spec, Address)>) -> Result<(), Error> {
+    fn send(&mut self, mut changed: Vec<(&Spec, Address)>) -> Result<(), Error> {
         if changed.is_empty() {
             return Ok(());
         }
+        changed.iter_mut().for_each(|(spec, address)| spec.complete(address));
         let (specs, addresses): (Vec<&Spec>, Vec<Address>) = changed.into_iter().unzip();
         let mut sent = self.netlink.renew_many(&addresses);
         let has_failed = sent.is_err();

@@ -49,6 +49,7 @@ words! {
         VrrpFault = "vrrp_fault",
         VrrpNoMaster = "vrrp_no_master",
         VrrpAdverts = "vrrp_adverts",
+        VrrpSwitched = "vrrp_switched",
         RealServer = "real_server",
     }
 }

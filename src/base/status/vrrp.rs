@@ -12,6 +12,17 @@ words! {
     }
 }
 
+words! {
+    /// What hb_standby or hb_takeover has done to an instance.
+    pub enum Switch {
+        None = "none",
+        /// The master is waiting for another router to take over.
+        Leaving = "leaving",
+        Standby = "standby",
+        Takeover = "takeover",
+    }
+}
+
 json_structs! {
     pub struct Instance {
         pub name: String,
@@ -22,12 +33,14 @@ json_structs! {
         pub addresses: Vec<String>,
         /// The source address of the master that a backup is following.
         pub master: Option<String>,
+        pub master_priority: Option<u64>,
         pub fault: Option<String>,
         /// Why adverts are being rejected.
         pub refused: Option<String>,
         /// The failing scripts that only lower the priority.
         pub failing: Vec<String>,
         pub became_master: u64,
+        pub switch: Switch,
     }
 
     /// Everything except the instances.

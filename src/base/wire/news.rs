@@ -53,14 +53,16 @@ pub fn without_renewals() -> [Instruction; 4] {
     ]
 }
 
-/// Builds an rtnetlink filter that accepts only deletions of routes with this protocol. A router may have a million
-/// other routes.
-pub fn lost_routes(protocol: u8) -> [Instruction; 6] {
+/// Builds an rtnetlink filter that accepts only deletions of rules, and of routes with this protocol. A router may have a
+/// million other routes.
+pub fn lost_routes(protocol: u8) -> [Instruction; 7] {
     const ROUTE_GONE: u32 = u16::from_be_bytes(25u16.to_ne_bytes()) as u32;
+    const RULE_GONE: u32 = u16::from_be_bytes(33u16.to_ne_bytes()) as u32;
     const PROTOCOL: u32 = 16 + 5;
     let step = |code, yes, no, value| Instruction { code, yes, no, value };
     [
         step(LOAD_HALF, 0, 0, KIND),
+        step(IF_EQUAL, 3, 0, RULE_GONE),
         step(IF_EQUAL, 0, 3, ROUTE_GONE),
         step(LOAD_BYTE, 0, 0, PROTOCOL),
         step(IF_EQUAL, 0, 1, protocol.into()),
@@ -105,6 +107,8 @@ mod tests {
             scope: 0,
             valid: None,
             created: 0,
+            preferred: None,
+            protocol: 0,
         };
         let mut message = match there {
             true => new_address(sequence, &address, Existing::Renew),

@@ -26,6 +26,7 @@ const IFA_LABEL: u16 = 3;
 const IFA_BROADCAST: u16 = 4;
 const IFA_CACHEINFO: u16 = 6;
 const IFA_FLAGS: u16 = 8;
+const IFA_PROTO: u16 = 11;
 const RTA_DST: u16 = 1;
 const RTA_OIF: u16 = 4;
 const RTA_GATEWAY: u16 = 5;
@@ -54,6 +55,11 @@ pub const DEPRECATED: u32 = 0x20;
 pub const TENTATIVE: u32 = 0x40;
 pub const PERMANENT: u32 = 0x80;
 pub const NO_PREFIX_ROUTE: u32 = 0x200;
+pub const HOME: u32 = 0x10;
+pub const MANAGE_TEMPORARY: u32 = 0x100;
+pub const AUTO_JOIN: u32 = 0x400;
+/// The protocol number that marks the addresses and routes of keepalived and hb_vrrp.
+pub const VRRP_PROTOCOL: u8 = 18;
 
 /// The table that `ip route` shows by default.
 pub const MAIN_TABLE: u32 = 254;
@@ -166,6 +172,10 @@ pub struct Address {
     pub valid: Option<u32>,
     /// The creation time, in hundredths of a second since boot. Renewal does not change it.
     pub created: u32,
+    /// The preferred lifetime to request for an IPv6 address, which is otherwise deprecated. Replies leave this unset.
+    pub preferred: Option<u32>,
+    /// Identifies the program that added it. Kernels before 5.18 always report 0.
+    pub protocol: u8,
 }
 
 /// A route.
@@ -340,11 +350,17 @@ pub fn new_address(sequence: u32, address: &Address, existing: Existing) -> Vec<
     if let Some(label) = &address.label {
         request = request.attribute(IFA_LABEL, &[label.as_bytes(), &[0]].concat());
     }
-    let flags = address.flags & (NO_DUPLICATE_CHECK | NO_PREFIX_ROUTE);
+    if address.protocol != 0 {
+        request = request.attribute(IFA_PROTO, &[address.protocol]);
+    }
+    let flags = address.flags & (NO_DUPLICATE_CHECK | NO_PREFIX_ROUTE | HOME | MANAGE_TEMPORARY | AUTO_JOIN);
     let valid = address.valid.unwrap_or(FOREVER);
     // Mark an IPv6 address as deprecated. Linux otherwise prefers the newest address as the source of outgoing
     // connections, which would break when the address moves.
-    let preferred = if address.ip.is_ipv6() { 0 } else { valid };
+    let preferred = match address.ip {
+        IpAddr::V4(_) => valid,
+        IpAddr::V6(_) => address.preferred.unwrap_or(0).min(valid),
+    };
     // The last two fields are timestamps that the kernel sets.
     let times = [&preferred.to_ne_bytes()[..], &valid.to_ne_bytes(), &[0; 8]].concat();
     request
@@ -408,7 +424,7 @@ fn address(body: &[u8]) -> Result<Option<Address>, Malformed> {
     let [family, prefix, flags, scope] = *body.first_chunk().ok_or(Malformed)?;
     let index = u32_at(body, 4).ok_or(Malformed)?;
     let (mut near, mut far, mut flags) = (None, None, u32::from(flags));
-    let (mut broadcast, mut label, mut valid, mut created) = (None, None, None, 0);
+    let (mut broadcast, mut label, mut valid, mut created, mut protocol) = (None, None, None, 0, 0);
     for (kind, value) in attributes(body.get(8..).ok_or(Malformed)?)? {
         match kind {
             IFA_LOCAL => near = Family::address(family, value),
@@ -416,6 +432,7 @@ fn address(body: &[u8]) -> Result<Option<Address>, Malformed> {
             IFA_BROADCAST => broadcast = <[u8; 4]>::try_from(value).ok().map(Ipv4Addr::from),
             IFA_LABEL => label = Some(text(value)),
             IFA_FLAGS => flags = u32_at(value, 0).ok_or(Malformed)?,
+            IFA_PROTO => protocol = *value.first().ok_or(Malformed)?,
             IFA_CACHEINFO => {
                 valid = Some(u32_at(value, 4).ok_or(Malformed)?).filter(|s| *s != FOREVER);
                 created = u32_at(value, 8).ok_or(Malformed)?;
@@ -435,6 +452,8 @@ fn address(body: &[u8]) -> Result<Option<Address>, Malformed> {
         scope,
         valid,
         created,
+        preferred: None,
+        protocol,
     }))
 }
 
@@ -515,6 +534,8 @@ mod tests {
             scope: 0,
             valid: Some(3),
             created: 0,
+            preferred: None,
+            protocol: 0,
         }
     }
 

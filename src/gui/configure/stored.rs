@@ -141,7 +141,7 @@ fn checked(new: &[u8], status: &Json) -> Result<Plan, String> {
         let said = secret::hide(&complaint.to_string()).into_owned();
         match complaint.severity {
             Severity::Error => errors.push(said),
-            Severity::Warning => notes.extend(ours.then_some(said)),
+            Severity::Note | Severity::Warning => notes.extend(ours.then_some(said)),
         }
     }
     let usable = loaded.haresources.filter(|_| errors.is_empty());

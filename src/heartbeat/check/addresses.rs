@@ -248,6 +248,8 @@ mod tests {
             scope: 0,
             valid,
             created: 0,
+            preferred: None,
+            protocol: 0,
         };
         Machine {
             links: vec![link(2, "eth0")],

@@ -375,7 +375,7 @@ fn to_json(complaints: &[Complaint], good: bool) -> String {
         .iter()
         .map(|c| {
             let severity = match c.severity {
-                Severity::Warning => "warning",
+                Severity::Note | Severity::Warning => "warning",
                 Severity::Error => "error",
             };
             Json::Object(vec![

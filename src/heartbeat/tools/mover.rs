@@ -3,6 +3,7 @@
 //! The 3.0.6 commands only sent a message. These sign on first, so that no event is missed, then send the message
 //! with their PID as `reqid`, and print the daemon's `hb_phase` events for it.
 
+use super::vrrp_mover;
 use crate::groups::by_name;
 use crate::groups::fitness::{ACCEPTS, Fitness};
 use ha_base::json::Json;
@@ -11,6 +12,7 @@ use ha_base::msg::{Message, fields};
 use ha_base::time::{Duration, Instant, parse_time};
 use ha_ipc::client::{Client, ClientError};
 use ha_ipc::command::send_command_to;
+use ha_ipc::vrrp_status::{self, Request};
 use ha_scripts::environment::IN_SCRIPT;
 use ha_sys::interrupt::Interrupts;
 use ha_sys::poll::{Want, wait};
@@ -53,7 +55,7 @@ Arguments:
   local     The groups that haresources assigns to this node
   foreign   The groups that haresources assigns to the other node
   failback  The same as {home}: return groups to their preferred node
-  GROUP     The group that contains this resource or IP address
+  GROUP     The group that contains this resource or IP address, or a VRRP instance
 
 Options:
       --dry-run          Show what would move, without moving it
@@ -61,6 +63,7 @@ Options:
       --json             With --dry-run, print JSON
       --no-wait          Send the request and exit, like heartbeat 3.0.6
       --timeout SECONDS  Stop waiting after this time [default: 0, no limit]
+      --vrrp             Move VRRP instances, even if this host has an ha.cf
   -h, --help             Print help
       --version          Print version
 "
@@ -114,6 +117,7 @@ struct MoveRequest {
     json: bool,
     wait: bool,
     timeout: Option<Duration>,
+    vrrp: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -134,6 +138,7 @@ fn parse(command: Command, args: &[String], in_script: bool) -> Line {
         json: false,
         wait: !in_script,
         timeout: None,
+        vrrp: false,
     };
     let mut sets = 0;
     let mut args = args.iter();
@@ -150,6 +155,10 @@ fn parse(command: Command, args: &[String], in_script: bool) -> Line {
             }
             "--force" => {
                 order.force = true;
+                continue;
+            }
+            "--vrrp" => {
+                order.vrrp = true;
                 continue;
             }
             "--json" => {
@@ -255,6 +264,12 @@ pub fn run(command: Command, args: &[String], state: &Path, out: &mut dyn Write,
             return 1;
         }
     };
+    if order.vrrp || (vrrp_status::file().exists() && !ha_base::paths::ha_cf().exists()) {
+        let result = switch(command, &order, args.iter().any(|word| word == "failback"), out);
+        return result
+            .inspect_err(|why| drop(writeln!(err, "{}: {why}", command.name())))
+            .map_or(1, |()| 0);
+    }
     if crate::check::edits::haresources_is_edited() {
         let _ = writeln!(
             err,
@@ -267,8 +282,30 @@ pub fn run(command: Command, args: &[String], state: &Path, out: &mut dyn Write,
         Ok(()) => 0,
         Err(why) => {
             let _ = writeln!(err, "{}: {why}", command.name());
+            if vrrp_status::file().exists() {
+                let _ = writeln!(err, "To move VRRP instances, add --vrrp.");
+            }
             1
         }
+    }
+}
+
+fn switch(command: Command, order: &MoveRequest, is_failback: bool, out: &mut dyn Write) -> Result<(), String> {
+    let request = match command {
+        _ if order.json => return Err("--json does not apply to VRRP instances".to_owned()),
+        _ if is_failback => Request::Failback,
+        _ if order.set != "all" => return Err(format!("{} does not apply to VRRP instances", order.set)),
+        Command::Standby => Request::Standby,
+        Command::Takeover => Request::Takeover,
+    };
+    let chosen = vrrp_mover::choose(request, &order.groups)?;
+    if order.dry {
+        return vrrp_mover::show_plan(request, &chosen, out);
+    }
+    vrrp_mover::send(request, &chosen)?;
+    match order.wait {
+        true => vrrp_mover::wait(request, &chosen, order.timeout, out),
+        false => Ok(()),
     }
 }
 
@@ -415,6 +452,7 @@ mod tests {
                 json: false,
                 wait,
                 timeout: Some(Duration::from_secs(seconds)).filter(|t| !t.is_zero()),
+                vrrp: false,
             })
         };
         let wrong = |text: &str| Line::Wrong(text.to_owned());

@@ -67,10 +67,28 @@ fn seconds(ms: u64) -> String {
     format!("{}.{:03}", ms / 1000, ms % 1000)
 }
 
+/// Appends `#2`, `#3` and so on to repeated names, because a duplicate series makes the whole scrape fail.
+fn make_distinct<'a>(names: impl Iterator<Item = &'a mut String>) {
+    let mut counts = std::collections::BTreeMap::new();
+    for name in names {
+        let count = counts.entry(name.clone()).or_insert(0_u32);
+        *count += 1;
+        if *count > 1 {
+            *name += &format!("#{count}");
+        }
+    }
+}
+
 /// If heartbeat does not answer (`is_up`), its stale figures are omitted. The scrape itself must not fail, because that
 /// would look like a broken exporter.
 pub fn text(status: &Status, is_up: bool) -> String {
     let mut page = Page::default();
+    let mut status = status.clone();
+    make_distinct(status.groups.iter_mut().map(|group| &mut group.key));
+    for node in &mut status.nodes {
+        make_distinct(node.links.iter_mut().map(|link| &mut link.name));
+    }
+    let status = &status;
     if status.has_heartbeat() || !is_up {
         page.flag("up", "Whether heartbeat is responding on this node.", is_up);
     }
@@ -363,6 +381,11 @@ fn router(page: &mut Page, instances: &[vrrp::Instance], daemon: &vrrp::Daemon) 
         "The effective priority of a VRRP instance.",
         each(|i| i.priority),
     );
+    page.gauge(
+        "vrrp_switched",
+        "Whether hb_standby or hb_takeover has changed the priority of a VRRP instance.",
+        each(|i| (i.switch != vrrp::Switch::None).into()),
+    );
     page.counter(
         "vrrp_became_master",
         "Transitions of a VRRP instance to MASTER.",
@@ -455,6 +478,11 @@ mod tests {
         let status = sample(|status| {
             status.groups[0].key = "web::\"quoted\"\\back".into();
             status.media.push(status.media[0].clone());
+            status.groups.push(status.groups[0].clone());
+            status
+                .nodes
+                .iter_mut()
+                .for_each(|node| node.links.extend(node.links.clone()));
         });
         let page = text(&status, true);
         let (types, samples) = read(&page);

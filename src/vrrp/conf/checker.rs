@@ -1,7 +1,7 @@
 //! The health checks of a real server: their targets, timing and retries.
 
 use super::tree::Statement;
-use super::{Command, Complaints, SECOND, datagram, page};
+use super::{Command, Complaints, SECOND, ValueFile, Weight, datagram, page, track};
 use ha_base::time::Duration;
 use ha_conf::network_check::{Datagram, HttpVersion, NetworkCheck, Origin, Protocol, Tls, record_type};
 use std::fmt;
@@ -27,6 +27,11 @@ pub enum Probe {
         /// The user and optional group.
         user: Vec<String>,
         by_weight: bool,
+    },
+    /// The number in the file, times the weight, is added to the server's weight. With weight 0, it marks a failure.
+    File {
+        path: String,
+        weight: Weight,
     },
 }
 
@@ -76,7 +81,7 @@ impl Times {
                 Protocol::Http(_) => (1, 3),
                 Protocol::Dns { .. } => (3, 1),
             },
-            Probe::Script { .. } => (0, 1),
+            Probe::Script { .. } | Probe::File { .. } => (0, 1),
         };
         Checker {
             probe,
@@ -159,6 +164,33 @@ pub(super) fn read(
             Vec::new()
         }
     }
+}
+
+/// Parses a `FILE_CHECK` block. The file is read every second, whatever the timing of the other checks.
+pub(super) fn file(block: &Statement, files: &[ValueFile], complaints: &mut Complaints) -> Option<Checker> {
+    let (mut file, mut weight) = (None, None);
+    for s in block.block.iter().flatten() {
+        match s.words[0].as_str() {
+            "track_file" => file = files.iter().find(|file| Some(&*file.name) == s.word(0)),
+            "weight" => weight = Some(track::weight(s, i32::MAX.into(), complaints)),
+            word => complaints.unknown(&s.place, word, "FILE_CHECK"),
+        }
+    }
+    let Some(file) = file else {
+        complaints.warn(
+            &block.place,
+            "FILE_CHECK: track_file is missing or not defined; the check is disabled",
+        );
+        return None;
+    };
+    let times = Times {
+        every: SECOND,
+        ..Times::default()
+    };
+    Some(times.checker(Probe::File {
+        path: file.path.clone(),
+        weight: weight.unwrap_or(file.weight),
+    }))
 }
 
 impl<'s> Draft<'s> {
@@ -276,6 +308,7 @@ impl fmt::Display for Probe {
         let (address, protocol) = match self {
             Self::Network(check) => (check.address, &check.protocol),
             Self::Script { command, .. } => return f.write_str(&command.text),
+            Self::File { path, .. } => return write!(f, "file {path}"),
         };
         match protocol {
             Protocol::Tcp => write!(f, "TCP connection to {address}"),

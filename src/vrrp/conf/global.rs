@@ -3,7 +3,7 @@
 use super::balance::Sync;
 use super::instance::Announcing;
 use super::tree::Statement;
-use super::{Command, Complaints};
+use super::{Command, Complaints, Fifo, fifo, values};
 use ha_base::time::Duration;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -36,6 +36,9 @@ pub struct Global {
     /// Whether the name of the data file includes the namespace and `instance`.
     pub data_use_instance: bool,
     pub fifos: Vec<Fifo>,
+    /// The default for `notify_priority_changes`.
+    pub priority_changes: bool,
+    pub umask: Option<u32>,
     pub realtime: Option<u8>,
     pub no_swap: bool,
     pub mail: Mail,
@@ -75,16 +78,6 @@ impl Hook {
     }
 }
 
-/// A FIFO that receives state changes, and the program that reads it.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Fifo {
-    pub path: String,
-    /// Whether to report changes of instances and groups, and of servers.
-    pub instances: bool,
-    pub servers: bool,
-    pub script: Option<Command>,
-}
-
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Mail {
     pub to: Vec<String>,
@@ -122,6 +115,8 @@ impl Default for Global {
             default_interface: "eth0".to_owned(),
             data_use_instance: false,
             fifos: Vec::new(),
+            priority_changes: false,
+            umask: None,
             realtime: None,
             no_swap: false,
             mail: Mail {
@@ -142,8 +137,8 @@ impl Default for Global {
     }
 }
 
-/// keepalived keywords that hb_vrrp does not support.
-const NOT_DONE: [&str; 29] = [
+/// keepalived keywords that hb_vrrp does not support, and that do not affect the addresses.
+const NOT_DONE: [&str; 27] = [
     "checker_log_all_failures",
     "config_save_dir",
     "dbus_service_name",
@@ -157,22 +152,20 @@ const NOT_DONE: [&str; 29] = [
     "enable_snmp_vrrp",
     "enable_traps",
     "fifo_write_vrrp_states_on_reload",
-    "include_check",
     "log_unknown_vrids",
     "lvs_flush_on_stop",
+    "lvs_flush_onstop",
     "nftables",
     "no_checker_emails",
     "reload_file",
     "reload_repeat",
-    "reload_time_file",
     "rs_init_notifies",
     "snmp_socket",
     "tmp_config_directory",
-    "umask",
     "vrrp_garp_extra_if",
     "vrrp_ipsets",
     "vrrp_iptables",
-    "vrrp_notify_priority_changes",
+    "vrrp_vmac_garp_intvl",
 ];
 
 pub(super) fn read(block: &Statement, global: &mut Global, complaints: &mut Complaints) {
@@ -256,21 +249,13 @@ pub(super) fn read(block: &Statement, global: &mut Global, complaints: &mut Comp
             }
             "script_user" => global.script_user = s.words[1..].to_vec(),
             "enable_script_security" => global.script_security = true,
-            "vrrp_notify_fifo" | "lvs_notify_fifo" | "notify_fifo" => match s.word(0) {
-                Some(path) if path.starts_with('/') => {
-                    global.fifos.push(Fifo {
-                        path: path.to_owned(),
-                        instances: word != "lvs_notify_fifo",
-                        servers: word != "vrrp_notify_fifo",
-                        script: None,
-                    });
-                    if s.word(1).is_some() {
-                        complaints.not_done(&s.place, &format!("{word}: FIFO owner"));
-                    }
-                }
-                _ => complaints.warn(
+            "vrrp_notify_fifo" | "lvs_notify_fifo" | "notify_fifo" => global.fifos.extend(fifo::read(s, complaints)),
+            "vrrp_notify_priority_changes" => global.priority_changes = s.switch(complaints).unwrap_or(true),
+            "umask" => match parse_umask(&s.words[1..].concat()) {
+                Some(mask) => global.umask = Some(mask),
+                None => complaints.warn(
                     &s.place,
-                    format!("{word}: expected the absolute path of a FIFO; ignored"),
+                    "umask: invalid mask (expected e.g. 022 or IWGRP|IWOTH); ignored",
                 ),
             },
             "vrrp_notify_fifo_script" | "lvs_notify_fifo_script" | "notify_fifo_script" => readers.push(s),
@@ -287,23 +272,28 @@ pub(super) fn read(block: &Statement, global: &mut Global, complaints: &mut Comp
             word if global
                 .announcing
                 .read(word.strip_prefix("vrrp_").unwrap_or(""), s, complaints) => {}
+            "reload_time_file" | "include_check" => complaints.not_obeyed(&s.place, word),
             word if is_not_done(word) => complaints.not_done(&s.place, word),
             word => complaints.unknown(&s.place, word, "global_defs"),
         }
     }
     for s in readers {
-        add_reader(s, &mut global.fifos, complaints);
+        fifo::add_reader(s, &mut global.fifos, complaints);
     }
 }
 
-/// Attaches a `..._fifo_script` to the FIFO with the same prefix, or else to the last FIFO that has no reader.
-fn add_reader(s: &Statement, fifos: &mut [Fifo], complaints: &mut Complaints) {
-    let word = &s.words[0];
-    let kind = (!word.starts_with("lvs_"), !word.starts_with("vrrp_"));
-    let own = fifos.iter().rposition(|f| (f.instances, f.servers) == kind);
-    match own.or_else(|| fifos.iter().rposition(|f| f.script.is_none())) {
-        Some(at) => fifos[at].script = s.command(false, complaints),
-        None => complaints.warn(&s.place, format!("{word}: no FIFO is configured; ignored")),
+/// Parses a number as C does, or names of bits such as `IWGRP|IWOTH`.
+pub fn parse_umask(text: &str) -> Option<u32> {
+    const BITS: [&str; 9] = [
+        "IXOTH", "IWOTH", "IROTH", "IXGRP", "IWGRP", "IRGRP", "IXUSR", "IWUSR", "IRUSR",
+    ];
+    let by_name = || {
+        text.split('|')
+            .try_fold(0, |mask, name| Some(mask | 1 << BITS.iter().position(|b| *b == name)?))
+    };
+    match values::c_number(text) {
+        Some((number, "")) => u32::try_from(number).ok().filter(|mask| *mask <= 0o777),
+        Some(_) | None => by_name(),
     }
 }
 
@@ -318,6 +308,7 @@ fn is_tuning(word: &str) -> bool {
             "rt_priority",
             "no_swap",
             "cpu_affinity",
+            "rlimit_rtime",
             "rlimit_rttime",
             "process_name",
         ]

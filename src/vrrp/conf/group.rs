@@ -42,7 +42,7 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
                 complaints.unsupported(&s.place, &word, "all instances in the group are disabled");
                 group.can_run = false;
             }
-            "notify_priority_changes" | "notify_deleted" => complaints.not_done(&s.place, &s.words[0]),
+            "notify_deleted" => complaints.not_done(&s.place, &s.words[0]),
             word if super::track::read(word, s, &mut group.tracked, complaints) => {}
             word if group.notify.read(word, s, complaints) => {}
             word => complaints.unknown(&s.place, word, "vrrp_sync_group"),

@@ -3,7 +3,7 @@
 use super::balance::Sync;
 use super::tree::Statement;
 use super::{
-    Address, Complaints, Config, Notify, Route, SECOND, SourceLine, Tracked, Vmac, Weight, route, values, vmac,
+    Address, Complaints, Config, Notify, Route, SECOND, SourceLine, Tracked, Vmac, Weight, address, route, values, vmac,
 };
 use ha_base::time::Duration;
 use std::fmt;
@@ -259,16 +259,6 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
     config.instances.extend(instance);
 }
 
-/// keepalived keywords that hb_vrrp does not support.
-const NOT_DONE: [&str; 6] = [
-    "garp_extra_if",
-    "notify_priority_changes",
-    "old_unicast_checksum",
-    "track_src_ip",
-    "use_ipvlan",
-    "use_vmac_addr",
-];
-
 impl Draft {
     fn word(&mut self, s: &Statement, complaints: &mut Complaints) {
         let i = &mut self.instance;
@@ -313,7 +303,7 @@ impl Draft {
                         }
                     }
                     if entry.words.len() > 1 {
-                        complaints.not_done(&entry.place, &format!("unicast_peer: {}", entry.words[1]));
+                        complaints.not_obeyed(&entry.place, &format!("unicast_peer: {}", entry.words[1]));
                     }
                 }
             }
@@ -343,7 +333,8 @@ impl Draft {
             word if super::track::read(word, s, &mut i.tracked, complaints) => {}
             word if i.notify.read(word, s, complaints) => {}
             word if i.announcing.read(word, s, complaints) => {}
-            word if NOT_DONE.contains(&word) => complaints.not_done(&s.place, word),
+            word @ ("garp_extra_if" | "old_unicast_checksum") => complaints.not_done(&s.place, word),
+            word @ ("track_src_ip" | "use_ipvlan" | "use_vmac_addr") => complaints.not_obeyed(&s.place, word),
             word => complaints.unknown(&s.place, word, "vrrp_instance"),
         }
     }
@@ -408,6 +399,7 @@ impl Draft {
             }
             make_strict(&mut i, &mut say);
         }
+        let waits_in_keepalived = i.priority == 255 && !i.wants_master;
         i.wants_master |= i.priority == 255;
         if i.wants_master && !i.preempt {
             say("nopreempt requires state BACKUP; ignored");
@@ -416,6 +408,10 @@ impl Draft {
         if i.wants_master && !i.preempt_delay.is_zero() {
             say("preempt_delay requires state BACKUP; ignored");
             i.preempt_delay = Duration::ZERO;
+        }
+        if waits_in_keepalived {
+            let difference = "with priority 255, it becomes master immediately, whereas keepalived waits as a backup";
+            complaints.note(&place, format!("({name}) {difference}"));
         }
         let own = self.interface.clone();
         i.tracked
@@ -503,7 +499,7 @@ pub(super) fn fixed(s: &Statement, config: &mut Config, complaints: &mut Complai
 
 fn take(s: &Statement, into: &mut Vec<Address>, complaints: &mut Complaints) {
     for entry in s.entries() {
-        let Some(address) = values::address(&entry, complaints) else {
+        let Some(address) = address::read(&entry, complaints) else {
             continue;
         };
         if into

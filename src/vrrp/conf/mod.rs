@@ -1,24 +1,30 @@
 //! The keepalived.conf parser, which returns the configuration and all diagnostics.
 //!
 //! Like keepalived 2.2.7, it never stops at an error. An unknown or unsupported keyword is reported with its line and
-//! then ignored. An instance that cannot run is omitted and reported as an error.
+//! then ignored. An instance that cannot run is omitted and reported as an error. A valid line that hb_vrrp treats
+//! differently from keepalived gets a note.
 //!
 //! | Module | Purpose |
 //! |---|---|
 //! | `text`, `repeat` | comments, parameters, conditions and includes; `~SEQ` and `~LST` |
 //! | `tree` | statements and blocks |
-//! | `values` | numbers, durations, booleans, addresses and commands |
+//! | `values`, `address`, `command` | numbers, durations and booleans; virtual IPs; command lines |
 //! | `global`, `instance`, `track`, `group`, `server` | one block type each |
-//! | `notify`, `route`, `vmac` | notification commands; routes and rules; `use_vmac` |
+//! | `notify`, `fifo`, `route`, `vmac` | notification commands and FIFOs; routes and rules; `use_vmac` |
 //! | `balance`, `checker` | load balancing settings and health checks |
+//! | `notes` | differences from keepalived that depend on several lines |
 //! | `page`, `datagram` | the requests and expected replies of `HTTP_GET` and `UDP_CHECK` |
 
+mod address;
 mod balance;
 mod checker;
+mod command;
 mod datagram;
+mod fifo;
 mod global;
 mod group;
 mod instance;
+mod notes;
 mod notify;
 mod page;
 mod repeat;
@@ -36,13 +42,15 @@ use ha_base::time::Duration;
 use ha_conf::network_check::Tls;
 use ha_conf::{Complaint, Severity};
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+pub use address::Address;
 pub use balance::{Balance, Sync, Target, reached_at};
 pub use checker::{Checker, Probe};
-pub use global::{Fifo, Global, Hook};
+pub use command::Command;
+pub use fifo::Fifo;
+pub use global::{Global, Hook, parse_umask};
 pub use group::Group;
 pub use instance::{Announcing, Authentication, Instance};
 pub use notify::Notify;
@@ -50,6 +58,7 @@ pub use page::USER_AGENT;
 pub use route::{Insertion, Route};
 pub use server::{RealServer, VirtualServer};
 pub use track::{Arguments, Process, Script, Tracked, ValueFile, Weight};
+pub use values::c_number;
 pub use vmac::Vmac;
 
 /// A location in a configuration file.
@@ -57,6 +66,18 @@ pub use vmac::Vmac;
 pub struct SourceLine {
     pub file: Arc<Path>,
     pub line: usize,
+}
+
+impl SourceLine {
+    pub fn complaint(&self, severity: Severity, message: String) -> Complaint {
+        Complaint {
+            file: self.file.to_path_buf(),
+            line: self.line,
+            severity,
+            message,
+            is_risk: false,
+        }
+    }
 }
 
 /// All locations compare equal, so that moving a setting does not count as a change on reload.
@@ -67,27 +88,6 @@ impl PartialEq for SourceLine {
 }
 
 impl Eq for SourceLine {}
-
-/// A virtual IP address.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Address {
-    pub ip: IpAddr,
-    pub prefix: u8,
-    pub interface: Option<String>,
-    pub broadcast: Option<Ipv4Addr>,
-    pub label: Option<String>,
-}
-
-/// A command, as written in the file.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Command {
-    pub place: SourceLine,
-    /// The full text, which is passed to a shell if the first word is not a program.
-    pub text: String,
-    pub words: Vec<String>,
-    /// The words after the command. They are a user and group if that user exists, and otherwise unquoted arguments.
-    pub trailing: Vec<String>,
-}
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Config {
@@ -110,9 +110,16 @@ pub struct Config {
     /// Addresses that are configured while hb_vrrp runs, regardless of which host is master.
     pub static_addresses: Vec<Address>,
     pub static_routes: Vec<Route>,
+    /// Whether a part of the file that is, or may be, an instance or virtual server had to be omitted.
+    is_incomplete: bool,
 }
 
 impl Config {
+    /// A file without instances and virtual servers is usable if it was written that way. A controller may fill it later.
+    pub fn is_usable(&self) -> bool {
+        !(self.instances.is_empty() && self.servers.is_empty() && self.is_incomplete)
+    }
+
     /// For each instance, returns the index of the same virtual router in `new`, where it may have another name.
     pub fn successors(&self, new: &Self) -> Vec<Option<usize>> {
         let is_same = |a: &Instance, b: &Instance| {
@@ -169,9 +176,15 @@ pub fn parse(file: &Path, text: &str, mut site: Site<'_>) -> (Config, Vec<Compla
     for s in statements.iter().filter(|s| s.words[0] == "SSL") {
         page::tls(s, &mut config.tls, &mut complaints);
     }
+    for s in statements
+        .iter()
+        .filter(|s| ["track_file", "vrrp_track_file"].contains(&&*s.words[0]))
+    {
+        track::file(s, &mut config, &mut complaints);
+    }
     for s in &statements {
         match s.words[0].as_str() {
-            "global_defs" | "virtual_server_group" | "SSL" => {}
+            "global_defs" | "virtual_server_group" | "SSL" | "track_file" | "vrrp_track_file" => {}
             "vrrp_instance" => instance::read(s, &mut config, &mut complaints),
             "vrrp_sync_group" => group::read(s, &mut config, &mut complaints),
             "virtual_server" => server::read(s, &mut config, &mut complaints),
@@ -179,13 +192,16 @@ pub fn parse(file: &Path, text: &str, mut site: Site<'_>) -> (Config, Vec<Compla
             "static_routes" | "static_rules" => route::read(s, &mut config.static_routes, &mut complaints),
             "vrrp_script" => track::script(s, &mut config, &mut complaints),
             "vrrp_track_process" => track::process(s, &mut config, &mut complaints),
-            "track_file" | "vrrp_track_file" => track::file(s, &mut config, &mut complaints),
             "net_namespace" => config.namespace = s.file_name(&mut complaints),
             "instance" => config.daemon_name = s.file_name(&mut complaints),
             "use_pid_dir" => config.use_pid_dir = true,
             "net_namespace_ipvs" | "linkbeat_use_polling" | "child_wait_time" | "namespace_with_ipsets" => {}
             word if NOT_DONE.contains(&word) => complaints.not_done(&s.place, word),
-            word => complaints.unknown(&s.place, word, "the file"),
+            word if NOT_OBEYED.contains(&word) => complaints.not_obeyed(&s.place, word),
+            word => {
+                config.is_incomplete = true;
+                complaints.unknown(&s.place, word, "the file");
+            }
         }
     }
     if let Some(s) = statements.iter().find(|s| s.words[0] == "net_namespace_ipvs")
@@ -200,20 +216,24 @@ pub fn parse(file: &Path, text: &str, mut site: Site<'_>) -> (Config, Vec<Compla
     track::name_idle_weights(&mut config, &mut complaints);
     instance::distinct(&mut config, &mut complaints);
     balance::tie(&mut config, &mut complaints);
-    (config, complaints.list)
+    notes::add(&statements, &config, &mut complaints);
+    config.is_incomplete |= complaints.list.iter().any(|c| c.severity == Severity::Error);
+    (config, [complaints.list, complaints.notes].concat())
 }
 
-/// Top-level keepalived blocks and keywords that hb_vrrp does not support.
-const NOT_DONE: [&str; 9] = [
+/// Top-level keepalived blocks and keywords that hb_vrrp does not support. Only the second kind affects the addresses.
+const NOT_DONE: [&str; 5] = [
     "bfd_instance",
     "garp_group",
-    "interface_up_down_delays",
+    "garp_interval",
     "linkbeat_interfaces",
-    "track_group",
+    "vrrp_vmac",
+];
+const NOT_OBEYED: [&str; 4] = [
+    "interface_up_down_delays",
     "static_iproutes",
     "static_iprules",
-    "vrrp_vmac",
-    "garp_interval",
+    "track_group",
 ];
 
 /// The number of diagnostics that precede the last one.
@@ -222,25 +242,29 @@ const MOST_COMPLAINTS: usize = 49;
 #[derive(Default)]
 struct Complaints {
     list: Vec<Complaint>,
+    /// These are counted separately, so that they cannot crowd out a warning.
+    notes: Vec<Complaint>,
     /// The instances that do not run because of an unsupported keyword.
     unsupported_instances: Vec<String>,
 }
 
 impl Complaints {
     fn add(&mut self, place: &SourceLine, severity: Severity, message: String) {
-        let is_first_error = severity == Severity::Error && self.list.iter().all(|c| c.severity != severity);
-        let message = match self.list.len() {
-            MOST_COMPLAINTS => format!("{message}; further problems are not listed"),
+        let (list, kind) = match severity {
+            Severity::Note => (&mut self.notes, "notes"),
+            Severity::Warning | Severity::Error => (&mut self.list, "problems"),
+        };
+        let is_first_error = severity == Severity::Error && list.iter().all(|c| c.severity != severity);
+        let message = match list.len() {
+            MOST_COMPLAINTS => format!("{message}; further {kind} are not listed"),
             listed if listed < MOST_COMPLAINTS || is_first_error => message,
             _ => return,
         };
-        self.list.push(Complaint {
-            file: place.file.to_path_buf(),
-            line: place.line,
-            severity,
-            message,
-            is_risk: false,
-        });
+        list.push(place.complaint(severity, message));
+    }
+
+    fn note(&mut self, place: &SourceLine, message: impl Into<String>) {
+        self.add(place, Severity::Note, message.into());
     }
 
     fn warn(&mut self, place: &SourceLine, message: impl Into<String>) {
@@ -252,7 +276,13 @@ impl Complaints {
         self.add(place, Severity::Error, message.into());
     }
 
+    /// Reports an unsupported keyword that has no effect on where the addresses are.
     fn not_done(&mut self, place: &SourceLine, word: &str) {
+        self.note(place, format!("{word}: not implemented in hb_vrrp; ignored"));
+    }
+
+    /// Reports an unsupported keyword that does have such an effect.
+    fn not_obeyed(&mut self, place: &SourceLine, word: &str) {
         self.warn(place, format!("{word}: not implemented in hb_vrrp; ignored"));
     }
 

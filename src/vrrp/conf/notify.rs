@@ -18,6 +18,8 @@ pub struct Notify {
     /// `notify_master_rx_lower_pri`
     pub lower: Option<Command>,
     pub smtp_alert: Option<bool>,
+    /// `notify_priority_changes`
+    pub priority_changes: Option<bool>,
 }
 
 impl Notify {
@@ -39,6 +41,10 @@ impl Notify {
             }
             "smtp_alert" => {
                 self.smtp_alert = s.switch(complaints);
+                return true;
+            }
+            "notify_priority_changes" => {
+                self.priority_changes = s.switch(complaints);
                 return true;
             }
             _ => return false,

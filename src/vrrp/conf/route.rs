@@ -80,7 +80,7 @@ fn translate(block: &str, entry: &Statement, complaints: &mut Complaints) -> Rou
             "prepend" => route.insertion = Insertion::Prepend,
             "track_group" => {
                 rest.next();
-                complaints.not_done(&entry.place, &format!("{block}: {word}"));
+                complaints.not_obeyed(&entry.place, &format!("{block}: {word}"));
             }
             _ => words.push(word),
         }

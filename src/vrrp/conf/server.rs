@@ -3,7 +3,7 @@
 use super::balance::{self, Balance};
 use super::checker::{self, Checker, Times};
 use super::tree::Statement;
-use super::{Command, Complaints, Config, SourceLine};
+use super::{Command, Complaints, Config, SourceLine, ValueFile};
 use ha_base::wire::ipvs::{Forwarding, Name};
 use ha_conf::network_check::Tls;
 use std::net::{IpAddr, SocketAddr};
@@ -48,7 +48,14 @@ pub struct RealServer {
 }
 
 /// keepalived keywords that hb_vrrp does not support.
-const NOT_DONE: [&str; 5] = ["connect_timeout_ms", "delay", "fast_recovery", "flag-3", "snmp_name"];
+const NOT_DONE: [&str; 6] = [
+    "connect_timeout_ms",
+    "delay",
+    "fast_recovery",
+    "flag-3",
+    "hashed",
+    "snmp_name",
+];
 
 pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Complaints) {
     let (first, second) = (block.word(0).unwrap_or(""), block.word(1).unwrap_or("0"));
@@ -92,6 +99,7 @@ pub(super) fn read(block: &Statement, config: &mut Config, complaints: &mut Comp
         host,
         weight,
         tls: &config.tls,
+        files: &config.files,
         protocol: &protocol,
         balance: &balance,
     };
@@ -135,6 +143,7 @@ struct Defaults<'p> {
     host: Option<String>,
     weight: u32,
     tls: &'p Tls,
+    files: &'p [ValueFile],
     protocol: &'p str,
     balance: &'p Balance,
 }
@@ -178,9 +187,8 @@ fn real_server(block: &Statement, defaults: &Defaults<'_>, complaints: &mut Comp
             "smtp_alert" => server.smtp_alert = s.switch(complaints),
             "virtualhost" => host = s.word(0).map(str::to_owned),
             word if checker::BLOCKS.contains(&word) => checks.push(s),
-            word @ ("BFD_CHECK" | "FILE_CHECK") => {
-                complaints.warn(&s.place, format!("{word} is not supported: the check is disabled"));
-            }
+            "FILE_CHECK" => server.checkers.extend(checker::file(s, defaults.files, complaints)),
+            "BFD_CHECK" => complaints.warn(&s.place, "BFD_CHECK is not supported: the check is disabled"),
             word if NOT_DONE.contains(&word) => complaints.not_done(&s.place, word),
             word => complaints.unknown(&s.place, word, "real_server"),
         }

@@ -1,14 +1,16 @@
 use super::*;
 use ha_base::wire::ipvs::Forwarding;
 use proptest::prelude::*;
+use std::net::IpAddr;
 
-fn read(text: &str) -> (Config, Vec<String>) {
-    read_as("main", text)
+/// Returns the configuration, and its warnings and errors.
+pub(super) fn read(text: &str) -> (Config, Vec<String>) {
+    read_with(text, |severity| severity != Severity::Note)
 }
 
-fn read_as(id: &str, text: &str) -> (Config, Vec<String>) {
+fn read_with(text: &str, is_wanted: fn(Severity) -> bool) -> (Config, Vec<String>) {
     let site = Site {
-        id,
+        id: "main",
         include: &mut |directory, pattern| match pattern {
             "missing" => Vec::new(),
             "itself" => vec![("/etc/itself".into(), Ok("include itself\nrouter".to_owned()))],
@@ -19,7 +21,8 @@ fn read_as(id: &str, text: &str) -> (Config, Vec<String>) {
         },
     };
     let (config, complaints) = parse(Path::new("/etc/k.conf"), text, site);
-    (config, complaints.iter().map(ToString::to_string).collect())
+    let wanted = complaints.iter().filter(|c| is_wanted(c.severity));
+    (config, wanted.map(ToString::to_string).collect())
 }
 
 /// A complete instance, with the lines in `more` added.
@@ -254,11 +257,60 @@ fn a_long_file_is_read_whole_and_one_beyond_a_limit_not_at_all() {
 }
 
 #[test]
-fn unsupported_keywords_are_reported_once_and_the_rest_runs() {
-    let (config, complaints) = read(&(with("") + "bfd_instance B {\nneighbor_ip 10.0.0.1\n}\n"));
-    assert_eq!(config.instances.len(), 1);
-    let line = "/etc/k.conf:9: warning: bfd_instance: not implemented in hb_vrrp; ignored";
-    assert_eq!(complaints, [line]);
+fn harmless_keywords_and_deliberate_differences_get_only_a_note() {
+    let global = |line: &str| format!("global_defs {{\n{line}\n}}\n");
+    let script = |lines: &str| format!("vrrp_script s {{\n{lines}\n}}\n");
+    #[rustfmt::skip]
+    let table = [
+        (with("") + "bfd_instance B {\nneighbor_ip 10.0.0.1\n}\n", "9: note: bfd_instance: not implemented"),
+        (global("vrrp_garp_interval 0.001"),                       "2: note: vrrp_garp_interval: not implemented"),
+        (global("vrrp_iptables chain"),                            "2: note: vrrp_iptables: not implemented"),
+        (script("script /x a"),                                    "2: note: script: the words after the first"),
+        (with("track_script {\ns\n}") + &script("script /x"),      "8: note: s is tracked, whereas keepalived ignores it"),
+        (with("priority 255"),                                     "1: note: (V) with priority 255"),
+        (with("virtual_ipaddress_excluded { fd00::9/64 }"),        "7: note: fd00::9: unlike with keepalived"),
+        ("virtual_server 10.0.0.9 80 {\n}".to_owned(),             "1: note: virtual_server: the default protocol"),
+        (script("script /x\nweight 2") + &with("nopreempt\ntrack_script { s }"), "5: note: (V) with nopreempt, a failure of s"),
+    ];
+    for (text, note) in table {
+        let (config, said) = read_with(&text, |_| true);
+        assert!(
+            said.len() == 1 && said[0].starts_with(&format!("/etc/k.conf:{note}")),
+            "{text}{said:?}"
+        );
+        assert!(config.is_usable(), "{text}");
+    }
+    let (_, problems) = read(&(global(&"nftables\n".repeat(100)) + &with("nonsense")));
+    assert_eq!(problems.len(), 1, "notes must not crowd out a warning");
+}
+
+#[test]
+fn a_file_without_instances_is_unusable_only_if_one_may_have_been_lost() {
+    let table = [
+        ("global_defs {\nnonsense\n}".to_owned(), true),
+        (with("").replace("interface eth0", ""), false),
+        (with("").replace("vrrp_instance", "vrrp_instanse"), false),
+        ("includew missing".to_owned(), false),
+    ];
+    for (text, is_usable) in table {
+        assert_eq!(read(&text).0.is_usable(), is_usable, "{text}");
+    }
+}
+
+#[test]
+fn a_umask_is_a_c_number_or_a_list_of_bits() {
+    let table = [
+        ("022", Some(0o22)),
+        ("18", Some(0o22)),
+        ("0x12", Some(0o22)),
+        ("IWGRP|IWOTH", Some(0o22)),
+        ("01000", None),
+        ("089", None),
+        ("", None),
+    ];
+    for (text, mask) in table {
+        assert_eq!(parse_umask(text), mask, "{text}");
+    }
 }
 
 #[test]

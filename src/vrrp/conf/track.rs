@@ -79,7 +79,7 @@ fn reverse(word: Option<&str>) -> bool {
 }
 
 /// Parses a `weight N [reverse]` statement.
-fn weight(s: &Statement, range: i64, complaints: &mut Complaints) -> Weight {
+pub(super) fn weight(s: &Statement, range: i64, complaints: &mut Complaints) -> Weight {
     Weight {
         value: s.number(-range..=range, complaints).unwrap_or(0) as i32,
         reverse: reverse(s.word(1)),
@@ -108,6 +108,7 @@ pub(super) fn script(block: &Statement, config: &mut Config, complaints: &mut Co
             place: block.place.clone(),
             text: String::new(),
             words: Vec::new(),
+            has_operator: false,
             trailing: Vec::new(),
         },
         interval: SECOND,

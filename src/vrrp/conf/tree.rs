@@ -2,7 +2,7 @@
 //! clear.
 
 use super::text::Line;
-use super::{Complaints, SourceLine};
+use super::{Complaints, SourceLine, command};
 use std::collections::VecDeque;
 use std::iter::Peekable;
 use std::str::Chars;
@@ -68,9 +68,14 @@ fn tokens(text: &str) -> (Vec<Token>, bool) {
             c if quoted => word.push(c),
             c if c.is_whitespace() => {
                 let is_before_password = in_word && word == "auth_pass";
+                let is_before_command = !matches!(out.last(), Some(Token::Word(_))) && command::is_keyword(&word);
                 end(&mut word, &mut in_word, &mut out);
                 if is_before_password {
                     out.extend(password(&mut chars).map(Token::Word));
+                } else if is_before_command {
+                    let arguments;
+                    (arguments, quoted) = command::arguments(&mut chars);
+                    out.extend(arguments.into_iter().map(Token::Word));
                 }
             }
             // The braces of an undefined parameter belong to the word.

@@ -1,9 +1,9 @@
 //! Parsers for keyword arguments.
 
+use super::Complaints;
 use super::tree::Statement;
-use super::{Address, Command, Complaints};
 use ha_base::time::Duration;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
 /// The maximum length of an interface name.
@@ -102,27 +102,6 @@ impl Statement {
         is_valid.then(|| name.to_owned())
     }
 
-    /// Parses a command. If `all` is set, every argument is part of the command, whether or not it is quoted.
-    pub(super) fn command(&self, all: bool, complaints: &mut Complaints) -> Option<Command> {
-        let Some(first) = self.word(0).filter(|w| !w.trim().is_empty()) else {
-            complaints.warn(&self.place, format!("{}: missing command; ignored", self.words[0]));
-            return None;
-        };
-        let trailing = self.words[2..].to_vec();
-        let mut words = split(first);
-        let mut text = first.to_owned();
-        if all {
-            words.extend(trailing.iter().cloned());
-            text = [&[text], &trailing[..]].concat().join(" ");
-        }
-        Some(Command {
-            place: self.place.clone(),
-            text,
-            words,
-            trailing: if all { Vec::new() } else { trailing },
-        })
-    }
-
     /// Returns the entries of a list: any arguments outside the braces, followed by the statements in the block.
     pub(super) fn entries(&self) -> Vec<Statement> {
         let mut found = Vec::new();
@@ -146,123 +125,15 @@ pub(super) fn is_interface(name: &str) -> bool {
         && !matches!(name, "." | "..")
 }
 
-/// Splits a command into words. Single quotes protect whitespace.
-fn split(text: &str) -> Vec<String> {
-    let (mut out, mut word, mut quoted, mut in_word) = (Vec::new(), String::new(), false, false);
-    for c in text.chars() {
-        match c {
-            '\'' => {
-                quoted = !quoted;
-                in_word = true;
-            }
-            c if c.is_whitespace() && !quoted => {
-                if std::mem::take(&mut in_word) {
-                    out.push(std::mem::take(&mut word));
-                }
-            }
-            c => {
-                in_word = true;
-                word.push(c);
-            }
-        }
-    }
-    if in_word {
-        out.push(word);
-    }
-    out
-}
-
-/// Parses `IP[/PREFIX] [brd IP] [dev INTERFACE] [label LABEL] [scope SCOPE]`.
-pub(super) fn address(entry: &Statement, complaints: &mut Complaints) -> Option<Address> {
-    let first = &entry.words[0];
-    let (ip, mask) = first
-        .split_once('/')
-        .map_or((&**first, None), |(ip, mask)| (ip, Some(mask)));
-    let Ok(ip) = ip.parse::<IpAddr>() else {
-        complaints.warn(&entry.place, format!("\"{first}\" is not an IP address; ignored"));
-        return None;
+/// Parses a leading decimal, octal or hexadecimal number like strtol(3), and also returns the rest of the text.
+pub fn c_number(text: &str) -> Option<(i64, &str)> {
+    let text = text.trim_start();
+    let sign = if text.starts_with('-') { -1 } else { 1 };
+    let text = text.strip_prefix(['-', '+']).unwrap_or(text);
+    let (radix, digits) = match text.strip_prefix("0x").or(text.strip_prefix("0X")) {
+        Some(digits) => (16, digits),
+        None => (if text.starts_with('0') { 8 } else { 10 }, text),
     };
-    let most = if ip.is_ipv4() { 32 } else { 128 };
-    let prefix = match mask {
-        None => most,
-        Some(mask) => match prefix(ip, mask) {
-            Some(prefix) => prefix,
-            None => {
-                complaints.warn(
-                    &entry.place,
-                    format!("{ip}: \"{mask}\" is not a prefix length from 1 to {most}; using {most}"),
-                );
-                most
-            }
-        },
-    };
-    let mut address = Address {
-        ip,
-        prefix,
-        interface: None,
-        broadcast: None,
-        label: None,
-    };
-    let mut rest = entry.words[1..].iter().map(String::as_str);
-    while let Some(word) = rest.next() {
-        match word {
-            "dev" => match rest.next().filter(|name| is_interface(name)) {
-                Some(name) => address.interface = Some(name.to_owned()),
-                None => complaints.warn(&entry.place, format!("{ip}: dev: missing interface name")),
-            },
-            "brd" | "broadcast" => match rest.next() {
-                Some("-") => {}
-                Some("+") => {
-                    if let (IpAddr::V4(ip), ..31) = (ip, prefix) {
-                        address.broadcast = Some(Ipv4Addr::from_bits(ip.to_bits() | u32::MAX >> prefix));
-                    }
-                }
-                given => match given.and_then(|b| b.parse::<Ipv4Addr>().ok()) {
-                    Some(broadcast) => address.broadcast = Some(broadcast),
-                    None => complaints.warn(&entry.place, format!("{ip}: brd: missing broadcast address")),
-                },
-            },
-            "label" => match rest.next().filter(|label| (1..16).contains(&label.len())) {
-                Some(label) => address.label = Some(label.to_owned()),
-                None => complaints.warn(
-                    &entry.place,
-                    format!("{ip}: label must have 1 to 15 characters; ignored"),
-                ),
-            },
-            "scope" => match rest.next() {
-                Some("global" | "universe" | "0") => {}
-                // The kernel derives the scope of an IPv6 address from the address.
-                Some(_) if ip.is_ipv6() => {}
-                other => complaints.warn(
-                    &entry.place,
-                    format!(
-                        "{ip}: scope {}: not implemented in hb_vrrp; using global",
-                        other.unwrap_or("")
-                    ),
-                ),
-            },
-            // Duplicate address detection is always skipped.
-            "-nodad" => {}
-            // The instance parser handles this.
-            "no_track" => {}
-            "peer" | "preferred_lft" | "track_group" => {
-                rest.next();
-                complaints.not_done(&entry.place, &format!("{ip}: {word}"));
-            }
-            "home" | "mngtmpaddr" | "noprefixroute" | "autojoin" | "use_vmac" => {
-                complaints.not_done(&entry.place, &format!("{ip}: {word}"));
-            }
-            other => complaints.unknown(&entry.place, other, "an address"),
-        }
-    }
-    Some(address)
-}
-
-fn prefix(ip: IpAddr, text: &str) -> Option<u8> {
-    if let (IpAddr::V4(_), Ok(mask)) = (ip, text.parse::<Ipv4Addr>()) {
-        let ones = mask.to_bits().leading_ones();
-        return (ones >= 1 && mask.to_bits().count_ones() == ones).then_some(ones as u8);
-    }
-    let most = if ip.is_ipv4() { 32 } else { 128 };
-    text.parse().ok().filter(|n| (1..=most).contains(n))
+    let (number, rest) = digits.split_at(digits.find(|c: char| !c.is_digit(radix)).unwrap_or(digits.len()));
+    Some((sign * i64::from_str_radix(number, radix).ok()?, rest))
 }

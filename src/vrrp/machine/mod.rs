@@ -10,6 +10,7 @@
 //! | `own_interface` | faults in an instance's interfaces and source address |
 //! | `routine` | the fast path for the steady state |
 //! | `tracking` | the effect of tracked objects on priority and faults |
+//! | `switchover` | hb_standby and hb_takeover |
 //! | `show` | the status for `cl_status` |
 //! | `dump`, `history` | keepalived's data, statistics and JSON files, and the records that they need |
 
@@ -20,14 +21,16 @@ mod receive;
 mod routine;
 mod running;
 pub mod show;
+mod switchover;
 #[cfg(test)]
 mod tests;
 pub mod tracking;
 
-use super::conf::{Address, Authentication, Config, Instance};
+use super::conf::{Address, Authentication, Config, Group, Instance};
 use super::packet;
 use ha_base::time::{Duration, Instant};
 use ha_conf::lease::Lease;
+use ha_ipc::vrrp_status::Request;
 pub use own_interface::Interface;
 use routine::Routine;
 pub use routine::{Again, SLICE};
@@ -35,6 +38,7 @@ pub use running::lease;
 use running::{Running, Series, State};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+pub use switchover::Switch;
 use tracking::{Source, Status, Statuses, judge};
 
 /// The minimum interval between responses to another host's claim on an address.
@@ -58,6 +62,8 @@ pub enum Event<'a> {
     AddressesGone(BTreeSet<IpAddr>),
     /// Another host claims to have the address.
     Claimed(IpAddr),
+    /// hb_standby or hb_takeover was run for the instance with this name.
+    Request(Request, &'a str),
     Timer,
 }
 
@@ -103,17 +109,32 @@ pub enum Action {
         addresses: Vec<Address>,
         times: u32,
     },
-    /// An instance or group has changed state.
-    Tell {
-        group: bool,
-        name: String,
-        role: Role,
-        priority: u8,
-    },
-    /// `notify_master_rx_lower_pri`
-    TellLower {
-        name: String,
-        priority: u8,
+    Tell(Notice),
+}
+
+impl Action {
+    pub fn changes_role(&self) -> bool {
+        matches!(self, Self::Tell(notice) if matches!(notice.change, Change::Entered(_)))
+    }
+}
+
+/// An event that scripts and FIFO readers are notified of.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Notice {
+    /// Whether `name` is a sync group rather than an instance.
+    pub group: bool,
+    pub name: String,
+    pub priority: u8,
+    pub change: Change,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Change {
+    Entered(Role),
+    /// The master has received an advert with a lower priority.
+    LowerPriorityHeard,
+    Priority {
+        is_master: bool,
     },
 }
 
@@ -194,6 +215,7 @@ impl Machine {
                 }
             }
             Event::Claimed(ip) => self.claimed(now, ip, &mut out),
+            Event::Request(request, name) => self.request(now, request, name, &mut out),
             Event::Timer => {}
         }
         if !heard {
@@ -251,23 +273,18 @@ impl Machine {
         let names = |c: &Config| c.groups.iter().map(|g| g.name.clone()).collect::<Vec<_>>();
         let told: BTreeMap<String, Option<Role>> = names(&self.config).into_iter().zip(self.groups.clone()).collect();
         self.groups = names(&config).iter().map(|name| *told.get(name)?).collect();
+        // An object that a later reload tracks again starts without a status.
+        let of_groups = config.groups.iter().flat_map(|g| &g.tracked);
+        let tracked = config.instances.iter().flat_map(|i| &i.tracked).chain(of_groups);
+        let tracked: BTreeSet<Source> = tracked.map(tracking::source).collect();
+        self.statuses
+            .retain(|source, _| matches!(source, Source::Interface(_)) || tracked.contains(source));
         self.config = config;
         self.judge_all(now, &mut out);
         self.timers(now, &mut out);
         self.tell_groups(&mut out);
         self.note_transitions(now);
         out
-    }
-
-    /// Returns the addresses that an earlier process may have left. Those of an address owner are excluded, because
-    /// they belong to the host.
-    pub fn left_behind(&self) -> Vec<Address> {
-        self.config
-            .instances
-            .iter()
-            .filter(|i| i.priority < 255)
-            .flat_map(all)
-            .collect()
     }
 
     /// Returns the priority 0 adverts that another process can send if this one dies, so that backups take over
@@ -297,12 +314,7 @@ impl Machine {
             self.running[n].state = State::Waiting;
             self.tell(n, Role::Stop, &mut out);
         }
-        out.extend(self.config.groups.iter().map(|group| Action::Tell {
-            group: true,
-            name: group.name.clone(),
-            role: Role::Stop,
-            priority: 0,
-        }));
+        out.extend(self.config.groups.iter().map(|group| tell_of_group(group, Role::Stop)));
         out
     }
 
@@ -359,8 +371,9 @@ impl Machine {
                 verdict.faults.push(format!("cannot create interface {}", vmac.name));
             }
             open.push(verdict.open);
-            let priority = tracking::priority(i, verdict.adjustment);
             let running = &mut self.running[n];
+            running.tracked_priority = tracking::priority(i, verdict.adjustment);
+            let priority = running.switched_priority();
             self.changed |= running.faults != verdict.faults || running.priority != priority;
             self.changed |= running.failing != verdict.failing;
             (running.faults, running.failing) = (verdict.faults, verdict.failing);
@@ -377,6 +390,14 @@ impl Machine {
                     *until =
                         Instant::from_millis((*until + after).as_millis().saturating_sub(before.as_millis() as u64));
                 }
+                let is_wanted = i
+                    .notify
+                    .priority_changes
+                    .or(group.and_then(|g| g.notify.priority_changes));
+                if is_wanted.unwrap_or(self.config.global.priority_changes) && running.state != State::Waiting {
+                    let is_master = matches!(running.state, State::Master { .. });
+                    out.push(self.notice(n, Change::Priority { is_master }));
+                }
             }
         }
         for n in 0..self.running.len() {
@@ -392,9 +413,13 @@ impl Machine {
                     self.tell(n, Role::Fault, out);
                 }
                 (State::Waiting, None) if !waits && together.iter().all(|m| self.running[*m].priority == 255) => {
+                    self.announce_source(n, out);
                     self.be_master(now, n, out);
                 }
-                (State::Waiting | State::Fault, None) if !waits => self.be_backup(now, n, out),
+                (State::Waiting | State::Fault, None) if !waits => {
+                    self.announce_source(n, out);
+                    self.be_backup(now, n, out);
+                }
                 (State::Waiting | State::Fault | State::Backup { .. } | State::Master { .. }, None) => {}
             }
         }
@@ -405,6 +430,7 @@ impl Machine {
             self.begins = Instant::default();
             self.judge_all(now, out);
         }
+        self.end_pauses(now, out);
         for n in 0..self.running.len() {
             self.changed |= self.running[n].refused_until.take_if(|until| now >= *until).is_some();
             match self.running[n].state {
@@ -475,7 +501,7 @@ impl Machine {
         // The address owner becomes master immediately.
         if let State::Backup { until, .. } = &mut running.state
             && was_down
-            && i.priority == 255
+            && running.priority == 255
         {
             *until = now;
         }
@@ -524,8 +550,12 @@ impl Machine {
             log::info!("({}) sent 0 priority", self.config.instances[n].name);
             self.advertise(n, 0, out);
         }
-        self.running[n].routine = None;
-        self.running[n].counts.released_master += 1;
+        let running = &mut self.running[n];
+        running.routine = None;
+        running.counts.released_master += 1;
+        if std::mem::take(&mut running.is_leaving) {
+            running.switch = Some(Switch::Standby);
+        }
         let addresses = all(&self.config.instances[n]).collect();
         out.push(Action::Withdraw { addresses });
     }
@@ -549,12 +579,16 @@ impl Machine {
 
     fn tell(&mut self, n: usize, role: Role, out: &mut Vec<Action>) {
         self.changed = true;
-        out.push(Action::Tell {
+        out.push(self.notice(n, Change::Entered(role)));
+    }
+
+    fn notice(&self, n: usize, change: Change) -> Action {
+        Action::Tell(Notice {
             group: false,
             name: self.config.instances[n].name.clone(),
-            role,
             priority: self.running[n].priority,
-        });
+            change,
+        })
     }
 
     fn tell_groups(&mut self, out: &mut Vec<Action>) {
@@ -567,15 +601,19 @@ impl Machine {
             if roles.all(|r| r == Some(role)) && *told != Some(role) {
                 *told = Some(role);
                 log::info!("VRRP_Group({}) entering {} state", group.name, role.as_str());
-                out.push(Action::Tell {
-                    group: true,
-                    name: group.name.clone(),
-                    role,
-                    priority: 0,
-                });
+                out.push(tell_of_group(group, role));
             }
         }
     }
+}
+
+fn tell_of_group(group: &Group, role: Role) -> Action {
+    Action::Tell(Notice {
+        group: true,
+        name: group.name.clone(),
+        priority: 0,
+        change: Change::Entered(role),
+    })
 }
 
 /// Returns the destinations of an instance's adverts.

@@ -58,17 +58,34 @@ impl Machine {
             .collect();
     }
 
+    /// Announces the source address of a unicast instance. The master may have cached another MAC address for it, or none,
+    /// and its adverts would then not arrive before this host takes over.
+    pub(super) fn announce_source(&self, n: usize, out: &mut Vec<Action>) {
+        let i = &self.config.instances[n];
+        let source = self.source(n).filter(|ip| !i.peers.is_empty() && self.has(ip));
+        out.extend(source.map(|ip| Action::Announce {
+            addresses: vec![Address {
+                interface: Some(i.interface.clone()),
+                ..ip.into()
+            }],
+            times: 1,
+        }));
+    }
+
     /// Announces addresses whose interface has a new MAC address. Clients would otherwise use the old one until their
     /// caches expire.
     pub(super) fn announce_new_macs(&self, before: &BTreeMap<String, Interface>, out: &mut Vec<Action>) {
-        let has_new_mac = |a: &Address| {
-            let mac = |all: &BTreeMap<String, Interface>| all.get(a.interface.as_ref()?)?.mac;
+        let has_new_mac = |name: &String| {
+            let mac = |all: &BTreeMap<String, Interface>| all.get(name)?.mac;
             mac(before)
                 .zip(mac(&self.interfaces))
                 .is_some_and(|(old, new)| old != new)
         };
+        for n in (0..self.running.len()).filter(|n| has_new_mac(&self.config.instances[*n].interface)) {
+            self.announce_source(n, out);
+        }
         for i in self.masters() {
-            let addresses: Vec<Address> = all(i).filter(has_new_mac).collect();
+            let addresses: Vec<Address> = all(i).filter(|a| a.interface.iter().any(has_new_mac)).collect();
             if !addresses.is_empty() {
                 log::info!(
                     "({}) the MAC address of an interface changed; announcing the addresses again",

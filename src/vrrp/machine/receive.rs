@@ -1,7 +1,7 @@
 //! Advert reception: finding the instance that an advert is for, validating it and reacting to it.
 
 use super::running::State;
-use super::{Action, Machine, all};
+use super::{Action, Change, Machine, all};
 use crate::conf::Instance;
 use crate::packet::{Heard, Packet};
 use ha_base::time::Instant;
@@ -96,10 +96,7 @@ impl Machine {
                 if !delay.is_zero() && times > 0 {
                     announce.again = Some((now + delay, times));
                 }
-                out.push(Action::TellLower {
-                    name: name.clone(),
-                    priority: ours,
-                });
+                out.push(self.notice(n, Change::LowerPriorityHeard));
                 if times > 0 {
                     let addresses = all(i).collect();
                     out.push(Action::Announce { addresses, times });

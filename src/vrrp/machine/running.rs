@@ -1,7 +1,7 @@
 //! The runtime state and timers of one instance.
 
 use super::history::History;
-use super::{Role, Routine};
+use super::{Role, Routine, Switch};
 use crate::conf::{Announcing, Instance};
 use crate::packet::Mismatch;
 use crate::packet::{Heard, Numbers, Refusal};
@@ -88,8 +88,13 @@ pub(super) struct Counts {
 #[derive(Clone, Debug)]
 pub(super) struct Running {
     pub state: State,
-    /// The effective priority, including tracking adjustments.
+    /// The effective priority, which is `tracked_priority` unless there is a switch.
     pub priority: u8,
+    /// The priority after the tracking adjustments.
+    pub tracked_priority: u8,
+    pub switch: Option<Switch>,
+    /// Whether the master has paused its adverts, so that another router takes over.
+    pub is_leaving: bool,
     /// The advert interval of the last master seen. Version 3 bases its timeout on this value.
     pub master_interval: Duration,
     pub numbers: Numbers,
@@ -119,6 +124,9 @@ impl Running {
         Self {
             state: State::Waiting,
             priority: i.priority,
+            tracked_priority: i.priority,
+            switch: None,
+            is_leaving: false,
             master_interval: i.interval,
             numbers: Numbers::default(),
             sequences: BTreeMap::new(),

@@ -1,8 +1,8 @@
 //! Status output for all instances, for `cl_status`.
 
 use super::running::Running;
-use super::{Machine, Role};
-use ha_base::status::vrrp::{Instance, State};
+use super::{Machine, Role, Switch};
+use ha_base::status::vrrp::{self, Instance, State};
 
 impl Running {
     pub(super) fn word(&self) -> &'static str {
@@ -26,6 +26,13 @@ impl Machine {
                 priority: running.priority.into(),
                 addresses: i.addresses.iter().map(|a| a.ip.to_string()).collect(),
                 master: master.map(|(ip, _)| ip.to_string()),
+                master_priority: master.map(|(_, priority)| priority.into()),
+                switch: match running.switch {
+                    _ if running.is_leaving => vrrp::Switch::Leaving,
+                    Some(Switch::Standby) => vrrp::Switch::Standby,
+                    Some(Switch::Raised(_)) => vrrp::Switch::Takeover,
+                    None => vrrp::Switch::None,
+                },
                 fault: running.faults.first().cloned(),
                 refused: refused.map(|(why, ..)| why.to_string()),
                 failing: running.failing.clone(),

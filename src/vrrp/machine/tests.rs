@@ -54,8 +54,13 @@ impl Simulation {
                 Action::Serve { .. } => "serve".to_owned(),
                 Action::Withdraw { .. } => "withdraw".to_owned(),
                 Action::Announce { times, .. } => format!("announce {times}"),
-                Action::Tell { name, role, .. } => format!("{name} {}", role.as_str()),
-                Action::TellLower { .. } => "lower".to_owned(),
+                Action::Tell(Notice {
+                    name, change, priority, ..
+                }) => match change {
+                    Change::Entered(role) => format!("{name} {}", role.as_str()),
+                    Change::LowerPriorityHeard => "lower".to_owned(),
+                    Change::Priority { .. } => format!("priority {priority}"),
+                },
             };
             self.told.push(format!("{} {text}", self.now));
         }
@@ -383,4 +388,46 @@ fn a_peer_with_the_same_configured_source_address_is_followed() {
     let mut sim = Simulation::new(config("mcast_src_ip 10.0.0.2", ""));
     sim.hear(200);
     assert_eq!(sim.machine.status()[0].master.as_deref(), Some("10.0.0.2"));
+}
+
+#[test]
+fn a_master_in_standby_keeps_its_addresses_until_another_router_advertises() {
+    let mut sim = Simulation::new(config("garp_master_delay 0", ""));
+    sim.until(4000, None);
+    sim.told.clear();
+    sim.event(Event::Request(Request::Standby, "V"));
+    sim.until(9000, None);
+    sim.expect(&["4000 advert 0"]);
+    assert_eq!((sim.machine.masters().count(), sim.machine.switches()), (1, vec![]));
+    sim.event(Event::Request(Request::Standby, "V"));
+    sim.until(20_000, Some(100));
+    sim.expect(&["9000 advert 0", "10000 withdraw", "10000 V BACKUP"]);
+    // It still takes over from a master that has died.
+    sim.until(24_500, None);
+    sim.expect(&["23997 advert 1", "23997 announce 5", "23997 V MASTER"]);
+}
+
+#[test]
+fn a_takeover_outbids_the_master_by_one_so_that_a_failed_script_still_counts() {
+    for (theirs, priority, after_failure) in [(200, 201, 101), (100, 128, 28)] {
+        let mut sim = Simulation::new(config("nopreempt\ntrack_script {\ns\n}", ""));
+        sim.until(5000, Some(theirs));
+        sim.event(Event::Request(Request::Takeover, "V"));
+        let state = |sim: &Simulation| (sim.machine.masters().count(), sim.machine.status()[0].priority);
+        assert_eq!(state(&sim), (1, priority));
+        sim.script(Status::Bad);
+        assert_eq!(state(&sim), (1, after_failure));
+    }
+}
+
+#[test]
+fn a_script_that_is_tracked_again_does_not_bring_its_old_status() {
+    let tracking = || config("track_script {\ns weight 0\n}", "");
+    let mut sim = Simulation::new(tracking());
+    sim.script(Status::Bad);
+    for config in [config("", ""), tracking()] {
+        let actions = sim.machine.reload(Instant::from_millis(0), config);
+        sim.note(actions);
+    }
+    sim.expect(&["0 V FAULT", "0 V BACKUP"]);
 }

@@ -16,13 +16,15 @@ pub enum Source {
 pub enum Status {
     Good,
     Bad,
+    /// A script with `init_fail` that has neither passed nor failed yet. Its weight applies, but it is no fault.
+    Unproven,
     /// The number read from a tracked file.
     Value(i64),
 }
 
 pub type Statuses = BTreeMap<Source, Status>;
 
-fn source(tracked: &Tracked) -> Source {
+pub(super) fn source(tracked: &Tracked) -> Source {
     let name = tracked.name().to_owned();
     match tracked {
         Tracked::Interface(..) => Source::Interface(name),
@@ -58,15 +60,15 @@ fn effect(weight: Weight, status: Status) -> Result<i64, ()> {
                 Ok(0)
             }
         }
-        (Status::Bad, 0) => {
+        (Status::Bad | Status::Unproven, 0) => {
             if reverse {
                 Ok(0)
             } else {
                 Err(())
             }
         }
-        (Status::Good, 1..) | (Status::Bad, ..0) => Ok(sign * value),
-        (Status::Good, ..0) | (Status::Bad, 1..) => Ok(0),
+        (Status::Good, 1..) | (Status::Bad | Status::Unproven, ..0) => Ok(sign * value),
+        (Status::Good, ..0) | (Status::Bad | Status::Unproven, 1..) => Ok(0),
         (Status::Value(number), 0) => {
             if (number != 0) != reverse {
                 Err(())
@@ -92,6 +94,10 @@ pub fn judge<'a>(tracked: impl Iterator<Item = &'a Tracked>, statuses: &Statuses
     for t in tracked {
         let source = source(t);
         let status = match (statuses.get(&source), &source) {
+            (Some(Status::Unproven), _) if t.weight().value == 0 => {
+                verdict.open = true;
+                continue;
+            }
             (Some(status), _) => *status,
             // Every existing interface has a status, so this one is missing.
             (None, Source::Interface(_)) => Status::Bad,

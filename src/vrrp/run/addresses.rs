@@ -9,7 +9,7 @@ use ha_base::problem::{Condition, EVENT};
 use ha_base::sorted::Set;
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::lease_filter::Term;
-use ha_base::wire::route;
+use ha_base::wire::route::{self, VRRP_PROTOCOL};
 use ha_conf::lease::Lease;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -52,7 +52,7 @@ fn spec(a: &Address) -> Spec {
         interface: a.interface.clone(),
         broadcast: a.broadcast,
         label: a.label.clone(),
-        style: Style::Literal,
+        style: Style::Literal(a.extras),
     }
 }
 
@@ -208,14 +208,17 @@ impl Addresses {
         self.fixed
             .retain(|ip| gone.iter().all(|a| a.ip != *ip) || after.iter().any(|a| a.ip == *ip));
         for a in after.iter().filter(|a| !before.contains(a)) {
-            if self.report(a, ha_address::add_in(survey, &spec(a), None)) == Some(true) {
+            let result = ha_address::add_in(survey, &spec(a), None);
+            let is_ours = matches!(&result, Ok(added) if added.held.address.protocol == VRRP_PROTOCOL);
+            if self.report(a, result).is_some() && is_ours {
                 self.fixed.insert(a.ip);
             }
         }
     }
 
-    pub fn fixed(&self) -> &Set<IpAddr> {
-        &self.fixed
+    /// The static and virtual addresses that hb_vrrp has added.
+    pub fn added(&self) -> Set<IpAddr> {
+        self.fixed.iter().copied().chain(self.held().map(|a| a.ip)).collect()
     }
 
     /// Removes the addresses in reverse order, so that the kernel need not promote secondary addresses.

@@ -1,17 +1,16 @@
 //! Runs `notify` commands. Those of one instance or group run in order, so that the last one reports the latest state.
 
-use super::files::{Call, OWN};
+use super::call::{Call, Lifetime};
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Instant};
 use ha_scripts::runner::{Jobs, Program};
 use std::collections::{BTreeMap, VecDeque};
 use std::os::fd::BorrowedFd;
-use std::path::Path;
 
 /// The maximum time that a command waits for the previous one.
-const TURN: Duration = Duration::from_secs(3);
+pub const TURN: Duration = Duration::from_secs(3);
 /// These commands effectively have no timeout.
-const NO_TIMEOUT: Duration = Duration::from_secs(10 * 365 * 86_400);
+pub const NO_TIMEOUT: Duration = Duration::from_secs(10 * 365 * 86_400);
 
 /// What a command reports on.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -52,18 +51,8 @@ impl Commands {
         turns.fold(self.jobs.deadline(), Instant::min)
     }
 
-    /// Queues a command for a state change. Its output is discarded, because the command or its children may outlive
-    /// hb_vrrp.
     pub fn queue(&mut self, subject: Subject, title: String, call: &Call, more: &[String]) {
-        let mut program = call.job(title, more, NO_TIMEOUT);
-        let quiet = "exec \"$0\" \"$@\" >/dev/null 2>&1".to_owned();
-        let mut path = std::mem::replace(&mut program.path, "/bin/sh".into());
-        if path == Path::new(OWN) {
-            // In the shell, /proc/self/exe would refer to the shell itself.
-            path = std::env::current_exe().ok().filter(|p| p.exists()).unwrap_or(path);
-        }
-        let shell_args = ["-c".to_owned(), quiet, path.to_string_lossy().into_owned()];
-        program.args.splice(0..0, shell_args);
+        let program = call.with_lifetime(Lifetime::Independent).job(title, more, NO_TIMEOUT);
         self.queues.entry(subject).or_default().waiting.push_back(program);
     }
 
@@ -79,14 +68,6 @@ impl Commands {
             .values()
             .flat_map(|queue| &queue.waiting)
             .any(|p| p.title == title)
-    }
-
-    /// Starts the reader of a FIFO, independently of the queue.
-    pub fn start_reader(&mut self, now: Instant, path: &str, call: &Call) {
-        self.start(
-            now,
-            call.job(format!("reader of {path}"), &[path.to_owned()], NO_TIMEOUT),
-        );
     }
 
     fn start(&mut self, now: Instant, program: Program) -> JobId {

@@ -10,6 +10,7 @@ use super::interfaces::Interfaces;
 use super::neighbours::Neighbours;
 use super::pid_files::PidFiles;
 use super::ports::{LONGEST, Ports};
+use super::requests::Requests;
 use super::status_file::{self, Part};
 use super::sysctls::Sysctls;
 use super::vmacs::Vmacs;
@@ -58,7 +59,7 @@ pub struct Daemon {
     heir: Option<Heir>,
     /// The earliest time at which a new heir process may be started.
     next_heir: Instant,
-    /// When to repeat a failed listing of the interfaces. The notifications that caused it do not come again.
+    /// When to repeat a failed refresh. The notifications that caused it do not come again.
     next_refresh: Instant,
     /// `None` if the set of descriptors has changed.
     watch: Option<Watch>,
@@ -119,11 +120,11 @@ impl Daemon {
         log::info!("Starting VRRP: {}", options.file.display());
         for complaint in &loaded.complaints {
             match complaint.severity {
-                Severity::Warning => log::info!("{complaint}"),
+                Severity::Note | Severity::Warning => log::info!("{complaint}"),
                 Severity::Error => log::error!(target: &Condition::Configuration.raise(""), "{complaint}"),
             }
         }
-        if !loaded.is_usable() {
+        if !loaded.config.is_usable() {
             log::error!(
                 "{}: no usable instance or virtual server; nothing to do",
                 options.file.display()
@@ -147,19 +148,25 @@ impl Daemon {
             log::warn!("vrrp_no_swap: cannot lock memory: {e}");
         }
         let mut interfaces = Interfaces::new()?;
-        let own = own_addresses(&mut interfaces, &config)?;
+        // Kernels before 5.18 do not keep the mark on the addresses of a killed daemon.
+        let mut added = vrrp_status::added_before();
+        let mut own = own_addresses(&mut interfaces, &config)?;
+        own.retain(|ip| !added.contains(ip));
+        added.retain(|ip| config.static_addresses.iter().any(|a| a.ip == *ip));
         interfaces.set_ours(&service_addresses(&config) - &own);
         // Add the static addresses before the routes that depend on them.
         let mut netlink = Netlink::open()?;
-        let mut addresses = Addresses::new(options.lease, &options.file, vrrp_status::fixed_before())?;
+        let mut addresses = Addresses::new(options.lease, &options.file, added)?;
         addresses.fix(&mut Survey::new(&mut netlink), &[], &config.static_addresses);
         addresses.follow(&config);
+        let (requests, mut machine) = (Requests::open(&options.file), Machine::new(ha_sys::now(), config));
+        machine.restore(requests.switches());
         let mut daemon = Self {
             signals,
             sysctls: Sysctls::default(),
             pid_files,
             shutdown_script: loaded.shutdown.clone(),
-            machine: Machine::new(ha_sys::now(), config),
+            machine,
             interfaces,
             vmacs: Vmacs::default(),
             ports: Ports::default(),
@@ -167,7 +174,7 @@ impl Daemon {
             accept_filter: AcceptFilter::new(&options),
             neighbours: Neighbours::new(options.detail),
             netlink,
-            worker: Worker::start(options.clone(), loaded)?,
+            worker: Worker::start(options.clone(), loaded, requests)?,
             heir: None,
             next_heir: Instant::default(),
             watch: None,
@@ -177,7 +184,8 @@ impl Daemon {
             options,
         };
         // Remove addresses left by keepalived or an earlier run, because no instance starts as master.
-        let left = daemon.machine.left_behind();
+        let all = daemon.machine.config().instances.iter().flat_map(machine::all);
+        let left: Vec<Address> = all.filter(|a| !daemon.own.contains(&a.ip)).collect();
         daemon.addresses.withdraw(&mut Survey::new(&mut daemon.netlink), &left);
         daemon.accept_filter.remove();
         accept::mark(&daemon.options, daemon.machine.config());
@@ -207,17 +215,25 @@ impl Daemon {
             }
         }
         self.vmacs.raise(&self.machine, &self.interfaces);
-        self.ports.follow(self.machine.config(), &self.interfaces);
+        match self.ports.follow(self.machine.config(), &self.interfaces) {
+            Ok(()) => self.next_refresh = Instant::NEVER,
+            Err(why) => self.retry(&why),
+        }
         self.neighbours.follow(self.machine.config(), &self.interfaces);
         self.watch = None;
-        self.next_refresh = Instant::NEVER;
         self.event(Event::Interfaces(all));
         Ok(())
     }
 
     fn refresh_later(&mut self, error: &io::Error) {
-        log::error!("cannot list the interfaces: {error}");
-        self.next_refresh = ha_sys::now() + REFRESH_AGAIN;
+        self.retry(&format!("cannot list the interfaces: {error}"));
+    }
+
+    /// Schedules another refresh. Only the first failure in a row is logged.
+    fn retry(&mut self, why: &str) {
+        if std::mem::replace(&mut self.next_refresh, ha_sys::now() + REFRESH_AGAIN) == Instant::NEVER {
+            log::error!("{why}");
+        }
     }
 
     pub fn serve(&mut self) -> u8 {
@@ -321,6 +337,7 @@ impl Daemon {
             match news {
                 News::Status(source, status) => self.event(Event::Status { source, status }),
                 News::Loaded(loaded) => self.reload(*loaded),
+                News::Request(request, name) => self.event(Event::Request(request, &name)),
                 News::Ended => {}
             }
         }
@@ -462,7 +479,8 @@ impl Daemon {
     }
 
     fn write_status(&self) {
-        status_file::update(Part::Instances(self.machine.status(), self.addresses.fixed().clone()));
+        status_file::update(Part::Instances(self.machine.status(), self.addresses.added()));
+        self.worker.order(WorkerOrder::Save(self.machine.switches()));
     }
 
     fn event(&mut self, event: Event<'_>) {
@@ -471,7 +489,7 @@ impl Daemon {
     }
 
     fn perform(&mut self, actions: Vec<Action>) {
-        let changes_role = actions.iter().any(|a| matches!(a, Action::Tell { .. }));
+        let changes_role = actions.iter().any(Action::changes_role);
         if changes_role {
             self.accept_filter.raise(&self.machine);
         }
@@ -483,7 +501,7 @@ impl Daemon {
 
     /// Performs the actions, but leaves the `no_accept` rules to the caller.
     fn apply(&mut self, actions: Vec<Action>) {
-        let mut told = actions.iter().any(|a| matches!(a, Action::Tell { .. }));
+        let mut told = actions.iter().any(Action::changes_role);
         if told {
             self.vmacs.raise(&self.machine, &self.interfaces);
         }
@@ -521,18 +539,7 @@ impl Daemon {
                         keep_up(some.len(), &mut self.ports, &mut self.addresses);
                     }
                 }
-                Action::Tell {
-                    group,
-                    name,
-                    role,
-                    priority,
-                } => self.worker.order(WorkerOrder::Tell {
-                    group,
-                    name,
-                    role,
-                    priority,
-                }),
-                Action::TellLower { name, priority } => self.worker.order(WorkerOrder::TellLower { name, priority }),
+                Action::Tell(notice) => self.worker.order(WorkerOrder::Tell(notice)),
             }
         }
         drop(survey);

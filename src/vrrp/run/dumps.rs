@@ -1,6 +1,7 @@
 //! The files that signals request.
 
 use super::Options;
+use super::files::USUAL_UMASK;
 use super::worker::WorkerOrder;
 use crate::machine::Machine;
 use crate::machine::dump::Calendar;
@@ -50,5 +51,6 @@ pub fn order(dump: Dump, machine: &Machine, options: &Options) -> WorkerOrder {
     let path = directory
         .unwrap_or("/tmp".into())
         .join(format!("keepalived.{extension}"));
-    WorkerOrder::Write { path, text }
+    let mode = 0o666 & !config.global.umask.unwrap_or(USUAL_UMASK);
+    WorkerOrder::Write { path, text, mode }
 }

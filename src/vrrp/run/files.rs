@@ -1,88 +1,21 @@
 //! Loads the configuration, and resolves it for this host.
 
+use super::call::Call;
 use super::hooks::Hook;
 use super::programs::{Programs, program};
 use super::{Only, Options, includes};
-use crate::conf::{self, Command, Config, Included, Probe, Script, Site, Tracked};
-use ha_base::time::Duration;
+use crate::conf::{self, Command, Config, Fifo, Included, Probe, Script, Site, Tracked};
 use ha_conf::network_check::{NetworkCheck, Protocol};
 use ha_conf::saved::decode;
 use ha_conf::{Complaint, Severity};
-use ha_scripts::environment::SAFE_PATH;
-use ha_scripts::runner::Program;
 use ha_sys::files::host_name;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-/// A resolved command.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Call {
-    pub path: PathBuf,
-    pub args: Vec<String>,
-    /// `USER` or `USER:GROUP`, or `None` to run as the same user as hb_vrrp.
-    pub user: Option<String>,
-}
-
-/// The path of this executable, which remains valid if the file is replaced.
-pub const OWN: &str = "/proc/self/exe";
-/// The option with which hb_vrrp runs a program as another user. See bin/hb_vrrp.rs.
-pub const AS_USER: &str = "--as-user";
-
-/// The environment of scripts, which is that of hb_vrrp without the variables that are meant for it alone.
-pub fn environment() -> Vec<(String, String)> {
-    let all =
-        std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    let mut all: BTreeMap<String, String> = all.collect();
-    all.retain(|name, _| !["NOTIFY_SOCKET", super::heir::ROLE].contains(&name.as_str()));
-    let own = format!("{SAFE_PATH}:{}", ha_base::paths::lib().display());
-    let path = all.remove("PATH").filter(|path| !path.is_empty());
-    all.insert(
-        "PATH".to_owned(),
-        path.map_or(own.clone(), |path| format!("{path}:{own}")),
-    );
-    all.into_iter().collect()
-}
-
-impl Call {
-    /// Converts the command to a job for the script runner. `title` prefixes its output in the log.
-    pub fn job(&self, title: String, more: &[String], limit: Duration) -> Program {
-        let (path, args) = self.program(more);
-        Program {
-            title,
-            path,
-            args,
-            env: environment(),
-            limit,
-            ..Program::default()
-        }
-    }
-
-    /// Returns the program and arguments to execute, with `more` appended.
-    pub fn program(&self, more: &[String]) -> (PathBuf, Vec<String>) {
-        let mut args = self.args.clone();
-        if let ([flag, text], false) = (&mut args[..], more.is_empty())
-            && flag == "-c"
-        {
-            // The argument after `sh -c TEXT` is $0, and the rest become "$@".
-            text.push_str(" \"$@\"");
-            args.push("sh".to_owned());
-        }
-        args.extend_from_slice(more);
-        match &self.user {
-            None => (self.path.clone(), args),
-            Some(user) => {
-                let own = [
-                    AS_USER.to_owned(),
-                    user.clone(),
-                    self.path.to_string_lossy().into_owned(),
-                ];
-                (OWN.into(), [&own[..], &args].concat())
-            }
-        }
-    }
-}
+/// The umask of dumps and FIFOs, unless one is configured.
+pub const USUAL_UMASK: u32 = 0o177;
 
 /// The notify commands of an instance or group.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -101,6 +34,16 @@ pub struct Calls {
 /// The commands of virtual and real servers, keyed by location and text.
 pub type ServerCalls = BTreeMap<(PathBuf, usize, String), Call>;
 
+/// A notification FIFO.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Outlet {
+    pub fifo: Fifo,
+    pub reader: Option<Call>,
+    /// The user and group IDs.
+    pub owner: Option<(u32, u32)>,
+    pub mode: u32,
+}
+
 /// The configuration, resolved for this host.
 #[derive(Clone, Debug, Default)]
 pub struct Loaded {
@@ -109,8 +52,7 @@ pub struct Loaded {
     /// Keyed by whether it is a group, and by name.
     pub calls: BTreeMap<(bool, String), Calls>,
     pub servers: ServerCalls,
-    /// The FIFO paths and their reader programs.
-    pub readers: Vec<(String, Call)>,
+    pub fifos: Vec<Outlet>,
     pub startup: Hook,
     pub shutdown: Hook,
     pub complaints: Vec<Complaint>,
@@ -148,6 +90,7 @@ pub fn load(options: &Options) -> io::Result<Loaded> {
         Some(Only::Checks) => (config.instances, config.groups) = (Vec::new(), Vec::new()),
         None => {}
     }
+    config.global.umask = options.umask.or(config.global.umask);
     let mut loaded = Loaded {
         complaints,
         ..Loaded::default()
@@ -178,7 +121,7 @@ pub fn load(options: &Options) -> io::Result<Loaded> {
             .flat_map(|s| &s.checkers)
             .filter_map(|c| match &c.probe {
                 Probe::Script { command, user, .. } => Some((command, &user[..])),
-                Probe::Network(_) => None,
+                Probe::Network(_) | Probe::File { .. } => None,
             });
         let real = v.servers.iter().flat_map(|s| [&s.notify_up, &s.notify_down]);
         let told = real.chain([&v.quorum_up, &v.quorum_down]).flatten();
@@ -190,9 +133,13 @@ pub fn load(options: &Options) -> io::Result<Loaded> {
         }
     }
     for fifo in &config.global.fifos {
-        if let Some(call) = fifo.script.as_ref().and_then(|script| programs.find(script, &[])) {
-            loaded.readers.push((fifo.path.clone(), call));
-        }
+        let reader = fifo.script.as_ref().and_then(|script| programs.find(script, &[]));
+        loaded.fifos.push(Outlet {
+            owner: programs.owner(fifo, reader.as_ref()),
+            mode: 0o644 & !config.global.umask.unwrap_or(USUAL_UMASK),
+            fifo: fifo.clone(),
+            reader,
+        });
     }
     loaded.insecure = programs.is_insecure();
     leave_out_tls(&mut config, &mut loaded.complaints);
@@ -217,13 +164,7 @@ fn leave_out_tls(config: &mut Config, complaints: &mut Vec<Complaint>) {
                 .retain(|c| !matches!(&c.probe, Probe::Network(NetworkCheck { protocol: Protocol::Http(page), .. }) if page.tls.is_some()));
         }
         if v.servers.iter().map(|s| s.checkers.len()).sum::<usize>() < all {
-            complaints.push(Complaint {
-                file: v.place.file.to_path_buf(),
-                line: v.place.line,
-                severity: Severity::Warning,
-                message: message.clone(),
-                is_risk: false,
-            });
+            complaints.push(v.place.complaint(Severity::Warning, message.clone()));
         }
     }
 }
@@ -249,9 +190,9 @@ impl Loaded {
         self.scripts.retain(|(s, _)| used(&s.name));
     }
 
-    /// An empty configuration is usable if nothing was wrong with it, because a controller may fill it in later.
-    pub fn is_usable(&self) -> bool {
-        !(self.config.instances.is_empty() && self.config.servers.is_empty()) || self.complaints.is_empty()
+    /// The warnings and errors, without the notes.
+    pub fn problems(&self) -> impl Iterator<Item = &Complaint> {
+        self.complaints.iter().filter(|c| c.severity != Severity::Note)
     }
 }
 

@@ -80,7 +80,7 @@ impl Heir {
 fn will(addresses: &[Address], farewells: &[Farewell], vmacs: &[u32]) -> String {
     let addresses = addresses
         .iter()
-        .map(|a| format!("address {} {} {}\n", a.index, a.ip, a.prefix));
+        .map(|a| format!("address {} {} {} {}\n", a.index, a.ip, a.prefix, a.peer.unwrap_or(a.ip)));
     let farewells = farewells.iter().map(|(interface, to, packet)| {
         let bytes: String = packet.iter().map(|b| format!("{b:02x}")).collect();
         format!("advert {interface} {to} {bytes}\n")
@@ -99,6 +99,8 @@ enum Line {
         index: u32,
         ip: IpAddr,
         prefix: u8,
+        /// The address itself, unless it has a peer.
+        peer: IpAddr,
     },
     Advert(Farewell),
     /// The index of an interface to bring down.
@@ -108,10 +110,11 @@ enum Line {
 fn line(text: &str) -> Option<Line> {
     let words: Vec<&str> = text.split_ascii_whitespace().collect();
     match words[..] {
-        ["address", index, ip, prefix] => Some(Line::Address {
+        ["address", index, ip, prefix, peer] => Some(Line::Address {
             index: index.parse().ok()?,
             ip: ip.parse().ok()?,
             prefix: prefix.parse().ok()?,
+            peer: peer.parse().ok()?,
         }),
         ["advert", interface, to, hex] => {
             let bytes = (0..hex.len() / 2).map(|n| u8::from_str_radix(hex.get(2 * n..2 * n + 2)?, 16).ok());
@@ -167,18 +170,25 @@ fn follow(will: &[Line]) {
     for line in will {
         // Ignore errors. The lease and the backups' timeout are the fallback.
         match line {
-            Line::Address { index, ip, prefix } => {
+            Line::Address {
+                index,
+                ip,
+                prefix,
+                peer,
+            } => {
                 let address = Address {
                     index: *index,
                     ip: *ip,
                     prefix: *prefix,
-                    peer: None,
+                    peer: Some(*peer),
                     broadcast: None,
                     label: None,
                     flags: 0,
                     scope: 0,
                     valid: None,
                     created: 0,
+                    preferred: None,
+                    protocol: 0,
                 };
                 let _ = netlink.as_mut().map(|netlink| netlink.delete(&address));
             }
@@ -207,6 +217,8 @@ mod tests {
             scope: 0,
             valid: Some(3),
             created: 7,
+            preferred: None,
+            protocol: 0,
         };
         let farewell = ("eth0".to_owned(), "224.0.0.18".parse().unwrap(), vec![0x45, 0, 0xff]);
         let first = will(&[address("10.0.0.1")], &[], &[]);
@@ -219,6 +231,7 @@ mod tests {
             index: 3,
             ip: ip.parse().unwrap(),
             prefix: 24,
+            peer: ip.parse().unwrap(),
         };
         let table = [
             (String::new(), vec![]),

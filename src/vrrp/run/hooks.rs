@@ -1,6 +1,6 @@
 //! Runs `startup_script` and `shutdown_script`, while no instance is running.
 
-use super::files::Call;
+use super::call::Call;
 use ha_base::ids::JobId;
 use ha_base::time::Duration;
 use ha_scripts::runner::Jobs;

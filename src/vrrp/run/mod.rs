@@ -6,7 +6,8 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | `daemon` | the main thread's event loop |
-//! | `files`, `includes`, `programs` | loading the configuration and resolving its commands |
+//! | `files`, `includes` | loading the configuration |
+//! | `programs`, `script_file`, `script_security`, `call` | resolving, checking and starting its commands |
 //! | `interfaces`, `vmacs`, `sysctls`, `ports`, `addresses`, `neighbours` | networking |
 //! | `accept` | the firewall rules for `no_accept` |
 //! | `pid_files`, `dumps`, `status_file` | the files that other programs read |
@@ -14,13 +15,15 @@
 //! | `heir` | the process that removes the addresses if the daemon dies |
 //! | `worker` | the second thread, which drives the modules below |
 //! | `tracked`, `processes` | tracked scripts, processes and files |
-//! | `commands`, `fifos`, `mail`, `routes` | actions on state changes |
+//! | `routes`, `notifier`, `commands`, `fifos`, `mail` | actions on state changes |
+//! | `requests` | the FIFO of hb_standby and hb_takeover |
 //! | `real_servers`, `balancer` | real server checks and IPVS |
 //! | `genhash` | the `--genhash` command |
 
 mod accept;
 mod addresses;
 mod balancer;
+mod call;
 mod commands;
 mod daemon;
 mod dumps;
@@ -33,12 +36,15 @@ mod includes;
 mod interfaces;
 mod mail;
 mod neighbours;
+mod notifier;
 mod pid_files;
 mod ports;
 mod processes;
 mod programs;
 mod real_servers;
+mod requests;
 mod routes;
+mod script_file;
 mod script_security;
 mod status_file;
 mod sysctls;
@@ -59,14 +65,18 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+pub use call::launch;
 pub use dumps::{SIGNAL_CLEAR, SIGNAL_JSON};
-pub use files::{AS_USER, read};
+pub use files::read;
 
 /// The exit statuses of keepalived's configuration check.
 pub const CANNOT_RUN: u8 = 3;
 const HAS_FAULTS: u8 = 4;
 const INSECURE: u8 = 5;
 const FAILED: u8 = 1;
+
+/// The process name. Widely used checks cause a failover with `killall keepalived`.
+const NAME: &str = "keepalived";
 
 /// How long to wait for a background daemon to write its PID file.
 const START_WITHIN: Duration = Duration::from_secs(30);
@@ -93,6 +103,8 @@ pub struct Options {
     pub pid_file: Option<PathBuf>,
     pub vrrp_pid_file: Option<PathBuf>,
     pub checkers_pid_file: Option<PathBuf>,
+    /// Overrides the `umask` keyword.
+    pub umask: Option<u32>,
     pub console: bool,
     pub facility: Option<String>,
     pub log_file: Option<PathBuf>,
@@ -119,7 +131,7 @@ fn load(options: &Options, complain: &mut dyn FnMut(&str)) -> Result<Loaded, u8>
     for complaint in &loaded.complaints {
         complain(&format!("{complaint}\n"));
     }
-    if !loaded.is_usable() {
+    if !loaded.config.is_usable() {
         let file = options.file.display();
         complain(&format!(
             "{file}: no usable instance or virtual server; nothing to do\n"
@@ -160,15 +172,9 @@ fn check_to(options: &Options, complain: &mut dyn FnMut(&str)) -> u8 {
     {
         complain("note: VRRP version 3 has no authentication, so any host on the network can become master\n");
     }
-    for i in loaded.config.instances.iter().filter(|i| i.strict && i.drops_packets()) {
-        let name = &i.name;
-        complain(&format!(
-            "note: ({name}) in strict mode, the virtual IPs only route and do not receive packets\n"
-        ));
-    }
-    if !loaded.is_usable() {
+    if !loaded.config.is_usable() {
         CANNOT_RUN
-    } else if !loaded.complaints.is_empty() {
+    } else if loaded.problems().next().is_some() {
         HAS_FAULTS
     } else if loaded.insecure {
         complain("scripts run as root and enable_script_security is not set; other users may be able to change them\n");
@@ -190,7 +196,7 @@ pub fn start(options: &Options, again: Vec<std::ffi::OsString>) -> u8 {
         return 0;
     }
     complain(&problems);
-    if !loaded.is_ok_and(|loaded| loaded.is_usable()) {
+    if !loaded.is_ok_and(|loaded| loaded.config.is_usable()) {
         return CANNOT_RUN;
     }
     if let Err(e) = process::in_background(again, heir::ROLE) {
@@ -219,7 +225,7 @@ fn poll<T>(timeout: Duration, result: impl Fn() -> Option<T>) -> Option<T> {
 
 /// Runs until a signal requests a shutdown.
 pub fn run(options: Options) -> u8 {
-    process::set_name(name());
+    process::set_name(NAME);
     let loaded = match files::load(&options) {
         Ok(loaded) => loaded,
         Err(e) => {
@@ -258,17 +264,7 @@ pub fn run(options: Options) -> u8 {
 
 /// If this process was started as the heir, runs it and returns its exit status. See `heir`.
 pub fn role() -> Option<u8> {
-    heir::is_heir().then(|| heir::run(name()).map_or(FAILED, |()| 0))
-}
-
-/// Returns the process name. It is "keepalived" unless the real keepalived is installed, because scripts use
-/// `pkill keepalived`.
-fn name() -> &'static str {
-    let own = fs::canonicalize("/proc/self/exe").ok();
-    match fs::canonicalize("/usr/sbin/keepalived") {
-        Ok(other) if Some(&other) != own.as_ref() => "hb_vrrp",
-        Ok(_) | Err(_) => "keepalived",
-    }
+    heir::is_heir().then(|| heir::run(NAME).map_or(FAILED, |()| 0))
 }
 
 fn begin_log(options: &Options) -> io::Result<()> {
@@ -277,7 +273,7 @@ fn begin_log(options: &Options) -> io::Result<()> {
         debugfile: None,
         facility: options.facility.clone(),
     };
-    status_file::start()?;
+    status_file::start(requests::fifo_path(&options.file))?;
     let problems = std::sync::Arc::new(status_file::LoggedProblems::default());
     let (pipe, _) = log_pipe::start_writer(places, problems)?;
     let host = host_name().unwrap_or_default();
@@ -296,16 +292,4 @@ fn begin_log(options: &Options) -> io::Result<()> {
 /// Quotes a word for the shell.
 fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', "'\\''"))
-}
-
-/// Switches to `user` and executes `program`. `worker` starts this in place of a program that must run as another user.
-pub fn run_as(user: &str, program: &Path, args: &[String]) -> u8 {
-    let words: Vec<String> = args.iter().map(|a| quoted(a)).collect();
-    let command = format!("{} {}", quoted(&program.to_string_lossy()), words.join(" "));
-    let env: Vec<(String, String)> = std::env::vars().collect();
-    complain(&format!(
-        "{}\n",
-        ha_sys::program::become_program(user, program, &command, &env)
-    ));
-    FAILED
 }

@@ -54,8 +54,8 @@ fn protocol(i: &Instance) -> u8 {
 }
 
 impl Ports {
-    /// Opens the sockets that the instances need on existing interfaces, and closes all others.
-    pub fn follow(&mut self, config: &Config, interfaces: &Interfaces) {
+    /// Opens the sockets that the instances need on existing interfaces, and closes all others. Returns the last failure.
+    pub fn follow(&mut self, config: &Config, interfaces: &Interfaces) -> Result<(), String> {
         let mut wanted = BTreeMap::<PortKey, BTreeSet<IpAddr>>::new();
         for i in &config.instances {
             let Some(link) = interfaces.link(&i.interface) else {
@@ -74,15 +74,17 @@ impl Ports {
         }
         self.speakers.iter_mut().for_each(|speaker| speaker.socket = None);
         self.open.retain(|place, port| wanted.get(place) == Some(&port.groups));
+        let mut result = Ok(());
         for (place, groups) in wanted {
             if self.open.contains_key(&place) {
                 continue;
             }
             match open(&place, groups) {
                 Ok(port) => drop(self.open.insert(place, port)),
-                Err(e) => log::error!("interface {}: cannot receive adverts: {e}", place.interface),
+                Err(e) => result = Err(format!("interface {}: cannot receive adverts: {e}", place.interface)),
             }
         }
+        result
     }
 
     pub fn count(&self) -> usize {

@@ -1,10 +1,13 @@
 //! Resolves commands: which program runs, as which user, and whether that is safe.
 
-use super::files::{Call, Calls, environment};
+use super::call::{Call, environment};
+use super::files::Calls;
+use super::script_file;
 use super::script_security::{checked_command, checked_program};
-use crate::conf::{Command, Global, Notify};
+use crate::conf::{Command, Fifo, Global, Notify, SourceLine};
 use ha_conf::{Complaint, Severity};
-use ha_sys::files::{group, user_id};
+use ha_sys::files::{group, group_ids, user_id};
+use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -12,11 +15,26 @@ use std::path::{Path, PathBuf};
 /// The user that keepalived runs scripts as, if it exists.
 const SCRIPT_USER: &str = "keepalived_script";
 
+/// The first words, other than programs, that a shell command can have.
+const SHELL_WORDS: &str =
+    "! . : [[ case cd command eval exec exit export for hash if let read set source type ulimit umask until while";
+
 pub struct Programs<'c> {
     default: Vec<String>,
     security: bool,
     complaints: &'c mut Vec<Complaint>,
+    umask: Option<u32>,
     as_root: bool,
+    /// Whether a user is denied a program. Finding that out takes a process, and many servers may share a script.
+    denied: BTreeMap<(String, PathBuf), bool>,
+}
+
+/// The user and group that a command runs as.
+struct Account {
+    /// As for [`Call::user`].
+    name: Option<String>,
+    /// Whether the user or one of the groups is root.
+    is_root: bool,
 }
 
 impl<'c> Programs<'c> {
@@ -29,7 +47,9 @@ impl<'c> Programs<'c> {
             default,
             security: global.script_security,
             complaints,
+            umask: global.umask,
             as_root: false,
+            denied: BTreeMap::new(),
         }
     }
 
@@ -53,111 +73,154 @@ impl<'c> Programs<'c> {
         }
     }
 
-    fn warn(&mut self, command: &Command, message: String) {
-        self.report(command, Severity::Warning, message);
+    fn report(&mut self, place: &SourceLine, severity: Severity, message: String) {
+        self.complaints.push(place.complaint(severity, message));
     }
 
-    /// Reports that a command is not run. The status shows this, because a missing check hides an outage.
-    fn refuse(&mut self, command: &Command, why: &str) -> Option<Call> {
-        // The arguments may be secret.
+    /// Reports something about a command. Its arguments are omitted, because they may be secret.
+    fn report_on(&mut self, command: &Command, severity: Severity, text: &str) {
         let name = command.words.first().map_or("", String::as_str);
-        self.report(command, Severity::Error, format!("{name}: {why}"));
-        None
+        self.report(&command.place, severity, format!("{name}: {text}"));
     }
 
-    fn report(&mut self, command: &Command, severity: Severity, message: String) {
-        self.complaints.push(Complaint {
-            file: command.place.file.to_path_buf(),
-            line: command.place.line,
-            severity,
-            message,
-            is_risk: false,
-        });
-    }
-
-    /// Resolves a command. Reports the problem and returns `None` if it cannot be run.
-    pub fn find(&mut self, command: &Command, user: &[String]) -> Option<Call> {
-        let mut words = command.words.clone();
-        let mut account = if user.is_empty() {
-            self.default.clone()
-        } else {
-            user.to_vec()
+    /// Returns the IDs of a FIFO's configured owner, or else those of its reader or of the default user.
+    pub fn owner(&mut self, fifo: &Fifo, reader: Option<&Call>) -> Option<(u32, u32)> {
+        let ids = |names: &[&str]| {
+            let user = names.first()?;
+            let group = names
+                .get(1)
+                .map_or_else(|| group_ids(user)?.first().copied(), |name| Some(group(name)?.0));
+            user_id(user).zip(group)
         };
+        let configured: Vec<&str> = fifo.owner.iter().map(String::as_str).collect();
+        let found = ids(&configured);
+        if found.is_none() && !configured.is_empty() {
+            let text = format!(
+                "{}: unknown user or group \"{}\"; ignored",
+                fifo.path,
+                configured.join(" ")
+            );
+            self.report(&fifo.place, Severity::Warning, text);
+        }
+        let of_reader = reader.and_then(|call| call.user.as_deref());
+        let other: Vec<&str> = of_reader.map_or_else(
+            || self.default.iter().map(String::as_str).collect(),
+            |user| user.split(':').collect(),
+        );
+        found.or_else(|| ids(&other))
+    }
+
+    /// Resolves a command. Returns `None` if it cannot be run. That is an error, so that the status shows it, because a
+    /// missing check hides an outage.
+    pub fn find(&mut self, command: &Command, user: &[String]) -> Option<Call> {
+        let (mut words, mut user) = (command.words.clone(), user);
         match command.trailing.first() {
-            Some(name) if user_id(name).is_some() => account.clone_from(&command.trailing),
+            Some(name) if user_id(name).is_some() => user = &command.trailing,
             Some(word) => {
                 let text =
                     format!("{word} is not a user, so it is treated as an argument; put the whole command in quotes");
-                self.warn(command, text);
+                self.report(&command.place, Severity::Warning, text);
                 words.extend(command.trailing.iter().cloned());
             }
             None => {}
         }
-        if account.is_empty() && self.security {
-            let why = format!(
-                "not run, because enable_script_security is set and user {SCRIPT_USER} does not exist; create it or set script_user"
-            );
-            return self.refuse(command, &why);
-        }
-        account.truncate(2);
-        if let Some(name) = account.get(1)
-            && group(name).is_none()
-        {
-            self.warn(
-                command,
-                format!("group {name} does not exist; using the user's own groups"),
-            );
-            account.pop();
-        }
-        if let Some(name) = account.first()
-            && user_id(name).is_none()
-        {
-            return self.refuse(command, &format!("not run, because user {name} does not exist"));
-        }
-        let as_root = account.first().is_none_or(|name| user_id(name) == Some(0));
-        let user = (!as_root || account.len() == 2).then(|| account.join(":"));
-        let first = words.first()?.clone();
-        let itself = program(&first);
-        // A real program receives its arguments unchanged, unless one of them is a shell operator.
-        let for_a_shell = match itself {
-            Some(_) => words.iter().any(|w| is_operator(w)),
-            None => is_for_a_shell(&command.text),
+        let call = self
+            .account(command, user)
+            .and_then(|account| self.call(command, &words, account));
+        call.inspect_err(|why| self.report_on(command, Severity::Error, why))
+            .ok()
+    }
+
+    fn account(&mut self, command: &Command, user: &[String]) -> Result<Account, String> {
+        let names = if user.is_empty() {
+            self.default.clone()
+        } else {
+            user.to_vec()
         };
-        let path = itself.filter(|_| !for_a_shell);
-        let is_direct = path.is_some();
-        let mut call = match path {
+        let Some(user) = names.first() else {
+            return match self.security {
+                true => Err(format!(
+                    "not run, because enable_script_security is set and user {SCRIPT_USER} does not exist; create it or set script_user"
+                )),
+                false => Ok(Account {
+                    name: None,
+                    is_root: true,
+                }),
+            };
+        };
+        let id = user_id(user).ok_or_else(|| format!("not run, because user {user} does not exist"))?;
+        if let Some(name) = names.get(1) {
+            if let Some((group, _)) = group(name) {
+                return Ok(Account {
+                    name: Some(format!("{user}:{name}")),
+                    is_root: id == 0 || group == 0,
+                });
+            }
+            let text = format!("group {name} does not exist; using the user's own groups");
+            self.report(&command.place, Severity::Warning, text);
+        }
+        let groups = group_ids(user).unwrap_or_default();
+        if id != 0 && groups.len() > 1 {
+            let text = format!("runs with all groups of user {user}, whereas keepalived uses only the primary one");
+            self.report_on(command, Severity::Note, &text);
+        }
+        Ok(Account {
+            name: (id != 0).then(|| user.clone()),
+            is_root: id == 0 || groups.contains(&0),
+        })
+    }
+
+    fn call(&mut self, command: &Command, words: &[String], account: Account) -> Result<Call, String> {
+        let (first, arguments) = words.split_first().ok_or("not run, because it is empty")?;
+        let direct = program(first).filter(|_| !command.has_operator);
+        let file = direct.clone().or_else(|| program(before_operator(first)));
+        let mut call = match direct {
             Some(path) => Call {
                 path,
-                args: words[1..].to_vec(),
-                user,
+                args: arguments.to_vec(),
+                ..Call::default()
             },
-            // A shell could not run this either.
-            None if first.starts_with('/') && program(before_operator(&first)).is_none() => {
-                return self.refuse(command, "not run, because it is missing or not executable");
+            None if file.is_none() && !is_shell_syntax(first) => {
+                return Err("not run, because it is missing or not executable".to_owned());
             }
             // Prefer bash, because many such commands use /dev/tcp.
             None => Call {
                 path: program("bash").unwrap_or_else(|| PathBuf::from("/bin/sh")),
                 args: vec!["-c".to_owned(), command.text.clone()],
-                user,
+                is_shell: true,
+                ..Call::default()
             },
         };
-        if as_root {
-            self.as_root = true;
-            if self.security
-                && let Err(why) = secure(&mut call, is_direct)
-            {
-                return self.refuse(command, &format!("not run as root, because {why}"));
+        (call.user, call.umask) = (account.name, self.umask);
+        if let (Some(user), Some(file)) = (&call.user, &file) {
+            let entry = self.denied.entry((user.clone(), file.clone()));
+            if *entry.or_insert_with(|| script_file::is_denied(user, file)) {
+                return Err(format!("not run, because user {user} cannot execute it"));
             }
         }
-        Some(call)
+        let notes = script_file::inspect(file.as_deref(), &command.text)?;
+        self.as_root |= account.is_root;
+        if account.is_root && self.security {
+            secure(&mut call).map_err(|why| format!("not run as root, because {why}"))?;
+        }
+        if call.is_shell {
+            let text = "runs in a shell, which keepalived does not use; check that the command does what it says";
+            self.report_on(command, Severity::Note, text);
+        } else if call.user.is_some() && !first.contains('/') {
+            let text = "runs, whereas keepalived 2.2.7 cannot search PATH for a user other than root, and disables it";
+            self.report_on(command, Severity::Note, text);
+        }
+        notes
+            .into_iter()
+            .for_each(|text| self.report_on(command, Severity::Note, text));
+        Ok(call)
     }
 }
 
 /// Makes the call run exactly what has been checked.
-fn secure(call: &mut Call, is_direct: bool) -> Result<(), String> {
+fn secure(call: &mut Call) -> Result<(), String> {
     call.path = checked_program(&call.path)?;
-    if let (Some(text), false) = (call.args.last_mut(), is_direct) {
+    if let (Some(text), true) = (call.args.last_mut(), call.is_shell) {
         *text = checked_command(text)?;
     }
     Ok(())
@@ -168,14 +231,16 @@ fn before_operator(word: &str) -> &str {
     word.split([';', '&', '|', '<', '>']).next().unwrap_or(word)
 }
 
-/// Whether the word is a shell operator or redirection.
-fn is_operator(word: &str) -> bool {
-    let redirects = word.trim_start_matches(|c: char| c.is_ascii_digit() || c == '&');
-    ["|", "||", "&", "&&", ";"].contains(&word) || word.ends_with(';') || redirects.starts_with(['<', '>'])
-}
-
-fn is_for_a_shell(text: &str) -> bool {
-    text.contains(['|', '&', ';', '<', '>', '$', '`'])
+/// Whether a shell can make sense of a first word that is not a program.
+fn is_shell_syntax(word: &str) -> bool {
+    let name = before_operator(word);
+    let is_assignment = name
+        .split_once('=')
+        .is_some_and(|(variable, _)| !variable.contains('/'));
+    name.is_empty()
+        || is_assignment
+        || name.starts_with(['(', '{', '$', '`', '~'])
+        || SHELL_WORDS.split(' ').any(|known| known == name)
 }
 
 /// The absolute directories in the `PATH` of scripts.
@@ -198,7 +263,7 @@ pub fn program(name: &str) -> Option<PathBuf> {
         .into_iter()
         .map(|directory| Path::new(&directory).join(name));
     if name.contains('/') {
-        Some(PathBuf::from(name)).filter(|path| executable(path))
+        std::path::absolute(name).ok().filter(|path| executable(path))
     } else {
         places.into_iter().find(|path| executable(path))
     }

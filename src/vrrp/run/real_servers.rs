@@ -1,13 +1,15 @@
 //! Runs the real server checks, and produces the resulting commands, FIFO lines and mail.
 
-use super::files::{Call, ServerCalls, environment, place_of};
-use crate::conf::{Command, Probe, VirtualServer};
+use super::call::{Call, environment};
+use super::files::{ServerCalls, place_of};
+use super::tracked::value_in;
+use crate::conf::{Command, Probe, VirtualServer, Weight};
 use crate::servers::{Change, Servers};
 use ha_base::status::vrrp::RealServer;
 use ha_base::time::Instant;
 use ha_base::wire::ipvs::Table;
 use ha_base::wire::route::Family;
-use ha_checks::failure::Failure;
+use ha_checks::failure::{Failure, Verdict};
 use ha_checks::probes::Probes;
 use ha_conf::CheckKind;
 use ha_sys::netlink::Netlink;
@@ -36,7 +38,7 @@ pub struct RealServers {
     calls: ServerCalls,
     run: u64,
     /// The reason for the last failure of each check, by check number.
-    why: BTreeMap<usize, Failure>,
+    why: BTreeMap<usize, String>,
     /// `smtp_alert_checker`
     alert: bool,
     /// Whether the IPVS table may need updating.
@@ -81,12 +83,11 @@ impl RealServers {
     }
 
     pub fn status(&self) -> Vec<RealServer> {
-        self.servers
-            .status(|number| self.why.get(&number).map(ToString::to_string))
+        self.servers.status(|number| self.why.get(&number).cloned())
     }
 
     pub fn turn(&mut self, now: Instant) -> Vec<Notification> {
-        let here = LazyCell::new(addresses_here);
+        let (here, mut results) = (LazyCell::new(addresses_here), Vec::new());
         for (number, place) in self.servers.begin(now) {
             let needed = &self.servers.all()[place.0].checked_with;
             if !needed.is_empty()
@@ -99,33 +100,29 @@ impl RealServers {
             }
             self.run += 1;
             let checker = self.servers.checker(place);
-            match kind(&checker.probe, &self.calls) {
-                Some(kind) => self.probes.start(now, number, self.run, &kind, checker.timeout),
+            match (&checker.probe, kind(&checker.probe, &self.calls)) {
+                (_, Some(kind)) => self.probes.start(now, number, self.run, &kind, checker.timeout),
+                (Probe::File { path, weight }, None) => match value_in(path) {
+                    Some(value) => results.push((number, of_file(value, *weight))),
+                    None => self.servers.skipped(now, number),
+                },
                 // The check's program is missing, which has already been reported.
-                None => self.servers.skipped(now, number),
+                (_, None) => self.servers.skipped(now, number),
             }
         }
+        for (number, _, verdict) in self.probes.tick(now) {
+            results.push((number, self.of_probe(number, verdict)));
+        }
         let mut changes = Vec::new();
-        for (number, _, result) in self.probes.tick(now) {
-            let probe = &self.servers.checker_of(number).probe;
-            let by_weight = matches!(probe, Probe::Script { by_weight: true, .. });
-            // With `misc_dynamic`, an exit status of 2 or more is a weight rather than a failure.
-            let weight = match &result {
-                Err(Failure::Exit { code, .. }) => u32::try_from(code - 2).ok(),
-                Err(_) | Ok(()) => None,
-            };
-            let weight = weight.filter(|_| by_weight);
-            let good = result.is_ok() || weight.is_some();
-            if let Err(why) = result {
-                self.why.insert(number, why);
+        for (number, result) in results {
+            let good = result.is_ok();
+            match result {
+                Ok(adjustment) => self.changed |= self.servers.adjust(number, adjustment),
+                Err(why) => drop(self.why.insert(number, why)),
             }
             self.changed |= self.servers.is_unchecked(number);
-            let mut new = self.servers.checked(now, number, good);
-            if let Some(weight) = weight {
-                new.extend(self.servers.weigh(number, weight));
-                self.changed = true;
-            }
-            let because = self.why.get(&number).map(Failure::to_string).unwrap_or_default();
+            let because = self.why.get(&number).cloned().unwrap_or_default();
+            let new = self.servers.checked(now, number, good);
             changes.extend(new.into_iter().map(|c| (c, because.clone())));
         }
         for (number, _) in self.probes.take_skipped() {
@@ -133,6 +130,22 @@ impl RealServers {
         }
         self.changed |= !changes.is_empty();
         changes.iter().map(|(change, why)| self.tell(change, why)).collect()
+    }
+
+    /// Returns what a check adds to the weight of its server, or why it has failed.
+    fn of_probe(&self, number: usize, verdict: Verdict) -> Result<i64, String> {
+        let by_weight = matches!(
+            self.servers.checker_of(number).probe,
+            Probe::Script { by_weight: true, .. }
+        );
+        match verdict {
+            Ok(()) => Ok(0),
+            // With `misc_dynamic`, an exit status of 2 or more is a weight rather than a failure.
+            Err(Failure::Exit { code: code @ 2.., .. }) if by_weight => {
+                Ok(i64::from(code - 2) - i64::from(self.servers.configured_weight(number)))
+            }
+            Err(why) => Err(why.to_string()),
+        }
     }
 
     /// Returns the shutdown notifications that `omega` requires.
@@ -190,6 +203,19 @@ impl RealServers {
     }
 }
 
+/// Like [`RealServers::of_probe`], for the number in the file of a `FILE_CHECK`.
+fn of_file(value: i64, weight: Weight) -> Result<i64, String> {
+    let adjustment = value
+        .saturating_mul(weight.value.into())
+        .saturating_mul(if weight.reverse { -1 } else { 1 });
+    let is_down = (weight.value == 0 && (value != 0) != weight.reverse) || adjustment <= i32::MIN.into();
+    if is_down {
+        Err(format!("its file contains {value}"))
+    } else {
+        Ok(adjustment)
+    }
+}
+
 fn addresses_here() -> io::Result<Vec<IpAddr>> {
     let mut netlink = Netlink::open()?;
     let both = [netlink.addresses(Family::V4)?, netlink.addresses(Family::V6)?];
@@ -199,6 +225,7 @@ fn addresses_here() -> io::Result<Vec<IpAddr>> {
 fn kind(probe: &Probe, calls: &ServerCalls) -> Option<CheckKind> {
     Some(match probe {
         Probe::Network(check) => CheckKind::Network(check.clone()),
+        Probe::File { .. } => return None,
         Probe::Script { command, .. } => {
             let (program, args) = calls.get(&place_of(command))?.program(&[]);
             CheckKind::Script { program, args }
@@ -212,40 +239,56 @@ mod tests {
     use crate::conf::{self, Site};
     use std::path::Path;
 
-    /// The script's exit code passes through every layer: 5 means a weight of 3.
-    #[test]
-    fn a_script_sets_the_weight_of_its_server() {
-        let check = "MISC_CHECK {\nmisc_path \"/bin/sh -c 'exit 5'\"\nmisc_dynamic\n}";
-        let text = format!("virtual_server 10.0.0.9 80 {{\nreal_server 10.0.0.1 80 {{\n{check}\n}}\n}}");
-        let site = Site {
-            id: "",
-            include: &mut |_, _| Vec::new(),
-        };
-        let (config, _) = conf::parse(Path::new("k"), &text, site);
-        let Probe::Script { command, .. } = config.servers[0].servers[0].checkers[0].probe.clone() else {
-            panic!("{config:?}")
-        };
-        let call = Call {
-            path: "/bin/sh".into(),
-            args: vec!["-c".to_owned(), "exit 5".to_owned()],
-            user: None,
-        };
-        let mut all = RealServers::new(
-            ha_sys::now(),
-            config.servers,
-            [(place_of(&command), call)].into(),
-            false,
+    /// Returns a server of weight 5 with this check. A script runs `cat FILE` for its exit status.
+    fn server_with(check: &str, file: &Path) -> RealServers {
+        let (site, file) = (
+            Site {
+                id: "",
+                include: &mut |_, _| Vec::new(),
+            },
+            file.display(),
         );
-        let weight = |table: Table| table.values().next().unwrap().1.values().next().unwrap().weight;
-        assert_eq!(all.table().map(weight), Some(1));
-        let until = ha_sys::now() + std::time::Duration::from_secs(20);
-        loop {
-            assert_eq!(all.turn(ha_sys::now()), []);
-            if let Some(table) = all.table() {
-                return assert_eq!(weight(table), 3);
-            }
-            assert!(ha_sys::now() < until);
-            ha_sys::poll::wait(&all.wants(), all.deadline()).unwrap();
+        let text = format!(
+            "track_file f {{\nfile {file}\n}}\n\
+             virtual_server 10.0.0.9 80 {{\ndelay_loop 0.1\nreal_server 10.0.0.1 80 {{\nweight 5\n{check}\n}}\n}}"
+        );
+        let (config, _) = conf::parse(Path::new("k"), &text, site);
+        let mut calls = ServerCalls::new();
+        if let Probe::Script { command, .. } = &config.servers[0].servers[0].checkers[0].probe {
+            let call = Call {
+                path: "/bin/sh".into(),
+                args: vec!["-c".to_owned(), format!("exit $(cat {file})")],
+                ..Call::default()
+            };
+            calls.insert(place_of(command), call);
         }
+        RealServers::new(ha_sys::now(), config.servers, calls, false)
+    }
+
+    #[test]
+    fn scripts_and_files_set_the_weight_of_their_server() {
+        let file = std::env::temp_dir().join(format!("hb_vrrp-weight-{}", std::process::id()));
+        #[rustfmt::skip]
+        let table = [
+            // The value, and then the weight in IPVS.
+            ("MISC_CHECK {\nmisc_path /x\nmisc_dynamic\n}",  [(32, Some(30)), (0, Some(5)), (2, Some(0)), (1, None)]),
+            ("FILE_CHECK {\ntrack_file f\n}",                [(3, Some(8)), (-9, Some(0)), (i32::MIN, None), (0, Some(5))]),
+            ("FILE_CHECK {\ntrack_file f\nweight 0\n}",      [(1, None), (0, Some(5)), (-1, None), (0, Some(5))]),
+        ];
+        for (check, steps) in table {
+            let mut all = server_with(check, &file);
+            for (value, expected) in steps {
+                ha_sys::files::put_note(&file, format!("{value}\n").as_bytes(), 0o600).unwrap();
+                let until = ha_sys::now() + std::time::Duration::from_secs(20);
+                let weight = |table: Table| Some(table.values().next()?.1.values().next()?.weight);
+                all.turn(ha_sys::now());
+                while all.table().map(weight) != Some(expected) {
+                    assert!(ha_sys::now() < until, "{check}: {value}");
+                    ha_sys::poll::wait(&all.wants(), all.deadline()).unwrap();
+                    all.turn(ha_sys::now());
+                }
+            }
+        }
+        std::fs::remove_file(file).unwrap();
     }
 }

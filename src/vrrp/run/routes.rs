@@ -1,11 +1,12 @@
 //! Adds and removes routes and rules with ip(8).
 
-use super::files::Call;
+use super::call::Call;
 use super::programs::program;
 use super::quoted;
 use crate::conf::{Config, Insertion, Route};
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Instant};
+use ha_base::wire::route::VRRP_PROTOCOL;
 use ha_scripts::runner::{Jobs, Program};
 use ha_sys::netlink::{News, Notifications};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -29,7 +30,7 @@ pub struct Routes {
     /// The routes that the kernel will have when the queue is empty.
     set: BTreeMap<String, Vec<Route>>,
     masters: BTreeSet<String>,
-    /// The subscription to route deletions, which exists while routes are configured.
+    /// The subscription to deletions of routes and rules, which exists while routes are configured.
     news: Option<News>,
     again_at: Instant,
 }
@@ -77,10 +78,12 @@ impl Routes {
         self.configured = of_instances.collect();
         self.configured.insert(STATIC.to_owned(), config.static_routes.clone());
         let has_routes = self.configured.values().any(|routes| !routes.is_empty());
-        self.news = has_routes.then(|| News::of_lost_routes(OURS)).and_then(|news| {
-            news.inspect_err(|e| log::info!("routes: deleted routes will not be restored: {e}"))
-                .ok()
-        });
+        self.news = has_routes
+            .then(|| News::of_lost_routes(VRRP_PROTOCOL))
+            .and_then(|news| {
+                news.inspect_err(|e| log::info!("routes: deleted routes will not be restored: {e}"))
+                    .ok()
+            });
         self.again();
     }
 
@@ -107,15 +110,14 @@ impl Routes {
         };
         let is_in = |all: &[Route], route: &Route| all.iter().any(|r| r.is_same(route));
         let known = self.set.insert(name.to_owned(), wanted.clone());
-        // Do not add a rule again: rules can be duplicated and, unlike routes, are not deleted with an interface.
-        let mut new = wanted.clone();
-        new.retain(|r| !(r.is_rule && known.as_ref().is_some_and(|k| is_in(k, r))));
+        // A rule that keepalived has left differs from ours in its protocol, so the kernel would keep both.
+        let is_first = known.is_none();
         let mut gone = known.unwrap_or(configured);
-        gone.retain(|r| !is_in(&wanted, r));
+        gone.retain(|r| !is_in(&wanted, r) || (r.is_rule && is_first));
         if !wanted.is_empty() && program("ip").is_none() {
             log::warn!("routes: cannot add routes, because the ip command is not installed (Debian: iproute2)");
         }
-        let commands = [command(&gone, false), command(&new, true)].into_iter().flatten();
+        let commands = [command(&gone, false), command(&wanted, true)].into_iter().flatten();
         for (call, script) in commands {
             self.queue.push_back(Program {
                 input: Some(script.into_bytes()),
@@ -149,17 +151,15 @@ fn command(routes: &[Route], there: bool) -> Option<(Call, String)> {
     let call = Call {
         path: "/bin/sh".into(),
         args: vec!["-s".to_owned(), ip.to_string_lossy().into_owned()],
-        user: None,
+        ..Call::default()
     };
     Some((call, script(routes, there)))
 }
 
-/// The protocol number that keepalived uses. It distinguishes our routes from identical system routes.
-const OURS: u8 = 18;
 /// Takes precedence over a system route, whose metric is 1024. The kernel would merge IPv6 routes with equal metrics
 /// into a multipath route.
 const METRIC_OF_V6: &str = "metric 512";
-/// An existing route is left in place, because deleting and re-adding it would briefly interrupt traffic.
+/// An existing route or rule is left in place, because deleting and re-adding it would briefly interrupt traffic.
 const BEGIN: &str = r#"ip=$1; bad=0
 add() {
 	line=$1; shift
@@ -182,7 +182,7 @@ fn script(routes: &[Route], there: bool) -> String {
                 words.insert(end, METRIC_OF_V6.to_owned());
             }
             if !route.has(&["proto", "protocol"]) {
-                words.insert(end, format!("proto {OURS}"));
+                words.insert(end, format!("proto {VRRP_PROTOCOL}"));
             }
         }
         let (words, family) = (words.join(" "), if route.v6 { "-6" } else { "-4" });
@@ -192,12 +192,10 @@ fn script(routes: &[Route], there: bool) -> String {
             Insertion::Prepend | Insertion::Add => ("route", "add"),
             Insertion::Append => ("route", "append"),
         };
-        // A rule is deleted before it is added, because rules can be duplicated. A route may already have been
-        // deleted with its address.
-        if route.is_rule || !there {
+        if !there {
+            // A route may already have been deleted with its address.
             script += &format!("$ip {family} {object} del {words} 2>/dev/null\n");
-        }
-        if there {
+        } else {
             let line = quoted(&format!("{}:{}", route.place.file.display(), route.place.line));
             script += &format!("add {line} {family} {object} {verb} {words}\n");
         }
@@ -233,7 +231,6 @@ mod tests {
             "k:2: -4 route prepend 10.1.0.0/24 via 10.0.0.1 dev eth0 proto 18\n\
              k:3: -4 route prepend blackhole 10.2.0.0/24 proto 7\n\
              k:4: -6 route add 2001:db8:1::/64 proto 18 metric 512 nexthop via fe80::1 dev eth0\n\
-             -6 rule del from 2001:db8::/64 table 7 priority 16384\n\
              k:7: -6 rule add from 2001:db8::/64 table 7 priority 16384\n"
         );
         assert_eq!(simulate(false).lines().count(), 4);

@@ -12,6 +12,7 @@ use ha_ipc::vrrp_status;
 use ha_sys::files::put;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::{fs, io};
@@ -20,7 +21,7 @@ const MOST_TRANSITIONS: usize = 64;
 const REMOVE_WITHIN: Duration = Duration::from_secs(1);
 
 pub enum Part {
-    /// The instances and the static addresses.
+    /// The instances, and the addresses that hb_vrrp has added.
     Instances(Vec<Instance>, Set<IpAddr>),
     RealServers(Vec<RealServer>),
     Logged(Vec<Row>),
@@ -34,10 +35,10 @@ enum Order {
 
 static ORDERS: OnceLock<Sender<Order>> = OnceLock::new();
 
-pub fn start() -> io::Result<()> {
+pub fn start(fifo: PathBuf) -> io::Result<()> {
     let (send, receive) = channel();
     let thread = std::thread::Builder::new().name("status".to_owned());
-    thread.stack_size(128 * 1024).spawn(move || serve(&receive))?;
+    thread.stack_size(128 * 1024).spawn(move || serve(&receive, &fifo))?;
     ORDERS.get_or_init(|| send);
     Ok(())
 }
@@ -70,7 +71,7 @@ impl Observer for LoggedProblems {
     }
 }
 
-fn serve(orders: &Receiver<Order>) {
+fn serve(orders: &Receiver<Order>, fifo: &Path) {
     ha_sys::process::normal_priority();
     let (mut known, file) = (Known::default(), vrrp_status::file());
     loop {
@@ -85,11 +86,11 @@ fn serve(orders: &Receiver<Order>) {
                 Order::Remove(_done) => return drop(fs::remove_file(file)),
             }
         }
-        // Until the first instances arrive, the file of an earlier run may still be needed for its static addresses.
-        let Some((instances, fixed)) = &known.instances else {
+        // Until the first instances arrive, the file of an earlier run may still be needed for its addresses.
+        let Some((instances, added)) = &known.instances else {
             continue;
         };
-        let text = vrrp_status::text(instances, &known.daemon(ha_sys::clock()), fixed);
+        let text = vrrp_status::text(instances, &known.daemon(ha_sys::clock()), added, fifo);
         if let Err(e) = put(&file, format!("{text}\n").as_bytes(), 0o644, true) {
             log::debug!("cannot write {}: {e}", file.display());
         }
@@ -107,7 +108,7 @@ struct Known {
 impl Known {
     fn apply(&mut self, now: Now, part: Part) {
         match part {
-            Part::Instances(instances, fixed) => {
+            Part::Instances(instances, added) => {
                 let before = self.instances.iter().flat_map(|(all, _)| all);
                 let before: BTreeMap<&String, State> = before.map(|i| (&i.name, i.state)).collect();
                 let is_new = |i: &&Instance| i.state != State::Init && before.get(&i.name) != Some(&i.state);
@@ -115,7 +116,7 @@ impl Known {
                     .extend(instances.iter().filter(is_new).map(|i| transition(now, i)));
                 self.transitions
                     .drain(..self.transitions.len().saturating_sub(MOST_TRANSITIONS));
-                self.instances = Some((instances, fixed));
+                self.instances = Some((instances, added));
             }
             Part::RealServers(servers) => self.real_servers = servers,
             Part::Logged(rows) => self.logged = rows,

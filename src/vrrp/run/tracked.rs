@@ -3,7 +3,7 @@
 use super::files::Loaded;
 use super::processes::Processes;
 use crate::check::Check;
-use crate::conf::Config;
+use crate::conf::{Config, c_number};
 use crate::machine::tracking::{Source, Status};
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Instant};
@@ -12,6 +12,7 @@ use ha_scripts::runner::{Ended, Jobs};
 use ha_sys::child::is_shortage;
 use ha_sys::files::{put_note, read_note};
 use std::collections::BTreeMap;
+use std::fs;
 use std::os::fd::BorrowedFd;
 use std::path::Path;
 
@@ -30,9 +31,20 @@ pub struct Tracked {
     inspect: Instant,
 }
 
-fn of_script(name: &str, good: bool) -> (Source, Status) {
-    let status = if good { Status::Good } else { Status::Bad };
-    (Source::Script(name.to_owned()), status)
+fn of_script(name: &str, check: &Check) -> Option<(Source, Status)> {
+    Some((Source::Script(name.to_owned()), check.status()?))
+}
+
+/// Reads the number at the start of a file, which is 0 if there is none. Returns `None` if it cannot be told just now.
+pub fn value_in(path: &str) -> Option<i64> {
+    let text = match fs::canonicalize(path).and_then(|path| read_note(&path)) {
+        Err(e) if is_shortage(&e) => return None,
+        result => result.unwrap_or_default(),
+    };
+    // A shell truncates the file before it runs the command that writes the new value.
+    let age = || fs::metadata(path).ok()?.modified().ok()?.elapsed().ok();
+    let is_being_written = text.is_empty() && age().is_some_and(|age| age < CHECK_EVERY);
+    (!is_being_written).then(|| c_number(&text).map_or(0, |(number, _)| number))
 }
 
 impl Tracked {
@@ -57,22 +69,28 @@ impl Tracked {
         checks.fold(self.inspect.min(self.jobs.deadline()), Instant::min)
     }
 
-    /// Applies a new configuration. Scripts that are unchanged from `old` keep their state.
-    pub fn adopt(&mut self, now: Instant, old: &Loaded, loaded: &Loaded) {
-        let mut before = std::mem::take(&mut self.checks);
-        for both @ (script, _) in &loaded.scripts {
-            let kept = before.remove(&script.name).filter(|_| old.scripts.contains(both));
-            let first = script.init_fail.then_some(false);
-            let check = kept.unwrap_or_else(|| Check::new(now, script.interval, script.rise, script.fall, first));
-            self.checks.insert(script.name.clone(), check);
-        }
-        for file in &loaded.config.files {
+    /// Applies `init_file`. A reload overwrites nothing, because a file may mark this host as being in maintenance.
+    pub fn initialize_files(config: &Config, is_start: bool) {
+        for file in &config.files {
             if let Some((value, overwrite)) = file.initial
-                && (overwrite || !Path::new(&file.path).exists())
+                && ((overwrite && is_start) || !Path::new(&file.path).exists())
                 && let Err(e) = put_note(Path::new(&file.path), format!("{value}\n").as_bytes(), 0o644)
             {
                 log::warn!("track_file {}: cannot write {}: {e}", file.name, file.path);
             }
+        }
+    }
+
+    /// Applies a new configuration. As in keepalived, a script keeps its state for as long as it keeps its name.
+    pub fn adopt(&mut self, now: Instant, old: &Loaded, loaded: &Loaded) {
+        let mut before = std::mem::take(&mut self.checks);
+        for both @ (script, _) in &loaded.scripts {
+            let new = || Check::new(now, script.interval, script.rise, script.fall, script.init_fail);
+            let mut check = before.remove(&script.name).unwrap_or_else(new);
+            if !old.scripts.contains(both) {
+                check.edit(now, script.interval, script.rise, script.fall);
+            }
+            self.checks.insert(script.name.clone(), check);
         }
         self.values.clear();
         self.processes = Processes::default();
@@ -83,8 +101,7 @@ impl Tracked {
     /// Returns the state of each script that has a result.
     pub fn scripts(&self) -> Vec<(Source, Status)> {
         let all = self.checks.iter();
-        all.filter_map(|(name, check)| Some(of_script(name, check.good()?)))
-            .collect()
+        all.filter_map(|(name, check)| of_script(name, check)).collect()
     }
 
     /// Runs the checks that are due, and returns the changes.
@@ -124,26 +141,17 @@ impl Tracked {
                 return None;
             }
         };
-        let good = *exit == Exit::Code(0);
-        check.ended(now, good).then(|| {
-            log::info!("VRRP_Script({name}) {how}");
-            of_script(&name, good)
-        })
+        if !check.ended(now, *exit == Exit::Code(0)) {
+            return None;
+        }
+        log::info!("VRRP_Script({name}) {how}");
+        of_script(&name, check)
     }
 
     fn probe(&mut self, now: Instant, config: &Config) -> Vec<(Source, Status)> {
         let mut news = self.processes.refresh(now, &config.processes);
         for file in &config.files {
-            let text = match std::fs::canonicalize(&file.path).and_then(|path| read_note(&path)) {
-                Err(e) if is_shortage(&e) => continue,
-                result => result.unwrap_or_default(),
-            };
-            // A missing, empty or invalid file counts as 0.
-            let value = text
-                .split_whitespace()
-                .next()
-                .and_then(|word| word.parse().ok())
-                .unwrap_or(0);
+            let Some(value) = value_in(&file.path) else { continue };
             if self.values.insert(file.name.clone(), value) != Some(value) {
                 news.push((Source::File(file.name.clone()), Status::Value(value)));
             }

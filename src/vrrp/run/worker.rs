@@ -3,19 +3,19 @@
 use super::Options;
 use super::accept;
 use super::balancer::Balancer;
-use super::commands::{Commands, Subject};
-use super::fifos::Fifos;
 use super::files::{self, Loaded};
-use super::mail::{Letter, Mailer};
-use super::real_servers::{Notification, RealServers};
+use super::notifier::Notifier;
+use super::real_servers::RealServers;
+use super::requests::Requests;
 use super::routes::Routes;
 use super::status_file::{self, Part};
 use super::tracked::Tracked;
-use crate::machine::Role;
 use crate::machine::tracking::{Source, Status};
+use crate::machine::{Change, Notice, Role, Switch};
 use ha_base::problem::Condition;
 use ha_base::time::{Duration, Instant};
 use ha_conf::Severity;
+use ha_ipc::vrrp_status::Request;
 use ha_sys::files::put_note;
 use ha_sys::mailbox::Mailbox;
 use ha_sys::poll::{Want, wait};
@@ -39,20 +39,14 @@ const PATIENCE: Duration = Duration::from_secs(10);
 pub enum WorkerOrder {
     /// Reload the configuration.
     Load,
-    Tell {
-        group: bool,
-        name: String,
-        role: Role,
-        priority: u8,
-    },
-    TellLower {
-        name: String,
-        priority: u8,
-    },
+    Tell(Notice),
+    /// Record the switches that are in force.
+    Save(Vec<(String, Switch)>),
     /// Write a dump that was requested by a signal.
     Write {
         path: PathBuf,
         text: String,
+        mode: u32,
     },
     /// Add all routes that should exist.
     Routes,
@@ -66,6 +60,7 @@ pub enum WorkerOrder {
 pub enum News {
     Status(Source, Status),
     Loaded(Box<Loaded>),
+    Request(Request, String),
     Ended,
 }
 
@@ -90,7 +85,7 @@ fn quiet(bell: &UnixStream) {
 }
 
 impl Worker {
-    pub fn start(options: Options, loaded: Loaded) -> io::Result<Self> {
+    pub fn start(options: Options, loaded: Loaded, requests: Requests) -> io::Result<Self> {
         let (ours, theirs) = UnixStream::pair()?;
         ours.set_nonblocking(true)?;
         theirs.set_nonblocking(true)?;
@@ -104,7 +99,7 @@ impl Worker {
         let due = Arc::clone(&worker.due);
         std::thread::Builder::new().name("scripts".to_owned()).spawn(move || {
             process::normal_priority();
-            Thread::new(options, loaded, orders, news, theirs).run(&due);
+            Thread::new(options, loaded, requests, orders, news, theirs).run(&due);
         })?;
         Ok(worker)
     }
@@ -141,12 +136,11 @@ struct Thread {
     bell: UnixStream,
     loaded: Loaded,
     tracked: Tracked,
-    commands: Commands,
-    fifos: Fifos,
+    notifier: Notifier,
+    requests: Requests,
     routes: Routes,
     servers: RealServers,
     balancer: Balancer,
-    mailer: Mailer,
     ending: bool,
 }
 
@@ -154,6 +148,7 @@ impl Thread {
     fn new(
         options: Options,
         loaded: Loaded,
+        requests: Requests,
         orders: Arc<Mailbox<VecDeque<WorkerOrder>>>,
         news: Arc<Mailbox<Vec<News>>>,
         bell: UnixStream,
@@ -165,14 +160,14 @@ impl Thread {
             bell,
             loaded: Loaded::default(),
             tracked: Tracked::new(),
-            commands: Commands::new(),
-            fifos: Fifos::default(),
+            notifier: Notifier::new(),
+            requests,
             routes: Routes::new(),
             servers: RealServers::new(ha_sys::now(), Vec::new(), BTreeMap::new(), false),
             balancer: Balancer::default(),
-            mailer: Mailer::default(),
             ending: false,
         };
+        Tracked::initialize_files(&loaded.config, true);
         thread.adopt(loaded);
         thread
     }
@@ -187,14 +182,16 @@ impl Thread {
             if !self.ending {
                 let found = self.tracked.turn(now, &self.loaded);
                 self.tell_of_tracked(found);
-                let all = self.servers.turn(now);
-                // Update IPVS before sending notifications.
-                self.balance();
-                all.into_iter().for_each(|told| self.tell_of_server(told));
+                self.check_servers(now);
+                for (request, name) in self.requests.read() {
+                    self.tell(News::Request(request, name));
+                }
             }
             self.routes.turn(now);
-            self.commands.turn(now, self.ending);
+            self.notifier
+                .turn(now, &self.loaded, self.routes.are_set(), self.ending);
             if self.ending && self.routes.are_set() {
+                self.notifier.fifos.end();
                 return self.tell(News::Ended);
             }
             self.sleep(now, due);
@@ -202,12 +199,13 @@ impl Thread {
     }
 
     fn sleep(&self, now: Instant, due: &AtomicU64) {
-        let fds = [vec![self.bell.as_fd()], self.routes.fds(), self.commands.fds()].concat();
+        let fds = [vec![self.bell.as_fd()], self.routes.fds(), self.notifier.fds()].concat();
         let mut wants: Vec<Want<'_>> = fds.into_iter().map(Want::read).collect();
-        let mut until = self.routes.deadline().min(self.commands.deadline());
+        let mut until = self.routes.deadline().min(self.notifier.deadline());
         if !self.ending {
             wants.extend(self.tracked.fds().into_iter().map(Want::read));
             wants.extend(self.servers.wants());
+            wants.extend(self.requests.fd().map(Want::read));
             until = until.min(self.tracked.deadline()).min(self.servers.deadline());
         }
         due.store(until.max(now).as_millis(), Ordering::Relaxed);
@@ -217,11 +215,15 @@ impl Thread {
         }
     }
 
-    fn balance(&mut self) {
+    fn check_servers(&mut self, now: Instant) {
+        let all = self.servers.turn(now);
+        // Update IPVS before sending notifications.
         if let Some(table) = self.servers.table() {
             self.balancer.balance(table, &self.loaded.config.global);
             status_file::update(Part::RealServers(self.servers.status()));
         }
+        all.into_iter()
+            .for_each(|told| self.notifier.tell_of_server(told, &self.loaded));
     }
 
     fn tell_of_tracked(&self, found: Vec<(Source, Status)>) {
@@ -235,15 +237,12 @@ impl Thread {
         ring(&self.bell);
     }
 
-    /// Switches to a new configuration. Unchanged checks keep their state.
+    /// Switches to a new configuration. Checks keep their state.
     fn adopt(&mut self, loaded: Loaded) {
         let now = ha_sys::now();
         self.tracked.adopt(now, &self.loaded, &loaded);
         self.tell_of_tracked(self.tracked.scripts());
-        self.fifos.adopt(&self.loaded, &loaded);
-        for (path, call) in loaded.readers.iter().filter(|r| !self.loaded.readers.contains(r)) {
-            self.commands.start_reader(now, path, call);
-        }
+        self.notifier.fifos.adopt(now, &loaded.fifos);
         let (old, new) = (&self.loaded.config, &loaded.config);
         let pairs = old.instances.iter().zip(old.successors(new));
         let renamed = pairs.filter_map(|(i, n)| Some((i.name.clone(), new.instances[n?].name.clone())));
@@ -257,7 +256,7 @@ impl Thread {
             self.servers = servers.with_state_of(&self.servers);
         }
         let before = std::mem::replace(&mut self.loaded, loaded);
-        self.balance();
+        self.check_servers(now);
         self.balancer.configure(&self.loaded.config.global);
         // Keep the commands of removed instances, whose stop notifications are still to come.
         for (of, calls) in before.calls {
@@ -275,10 +274,10 @@ impl Thread {
             Err(e) => return refuse(&format!("cannot read {}: {e}", self.options.file.display())),
         };
         // A misspelt keyword or address is only a warning, but applying the file would remove what it configures.
-        let is_known = |message: &String| self.loaded.complaints.iter().any(|old| old.message == *message);
-        let has_errors = !loaded.complaints.iter().map(|c| &c.message).all(is_known);
+        let is_known = |message: &String| self.loaded.problems().any(|old| old.message == *message);
+        let has_errors = !loaded.problems().map(|c| &c.message).all(is_known);
         let (old, new) = (&self.loaded.config, &loaded.config);
-        let refusal = if !loaded.is_usable() {
+        let refusal = if !loaded.config.is_usable() {
             Some("the new file has no usable instance or virtual server")
         } else if (&old.namespace, &old.daemon_name) != (&new.namespace, &new.daemon_name) {
             Some("changing net_namespace or instance needs a restart")
@@ -288,17 +287,19 @@ impl Thread {
             None
         };
         if let Some(why) = refusal {
-            loaded.complaints.iter().for_each(|complaint| log::warn!("{complaint}"));
+            loaded.problems().for_each(|complaint| log::warn!("{complaint}"));
             return refuse(why);
         }
         Condition::Configuration.clear("");
         for complaint in &loaded.complaints {
             match complaint.severity {
+                Severity::Note => log::info!("{complaint}"),
                 Severity::Warning => log::warn!("{complaint}"),
                 Severity::Error => log::warn!(target: &Condition::Configuration.raise(""), "{complaint}"),
             }
         }
         accept::mark(&self.options, &loaded.config);
+        Tracked::initialize_files(&loaded.config, false);
         self.adopt(loaded.clone());
         self.tell(News::Loaded(Box::new(loaded)));
     }
@@ -306,26 +307,9 @@ impl Thread {
     fn follow(&mut self, order: WorkerOrder) {
         match order {
             WorkerOrder::Load => self.reload(),
-            WorkerOrder::Tell {
-                group,
-                name,
-                role,
-                priority,
-            } => self.notify(group, name, role, priority),
-            WorkerOrder::TellLower { name, priority } => {
-                let calls = self.loaded.calls.get(&(false, name.clone()));
-                let title = format!("notify {name} MASTER_RX_LOWER_PRI");
-                // Every such advert triggers this, so queue at most one command.
-                let waits = self.commands.waits(&title);
-                if let Some(call) = calls.and_then(|c| c.lower.clone()).filter(|_| !waits) {
-                    self.commands.queue(Subject::Instance(name.clone()), title, &call, &[]);
-                }
-                self.fifos.write(
-                    |f| f.instances,
-                    &format!("INSTANCE \"{name}\" MASTER_RX_LOWER_PRI {priority}\n"),
-                );
-            }
-            WorkerOrder::Write { path, text } => match put_note(&path, text.as_bytes(), 0o600) {
+            WorkerOrder::Tell(notice) => self.notify(notice),
+            WorkerOrder::Save(switches) => self.requests.save(switches),
+            WorkerOrder::Write { path, text, mode } => match put_note(&path, text.as_bytes(), mode) {
                 Ok(_) => log::info!("wrote {}", path.display()),
                 Err(e) => log::warn!("cannot write dump file {}: {e}", path.display()),
             },
@@ -333,8 +317,9 @@ impl Thread {
             WorkerOrder::Repeat => self.tell_of_tracked(self.tracked.scripts()),
             WorkerOrder::End => {
                 self.ending = true;
+                self.requests.close();
                 for told in self.servers.end() {
-                    self.tell_of_server(told);
+                    self.notifier.tell_of_server(told, &self.loaded);
                 }
                 if !self.options.keep_addresses {
                     self.routes.remove_static();
@@ -344,72 +329,13 @@ impl Thread {
         }
     }
 
-    fn notify(&mut self, group: bool, name: String, role: Role, priority: u8) {
-        if !group {
-            self.balancer.entered(&name, role, &self.loaded.config.global);
+    fn notify(&mut self, notice: Notice) {
+        if let (Change::Entered(role), false) = (notice.change, notice.group) {
+            self.balancer.entered(&notice.name, role, &self.loaded.config.global);
             if role != Role::Stop || !self.options.keep_addresses {
-                self.routes.follow(&name, role == Role::Master);
+                self.routes.follow(&notice.name, role == Role::Master);
             }
         }
-        let kind = if group { "GROUP" } else { "INSTANCE" };
-        let calls = self
-            .loaded
-            .calls
-            .get(&(group, name.clone()))
-            .cloned()
-            .unwrap_or_default();
-        let reported = if role == Role::Deleted && !calls.reports_deletion {
-            Role::Fault
-        } else {
-            role
-        };
-        let word = reported.as_str();
-        let own = match role {
-            Role::Master => calls.master,
-            Role::Backup => calls.backup,
-            Role::Fault => calls.fault,
-            Role::Stop => calls.stop,
-            Role::Deleted => calls.deleted,
-        };
-        let title = format!("notify {name} {word}");
-        let subject = if group {
-            Subject::Group(name.clone())
-        } else {
-            Subject::Instance(name.clone())
-        };
-        self.commands.drop_stale(&subject);
-        if let Some(call) = own {
-            self.commands.queue(subject.clone(), title.clone(), &call, &[]);
-        }
-        if let Some(call) = calls.any {
-            let more = [kind.to_owned(), name.clone(), word.to_owned(), priority.to_string()];
-            self.commands.queue(subject, title, &call, &more);
-        }
-        self.fifos
-            .write(|f| f.instances, &format!("{kind} \"{name}\" {word} {priority}\n"));
-        let global = &self.loaded.config.global;
-        if calls.mail && role != Role::Stop && (reported != Role::Fault || global.mail.of_faults) {
-            let letter = Letter::about(global, group, &name, reported);
-            self.post(letter);
-        }
-    }
-
-    fn post(&mut self, letter: Letter) {
-        let mail = &self.loaded.config.global.mail;
-        if mail.server.is_some() && !mail.to.is_empty() {
-            self.mailer.post(letter);
-        }
-    }
-
-    /// Sends the notifications for a real server's state change.
-    fn tell_of_server(&mut self, told: Notification) {
-        if let Some(call) = told.call {
-            self.commands.queue(Subject::Servers, told.title, &call, &[]);
-        }
-        self.fifos.write(|f| f.servers, &told.line);
-        if let Some((subject, text)) = told.mail {
-            let letter = Letter::new(&self.loaded.config.global, &subject, text);
-            self.post(letter);
-        }
+        self.notifier.add(ha_sys::now(), notice);
     }
 }

@@ -1,5 +1,7 @@
 //! Generates a configuration and a sequence of events from a seed.
 
+use super::commands;
+
 /// SplitMix64.
 pub struct Random(pub u64);
 
@@ -15,7 +17,7 @@ impl Random {
         self.below(n) == 0
     }
 
-    fn pick<T: Copy>(&mut self, all: &[T]) -> T {
+    pub fn pick<T: Copy>(&mut self, all: &[T]) -> T {
         all[self.below(all.len())]
     }
 
@@ -59,6 +61,8 @@ pub enum Event {
     Reload(String),
     /// A peer starts advertising the first instance with this priority, or falls silent.
     Peer(Option<u8>),
+    /// The daemon is ended with this signal, and started again.
+    Restart(&'static str),
     Stop,
 }
 
@@ -74,6 +78,8 @@ struct Instance {
 struct File {
     /// Everything before the instances.
     head: String,
+    /// The statements of the script.
+    script: Vec<String>,
     instances: Vec<Instance>,
     /// The statements of a sync group that contains all instances.
     group: Option<Vec<String>>,
@@ -98,11 +104,20 @@ const PASSWORDS: [&str; 14] = [
 
 fn addresses(r: &mut Random, id: usize, net: usize, v6: bool) -> Vec<String> {
     if v6 {
-        let mut all = vec![format!("fe80::{id}:1/64"), format!("fd00:{net}::{id}:1/64")];
+        let option = r.pick(&[
+            "",
+            "",
+            " preferred_lft 0",
+            " preferred_lft forever",
+            " noprefixroute",
+            " home",
+        ]);
+        let mut all = vec![format!("fe80::{id}:1/64"), format!("fd00:{net}::{id}:1/64{option}")];
         all.drain(..r.below(2));
         all.extend(r.some(3, &[&format!("fd09::{id}/112 dev eth{net}")]));
         return all;
     }
+    let extra = r.pick(&["/24 noprefixroute", "/32 scope host", "/24 scope link"]);
     let prefix = r.pick(&["", "/24", "/24", "/32"]);
     let options = [
         String::new(),
@@ -116,6 +131,7 @@ fn addresses(r: &mut Random, id: usize, net: usize, v6: bool) -> Vec<String> {
         5,
         &[
             &format!("172.16.{id}.1/24"),
+            &format!("172.22.{id}.1{extra}"),
             &format!("10.2.0.{id}/24 dev eth2"),
             &format!("10.2.1.{id}/32 dev eth2 no_track"),
             &format!("~SEQ(n, 1, 3) 172.17.{id}.${{n}}/32"),
@@ -261,15 +277,14 @@ fn instance(r: &mut Random, n: usize) -> Instance {
         all.extend(routes(r, id, net));
     }
     all.extend(tracking(r));
-    all.extend(r.some(2, &["notify /run/note", "notify_master \"/run/note master 'of all'\""]));
-    all.extend(r.some(
-        4,
-        &[
-            "notify_backup \"/run/note backup\"",
-            "notify_fault \"/run/note fault\" root",
-            "notify_stop \"/run/note stop\"",
-        ],
-    ));
+    for keyword in r.some(3, &["notify", "notify", "notify_backup", "notify_fault", "notify_stop"]) {
+        all.push(commands::notification(r, &keyword));
+    }
+    let of_master = [
+        commands::notification(r, "notify_master"),
+        format!("notify_master \"/run/order {id}\" root"),
+    ];
+    all.extend(of_master.into_iter().nth(r.below(3)));
     all.extend(r.some(
         8,
         &[
@@ -281,6 +296,7 @@ fn instance(r: &mut Random, n: usize) -> Instance {
             "garp_master_delay 2",
             "garp_master_refresh 10",
             "notify_deleted",
+            "notify_priority_changes",
             "debug 1",
             "smtp_alert off",
             "nonsense 1",
@@ -313,26 +329,28 @@ fn head(r: &mut Random) -> String {
             "default_interface eth1",
             "max_auto_priority",
             "dynamic_interfaces",
-            "startup_script \"/run/note startup\" root",
-            "shutdown_script \"/run/note shutdown\" root",
+            "vrrp_notify_priority_changes true",
+            "umask 027",
+            "vrrp_garp_interval 0.001",
+            "log_unknown_vrids",
         ],
     ));
-    let command = r.pick(&[
-        "/run/check",
-        "\"/run/check\"",
-        "\"/usr/bin/test ! -e /run/broken\"",
-        "\"test ! -e /run/broken\"",
-        "\"/bin/sh -c '! ls /run/broken'\"",
-        "\"/run/missing\"",
-    ]);
-    let mut script = vec![format!("script {command}"), "interval 1\ntimeout 20".to_owned()];
-    script.extend(r.pick(&["", "", "weight 2", "weight -20"]).lines().map(str::to_owned));
-    script.extend(r.some(4, &["fall 2", "rise 2", "user root"]));
-    let file = ["file /run/value".to_owned(), "init_file 0".to_owned()];
+    for keyword in r.some(5, &["startup_script", "shutdown_script"]) {
+        global.push(commands::notification(r, &keyword));
+    }
+    if r.one_in(2) {
+        let user = r.pick(&["root", "nobody"]);
+        global.push(format!(
+            "vrrp_notify_fifo /run/fifo {user}\nvrrp_notify_fifo_script /run/reader {user}"
+        ));
+    }
+    let file = [
+        "file /run/value".to_owned(),
+        r.pick(&["init_file 0", "init_file 0 overwrite"]).to_owned(),
+    ];
     let mut all = vec![
         "! Configuration File for keepalived\n$PRIORITY=130".to_owned(),
         r.block("global_defs", &global),
-        r.block("vrrp_script check", &script),
         r.block("track_file value", &file),
     ];
     for (head, line) in [
@@ -347,6 +365,14 @@ fn head(r: &mut Random) -> String {
     all.join("\n")
 }
 
+fn script(r: &mut Random) -> Vec<String> {
+    let mut all = commands::check(r);
+    all.push("interval 1\ntimeout 20".to_owned());
+    all.extend(r.pick(&["", "", "weight 2", "weight -20"]).lines().map(str::to_owned));
+    all.extend(r.some(4, &["fall 2", "rise 2", "init_fail"]));
+    all
+}
+
 fn group(r: &mut Random) -> Vec<String> {
     let mut all = r.some(
         2,
@@ -358,7 +384,7 @@ fn group(r: &mut Random) -> Vec<String> {
 
 impl File {
     fn text(&self, r: &mut Random) -> String {
-        let mut all = vec![self.head.clone()];
+        let mut all = vec![self.head.clone(), r.block("vrrp_script check", &self.script)];
         if let Some(of_group) = &self.group {
             let names: Vec<String> = self.instances.iter().map(|i| i.name.clone()).collect();
             let lines = [vec![r.block("group", &names)], of_group.clone()].concat();
@@ -373,7 +399,7 @@ impl File {
     fn edit(&mut self, r: &mut Random) {
         let n = r.below(self.instances.len());
         let i = &mut self.instances[n];
-        match r.below(6) {
+        match r.below(9) {
             0 => i.name += "x",
             1 if !i.statements.concat().contains(&i.spare) => {
                 i.statements
@@ -384,6 +410,11 @@ impl File {
                 .retain(|s| !s.starts_with("virtual_r") || s.starts_with("virtual_router_id")),
             3 => i.statements.push("priority 77".to_owned()),
             4 if n > 0 && self.group.is_none() => drop(self.instances.remove(n)),
+            5 | 6 => {
+                let line = r.pick(&["timeout 21", "rise 2", "fall 2", "init_fail", "interval 0.9"]);
+                self.script.push(line.to_owned());
+            }
+            7 => self.script[0] = self.script[0].replace("first", "second"),
             _ => {}
         }
     }
@@ -395,11 +426,16 @@ pub fn scenario(seed: u64) -> (String, Vec<Event>) {
     let count = 1 + r.below(3);
     let mut file = File {
         head: head(r),
+        script: script(r),
         instances: (0..count).map(|n| instance(r, n)).collect(),
         group: (count > 1 && r.one_in(3)).then(|| group(r)),
     };
     let (mut events, mut is_on) = (Vec::new(), [false; 6]);
-    let mut kinds = [r.below(8), r.below(8), r.below(8), 0];
+    let mut kinds = [r.below(9), r.below(9), r.below(9), 0];
+    // A reload while the script is failing.
+    if r.one_in(6) {
+        kinds[..2].copy_from_slice(&[3, 6]);
+    }
     // The last event often undoes the first.
     kinds[3] = kinds[0];
     // On reload, keepalived 2.2.7 gives the weight of a failed `reverse` script the wrong sign.
@@ -433,6 +469,7 @@ pub fn scenario(seed: u64) -> (String, Vec<Event>) {
             (4, _) => Event::Shell("echo 0 >value".to_owned()),
             (5, Some(true)) => Event::Peer(Some(r.pick(&[254, 254, 1]))),
             (5, _) => Event::Peer(None),
+            (8, _) => Event::Restart(r.pick(&["TERM", "INT", "KILL", "KILL"])),
             _ => {
                 file.edit(r);
                 Event::Reload(file.text(r))

@@ -1,8 +1,10 @@
 //! Runs Debian's keepalived and hb_vrrp with the same generated configuration and the same events, and compares
-//! addresses, routes, rules, sysctls, packet filtering, adverts, states and notifications after each event.
+//! addresses, routes, rules, sysctls, packet filtering, adverts, announcements, states, the calls of scripts and the
+//! order of notifications after each event.
 //!
 //! `HA_TEST_SEED` is the first seed, and `HA_TEST_COUNT` the number of configurations.
 
+mod commands;
 mod differences;
 mod generate;
 mod observe;
@@ -53,9 +55,18 @@ impl Comparison {
                 self.peer = priority.map(|priority| Peer::start(hosts, first, priority));
                 return;
             }
+            Event::Restart(signal) => return self.subjects.iter_mut().for_each(|s| s.restart(signal)),
             Event::Stop => "kill $pid",
         };
         self.subjects.iter().for_each(|s| drop(s.host.shell(command)));
+    }
+
+    /// A file that passes keepalived's test must pass ours, unless one of its commands cannot run.
+    fn compare_tests(&self) -> Result<(), String> {
+        match self.subjects.each_ref().map(Subject::test) {
+            [(true, _), (false, said)] if !said.contains(": not run") => Err(format!("only hb_vrrp fails -t: {said}")),
+            _ => Ok(()),
+        }
     }
 
     /// Waits for `time`, and records adverts.
@@ -68,7 +79,8 @@ impl Comparison {
     }
 
     /// Waits until both daemons have settled in the same state, or returns how they differ.
-    fn compare(&mut self, must_run: bool) -> Result<(), String> {
+    fn compare(&mut self, after: Option<&Event>) -> Result<(), String> {
+        let must_run = !matches!(after, Some(Event::Stop));
         self.watch(if self.peer.is_some() { WATCH_WITH_PEER } else { WATCH });
         let until = Instant::now() + AGREE_WITHIN;
         loop {
@@ -78,9 +90,9 @@ impl Comparison {
             let has_settled = seen[0].is_empty() != must_run && (self.peer.is_some() || !seen[0].iter().any(is_backup));
             if is_late || has_settled && seen[0] == seen[1] {
                 for (n, lines) in seen.iter_mut().enumerate() {
-                    lines.extend(self.subjects[n].facts());
+                    lines.extend(self.subjects[n].facts(matches!(after, Some(Event::Reload(_)))));
                 }
-                let [theirs, ours] = seen.map(differences::normalize);
+                let [theirs, ours] = differences::normalize_both(seen, &self.subjects[0].host.read("log"));
                 if has_settled && theirs == ours {
                     return Ok(());
                 } else if is_late {
@@ -121,14 +133,14 @@ fn run(seed: u64) -> Option<String> {
         peer: None,
     };
     let mut history = "start".to_owned();
-    let result = both.compare(true).and_then(|()| {
+    let result = both.compare(None).and_then(|()| both.compare_tests()).and_then(|()| {
         events.iter().try_for_each(|event| {
             history += &match event {
                 Event::Reload(_) => ", reload".to_owned(),
                 other => format!(", {other:?}"),
             };
             both.apply(event);
-            both.compare(!matches!(event, Event::Stop))
+            both.compare(Some(event))
         })
     });
     let [theirs, ours] = [0, 1].map(|n| both.subjects[n].host.read("log"));

@@ -1,7 +1,7 @@
 //! The problems that follow from the reports of crmd and hb_vrrp.
 
 use super::Found;
-use ha_base::status::vrrp::State;
+use ha_base::status::vrrp::{State, Switch};
 use ha_base::status::{NodeState, ProblemKind as Kind, Status};
 
 /// crmd reports the problems of resources itself. These are the ones that it cannot report.
@@ -72,6 +72,14 @@ pub(super) fn vrrp(status: &Status, found: &mut Found) {
                 );
             }
             State::Init | State::Backup | State::Master => {}
+        }
+        let switched = match i.switch {
+            Switch::None => None,
+            Switch::Leaving | Switch::Standby => Some("is in standby; undo with hb_takeover failback"),
+            Switch::Takeover => Some("has a raised priority after hb_takeover; undo with hb_standby failback"),
+        };
+        if let Some(text) = switched {
+            found.warning(Kind::VrrpSwitched, format!("VRRP instance {name} {text}"), None);
         }
         // On a backup, such a script may fail on purpose, to steer the election.
         if let (Some(script), State::Master) = (i.failing.first(), i.state) {

@@ -1,0 +1,136 @@
+//! Inspects the file of a command, to find what would behave differently than under keepalived.
+
+use super::call::Call;
+use super::programs::program;
+use std::fs;
+use std::io::Read;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+const LONGEST: u64 = 64 << 10;
+
+/// Whether the kernel denies the user the execution of the file. This is false if it cannot be found out.
+pub fn is_denied(user: &str, file: &Path) -> bool {
+    const DENIED: i32 = 9;
+    let test = Call {
+        path: "/bin/sh".into(),
+        args: vec!["-c".to_owned(), format!("test -x \"$0\" || exit {DENIED}")],
+        user: Some(user.to_owned()),
+        ..Call::default()
+    };
+    let (path, args) = test.program(&[file.to_string_lossy().into_owned()]);
+    let status = Command::new(path).args(args).stderr(Stdio::null()).status();
+    status.is_ok_and(|status| status.code() == Some(DENIED))
+}
+
+/// Returns notes on the command `line`, whose program is `file`, or the reason why it cannot run.
+pub fn inspect(file: Option<&Path>, line: &str) -> Result<Vec<&'static str>, String> {
+    let mut bytes = Vec::new();
+    // Without the contents, there is only the line to go by.
+    let is_read = file.is_some_and(|file| {
+        fs::File::open(file)
+            .and_then(|f| f.take(LONGEST).read_to_end(&mut bytes))
+            .is_ok()
+    });
+    let script = Some(String::from_utf8_lossy(&bytes)).filter(|text| is_read && !text.starts_with("\x7fELF"));
+    let mut notes = Vec::new();
+    match script.as_deref().map(interpreter) {
+        Some(Some(name)) if name.starts_with('/') && program(name).is_none() => {
+            let remedy = if name.ends_with('\r') {
+                "; convert it to Unix line endings"
+            } else {
+                ""
+            };
+            return Err(format!("not run, because its interpreter {name:?} is missing{remedy}"));
+        }
+        Some(None) => notes.push(
+            "does not begin with #!, so keepalived cannot run it and counts it as successful; hb_vrrp runs it with sh",
+        ),
+        Some(Some(_)) | None => {}
+    }
+    let lines = || {
+        script
+            .iter()
+            .flat_map(|text| text.lines())
+            .chain([line])
+            .filter(|line| !line.trim_start().starts_with('#'))
+    };
+    if lines().any(stops_the_service) && !is_our_service() {
+        notes.push("controls the service keepalived, which is not hb_vrrp on this host, so that causes no failover; use the service hb_vrrp");
+    }
+    if lines().any(searches_by_command_line) {
+        notes.push("looks for a command named keepalived, which is only the process name of hb_vrrp; use pgrep -x, pkill or killall");
+    }
+    Ok(notes)
+}
+
+fn interpreter(script: &str) -> Option<&str> {
+    let line = script.strip_prefix("#!")?.trim_start_matches([' ', '\t']);
+    line.split([' ', '\t', '\n']).next()
+}
+
+/// The words of a line of shell, without directories.
+fn words(line: &str) -> Vec<&str> {
+    let all = line.split(|c: char| c.is_whitespace() || "'\"`();|&".contains(c));
+    let names = all.map(|word| word.rsplit_once("bin/").map_or(word, |(_, name)| name));
+    names.filter(|word| !word.is_empty()).collect()
+}
+
+fn stops_the_service(line: &str) -> bool {
+    let words = words(line);
+    let has = |names: &[&str]| words.iter().any(|word| names.contains(word));
+    let by_manager =
+        has(&["systemctl", "service", "invoke-rc.d", "rc-service"]) && has(&["keepalived", "keepalived.service"]);
+    has(&["stop", "restart", "kill", "--now"]) && (by_manager || line.contains("init.d/keepalived"))
+}
+
+fn searches_by_command_line(line: &str) -> bool {
+    words(line)
+        .windows(2)
+        .any(|pair| matches!(pair, ["pidof" | "grep" | "-f", "keepalived"]))
+}
+
+/// Whether the name that the service manager finds first is a link to hb_vrrp's service.
+fn is_our_service() -> bool {
+    let units = [
+        "/etc/systemd/system",
+        "/usr/local/lib/systemd/system",
+        "/usr/lib/systemd/system",
+        "/lib/systemd/system",
+    ];
+    let units = units.map(|directory| format!("{directory}/keepalived.service"));
+    let mut found = units
+        .iter()
+        .map(String::as_str)
+        .chain(["/etc/init.d/keepalived"])
+        .filter_map(|path| fs::canonicalize(path).ok());
+    found
+        .next()
+        .is_some_and(|path| path.file_stem().is_some_and(|name| name == "hb_vrrp"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_ways_of_stopping_keepalived_that_miss_hb_vrrp_are_recognized() {
+        #[rustfmt::skip]
+        let table = [
+            ("pidof nginx || /usr/bin/systemctl stop keepalived.service", true,  false),
+            ("service keepalived stop",                                   true,  false),
+            ("/etc/init.d/keepalived restart",                            true,  false),
+            ("kill $(pidof keepalived)",                                  false, true),
+            ("ps ax | grep 'keepalived' | awk '{print $1}' | xargs kill", false, true),
+            ("systemctl stop nginx >>/etc/keepalived/log",                false, false),
+            ("pidof nginx || killall keepalived",                         false, false),
+        ];
+        for (line, service, command) in table {
+            assert_eq!(
+                (stops_the_service(line), searches_by_command_line(line)),
+                (service, command),
+                "{line}"
+            );
+        }
+    }
+}

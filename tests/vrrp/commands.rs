@@ -1,0 +1,130 @@
+//! Which commands run, as whom and when.
+
+use crate::host::Host;
+use crate::keywords::instance;
+
+/// An instance that tracks a script with these statements.
+pub fn tracking(statements: &str) -> String {
+    format!("vrrp_script s {{\ninterval 0.2\ntimeout 30\n{statements}\n}}\n") + &instance(9, "track_script {\ns\n}")
+}
+
+#[test]
+fn a_check_that_keepalived_cannot_run_is_reported_and_does_not_block_the_address() {
+    let Some(host) = Host::with("") else { return };
+    host.script("private/check", "exit 1");
+    host.shell("chmod 750 private; printf '#!/bin/sh\\r\\nexit 1\\r\\n' >crlf; chmod 755 crlf");
+    for (statements, why) in [
+        (
+            "script \"nosuchtool -0 web\"",
+            "nosuchtool: not run, because it is missing",
+        ),
+        (
+            "script \"nosuchtool | grep web\"",
+            "nosuchtool: not run, because it is missing",
+        ),
+        (
+            "script /run/private/check\nuser nobody",
+            "user nobody cannot execute it",
+        ),
+        ("script /run/crlf", "convert it to Unix line endings"),
+    ] {
+        host.write("keepalived.conf", &tracking(statements));
+        let said = host.shell("keepalived -t -f keepalived.conf");
+        assert!(said.contains(why), "{said}");
+        host.start();
+        host.wait("it is master", || host.has("10.0.0.9"));
+        host.shell("kill $pid; wait $pid");
+    }
+}
+
+#[test]
+fn a_check_that_behaves_differently_than_in_keepalived_gets_a_note() {
+    let Some(host) = Host::with("") else { return };
+    host.script("stops", "pidof nginx || systemctl stop keepalived");
+    host.shell("printf '\\n#!/bin/bash\\n' >blank; chmod 755 blank");
+    for (statements, note) in [
+        ("script \"/bin/true && exit 1 || exit 0\"", "runs in a shell"),
+        ("script \"[[ -f /run/down ]] && exit 1\"", "runs in a shell"),
+        ("script /run/blank", "does not begin with #!"),
+        ("script /run/stops", "controls the service keepalived"),
+        ("script \"true\"\nuser nobody", "cannot search PATH"),
+    ] {
+        let global = "global_defs {\nscript_user root\nenable_script_security\n}\n";
+        host.write(
+            "keepalived.conf",
+            &(tracking(statements) + if note.contains("shell") { "" } else { global }),
+        );
+        let said = host.shell("keepalived -t -f keepalived.conf");
+        assert!(
+            said.lines()
+                .any(|line| line.starts_with("/run/keepalived.conf:4: note: ") && line.contains(note)),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn a_check_can_stop_the_daemon_by_name_while_keepalived_is_installed() {
+    let Some(host) = Host::with(&tracking("script /run/check\nweight 2")) else {
+        return;
+    };
+    // This has the effect of killall, within the host's own PID namespace.
+    host.script(
+        "check",
+        "[ -e /run/broken ] && grep -qx keepalived /proc/$PPID/comm && kill $PPID; exit 0",
+    );
+    let program = crate::pair::built("hb_vrrp");
+    host.shell(&format!(
+        "mount -t tmpfs sbin /usr/sbin; cp /bin/true /usr/sbin/keepalived
+         {} -nlG -f /run/keepalived.conf >>log 2>&1 & pid=$!
+         until [ -e keepalived.pid ]; do sleep 0.1; done; umount /usr/sbin",
+        program.display()
+    ));
+    host.wait("it is master", || host.has("10.0.0.9"));
+    host.write("broken", "");
+    host.wait("it has stopped", || {
+        !host.path("keepalived.pid").exists() && !host.has("10.0.0.9")
+    });
+}
+
+#[test]
+fn script_security_covers_the_group_root() {
+    let global = "global_defs {\nenable_script_security\n}\n";
+    let notify = "notify_backup \"/run/u/x root\" daemon root\nnotify_master \"/run/u/x bin\" daemon bin";
+    let Some(host) = Host::with(&(global.to_owned() + &instance(9, notify))) else {
+        return;
+    };
+    host.script("u/x", "echo $1 >>/run/ran");
+    host.shell("chown -R nobody u; touch ran; chmod 666 ran");
+    host.start();
+    host.wait("only the other script has run", || host.read("ran") == "bin\n");
+}
+
+#[test]
+fn notifications_follow_the_routes() {
+    let more = "virtual_routes {\n10.7.0.0/24 via 10.0.0.3\ndefault via 10.0.0.3\n}\nnotify_master /run/count";
+    let Some(host) = Host::with(&instance(9, more)) else {
+        return;
+    };
+    let ip = host.shell("command -v ip");
+    host.script(
+        "bin/ip",
+        &format!("[ $3 = prepend ] 2>/dev/null && sleep 0.3; exec {} \"$@\"", ip.trim()),
+    );
+    host.script("count", "ip route | grep -c ^default >/run/seen");
+    host.start();
+    host.wait("the script has run", || !host.read("seen").is_empty());
+    assert_eq!(host.read("seen"), "1\n");
+}
+
+#[test]
+fn a_notification_with_a_user_runs_after_an_upgrade_has_replaced_the_program() {
+    let Some(host) = Host::with(&instance(9, "notify_stop \"/usr/bin/touch /run/open/stopped\" nobody")) else {
+        return;
+    };
+    host.shell("mkdir -m 777 open; cp --remove-destination $(readlink bin/keepalived) bin/keepalived");
+    host.start();
+    host.wait("it is master", || host.has("10.0.0.9"));
+    host.shell("rm bin/keepalived; kill $pid");
+    host.wait("the script has run", || host.path("open/stopped").exists());
+}
