@@ -458,8 +458,8 @@ divert_shared_paths() {
 	for path in $(shared_paths); do
 		[ -z "$(dpkg-divert --listpackage "$path")" ] || continue
 		mkdir -p "$aside$(dirname "$path")"
-		dpkg-divert --quiet --local --add --no-rename --divert "$aside$path" "$path"
-		echo "diverted $path" >>"$new"
+		# This needs dpkg 1.19.1.
+		if dpkg-divert --quiet --local --add --no-rename --divert "$aside$path" "$path"; then echo "diverted $path" >>"$new"; fi
 	done
 }
 
