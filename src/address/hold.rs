@@ -157,7 +157,6 @@ pub fn add_in(survey: &mut Survey<'_>, spec: &Spec, lease: Option<Duration>) -> 
         if held.address.valid.or(valid).is_some() {
             held.address.valid = valid;
             prefix_route::adjust(survey, &mut held.address, false)?;
-            spec.complete(&mut held.address);
             set(survey.netlink, &held, Existing::Renew)?;
         }
         return Ok(Added {

@@ -31,7 +31,7 @@ impl Check {
         }
     }
 
-    /// Applies an edited definition. The state stays, and the script is due unless it is running.
+    /// Applies a reloaded definition. The state stays, and the script is due unless it is running.
     pub fn edit(&mut self, now: Instant, interval: Duration, rise: u32, fall: u32) {
         (self.interval, self.rise, self.fall) = (interval, rise, fall);
         self.next = self.next.map(|_| now);

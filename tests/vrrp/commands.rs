@@ -128,3 +128,21 @@ fn a_notification_with_a_user_runs_after_an_upgrade_has_replaced_the_program() {
     host.shell("rm bin/keepalived; kill $pid");
     host.wait("the script has run", || host.path("open/stopped").exists());
 }
+
+#[test]
+fn a_service_that_a_script_has_started_can_still_write_after_the_daemon_has_stopped() {
+    let global = "global_defs {\nstartup_script \"/run/start one\"\n}\n";
+    let Some(host) = Host::with(&(global.to_owned() + &tracking("script \"/run/start two\""))) else {
+        return;
+    };
+    host.script(
+        "start",
+        "mkdir /run/$1 || exit 0; { until [ -e /run/go ]; do sleep 0.1; done; echo output; touch /run/$1/alive; } &",
+    );
+    host.start();
+    host.wait("it is master", || host.has("10.0.0.9"));
+    host.shell("kill $pid; wait $pid; touch go");
+    host.wait("both have survived", || {
+        host.path("one/alive").exists() && host.path("two/alive").exists()
+    });
+}

@@ -278,15 +278,16 @@ fn the_options_of_addresses_last_with_and_without_a_lease() {
 }
 
 #[test]
-fn deleted_rules_are_restored_once() {
+fn deleted_rules_are_restored_once_and_those_of_the_host_stay() {
     let rules = "virtual_rules {\nfrom 10.0.0.9 table 7\nfrom fd05::/64 table 7\n}";
     let Some(host) = Host::with(&instance(9, rules)) else {
         return;
     };
-    let count = || host.shell("{ ip rule; ip -6 rule; } | grep -c 'lookup 7'");
+    let count = || host.shell("{ ip rule; ip -6 rule; } | grep -v eth1 | grep -c 'lookup 7'");
+    host.shell("ip rule add from 10.0.0.9 iif eth1 table 7 priority 16384");
     host.start();
     for command in [
-        "ip rule del table 7",
+        "ip rule del table 7 protocol 18",
         "ip -6 rule del table 7",
         "kill -HUP $pid; sleep 1",
     ] {
@@ -296,6 +297,7 @@ fn deleted_rules_are_restored_once() {
     assert_eq!(count(), "2\n");
     host.shell("kill $pid; wait $pid");
     assert_eq!(count(), "0\n");
+    assert!(host.shell("ip rule").contains("iif eth1"));
 }
 
 #[test]

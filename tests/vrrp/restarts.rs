@@ -31,6 +31,20 @@ fn priority_255_releases_an_address_that_a_killed_daemon_left_but_not_one_of_the
 }
 
 #[test]
+fn addresses_that_the_host_has_by_dhcp_stay() {
+    let fixed = "static_ipaddress {\n10.1.0.7/24 dev eth1\n}\n";
+    let Some(host) = Host::with(&(fixed.to_owned() + &instance(9, "priority 255\ntrack_interface {\nmissing\n}")))
+    else {
+        return;
+    };
+    host.shell("for a in '10.0.0.9/24 dev eth0' '10.1.0.7/24 dev eth1'; do ip address add $a valid_lft 900 preferred_lft 900; done");
+    host.start();
+    host.wait("it runs", || host.path("keepalived.pid").exists());
+    host.shell("kill $pid; wait $pid");
+    assert!(host.has("10.0.0.9") && host.has("10.1.0.7"));
+}
+
+#[test]
 fn an_edited_script_keeps_its_state_and_a_track_file_its_value() {
     let file = |more: &str| {
         let value = "track_file f {\nfile /run/value\ninit_file 0 overwrite\n}\n";
@@ -89,4 +103,21 @@ fn a_unicast_backup_that_returns_with_another_mac_address_stays_a_backup() {
     );
     let log = pair.lab.log(NODES[0]);
     assert!(log.contains("FAULT") && !log.contains("MASTER STATE"), "{log}");
+}
+
+#[test]
+fn a_reload_repeats_the_checks_and_replaces_a_lost_reader_or_fifo() {
+    let global = "global_defs {\nvrrp_notify_fifo /run/fifo\nvrrp_notify_fifo_script /run/reader\n}\n";
+    let Some(host) = Host::with(&(global.to_owned() + &tracking("script \"test -e /run/good\"\ninterval 600"))) else {
+        return;
+    };
+    host.script("reader", "echo $$ >/run/reader.pid; exec cat $1 >>/run/seen");
+    host.start();
+    host.wait("the check has failed", || host.read("seen").ends_with("FAULT 100\n"));
+    host.shell("touch good; r=$(cat reader.pid); kill $r; while [ -d /proc/$r ]; do sleep 0.1; done; kill -HUP $pid");
+    host.wait("it is master", || host.read("seen").ends_with("MASTER 100\n"));
+    host.shell("rm good fifo; kill -HUP $pid");
+    host.wait("the new FIFO is in use", || {
+        host.path("fifo").exists() && host.read("seen").ends_with("FAULT 100\n")
+    });
 }

@@ -2,7 +2,7 @@
 //! switchovers.
 
 use crate::original::Original;
-use ha::ipc::vrrp_status::Request;
+use ha::ipc::vrrp_status::{Request, Verb};
 use ha::time::{Duration, Instant};
 use ha::vrrp::conf::{self, Config, Site};
 use ha::vrrp::machine::{Action, Again, Change, Event, Interface, Machine, Notice, Role};
@@ -55,7 +55,7 @@ enum Fault {
     Start(usize),
     Freeze(usize),
     Thaw(usize),
-    Request(usize, Request),
+    Request(usize, Verb),
 }
 
 enum Happening {
@@ -218,14 +218,21 @@ impl Network {
                     self.send(now, n, packets);
                 }
             }
-            Fault::Request(n, request) => {
+            Fault::Request(n, verb) => {
+                let (id, is_dry, instance) = (now, false, "V".to_owned());
+                let requests = [Request {
+                    id,
+                    verb,
+                    is_dry,
+                    instance,
+                }];
                 if let Node {
                     program: Some(Program::Ours { machine, is_master }),
                     frozen: false,
                     ..
                 } = &mut self.nodes[n]
                 {
-                    let packets = sends(machine.handle(at, Event::Request(request, "V")), is_master);
+                    let packets = sends(machine.handle(at, Event::Requests(&requests)), is_master);
                     self.send(now, n, packets);
                 }
             }
@@ -334,14 +341,14 @@ fn run_schedule(seed: u64) -> Result<(), String> {
     }
     for _ in 0..net.random.below(4) {
         let (n, at) = (net.random.below(count as u64) as usize, net.random.below(FAULTS_UNTIL));
-        let request = Request::ALL[net.random.below(3) as usize];
+        let request = Verb::ALL[net.random.below(3) as usize];
         net.plan(at, Happening::Fault(Fault::Request(n, request)));
     }
     // Overlapping faults may not all have been undone.
     for a in 0..count {
         net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Thaw(a)));
         net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Start(a)));
-        net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Request(a, Request::Failback)));
+        net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Request(a, Verb::Failback)));
         for b in a + 1..count {
             net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Heal(a, b)));
         }

@@ -93,6 +93,7 @@ fn a_sync_group_is_taken_from_a_keepalived_with_a_higher_priority_and_fails_back
     ] {
         let said = pair.shell(1, &format!("{command} 2>&1; echo status $?"));
         assert!(said.ends_with("status 0\n"), "{command}: {said}");
+        assert!(said.contains("V: ") && said.contains("W: "), "{command}: {said}");
         pair.owner(owner, ADDRESS);
         pair.owner(owner, "10.77.0.101");
         assert_eq!(count("has a raised priority"), raised, "{command}");
@@ -110,7 +111,7 @@ fn a_master_without_a_backup_keeps_its_address() {
     });
     let said = host.shell(&format!("{} --vrrp; echo status $?", built("hb_standby").display()));
     assert!(
-        said.ends_with("no other router took over V9, so it stays on this host\nstatus 1\n"),
+        said.ends_with("V9: no other router took over, so it stays on this host\nstatus 1\n"),
         "{said}"
     );
     assert!(host.has("10.0.0.9") && !host.read("log").contains("removed"));

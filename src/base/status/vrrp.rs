@@ -33,7 +33,6 @@ json_structs! {
         pub addresses: Vec<String>,
         /// The source address of the master that a backup is following.
         pub master: Option<String>,
-        pub master_priority: Option<u64>,
         pub fault: Option<String>,
         /// Why adverts are being rejected.
         pub refused: Option<String>,
@@ -41,6 +40,9 @@ json_structs! {
         pub failing: Vec<String>,
         pub became_master: u64,
         pub switch: Switch,
+        /// The ID of the last request from hb_standby or hb_takeover, and why it has failed.
+        pub request: u64,
+        pub request_failure: Option<String>,
     }
 
     /// Everything except the instances.

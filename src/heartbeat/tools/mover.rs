@@ -3,7 +3,7 @@
 //! The 3.0.6 commands only sent a message. These sign on first, so that no event is missed, then send the message
 //! with their PID as `reqid`, and print the daemon's `hb_phase` events for it.
 
-use super::vrrp_mover;
+use super::vrrp_mover::Switchover;
 use crate::groups::by_name;
 use crate::groups::fitness::{ACCEPTS, Fitness};
 use ha_base::json::Json;
@@ -12,7 +12,7 @@ use ha_base::msg::{Message, fields};
 use ha_base::time::{Duration, Instant, parse_time};
 use ha_ipc::client::{Client, ClientError};
 use ha_ipc::command::send_command_to;
-use ha_ipc::vrrp_status::{self, Request};
+use ha_ipc::vrrp_status::{self, Verb};
 use ha_scripts::environment::IN_SCRIPT;
 use ha_sys::interrupt::Interrupts;
 use ha_sys::poll::{Want, wait};
@@ -54,7 +54,8 @@ Arguments:
   all       All groups (the default)
   local     The groups that haresources assigns to this node
   foreign   The groups that haresources assigns to the other node
-  failback  The same as {home}: return groups to their preferred node
+  failback  The same as {home}: return groups to their preferred node,
+            or VRRP instances to their configured priority
   GROUP     The group that contains this resource or IP address, or a VRRP instance
 
 Options:
@@ -117,7 +118,6 @@ struct MoveRequest {
     json: bool,
     wait: bool,
     timeout: Option<Duration>,
-    vrrp: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -138,7 +138,6 @@ fn parse(command: Command, args: &[String], in_script: bool) -> Line {
         json: false,
         wait: !in_script,
         timeout: None,
-        vrrp: false,
     };
     let mut sets = 0;
     let mut args = args.iter();
@@ -155,10 +154,6 @@ fn parse(command: Command, args: &[String], in_script: bool) -> Line {
             }
             "--force" => {
                 order.force = true;
-                continue;
-            }
-            "--vrrp" => {
-                order.vrrp = true;
                 continue;
             }
             "--json" => {
@@ -252,8 +247,12 @@ pub fn main_of(command: Command) -> ExitCode {
 /// Runs the command against the daemon that uses this state directory. The exit code is 0 or 1, as in
 /// heartbeat 3.0.6.
 pub fn run(command: Command, args: &[String], state: &Path, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
+    let has = |word| args.iter().any(|arg| arg == word);
+    let is_vrrp = has("--vrrp") || (vrrp_status::file().exists() && !ha_base::paths::ha_cf().exists());
+    let mut args = args.to_vec();
+    args.retain(|arg| !is_vrrp || (arg != "--vrrp" && arg != "failback"));
     // The terminal may have closed; the move continues regardless.
-    let order = match parse(command, args, std::env::var_os(IN_SCRIPT).is_some()) {
+    let order = match parse(command, &args, std::env::var_os(IN_SCRIPT).is_some()) {
         Line::Move(order) => order,
         Line::Help => {
             let _ = write!(out, "{}", command.usage());
@@ -264,8 +263,8 @@ pub fn run(command: Command, args: &[String], state: &Path, out: &mut dyn Write,
             return 1;
         }
     };
-    if order.vrrp || (vrrp_status::file().exists() && !ha_base::paths::ha_cf().exists()) {
-        let result = switch(command, &order, args.iter().any(|word| word == "failback"), out);
+    if is_vrrp {
+        let result = switch(command, &order, has("failback"), out);
         return result
             .inspect_err(|why| drop(writeln!(err, "{}: {why}", command.name())))
             .map_or(1, |()| 0);
@@ -291,21 +290,19 @@ pub fn run(command: Command, args: &[String], state: &Path, out: &mut dyn Write,
 }
 
 fn switch(command: Command, order: &MoveRequest, is_failback: bool, out: &mut dyn Write) -> Result<(), String> {
-    let request = match command {
-        _ if order.json => return Err("--json does not apply to VRRP instances".to_owned()),
-        _ if is_failback => Request::Failback,
-        _ if order.set != "all" => return Err(format!("{} does not apply to VRRP instances", order.set)),
-        Command::Standby => Request::Standby,
-        Command::Takeover => Request::Takeover,
+    let verb = match command {
+        _ if order.json || order.force || order.set != "all" => {
+            return Err("--force, --json, local and foreign do not apply to VRRP instances".to_owned());
+        }
+        _ if is_failback => Verb::Failback,
+        Command::Standby => Verb::Standby,
+        Command::Takeover => Verb::Takeover,
     };
-    let chosen = vrrp_mover::choose(request, &order.groups)?;
-    if order.dry {
-        return vrrp_mover::show_plan(request, &chosen, out);
-    }
-    vrrp_mover::send(request, &chosen)?;
-    match order.wait {
-        true => vrrp_mover::wait(request, &chosen, order.timeout, out),
-        false => Ok(()),
+    let sent = Switchover::send(verb, &order.groups, order.dry)?;
+    if order.wait || order.dry {
+        sent.wait(order.timeout, out)
+    } else {
+        Ok(())
     }
 }
 
@@ -452,7 +449,6 @@ mod tests {
                 json: false,
                 wait,
                 timeout: Some(Duration::from_secs(seconds)).filter(|t| !t.is_zero()),
-                vrrp: false,
             })
         };
         let wrong = |text: &str| Line::Wrong(text.to_owned());

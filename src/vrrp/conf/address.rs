@@ -127,9 +127,13 @@ impl Address {
                 ),
             },
             ("home", _) => self.extras.flags |= HOME,
-            ("mngtmpaddr", _) => self.extras.flags |= MANAGE_TEMPORARY,
+            ("mngtmpaddr", _) if self.prefix == 64 => self.extras.flags |= MANAGE_TEMPORARY,
+            ("mngtmpaddr", _) => {
+                complaints.warn(place, format!("{ip}: mngtmpaddr needs the prefix length 64; ignored"))
+            }
             ("noprefixroute", _) => self.extras.flags |= NO_PREFIX_ROUTE,
-            ("autojoin", _) => self.extras.flags |= AUTO_JOIN,
+            ("autojoin", _) if ip.is_multicast() => self.extras.flags |= AUTO_JOIN,
+            ("autojoin", _) => complaints.warn(place, format!("{ip}: autojoin needs a multicast address; ignored")),
             // The instance parser handles this.
             ("no_track", _) => {}
             ("-nodad", _) => complaints.not_done(place, &format!("{ip}: {word}")),
@@ -145,6 +149,7 @@ fn scope(word: &str) -> Option<u8> {
         "site" => Some(200),
         "link" => Some(253),
         "host" => Some(254),
+        "nowhere" => Some(255),
         number => number.parse().ok(),
     }
 }

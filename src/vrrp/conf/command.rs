@@ -143,6 +143,23 @@ fn for_a_shell(argument: &str) -> String {
     text
 }
 
+/// Escapes each unquoted `&` inside a word, such as a URL. A shell would run the command in the background, so that it
+/// always succeeds.
+fn with_literal_ampersands(text: &str) -> String {
+    let (mut out, mut quote, mut chars) = (String::new(), None, text.chars().peekable());
+    while let Some(c) = chars.next() {
+        let is_inside =
+            out.ends_with(|c: char| !" \t&<>|".contains(c)) && chars.peek().is_some_and(|c| c.is_alphanumeric());
+        out.extend((c == '&' && quote.is_none() && is_inside).then_some('\\'));
+        out.push(c);
+        match c {
+            '\\' if quote != Some('\'') => out.extend(chars.next()),
+            _ => quote = next_quote(quote, c),
+        }
+    }
+    out
+}
+
 impl Statement {
     /// Parses a command. If `all` is set, every argument is part of the command, whether or not it is quoted.
     pub(super) fn command(&self, all: bool, complaints: &mut Complaints) -> Option<Command> {
@@ -165,11 +182,23 @@ impl Statement {
             words.extend(outer.by_ref());
             text = [&[text], &self.words[2..]].concat().join(" ");
         }
+        let has_operator = words.iter().any(Word::is_operator);
+        if !has_operator
+            && text
+                .replace(r"\\", "")
+                .split('\\')
+                .skip(1)
+                .any(|rest| !rest.starts_with(['"', '\'', ' ']))
+        {
+            let what =
+                "as in keepalived, a backslash is an escape even in quotes; write four to pass one to the program";
+            complaints.note(&self.place, format!("{keyword}: {what}"));
+        }
         Some(Command {
             place: self.place.clone(),
-            has_operator: words.iter().any(Word::is_operator),
+            has_operator,
             words: words.iter().map(Word::text).collect(),
-            text,
+            text: with_literal_ampersands(&text),
             trailing: outer.map(|word| word.text()).collect(),
         })
     }
@@ -222,6 +251,13 @@ mod tests {
                 assert_eq!(command.words, words, "{line}");
                 assert_eq!(command.has_operator, has_operator, "{line}");
             }
+        }
+    }
+
+    #[test]
+    fn a_url_does_not_put_a_shell_command_in_the_background() {
+        for command in everywhere(r#""/x /?a&b 'c&d' 2>&1 &&y""#) {
+            assert_eq!(command.text, r"/x /?a\&b 'c&d' 2>&1 &&y");
         }
     }
 

@@ -90,6 +90,19 @@ pub(super) fn tie(config: &mut Config, complaints: &mut Complaints) {
                 format!("({}) the group has no members; ignored", group.name),
             );
         }
+        // As in keepalived, the group fails over instead, because the weight cannot change every member.
+        let has_owner = instances
+            .iter()
+            .any(|i| i.priority == 255 && group.members.contains(&i.name));
+        for tracked in group.tracked.iter_mut().filter(|t| has_owner && t.weight().value != 0) {
+            tracked.weight_mut().value = 0;
+            let what = format!(
+                "({}) {}: a member has priority 255; using weight 0",
+                group.name,
+                tracked.name()
+            );
+            complaints.warn(&group.place, what);
+        }
         for member in instances.iter_mut().filter(|i| group.members.contains(&i.name)) {
             if !group.own_weights {
                 remove_weights(member, complaints);

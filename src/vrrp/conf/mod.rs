@@ -165,7 +165,11 @@ pub fn parse(file: &Path, text: &str, mut site: Site<'_>) -> (Config, Vec<Compla
     let mut complaints = Complaints::default();
     let lines = text::lines(file, text, &mut site, &mut complaints);
     let statements = tree::statements(&lines, &mut complaints);
-    let mut config = Config::default();
+    let mut config = Config {
+        // A file could not be included, or the braces do not match.
+        is_incomplete: !complaints.list.is_empty(),
+        ..Config::default()
+    };
     // Parse the defaults first, because they may follow the instances that use them.
     for s in statements.iter().filter(|s| s.words[0] == "global_defs") {
         global::read(s, &mut config.global, &mut complaints);

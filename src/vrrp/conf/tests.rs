@@ -267,6 +267,8 @@ fn harmless_keywords_and_deliberate_differences_get_only_a_note() {
         (global("vrrp_iptables chain"),                            "2: note: vrrp_iptables: not implemented"),
         (script("script /x a"),                                    "2: note: script: the words after the first"),
         (with("track_script {\ns\n}") + &script("script /x"),      "8: note: s is tracked, whereas keepalived ignores it"),
+        (script("script \"/x 'a\\.b'\""),                            "2: note: script: as in keepalived, a backslash"),
+        (script("script /x\ninit_fail"),                           "3: note: init_fail is obeyed"),
         (with("priority 255"),                                     "1: note: (V) with priority 255"),
         (with("virtual_ipaddress_excluded { fd00::9/64 }"),        "7: note: fd00::9: unlike with keepalived"),
         ("virtual_server 10.0.0.9 80 {\n}".to_owned(),             "1: note: virtual_server: the default protocol"),
@@ -290,7 +292,7 @@ fn a_file_without_instances_is_unusable_only_if_one_may_have_been_lost() {
         ("global_defs {\nnonsense\n}".to_owned(), true),
         (with("").replace("interface eth0", ""), false),
         (with("").replace("vrrp_instance", "vrrp_instanse"), false),
-        ("includew missing".to_owned(), false),
+        ("include missing".to_owned(), false),
     ];
     for (text, is_usable) in table {
         assert_eq!(read(&text).0.is_usable(), is_usable, "{text}");

@@ -128,7 +128,13 @@ pub(super) fn script(block: &Statement, config: &mut Config, complaints: &mut Co
             "rise" => script.rise = s.number(1..=1_000_000, complaints).map_or(1, |n| n as u32),
             "fall" => script.fall = s.number(1..=1_000_000, complaints).map_or(1, |n| n as u32),
             "user" => script.user = s.words[1..].to_vec(),
-            "init_fail" => script.init_fail = true,
+            "init_fail" => {
+                script.init_fail = true;
+                complaints.note(
+                    &s.place,
+                    "init_fail is obeyed, whereas keepalived 2.2.7 lets the first result decide",
+                );
+            }
             word => complaints.unknown(&s.place, word, "vrrp_script"),
         }
     }

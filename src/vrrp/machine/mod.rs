@@ -62,8 +62,8 @@ pub enum Event<'a> {
     AddressesGone(BTreeSet<IpAddr>),
     /// Another host claims to have the address.
     Claimed(IpAddr),
-    /// hb_standby or hb_takeover was run for the instance with this name.
-    Request(Request, &'a str),
+    /// hb_standby or hb_takeover was run.
+    Requests(&'a [Request]),
     Timer,
 }
 
@@ -215,7 +215,7 @@ impl Machine {
                 }
             }
             Event::Claimed(ip) => self.claimed(now, ip, &mut out),
-            Event::Request(request, name) => self.request(now, request, name, &mut out),
+            Event::Requests(requests) => self.requests(now, requests, &mut out),
             Event::Timer => {}
         }
         if !heard {
@@ -373,7 +373,8 @@ impl Machine {
             open.push(verdict.open);
             let running = &mut self.running[n];
             running.tracked_priority = tracking::priority(i, verdict.adjustment);
-            let priority = running.switched_priority();
+            running.loss = u8::try_from(verdict.loss).unwrap_or(u8::MAX);
+            let priority = running.manual.priority(running.tracked_priority, running.loss);
             self.changed |= running.faults != verdict.faults || running.priority != priority;
             self.changed |= running.failing != verdict.failing;
             (running.faults, running.failing) = (verdict.faults, verdict.failing);
@@ -394,7 +395,7 @@ impl Machine {
                     .notify
                     .priority_changes
                     .or(group.and_then(|g| g.notify.priority_changes));
-                if is_wanted.unwrap_or(self.config.global.priority_changes) && running.state != State::Waiting {
+                if is_wanted.unwrap_or(self.config.global.priority_changes) {
                     let is_master = matches!(running.state, State::Master { .. });
                     out.push(self.notice(n, Change::Priority { is_master }));
                 }
@@ -553,9 +554,8 @@ impl Machine {
         let running = &mut self.running[n];
         running.routine = None;
         running.counts.released_master += 1;
-        if std::mem::take(&mut running.is_leaving) {
-            running.switch = Some(Switch::Standby);
-        }
+        running.manual.has_left();
+        running.priority = running.manual.priority(running.tracked_priority, running.loss);
         let addresses = all(&self.config.instances[n]).collect();
         out.push(Action::Withdraw { addresses });
     }

@@ -89,7 +89,7 @@ impl Machine {
                 };
             }
             State::Master { .. } if theirs == 0 => self.advertise(n, ours, out),
-            State::Master { announce, .. } if (theirs, Some(from)) < (ours, own) => {
+            State::Master { announce, .. } if (theirs, Some(from)) < (ours, own) && !running.manual.is_leaving => {
                 log::info!("({name}) Received advert from {from} with lower priority {theirs}, ours {ours}");
                 let times = i.announcing.lower_repeat.unwrap_or(i.announcing.repeat);
                 let delay = i.announcing.lower_delay.unwrap_or(i.announcing.delay);

@@ -1,7 +1,8 @@
 //! The runtime state and timers of one instance.
 
 use super::history::History;
-use super::{Role, Routine, Switch};
+use super::switchover::Manual;
+use super::{Role, Routine};
 use crate::conf::{Announcing, Instance};
 use crate::packet::Mismatch;
 use crate::packet::{Heard, Numbers, Refusal};
@@ -90,11 +91,10 @@ pub(super) struct Running {
     pub state: State,
     /// The effective priority, which is `tracked_priority` unless there is a switch.
     pub priority: u8,
-    /// The priority after the tracking adjustments.
+    /// The priority after the tracking adjustments, and how much of it failed checks have taken away.
     pub tracked_priority: u8,
-    pub switch: Option<Switch>,
-    /// Whether the master has paused its adverts, so that another router takes over.
-    pub is_leaving: bool,
+    pub loss: u8,
+    pub manual: Manual,
     /// The advert interval of the last master seen. Version 3 bases its timeout on this value.
     pub master_interval: Duration,
     pub numbers: Numbers,
@@ -125,8 +125,8 @@ impl Running {
             state: State::Waiting,
             priority: i.priority,
             tracked_priority: i.priority,
-            switch: None,
-            is_leaving: false,
+            loss: 0,
+            manual: Manual::default(),
             master_interval: i.interval,
             numbers: Numbers::default(),
             sequences: BTreeMap::new(),

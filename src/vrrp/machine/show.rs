@@ -26,9 +26,10 @@ impl Machine {
                 priority: running.priority.into(),
                 addresses: i.addresses.iter().map(|a| a.ip.to_string()).collect(),
                 master: master.map(|(ip, _)| ip.to_string()),
-                master_priority: master.map(|(_, priority)| priority.into()),
-                switch: match running.switch {
-                    _ if running.is_leaving => vrrp::Switch::Leaving,
+                request: running.manual.answer.0,
+                request_failure: running.manual.answer.1.map(str::to_owned),
+                switch: match running.manual.switch {
+                    _ if running.manual.is_leaving => vrrp::Switch::Leaving,
                     Some(Switch::Standby) => vrrp::Switch::Standby,
                     Some(Switch::Raised(_)) => vrrp::Switch::Takeover,
                     None => vrrp::Switch::None,

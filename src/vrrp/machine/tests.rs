@@ -1,5 +1,6 @@
 use super::*;
 use crate::conf::{self, Site};
+use ha_ipc::vrrp_status::Verb;
 use std::net::Ipv4Addr;
 use std::path::Path;
 
@@ -78,6 +79,18 @@ impl Simulation {
             addresses,
         };
         self.event(Event::Interfaces(BTreeMap::from([("eth0".to_owned(), eth0)])));
+    }
+
+    /// Returns why the request was refused.
+    fn request(&mut self, verb: Verb) -> Option<String> {
+        let (id, is_dry, instance) = (1, false, "V".to_owned());
+        self.event(Event::Requests(&[Request {
+            id,
+            verb,
+            is_dry,
+            instance,
+        }]));
+        self.machine.status().remove(0).request_failure
     }
 
     fn script(&mut self, status: Status) {
@@ -395,11 +408,11 @@ fn a_master_in_standby_keeps_its_addresses_until_another_router_advertises() {
     let mut sim = Simulation::new(config("garp_master_delay 0", ""));
     sim.until(4000, None);
     sim.told.clear();
-    sim.event(Event::Request(Request::Standby, "V"));
+    sim.request(Verb::Standby);
     sim.until(9000, None);
     sim.expect(&["4000 advert 0"]);
     assert_eq!((sim.machine.masters().count(), sim.machine.switches()), (1, vec![]));
-    sim.event(Event::Request(Request::Standby, "V"));
+    sim.request(Verb::Standby);
     sim.until(20_000, Some(100));
     sim.expect(&["9000 advert 0", "10000 withdraw", "10000 V BACKUP"]);
     // It still takes over from a master that has died.
@@ -412,7 +425,7 @@ fn a_takeover_outbids_the_master_by_one_so_that_a_failed_script_still_counts() {
     for (theirs, priority, after_failure) in [(200, 201, 101), (100, 128, 28)] {
         let mut sim = Simulation::new(config("nopreempt\ntrack_script {\ns\n}", ""));
         sim.until(5000, Some(theirs));
-        sim.event(Event::Request(Request::Takeover, "V"));
+        sim.request(Verb::Takeover);
         let state = |sim: &Simulation| (sim.machine.masters().count(), sim.machine.status()[0].priority);
         assert_eq!(state(&sim), (1, priority));
         sim.script(Status::Bad);
@@ -430,4 +443,41 @@ fn a_script_that_is_tracked_again_does_not_bring_its_old_status() {
         sim.note(actions);
     }
     sim.expect(&["0 V FAULT", "0 V BACKUP"]);
+}
+
+#[test]
+fn a_takeover_never_hides_a_failed_script() {
+    let mut sim = Simulation::new(config("track_script {\ns\n}", ""));
+    sim.script(Status::Bad);
+    sim.until(5000, Some(150));
+    assert!(
+        sim.request(Verb::Takeover)
+            .is_some_and(|why| why.contains("a check is failing"))
+    );
+    sim.script(Status::Good);
+    assert_eq!(sim.request(Verb::Takeover), None);
+    sim.machine.reload(
+        Instant::from_millis(5000),
+        config("priority 240\ntrack_script {\ns\n}", ""),
+    );
+    sim.script(Status::Bad);
+    assert_eq!(sim.machine.status()[0].priority, 140);
+    sim.hear(150);
+    assert_eq!((sim.machine.masters().count(), sim.machine.switches()), (0, vec![]));
+}
+
+#[test]
+fn a_standby_can_always_be_undone() {
+    let other = "vrrp_instance W {\ninterface eth0\nvirtual_router_id 2\nvirtual_ipaddress {\n10.0.0.8\n}\n}\n\
+                 vrrp_sync_group G {\ngroup {\nV\nW\n}\n}";
+    // The peer has the priority 254, or lacks a member of the sync group.
+    for (words, more, theirs) in [("priority 255", "", 254), ("", other, 100)] {
+        let mut sim = Simulation::new(config(words, more));
+        sim.until(5000, None);
+        sim.request(Verb::Standby);
+        sim.until(12_000, Some(theirs));
+        assert_eq!(sim.machine.masters().count(), 0);
+        assert_eq!(sim.request(Verb::Takeover), None);
+        assert_eq!(sim.machine.masters().count(), sim.machine.config().instances.len());
+    }
 }

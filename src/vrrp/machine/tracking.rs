@@ -43,7 +43,9 @@ pub struct Verdict {
     pub faults: Vec<String>,
     /// The failing scripts that only lower the priority.
     pub failing: Vec<String>,
-    /// Whether an object that could cause a fault has no result yet.
+    /// How much higher the adjustment would be if nothing were failing.
+    pub loss: i64,
+    /// Whether a file, a process, or a script that could cause a fault has no result yet.
     pub open: bool,
 }
 
@@ -102,15 +104,21 @@ pub fn judge<'a>(tracked: impl Iterator<Item = &'a Tracked>, statuses: &Statuses
             // Every existing interface has a status, so this one is missing.
             (None, Source::Interface(_)) => Status::Bad,
             (None, Source::Script(_) | Source::Process(_) | Source::File(_)) => {
-                verdict.open |= t.weight().value == 0;
+                verdict.open |= t.weight().value == 0 || !matches!(source, Source::Script(_));
                 continue;
             }
         };
         match effect(t.weight(), status) {
             Ok(adjustment) => {
                 verdict.adjustment += adjustment;
-                let is_worse = effect(t.weight(), Status::Good).is_ok_and(|good| good > adjustment);
-                if let (Source::Script(name), true) = (source, is_worse) {
+                let healthy = if matches!(status, Status::Value(_)) {
+                    Status::Value(0)
+                } else {
+                    Status::Good
+                };
+                let loss = effect(t.weight(), healthy).map_or(0, |healthy| (healthy - adjustment).max(0));
+                verdict.loss += loss;
+                if let (Source::Script(name), 1..) = (source, loss) {
                     verdict.failing.push(name);
                 }
             }

@@ -9,7 +9,7 @@ use ha_base::problem::{Condition, EVENT};
 use ha_base::sorted::Set;
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::lease_filter::Term;
-use ha_base::wire::route::{self, VRRP_PROTOCOL};
+use ha_base::wire::route;
 use ha_conf::lease::Lease;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -208,9 +208,7 @@ impl Addresses {
         self.fixed
             .retain(|ip| gone.iter().all(|a| a.ip != *ip) || after.iter().any(|a| a.ip == *ip));
         for a in after.iter().filter(|a| !before.contains(a)) {
-            let result = ha_address::add_in(survey, &spec(a), None);
-            let is_ours = matches!(&result, Ok(added) if added.held.address.protocol == VRRP_PROTOCOL);
-            if self.report(a, result).is_some() && is_ours {
+            if self.report(a, ha_address::add_in(survey, &spec(a), None)) == Some(true) {
                 self.fixed.insert(a.ip);
             }
         }

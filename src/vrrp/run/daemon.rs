@@ -22,6 +22,7 @@ use crate::machine::{self, Action, Again, Event, Machine, SLICE};
 use ha_address::Survey;
 use ha_base::problem::Condition;
 use ha_base::time::{Duration, Instant};
+use ha_base::wire::route::VRRP_PROTOCOL;
 use ha_conf::Severity;
 use ha_ipc::vrrp_status;
 use ha_sys::files::interface_name;
@@ -111,7 +112,7 @@ fn service_addresses(config: &Config) -> BTreeSet<IpAddr> {
 fn own_addresses(interfaces: &mut Interfaces, config: &Config) -> io::Result<BTreeSet<IpAddr>> {
     let owners = config.instances.iter().filter(|i| i.priority == 255);
     let owned: BTreeSet<IpAddr> = owners.flat_map(|i| i.addresses.iter().map(|a| a.ip)).collect();
-    Ok(interfaces.permanent()?.intersection(&owned).copied().collect())
+    Ok(&interfaces.addresses(|a| a.valid.is_none())? & &owned)
 }
 
 impl Daemon {
@@ -150,8 +151,16 @@ impl Daemon {
         let mut interfaces = Interfaces::new()?;
         // Kernels before 5.18 do not keep the mark on the addresses of a killed daemon.
         let mut added = vrrp_status::added_before();
+        added.extend(interfaces.addresses(|a| a.protocol == VRRP_PROTOCOL)?);
         let mut own = own_addresses(&mut interfaces, &config)?;
         own.retain(|ip| !added.contains(ip));
+        // With priority 255, any other address may be the host's own.
+        let of_instances = config
+            .instances
+            .iter()
+            .flat_map(|i| machine::all(i).map(|a| (i.priority, a)));
+        let left = of_instances.filter(|(priority, a)| *priority < 255 || added.contains(&a.ip));
+        let left: Vec<Address> = left.map(|(_, a)| a).collect();
         added.retain(|ip| config.static_addresses.iter().any(|a| a.ip == *ip));
         interfaces.set_ours(&service_addresses(&config) - &own);
         // Add the static addresses before the routes that depend on them.
@@ -184,8 +193,6 @@ impl Daemon {
             options,
         };
         // Remove addresses left by keepalived or an earlier run, because no instance starts as master.
-        let all = daemon.machine.config().instances.iter().flat_map(machine::all);
-        let left: Vec<Address> = all.filter(|a| !daemon.own.contains(&a.ip)).collect();
         daemon.addresses.withdraw(&mut Survey::new(&mut daemon.netlink), &left);
         daemon.accept_filter.remove();
         accept::mark(&daemon.options, daemon.machine.config());
@@ -337,7 +344,7 @@ impl Daemon {
             match news {
                 News::Status(source, status) => self.event(Event::Status { source, status }),
                 News::Loaded(loaded) => self.reload(*loaded),
-                News::Request(request, name) => self.event(Event::Request(request, &name)),
+                News::Requests(requests) => self.event(Event::Requests(&requests)),
                 News::Ended => {}
             }
         }

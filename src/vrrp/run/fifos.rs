@@ -51,7 +51,12 @@ impl Fifos {
 
     /// Logs the output of the readers, and reaps them.
     pub fn turn(&mut self, now: Instant) {
-        self.readers.tick(now);
+        for ended in self.readers.tick(now) {
+            // The next reload starts it again.
+            self.open
+                .iter_mut()
+                .for_each(|open| _ = open.reader.take_if(|job| *job == ended.job));
+        }
     }
 
     pub fn write(&self, wants: impl Fn(&Fifo) -> bool, line: &str) {
@@ -68,7 +73,7 @@ impl Fifos {
         let is_same = |a: &Outlet, b: &Outlet| (&a.fifo.path, &a.reader) == (&b.fifo.path, &b.reader);
         let all = std::mem::take(&mut self.open).into_iter();
         let (mut kept, old): (Vec<Open>, _) =
-            all.partition(|open| outlets.iter().any(|new| is_same(&open.outlet, new)));
+            all.partition(|open| open.exists() && outlets.iter().any(|new| is_same(&open.outlet, new)));
         old.into_iter().for_each(|open| self.close(now, open));
         for outlet in outlets {
             let open = match kept.iter().position(|open| is_same(&open.outlet, outlet)) {
@@ -99,7 +104,7 @@ impl Fifos {
 
     fn close(&mut self, now: Instant, open: Open) {
         open.reader.into_iter().for_each(|job| self.readers.terminate(now, job));
-        if open.is_ours {
+        if open.is_ours && open.exists() {
             let _ = fs::remove_file(&open.outlet.fifo.path);
         }
     }
@@ -136,6 +141,10 @@ impl Open {
             is_ours,
             reader: None,
         })
+    }
+
+    fn exists(&self) -> bool {
+        fifo::facts(self.file.as_fd()).map_or(true, |facts| facts.links > 0)
     }
 
     /// Sets the owner and mode. A FIFO that existed before is left alone, unless its reader or owner is configured.

@@ -1,6 +1,6 @@
 //! Runs `startup_script` and `shutdown_script`, while no instance is running.
 
-use super::call::Call;
+use super::call::{Call, Lifetime};
 use ha_base::ids::JobId;
 use ha_base::time::Duration;
 use ha_scripts::runner::Jobs;
@@ -12,6 +12,7 @@ pub type Hook = Option<(Call, Duration)>;
 /// Waits for the script to exit or time out. As in keepalived, a failure is only logged.
 pub fn run(title: &str, hook: &Hook) {
     let Some((call, timeout)) = hook else { return };
+    let call = call.with_lifetime(Lifetime::Independent);
     let mut jobs = Jobs::new(Vec::new(), Vec::new());
     let until = ha_sys::now() + *timeout * 2 + Duration::from_secs(10);
     jobs.start_program(ha_sys::now(), JobId(1), call.job(title.to_owned(), &[], *timeout));

@@ -2,7 +2,7 @@
 
 use crate::machine::Interface;
 use ha_base::wire::Mac;
-use ha_base::wire::route::{DUPLICATE, Family, Link, Reply, TENTATIVE, VRRP_PROTOCOL};
+use ha_base::wire::route::{Address, DUPLICATE, Family, Link, Reply, TENTATIVE};
 use ha_sys::netlink::{Netlink, News, Notifications};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -59,15 +59,11 @@ impl Interfaces {
         self.links.iter().any(|l| l.mac == Some(mac))
     }
 
-    /// Returns the host's permanent addresses, except those that are marked as added by hb_vrrp.
-    pub fn permanent(&mut self) -> io::Result<BTreeSet<IpAddr>> {
+    /// Returns the host's addresses that meet a condition.
+    pub fn addresses(&mut self, is_wanted: fn(&Address) -> bool) -> io::Result<BTreeSet<IpAddr>> {
         let mut all = self.netlink.addresses(Family::V4)?;
         all.extend(self.netlink.addresses(Family::V6)?);
-        Ok(all
-            .into_iter()
-            .filter(|a| a.valid.is_none() && a.protocol != VRRP_PROTOCOL)
-            .map(|a| a.ip)
-            .collect())
+        Ok(all.into_iter().filter(is_wanted).map(|a| a.ip).collect())
     }
 
     pub fn set_ours(&mut self, ours: BTreeSet<IpAddr>) {

@@ -16,8 +16,8 @@ use std::path::{Path, PathBuf};
 const SCRIPT_USER: &str = "keepalived_script";
 
 /// The first words, other than programs, that a shell command can have.
-const SHELL_WORDS: &str =
-    "! . : [[ case cd command eval exec exit export for hash if let read set source type ulimit umask until while";
+const SHELL_WORDS: &str = "! . : [[ case cd command declare eval exec exit export for hash if kill let read set shopt source time \
+                           trap type ulimit umask unset until wait while";
 
 pub struct Programs<'c> {
     default: Vec<String>,

@@ -102,7 +102,7 @@ impl RealServers {
             let checker = self.servers.checker(place);
             match (&checker.probe, kind(&checker.probe, &self.calls)) {
                 (_, Some(kind)) => self.probes.start(now, number, self.run, &kind, checker.timeout),
-                (Probe::File { path, weight }, None) => match value_in(path) {
+                (Probe::File { path, weight }, None) => match value_in(path, self.servers.is_unchecked(number)) {
                     Some(value) => results.push((number, of_file(value, *weight))),
                     None => self.servers.skipped(now, number),
                 },

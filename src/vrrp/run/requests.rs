@@ -12,7 +12,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// The capacity of a FIFO. Each line is written at once, so a read of this size ends with a whole line.
+/// The capacity of a FIFO. A command writes all its lines at once, so a read of this size ends with a whole line.
 const CAPACITY: usize = 64 << 10;
 
 /// Several daemons may run on one host, each with its own configuration file.
@@ -55,17 +55,13 @@ impl Requests {
         self.fifo.as_ref().map(AsFd::as_fd)
     }
 
-    /// Returns the pending requests, each with the name of an instance.
-    pub fn read(&self) -> Vec<(Request, String)> {
+    /// Returns the pending requests.
+    pub fn read(&self) -> Vec<Request> {
         let mut bytes = vec![0; CAPACITY];
         let length = self.fd().and_then(|fd| fifo::read(fd, &mut bytes).ok()).unwrap_or(0);
-        let request = |line: &str| {
-            let (word, name) = line.split_once(' ')?;
-            Some((Request::parse(word)?, name.to_owned()))
-        };
         String::from_utf8_lossy(&bytes[..length])
             .lines()
-            .filter_map(request)
+            .filter_map(Request::parse)
             .collect()
     }
 
@@ -80,7 +76,7 @@ impl Requests {
         }
         let line = |(name, switch): &(String, Switch)| match switch {
             Switch::Standby => format!("standby {name}\n"),
-            Switch::Raised(by) => format!("+{by} {name}\n"),
+            Switch::Raised(to) => format!("{to} {name}\n"),
         };
         let (path, text) = (
             self.path.with_extension("switches"),

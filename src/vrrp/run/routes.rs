@@ -110,10 +110,8 @@ impl Routes {
         };
         let is_in = |all: &[Route], route: &Route| all.iter().any(|r| r.is_same(route));
         let known = self.set.insert(name.to_owned(), wanted.clone());
-        // A rule that keepalived has left differs from ours in its protocol, so the kernel would keep both.
-        let is_first = known.is_none();
         let mut gone = known.unwrap_or(configured);
-        gone.retain(|r| !is_in(&wanted, r) || (r.is_rule && is_first));
+        gone.retain(|r| !is_in(&wanted, r));
         if !wanted.is_empty() && program("ip").is_none() {
             log::warn!("routes: cannot add routes, because the ip command is not installed (Debian: iproute2)");
         }
@@ -174,9 +172,17 @@ add() {
 /// Builds the shell script. A failure names the line of the configuration, and does not stop later routes.
 fn script(routes: &[Route], there: bool) -> String {
     let mut script = BEGIN.to_owned();
+    if routes.iter().any(|route| route.is_rule) {
+        // Without the protocol, a deletion could match one of the host's own rules. busybox does not support it.
+        script += &format!(
+            "case $(\"$ip\" rule help 2>&1) in *protocol*) mark='protocol {VRRP_PROTOCOL}' ;; *) mark= ;; esac\n"
+        );
+    }
     for route in routes {
         let mut words: Vec<String> = route.words.iter().map(|word| quoted(word)).collect();
-        if !route.is_rule {
+        if route.is_rule {
+            words.extend((!route.has(&["protocol"])).then(|| "$mark".to_owned()));
+        } else {
             let end = route.words.iter().position(|w| w == "nexthop").unwrap_or(words.len());
             if route.v6 && !route.has(&["metric", "preference", "priority"]) {
                 words.insert(end, METRIC_OF_V6.to_owned());

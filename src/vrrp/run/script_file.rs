@@ -61,6 +61,13 @@ pub fn inspect(file: Option<&Path>, line: &str) -> Result<Vec<&'static str>, Str
     if lines().any(searches_by_command_line) {
         notes.push("looks for a command named keepalived, which is only the process name of hb_vrrp; use pgrep -x, pkill or killall");
     }
+    let uses_own_path = || lines().any(|line| ["$0", "${0", "BASH_SOURCE"].iter().any(|name| line.contains(name)));
+    if script.is_some() && file.is_some_and(Path::is_symlink) && uses_own_path() {
+        notes.push("is a link, and $0 is the path as written, whereas keepalived runs the target");
+    }
+    if lines().any(searches_by_old_name) {
+        notes.push("looks for a process named hb_vrrp, but the process is named keepalived");
+    }
     Ok(notes)
 }
 
@@ -88,6 +95,13 @@ fn searches_by_command_line(line: &str) -> bool {
     words(line)
         .windows(2)
         .any(|pair| matches!(pair, ["pidof" | "grep" | "-f", "keepalived"]))
+}
+
+fn searches_by_old_name(line: &str) -> bool {
+    let words = words(line);
+    words.contains(&"hb_vrrp")
+        && !words.contains(&"-f")
+        && ["killall", "pkill", "pgrep"].iter().any(|tool| words.contains(tool))
 }
 
 /// Whether the name that the service manager finds first is a link to hb_vrrp's service.

@@ -1,5 +1,6 @@
 //! Runs the periodic checks of tracked scripts, processes and files.
 
+use super::call::Lifetime;
 use super::files::Loaded;
 use super::processes::Processes;
 use crate::check::Check;
@@ -36,14 +37,14 @@ fn of_script(name: &str, check: &Check) -> Option<(Source, Status)> {
 }
 
 /// Reads the number at the start of a file, which is 0 if there is none. Returns `None` if it cannot be told just now.
-pub fn value_in(path: &str) -> Option<i64> {
+pub fn value_in(path: &str, is_first: bool) -> Option<i64> {
     let text = match fs::canonicalize(path).and_then(|path| read_note(&path)) {
         Err(e) if is_shortage(&e) => return None,
         result => result.unwrap_or_default(),
     };
     // A shell truncates the file before it runs the command that writes the new value.
     let age = || fs::metadata(path).ok()?.modified().ok()?.elapsed().ok();
-    let is_being_written = text.is_empty() && age().is_some_and(|age| age < CHECK_EVERY);
+    let is_being_written = !is_first && text.is_empty() && age().is_some_and(|age| age < CHECK_EVERY);
     (!is_being_written).then(|| c_number(&text).map_or(0, |(number, _)| number))
 }
 
@@ -82,14 +83,12 @@ impl Tracked {
     }
 
     /// Applies a new configuration. As in keepalived, a script keeps its state for as long as it keeps its name.
-    pub fn adopt(&mut self, now: Instant, old: &Loaded, loaded: &Loaded) {
+    pub fn adopt(&mut self, now: Instant, loaded: &Loaded) {
         let mut before = std::mem::take(&mut self.checks);
-        for both @ (script, _) in &loaded.scripts {
+        for (script, _) in &loaded.scripts {
             let new = || Check::new(now, script.interval, script.rise, script.fall, script.init_fail);
             let mut check = before.remove(&script.name).unwrap_or_else(new);
-            if !old.scripts.contains(both) {
-                check.edit(now, script.interval, script.rise, script.fall);
-            }
+            check.edit(now, script.interval, script.rise, script.fall);
             self.checks.insert(script.name.clone(), check);
         }
         self.values.clear();
@@ -109,7 +108,9 @@ impl Tracked {
         for (script, call) in &loaded.scripts {
             if self.checks.get_mut(&script.name).is_some_and(|check| check.begins(now)) {
                 let limit = script.timeout.unwrap_or(script.interval);
-                let mut program = call.job(format!("VRRP_Script({})", script.name), &[], limit);
+                let mut program =
+                    call.with_lifetime(Lifetime::Independent)
+                        .job(format!("VRRP_Script({})", script.name), &[], limit);
                 program.quiet = true;
                 self.last += 1;
                 self.running.insert(JobId(self.last), script.name.clone());
@@ -151,7 +152,9 @@ impl Tracked {
     fn probe(&mut self, now: Instant, config: &Config) -> Vec<(Source, Status)> {
         let mut news = self.processes.refresh(now, &config.processes);
         for file in &config.files {
-            let Some(value) = value_in(&file.path) else { continue };
+            let Some(value) = value_in(&file.path, !self.values.contains_key(&file.name)) else {
+                continue;
+            };
             if self.values.insert(file.name.clone(), value) != Some(value) {
                 news.push((Source::File(file.name.clone()), Status::Value(value)));
             }

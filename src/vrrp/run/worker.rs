@@ -60,7 +60,7 @@ pub enum WorkerOrder {
 pub enum News {
     Status(Source, Status),
     Loaded(Box<Loaded>),
-    Request(Request, String),
+    Requests(Vec<Request>),
     Ended,
 }
 
@@ -183,8 +183,9 @@ impl Thread {
                 let found = self.tracked.turn(now, &self.loaded);
                 self.tell_of_tracked(found);
                 self.check_servers(now);
-                for (request, name) in self.requests.read() {
-                    self.tell(News::Request(request, name));
+                let requests = self.requests.read();
+                if !requests.is_empty() {
+                    self.tell(News::Requests(requests));
                 }
             }
             self.routes.turn(now);
@@ -240,7 +241,7 @@ impl Thread {
     /// Switches to a new configuration. Checks keep their state.
     fn adopt(&mut self, loaded: Loaded) {
         let now = ha_sys::now();
-        self.tracked.adopt(now, &self.loaded, &loaded);
+        self.tracked.adopt(now, &loaded);
         self.tell_of_tracked(self.tracked.scripts());
         self.notifier.fifos.adopt(now, &loaded.fifos);
         let (old, new) = (&self.loaded.config, &loaded.config);

@@ -15,7 +15,6 @@ const DIFFERENCES: &[(&str, &str, &str)] = &[
     ("has no carrier",               r"^route .* linkdown.*", ""),
     ("is skipped if the state",      r"^notify .*\[BACKUP\] \[255\] .*", ""),
     ("the umask 022",                r"umask 0177", "umask 0022"),
-    ("Rules have no protocol",       r"^(rule .*) proto \w+", "$1"),
 ];
 
 /// Whether the fact is an announcement of one of the host's own addresses.

@@ -384,7 +384,17 @@ fn group(r: &mut Random) -> Vec<String> {
 
 impl File {
     fn text(&self, r: &mut Random) -> String {
-        let mut all = vec![self.head.clone(), r.block("vrrp_script check", &self.script)];
+        // keepalived 2.2.7 ignores `init_fail`, which shows in the first priority if the script has a weight.
+        let mut script = self.script.clone();
+        let is_weighted = |s: &String| s.starts_with("weight") || s.contains("check weight");
+        if script
+            .iter()
+            .chain(self.instances.iter().flat_map(|i| &i.statements))
+            .any(is_weighted)
+        {
+            script.retain(|s| s != "init_fail");
+        }
+        let mut all = vec![self.head.clone(), r.block("vrrp_script check", &script)];
         if let Some(of_group) = &self.group {
             let names: Vec<String> = self.instances.iter().map(|i| i.name.clone()).collect();
             let lines = [vec![r.block("group", &names)], of_group.clone()].concat();
@@ -453,6 +463,10 @@ pub fn scenario(seed: u64) -> (String, Vec<Event>) {
         file.instances
             .iter_mut()
             .for_each(|i| i.statements.retain(|s| !s.starts_with("track_script")));
+    }
+    // After a reload in the FAULT state, it reports that state again if a member of a group gets a second fault.
+    if kinds[0] <= 4 && matches!(kinds[1], 6 | 7) && kinds[2] <= 4 {
+        file.group = None;
     }
     let first = file.text(r);
     for kind in kinds {
