@@ -399,6 +399,8 @@ impl Draft {
             }
             make_strict(&mut i, &mut say);
         }
+        // keepalived starts such an instance as a backup, so `nopreempt` and `preempt_delay` apply.
+        i.wants_master &= !matches!(i.authentication, Authentication::Ah(_));
         let waits_in_keepalived = i.priority == 255 && !i.wants_master;
         i.wants_master |= i.priority == 255;
         if i.wants_master && !i.preempt {

@@ -136,7 +136,8 @@ fn instances_as_people_write_them() {
     let id: Field = |i| i.id.to_string();
     let addresses: Field = |i| i.addresses.iter().map(|a| format!("{}/{} ", a.ip, a.prefix)).collect();
     #[rustfmt::skip]
-    let table: [(String, Field, &str, &[&str]); 28] = [
+    let table: [(String, Field, &str, &[&str]); 29] = [
+        (with("state MASTER\npriority 9\nnopreempt\nauthentication {\nauth_type AH\nauth_pass 1\n}"), |i| i.preempt.to_string(), "false", &[]),
         (with("priority 255\ntrack_interface { eth1 weight 5 }"), id, "5", &["1: warning: (V) eth1 has no effect, because weights do not change priority 255; use a lower priority"]),
         (with("priority 300"),                   |i| i.priority.to_string(),   "100", &["7: warning: priority: \"300\" is not a number from 1 to 255; ignored"]),
         (with("priority 70#why"),                |i| i.priority.to_string(),   "70",  &[]),

@@ -25,13 +25,14 @@ pub fn is_of_source(fact: &str) -> bool {
 }
 
 /// Removes the intended differences from the facts of keepalived and hb_vrrp, and sorts the rest.
-pub fn normalize_both([theirs, mut ours]: [Vec<String>; 2], their_log: &str) -> [Vec<String>; 2] {
+pub fn normalize_both(both: [Vec<String>; 2], their_log: &str) -> [Vec<String>; 2] {
+    let [theirs, mut ours] = both.map(normalize);
     // hb_vrrp announces its source address on more occasions.
     ours.retain(|fact| !is_of_source(fact) || theirs.contains(fact));
     // It also runs a script that only has a weight in an instance with priority 255.
     let is_skipped = their_log.contains("due to address_owner");
     ours.retain(|fact| !(is_skipped && fact.starts_with("check ")) || theirs.contains(fact));
-    [theirs, ours].map(normalize)
+    [theirs, ours]
 }
 
 fn normalize(facts: Vec<String>) -> Vec<String> {
@@ -58,6 +59,7 @@ fn the_man_page_lists_every_difference() {
         "announces its source address",
         "even with priority 255",
         "reports a priority only",
+        "until the daemon runs again",
     ];
     for phrase in DIFFERENCES.iter().map(|(phrase, ..)| phrase).chain(&in_code) {
         assert!(section.contains(phrase), "{phrase}");

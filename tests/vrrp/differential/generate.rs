@@ -277,7 +277,7 @@ fn instance(r: &mut Random, n: usize) -> Instance {
         all.extend(routes(r, id, net));
     }
     all.extend(tracking(r));
-    for keyword in r.some(3, &["notify", "notify", "notify_backup", "notify_fault", "notify_stop"]) {
+    for keyword in r.some(3, &["notify", "notify_backup", "notify_fault", "notify_stop"]) {
         all.push(commands::notification(r, &keyword));
     }
     let of_master = [
@@ -430,6 +430,25 @@ impl File {
     }
 }
 
+/// keepalived 2.2.7 sometimes notifies the members of a group twice, not at all, or with an old priority.
+fn avoid_faults_of_groups(file: &mut File, kinds: &[usize; 4]) {
+    let is_second_fault_after_reload = kinds[0] <= 4 && matches!(kinds[1], 6 | 7) && kinds[2] <= 4;
+    let may_start_with_failed_script = kinds.contains(&3) && kinds.contains(&8);
+    file.group
+        .take_if(|_| is_second_fault_after_reload || may_start_with_failed_script);
+    let Some(group) = &file.group else { return };
+    // The old priority appears if one object changes both the state of the group and the priority of a member.
+    let has_weights = group.iter().any(|s| s == "sync_group_tracking_weight");
+    for i in &mut file.instances[1..] {
+        i.statements.retain(|s| !(has_weights && s.starts_with("track_script")));
+        i.statements
+            .retain(|s| !(has_weights && kinds.contains(&4) && s.starts_with("track_file")));
+    }
+    let statements = file.instances.iter_mut().flat_map(|i| &mut i.statements);
+    let of_interfaces = statements.filter(|s| kinds.contains(&2) && s.starts_with("track_interface"));
+    of_interfaces.for_each(|s| *s = "track_interface {\neth2\n}".to_owned());
+}
+
 /// Returns the configuration, and the events that follow the start.
 pub fn scenario(seed: u64) -> (String, Vec<Event>) {
     let r = &mut Random(seed);
@@ -464,10 +483,7 @@ pub fn scenario(seed: u64) -> (String, Vec<Event>) {
             .iter_mut()
             .for_each(|i| i.statements.retain(|s| !s.starts_with("track_script")));
     }
-    // After a reload in the FAULT state, it reports that state again if a member of a group gets a second fault.
-    if kinds[0] <= 4 && matches!(kinds[1], 6 | 7) && kinds[2] <= 4 {
-        file.group = None;
-    }
+    avoid_faults_of_groups(&mut file, &kinds);
     let first = file.text(r);
     for kind in kinds {
         let is_on = is_on.get_mut(kind).map(|is_on| {

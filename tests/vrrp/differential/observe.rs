@@ -43,6 +43,7 @@ const START: &str = "TOKEN=inherited keepalived -nlGP -i here -f /run/keepalived
 
 pub struct Subject {
     pub host: Host,
+    program: Program,
     /// The IPv4 and IPv6 sockets of plug0, then those of plug1.
     pub plugs: Arc<Vec<PacketSocket>>,
     local: UdpSocket,
@@ -83,6 +84,7 @@ impl Subject {
         let adverts = BTreeMap::new();
         Some(Self {
             host,
+            program,
             plugs: Arc::new(plugs),
             local,
             adverts,
@@ -107,6 +109,11 @@ impl Subject {
         self.host.shell(&format!(
             "all=\"{others} $pid\"; kill -STOP $all; kill -{signal} $all; kill -CONT $all; wait $pid; sleep 1"
         ));
+        if self.program == Program::Keepalived {
+            // Unlike hb_vrrp, it does not remove the routes that a killed daemon has left.
+            self.host
+                .shell("for family in -4 -6; do ip $family route flush table all proto 18; done");
+        }
         self.begin_step();
         self.host.shell(START);
     }
