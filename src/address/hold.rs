@@ -6,10 +6,10 @@
 
 use super::around::{Around, keep_others};
 use super::place::{NoPlace, find_place, same_network};
-use super::spec::{Extras, Spec, Style};
+use super::spec::{Spec, Style};
 use super::survey::Survey;
 use super::{own_routes, prefix_route};
-use ha_base::wire::route::{Address, DEPRECATED, DUPLICATE, Existing, Link, NO_DUPLICATE_CHECK, SECONDARY};
+use ha_base::wire::route::{Address, DEPRECATED, DUPLICATE, Existing, Extras, Link, NO_DUPLICATE_CHECK, SECONDARY};
 use ha_sys::files::interface_name;
 use ha_sys::netlink::Netlink;
 use std::fmt;

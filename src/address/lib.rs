@@ -47,5 +47,5 @@ mod tests;
 
 pub use hold::{Added, Error, Held, add, add_in, as_listed, find, remove, remove_in};
 pub use keeper::{Keeper, Renewal, Wanted};
-pub use spec::{Extras, Spec, Style};
+pub use spec::{Spec, Style};
 pub use survey::Survey;

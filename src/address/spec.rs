@@ -1,7 +1,7 @@
 //! The address syntax of haresources: `IP[/MASK[/INTERFACE[/BROADCAST]]]`, `IP/MASK/BROADCAST`, and for IPv6,
 //! `ADDRESS[/PREFIX[/INTERFACE]]`. This module is pure.
 
-use ha_base::wire::route::{Address, VRRP_PROTOCOL};
+use ha_base::wire::route::{Address, Extras, VRRP_PROTOCOL};
 use ha_conf::haresources::AddressFields;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
@@ -26,16 +26,6 @@ pub enum Style {
     Derived,
     /// As by ip(8). Other interfaces may have the same address, the label is complete, and there are no defaults.
     Literal(Extras),
-}
-
-/// The further settings that ip(8) accepts for an address.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub struct Extras {
-    pub peer: Option<IpAddr>,
-    pub scope: Option<u8>,
-    pub flags: u32,
-    /// `preferred_lft`, in seconds.
-    pub preferred: Option<u32>,
 }
 
 /// The error for an invalid address specification.

@@ -73,7 +73,7 @@ fn run_seed(seed: usize) {
     let wanted = ADDRESSES.map(|text| Wanted {
         spec: Spec {
             style: if mode == Mode::Vrrp {
-                Style::Literal(crate::Extras::default())
+                Style::Literal(Default::default())
             } else {
                 Style::Derived
             },
@@ -221,7 +221,7 @@ fn a_literal_address_is_identified_by_its_interface_index_and_prefix_length() {
         shell("ip link add lan type veth peer name plug; ip address add 10.0.0.5/24 dev lan");
         let (mut netlink, mut keeper) = (Netlink::open().expect("netlink"), Keeper::new().expect("a keeper"));
         let spec = Spec {
-            style: Style::Literal(crate::Extras::default()),
+            style: Style::Literal(Default::default()),
             ..own("10.0.0.5/32/lan").spec
         };
         assert!(

@@ -31,46 +31,11 @@ fn parsed() -> Option<Json> {
     Json::parse(fs::read_to_string(file()).ok()?.trim()).ok()
 }
 
-/// Returns the FIFO for a [`Request`], unless the daemon is of a version that has none.
+/// Returns the FIFO for switchover requests, unless the daemon is of a version that has none.
 pub fn fifo() -> Option<PathBuf> {
     let status = parsed()?;
     let path = status.get("fifo").text();
     (!path.is_empty()).then(|| path.into())
-}
-
-ha_base::words! {
-    pub enum Verb {
-        Failback = "failback",
-        Standby = "standby",
-        Takeover = "takeover",
-    }
-}
-
-/// A line in the FIFO. The daemon answers in the status of the instance and of the rest of its sync group.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Request {
-    pub id: u64,
-    pub verb: Verb,
-    /// Whether only the answer is wanted.
-    pub is_dry: bool,
-    pub instance: String,
-}
-
-impl Request {
-    pub fn line(&self) -> String {
-        let mode = if self.is_dry { "try" } else { "do" };
-        format!("{} {mode} {} {}\n", self.id, self.verb.as_str(), self.instance)
-    }
-
-    pub fn parse(line: &str) -> Option<Self> {
-        let mut words = line.splitn(4, ' ');
-        Some(Self {
-            id: words.next()?.parse().ok()?,
-            is_dry: words.next()? != "do",
-            verb: Verb::parse(words.next()?)?,
-            instance: words.next()?.to_owned(),
-        })
-    }
 }
 
 /// Returns the addresses that a killed hb_vrrp had added, so that they are not mistaken for the host's own addresses.

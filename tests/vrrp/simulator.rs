@@ -2,7 +2,7 @@
 //! switchovers.
 
 use crate::original::Original;
-use ha::ipc::vrrp_status::{Request, Verb};
+use ha::base::status::vrrp::{Request, Verb};
 use ha::time::{Duration, Instant};
 use ha::vrrp::conf::{self, Config, Site};
 use ha::vrrp::machine::{Action, Again, Change, Event, Interface, Machine, Notice, Role};

@@ -1,4 +1,4 @@
-//! The part of the status that hb_vrrp reports.
+//! The part of the status that hb_vrrp reports, and the requests that it answers there.
 
 use super::{Reported, Transition};
 use crate::{json_structs, words};
@@ -62,5 +62,40 @@ json_structs! {
         pub why: Option<String>,
         /// Whether its virtual server has quorum.
         pub quorum: bool,
+    }
+}
+
+words! {
+    pub enum Verb {
+        Failback = "failback",
+        Standby = "standby",
+        Takeover = "takeover",
+    }
+}
+
+/// A line in hb_vrrp's FIFO. The daemon answers in the status of the instance and of the rest of its sync group.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Request {
+    pub id: u64,
+    pub verb: Verb,
+    /// Whether only the answer is wanted.
+    pub is_dry: bool,
+    pub instance: String,
+}
+
+impl Request {
+    pub fn line(&self) -> String {
+        let mode = if self.is_dry { "try" } else { "do" };
+        format!("{} {mode} {} {}\n", self.id, self.verb.as_str(), self.instance)
+    }
+
+    pub fn parse(line: &str) -> Option<Self> {
+        let mut words = line.splitn(4, ' ');
+        Some(Self {
+            id: words.next()?.parse().ok()?,
+            is_dry: words.next()? != "do",
+            verb: Verb::parse(words.next()?)?,
+            instance: words.next()?.to_owned(),
+        })
     }
 }

@@ -178,6 +178,16 @@ pub struct Address {
     pub protocol: u8,
 }
 
+/// The further settings that ip(8) accepts for an address.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub struct Extras {
+    pub peer: Option<IpAddr>,
+    pub scope: Option<u8>,
+    pub flags: u32,
+    /// `preferred_lft`, in seconds.
+    pub preferred: Option<u32>,
+}
+
 /// A route.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Route {

@@ -9,10 +9,11 @@ use crate::groups::fitness::{ACCEPTS, Fitness};
 use ha_base::json::Json;
 use ha_base::msg::request::{self, field};
 use ha_base::msg::{Message, fields};
+use ha_base::status::vrrp::Verb;
 use ha_base::time::{Duration, Instant, parse_time};
 use ha_ipc::client::{Client, ClientError};
 use ha_ipc::command::send_command_to;
-use ha_ipc::vrrp_status::{self, Verb};
+use ha_ipc::vrrp_status;
 use ha_scripts::environment::IN_SCRIPT;
 use ha_sys::interrupt::Interrupts;
 use ha_sys::poll::{Want, wait};
@@ -56,7 +57,7 @@ Arguments:
   foreign   The groups that haresources assigns to the other node
   failback  The same as {home}: return groups to their preferred node,
             or VRRP instances to their configured priority
-  GROUP     The group that contains this resource or IP address, or a VRRP instance
+  GROUP     The group with this resource or IP address, or a VRRP instance
 
 Options:
       --dry-run          Show what would move, without moving it
@@ -302,7 +303,7 @@ fn switch(command: Command, order: &MoveRequest, is_failback: bool, out: &mut dy
     if order.wait || order.dry {
         sent.wait(order.timeout, out)
     } else {
-        Ok(())
+        sent.wait_for_answer()
     }
 }
 

@@ -69,7 +69,7 @@ fn seconds(ms: u64) -> String {
 
 /// Appends `#2`, `#3` and so on to repeated names, because a duplicate series makes the whole scrape fail.
 fn make_distinct<'a>(names: impl Iterator<Item = &'a mut String>) {
-    let mut counts = std::collections::BTreeMap::new();
+    let mut counts = ha_base::sorted::Map::new();
     for name in names {
         let count = counts.entry(name.clone()).or_insert(0_u32);
         *count += 1;

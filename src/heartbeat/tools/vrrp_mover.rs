@@ -1,14 +1,15 @@
 //! hb_standby and hb_takeover for VRRP instances. They write to hb_vrrp's FIFO, and read the result from its status.
 
-use ha_base::status::vrrp::{Instance, State, Switch};
+use ha_base::status::vrrp::{Instance, Request, State, Switch, Verb};
 use ha_base::time::Duration;
-use ha_ipc::vrrp_status::{self, Request, Verb};
+use ha_ipc::vrrp_status;
 use ha_sys::fifo::{self, Access};
 use std::io::Write;
 use std::os::fd::AsFd;
 
 /// How long to wait for the daemon's answer, and after a handover for the last of the new masters.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+const NO_ANSWER: &str = "hb_vrrp did not answer, or another request has replaced this one; see cl_status status";
 const POLL: Duration = Duration::from_millis(10);
 
 /// A request that has been sent.
@@ -25,6 +26,11 @@ pub struct Switchover {
 fn instances() -> Result<Vec<Instance>, String> {
     let status = vrrp_status::read().filter(|(_, daemon)| daemon.running);
     Ok(status.ok_or("hb_vrrp is not running")?.0)
+}
+
+fn first_failure(all: &[Instance]) -> Option<String> {
+    all.iter()
+        .find_map(|i| Some(format!("{}: {}", i.name, i.request_failure.as_ref()?)))
 }
 
 impl Switchover {
@@ -67,12 +73,28 @@ impl Switchover {
         })
     }
 
+    /// Waits only until the daemon has accepted or refused the request.
+    pub fn wait_for_answer(&self) -> Result<(), String> {
+        let until = ha_sys::now() + ANSWER_WITHIN;
+        while ha_sys::now() < until {
+            let all = self.answers()?;
+            if all.len() >= self.count {
+                return first_failure(&all).map_or(Ok(()), Err);
+            }
+            std::thread::sleep(POLL);
+        }
+        Err(NO_ANSWER.to_owned())
+    }
+
+    fn answers(&self) -> Result<Vec<Instance>, String> {
+        Ok(instances()?.into_iter().filter(|i| i.request == self.id).collect())
+    }
+
     /// Waits for the result, and prints a line for each instance.
     pub fn wait(&self, timeout: Option<Duration>, out: &mut dyn Write) -> Result<(), String> {
         let (began, mut until) = (ha_sys::now(), ha_sys::now() + ANSWER_WITHIN);
         loop {
-            let mut all = instances()?;
-            all.retain(|i| i.request == self.id);
+            let all = self.answers()?;
             let is_leaving = !self.is_dry && all.iter().any(|i| i.switch == Switch::Leaving);
             if is_leaving {
                 until = ha_sys::now() + ANSWER_WITHIN;
@@ -82,10 +104,7 @@ impl Switchover {
                 return Err("timed out; the move continues, see cl_status status".to_owned());
             } else if !is_leaving && (pending.is_none() || ha_sys::now() >= until) {
                 all.iter().for_each(|i| drop(writeln!(out, "{}", self.describe(i))));
-                let failure = all
-                    .iter()
-                    .find_map(|i| Some(format!("{}: {}", i.name, i.request_failure.as_ref()?)));
-                return failure.or(pending).map_or(Ok(()), Err);
+                return first_failure(&all).or(pending).map_or(Ok(()), Err);
             }
             std::thread::sleep(POLL);
         }
@@ -94,9 +113,7 @@ impl Switchover {
     /// Says what is still missing in the instances that have answered.
     fn pending(&self, all: &[Instance]) -> Option<String> {
         if all.len() < self.count {
-            return Some(
-                "hb_vrrp did not answer, or another request has replaced this one; see cl_status status".to_owned(),
-            );
+            return Some(NO_ANSWER.to_owned());
         }
         let mut accepted = all.iter().filter(|i| !self.is_dry && i.request_failure.is_none());
         accepted.find_map(|i| match self.verb {

@@ -3,8 +3,7 @@
 use super::Complaints;
 use super::tree::Statement;
 use super::values::is_interface;
-use ha_address::Extras;
-use ha_base::wire::route::{AUTO_JOIN, HOME, MANAGE_TEMPORARY, NO_PREFIX_ROUTE};
+use ha_base::wire::route::{AUTO_JOIN, Extras, HOME, MANAGE_TEMPORARY, NO_PREFIX_ROUTE};
 use std::net::{IpAddr, Ipv4Addr};
 
 /// A virtual IP address.

@@ -428,7 +428,7 @@ impl Draft {
             true => !i.track_interface && has_route(name),
             false => is_used(name),
         });
-        i.devices.sort();
+        ha_base::sorted::sort(&mut i.devices);
         i.devices.dedup();
         // These interfaces cause a fault, whatever their weight.
         i.tracked

@@ -38,10 +38,10 @@ mod tree;
 mod values;
 mod vmac;
 
+use ha_base::sorted::Map;
 use ha_base::time::Duration;
 use ha_conf::network_check::Tls;
 use ha_conf::{Complaint, Severity};
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -106,7 +106,7 @@ pub struct Config {
     pub files: Vec<ValueFile>,
     pub servers: Vec<VirtualServer>,
     /// `virtual_server_group`
-    pub server_groups: BTreeMap<String, Vec<Target>>,
+    pub server_groups: Map<String, Vec<Target>>,
     /// Addresses that are configured while hb_vrrp runs, regardless of which host is master.
     pub static_addresses: Vec<Address>,
     pub static_routes: Vec<Route>,

@@ -2,7 +2,7 @@
 
 use super::tree::Statement;
 use super::{Complaints, Config, Instance, Tracked};
-use std::collections::BTreeSet;
+use ha_base::sorted::Set;
 
 pub(super) fn add(statements: &[Statement], config: &Config, complaints: &mut Complaints) {
     tracked_too_early(statements, complaints);
@@ -43,7 +43,7 @@ fn tracked_too_early(statements: &[Statement], complaints: &mut Complaints) {
         let kind = s.words[0].trim_start_matches("vrrp_").trim_start_matches("track_");
         Some((format!("track_{kind}"), s.word(0)?.to_owned()))
     };
-    let mut later: BTreeSet<(String, String)> = statements.iter().filter_map(definition).collect();
+    let mut later: Set<(String, String)> = statements.iter().filter_map(definition).collect();
     for s in statements {
         definition(s).iter().for_each(|defined| _ = later.remove(defined));
         for list in s

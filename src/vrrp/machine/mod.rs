@@ -28,9 +28,10 @@ pub mod tracking;
 
 use super::conf::{Address, Authentication, Config, Group, Instance};
 use super::packet;
+use ha_base::sorted::{Map, Set};
+use ha_base::status::vrrp::Request;
 use ha_base::time::{Duration, Instant};
 use ha_conf::lease::Lease;
-use ha_ipc::vrrp_status::Request;
 pub use own_interface::Interface;
 use routine::Routine;
 pub use routine::{Again, SLICE};
@@ -38,7 +39,6 @@ pub use running::lease;
 use running::{Running, Series, State};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-pub use switchover::Switch;
 use tracking::{Source, Status, Statuses, judge};
 
 /// The minimum interval between responses to another host's claim on an address.
@@ -271,12 +271,12 @@ impl Machine {
             }
         }
         let names = |c: &Config| c.groups.iter().map(|g| g.name.clone()).collect::<Vec<_>>();
-        let told: BTreeMap<String, Option<Role>> = names(&self.config).into_iter().zip(self.groups.clone()).collect();
+        let told: Map<String, Option<Role>> = names(&self.config).into_iter().zip(self.groups.clone()).collect();
         self.groups = names(&config).iter().map(|name| *told.get(name)?).collect();
         // An object that a later reload tracks again starts without a status.
         let of_groups = config.groups.iter().flat_map(|g| &g.tracked);
         let tracked = config.instances.iter().flat_map(|i| &i.tracked).chain(of_groups);
-        let tracked: BTreeSet<Source> = tracked.map(tracking::source).collect();
+        let tracked: Set<Source> = tracked.map(tracking::source).collect();
         self.statuses
             .retain(|source, _| matches!(source, Source::Interface(_)) || tracked.contains(source));
         self.config = config;
@@ -410,7 +410,7 @@ impl Machine {
                 (State::Waiting | State::Backup { .. } | State::Master { .. }, Some(why)) => {
                     log::info!("({}) Entering FAULT STATE: {why}", self.config.instances[n].name);
                     self.leave(n, true, out);
-                    self.running[n].state = State::Fault;
+                    (self.running[n].state, self.running[n].master) = (State::Fault, None);
                     self.tell(n, Role::Fault, out);
                 }
                 (State::Waiting, None) if !waits && together.iter().all(|m| self.running[*m].priority == 255) => {

@@ -108,7 +108,7 @@ impl Machine {
             State::Master { .. } => {
                 log::info!("({name}) Master received advert from {from} with higher priority {theirs}, ours {ours}");
                 self.changed |= running.follow(i, &heard);
-                if i.answer_higher {
+                if i.answer_higher && !running.manual.is_leaving {
                     self.advertise(n, ours, out);
                 }
                 for member in self.together(n) {

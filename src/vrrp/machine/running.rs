@@ -6,9 +6,9 @@ use super::{Role, Routine};
 use crate::conf::{Announcing, Instance};
 use crate::packet::Mismatch;
 use crate::packet::{Heard, Numbers, Refusal};
+use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 use ha_conf::lease::{KERNEL_LATE, Lease};
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -100,7 +100,7 @@ pub(super) struct Running {
     pub numbers: Numbers,
     /// The last sequence number from each authenticated sender. It is tracked per sender, because two hosts that become
     /// master at the same time use the same numbers and must still accept each other's adverts.
-    pub sequences: BTreeMap<IpAddr, u32>,
+    pub sequences: Map<IpAddr, u32>,
     /// The address and priority of the last master seen.
     pub master: Option<(IpAddr, u8)>,
     pub refused: Option<(Refusal, Instant, u64)>,
@@ -129,7 +129,7 @@ impl Running {
             manual: Manual::default(),
             master_interval: i.interval,
             numbers: Numbers::default(),
-            sequences: BTreeMap::new(),
+            sequences: Map::new(),
             master: None,
             refused: None,
             refused_until: None,

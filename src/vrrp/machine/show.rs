@@ -1,7 +1,8 @@
 //! Status output for all instances, for `cl_status`.
 
 use super::running::Running;
-use super::{Machine, Role, Switch};
+use super::switchover::Switch;
+use super::{Machine, Role};
 use ha_base::status::vrrp::{self, Instance, State};
 
 impl Running {

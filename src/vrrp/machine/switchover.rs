@@ -5,19 +5,19 @@
 
 use super::running::State;
 use super::{Action, Machine, all};
+use ha_base::sorted::Set;
+use ha_base::status::vrrp::{Request, Verb};
 use ha_base::time::{Duration, Instant};
-use ha_ipc::vrrp_status::{Request, Verb};
-use std::collections::BTreeSet;
 
 /// The highest priority that is not reserved for the address owner.
 const HIGHEST: u8 = 254;
 
 /// A change to an instance's priority.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Switch {
+pub(super) enum Switch {
     /// The priority is 1, so the instance is master only if no other router can be.
     Standby,
-    /// The priority is at least this, less the weights of failed checks. It ends when another router takes over.
+    /// The priority is at least this, less the weights of failed checks. It ends when the instance stops being master.
     Raised(u8),
 }
 
@@ -50,32 +50,32 @@ impl Manual {
 }
 
 impl Machine {
-    /// The switches in force, by instance.
-    pub fn switches(&self) -> Vec<(String, Switch)> {
+    /// The names of the instances that are in standby.
+    pub fn standbys(&self) -> Vec<String> {
         let all = self.config.instances.iter().zip(&self.running);
-        all.filter_map(|(i, running)| Some((i.name.clone(), running.manual.switch?)))
-            .collect()
+        let all = all.filter(|(_, running)| running.manual.switch == Some(Switch::Standby));
+        all.map(|(i, _)| i.name.clone()).collect()
     }
 
-    /// Restores the switches of an earlier run. Call this before the first event.
-    pub fn restore(&mut self, switches: &[(String, Switch)]) {
+    /// Restores the standbys of an earlier run. Call this before the first event.
+    pub fn restore(&mut self, standbys: &[String]) {
         for (i, running) in self.config.instances.iter().zip(&mut self.running) {
-            running.manual.switch = switches
-                .iter()
-                .find(|(name, _)| *name == i.name)
-                .map(|(_, switch)| *switch);
+            running.manual.switch = standbys.contains(&i.name).then_some(Switch::Standby);
         }
     }
 
     /// Applies each request to its instance and the rest of its sync group.
     pub(super) fn requests(&mut self, now: Instant, requests: &[Request], out: &mut Vec<Action>) {
-        let mut taken = BTreeSet::new();
+        let mut taken = Set::new();
         for request in requests {
             let Some(n) = self.config.instances.iter().position(|i| i.name == request.instance) else {
                 continue;
             };
             let members = self.together(n);
             let refusal = members.iter().find_map(|m| self.objection(request.verb, *m));
+            if let (Some(why), false) = (refusal, request.is_dry) {
+                log::info!("({}) {} refused: {why}", request.instance, request.verb.as_str());
+            }
             // A backup answers priority 0 within one interval.
             let intervals = members.iter().map(|m| self.config.instances[*m].interval * 2);
             let pause_until = now + intervals.fold(Duration::from_secs(1), Duration::max);

@@ -1,6 +1,6 @@
 use super::*;
 use crate::conf::{self, Site};
-use ha_ipc::vrrp_status::Verb;
+use ha_base::status::vrrp::Verb;
 use std::net::Ipv4Addr;
 use std::path::Path;
 
@@ -411,7 +411,7 @@ fn a_master_in_standby_keeps_its_addresses_until_another_router_advertises() {
     sim.request(Verb::Standby);
     sim.until(9000, None);
     sim.expect(&["4000 advert 0"]);
-    assert_eq!((sim.machine.masters().count(), sim.machine.switches()), (1, vec![]));
+    assert_eq!((sim.machine.masters().count(), sim.machine.standbys()), (1, vec![]));
     sim.request(Verb::Standby);
     sim.until(20_000, Some(100));
     sim.expect(&["9000 advert 0", "10000 withdraw", "10000 V BACKUP"]);
@@ -463,7 +463,10 @@ fn a_takeover_never_hides_a_failed_script() {
     sim.script(Status::Bad);
     assert_eq!(sim.machine.status()[0].priority, 140);
     sim.hear(150);
-    assert_eq!((sim.machine.masters().count(), sim.machine.switches()), (0, vec![]));
+    assert_eq!(
+        (sim.machine.masters().count(), sim.machine.status()[0].switch),
+        (0, Default::default())
+    );
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Converts the status of tracked scripts, processes, files and interfaces into priority adjustments and faults.
 
 use crate::conf::{Instance, Tracked, Weight};
-use std::collections::BTreeMap;
+use ha_base::sorted::Map;
 
 /// A tracked object, identified by its configured name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -22,7 +22,7 @@ pub enum Status {
     Value(i64),
 }
 
-pub type Statuses = BTreeMap<Source, Status>;
+pub type Statuses = Map<Source, Status>;
 
 pub(super) fn source(tracked: &Tracked) -> Source {
     let name = tracked.name().to_owned();
@@ -111,14 +111,12 @@ pub fn judge<'a>(tracked: impl Iterator<Item = &'a Tracked>, statuses: &Statuses
         match effect(t.weight(), status) {
             Ok(adjustment) => {
                 verdict.adjustment += adjustment;
-                let healthy = if matches!(status, Status::Value(_)) {
-                    Status::Value(0)
-                } else {
-                    Status::Good
+                let loss_against = |other| effect(t.weight(), other).map_or(0, |other| (other - adjustment).max(0));
+                verdict.loss += match status {
+                    Status::Value(_) => loss_against(Status::Value(0)),
+                    _ => loss_against(Status::Good).max(loss_against(Status::Bad)),
                 };
-                let loss = effect(t.weight(), healthy).map_or(0, |healthy| (healthy - adjustment).max(0));
-                verdict.loss += loss;
-                if let (Source::Script(name), 1..) = (source, loss) {
+                if let (Source::Script(name), 1..) = (source, loss_against(Status::Good)) {
                     verdict.failing.push(name);
                 }
             }

@@ -11,7 +11,7 @@ use ha_base::time::{Duration, Instant};
 use ha_base::wire::lease_filter::Term;
 use ha_base::wire::route;
 use ha_conf::lease::Lease;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::net::IpAddr;
@@ -31,13 +31,13 @@ pub struct Addresses {
     leasing: bool,
     /// The name of the lease filter's tables.
     table: String,
-    terms: BTreeSet<Term>,
+    terms: Set<Term>,
     /// When leases were recently found to have expired.
     late: Vec<Instant>,
     /// The static addresses that hb_vrrp added.
     fixed: Set<IpAddr>,
     /// The addresses for which a failure has already been logged.
-    refused: BTreeSet<Address>,
+    refused: Set<Address>,
 }
 
 fn wanted(a: &Address) -> Wanted {
@@ -67,10 +67,10 @@ impl Addresses {
             served: BTreeMap::new(),
             leasing,
             table: format!("hb_vrrp_{:08x}", hasher.finish() as u32),
-            terms: BTreeSet::new(),
+            terms: Set::new(),
             late: Vec::new(),
             fixed,
-            refused: BTreeSet::new(),
+            refused: Set::new(),
         })
     }
 
@@ -78,7 +78,7 @@ impl Addresses {
     pub fn follow(&mut self, config: &Config) {
         let leases = config.instances.iter().map(lease).filter(|_| self.leasing);
         let terms = leases.filter_map(|l| Some(term(l.lease_filter?, l.lifetime + BEHIND_FILTER)));
-        let terms: BTreeSet<Term> = terms.collect();
+        let terms: Set<Term> = terms.collect();
         if terms.is_empty() {
             self.remove_filter();
         } else if terms != self.terms {

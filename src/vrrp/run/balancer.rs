@@ -2,9 +2,9 @@
 
 use crate::conf::Global;
 use crate::machine;
+use ha_base::sorted::Map;
 use ha_base::wire::ipvs::{Change, Daemon, Role, Table, changes};
 use ha_sys::ipvs::Ipvs;
-use std::collections::BTreeMap;
 use std::io;
 use std::process::{Command, Stdio};
 
@@ -21,7 +21,7 @@ pub struct Balancer {
     /// The timeouts that have been set.
     timeouts: [u32; 3],
     /// The last state of each instance.
-    roles: BTreeMap<String, machine::Role>,
+    roles: Map<String, machine::Role>,
 }
 
 /// Opens IPVS, loading the module if necessary.
@@ -57,7 +57,7 @@ impl Balancer {
         }
     }
 
-    pub fn rename(&mut self, renamed: &BTreeMap<String, String>) {
+    pub fn rename(&mut self, renamed: &Map<String, String>) {
         let roles = renamed
             .iter()
             .filter_map(|(old, new)| Some((new.clone(), self.roles.remove(old)?)));

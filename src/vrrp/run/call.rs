@@ -1,10 +1,10 @@
 //! Starts a resolved command with its user, umask and environment.
 
 use super::FAILED;
+use ha_base::sorted::Map;
 use ha_base::time::Duration;
 use ha_scripts::environment::SAFE_PATH;
 use ha_scripts::runner::Program;
-use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
@@ -47,7 +47,7 @@ const EXEC: &str = "exec \"$0\" \"$@\"";
 pub fn environment() -> Vec<(String, String)> {
     let all =
         std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    let mut all: BTreeMap<String, String> = all.collect();
+    let mut all: Map<String, String> = all.collect();
     all.retain(|name, _| !["NOTIFY_SOCKET", super::heir::ROLE].contains(&name.as_str()));
     let own = format!("{SAFE_PATH}:{}", ha_base::paths::lib().display());
     let path = all.remove("PATH").filter(|path| !path.is_empty());

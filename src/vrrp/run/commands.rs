@@ -2,9 +2,10 @@
 
 use super::call::{Call, Lifetime};
 use ha_base::ids::JobId;
+use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 use ha_scripts::runner::{Jobs, Program};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;
 
 /// The maximum time that a command waits for the previous one.
@@ -23,7 +24,7 @@ pub enum Subject {
 pub struct Commands {
     jobs: Jobs,
     last: u64,
-    queues: BTreeMap<Subject, Queue>,
+    queues: Map<Subject, Queue>,
 }
 
 #[derive(Default)]
@@ -38,7 +39,7 @@ impl Commands {
         Self {
             jobs: Jobs::new(Vec::new(), Vec::new()),
             last: 0,
-            queues: BTreeMap::new(),
+            queues: Map::new(),
         }
     }
 

@@ -159,7 +159,8 @@ impl Daemon {
             .instances
             .iter()
             .flat_map(|i| machine::all(i).map(|a| (i.priority, a)));
-        let left = of_instances.filter(|(priority, a)| *priority < 255 || added.contains(&a.ip));
+        let left =
+            of_instances.filter(|(priority, a)| (*priority < 255 && !own.contains(&a.ip)) || added.contains(&a.ip));
         let left: Vec<Address> = left.map(|(_, a)| a).collect();
         added.retain(|ip| config.static_addresses.iter().any(|a| a.ip == *ip));
         interfaces.set_ours(&service_addresses(&config) - &own);
@@ -169,7 +170,7 @@ impl Daemon {
         addresses.fix(&mut Survey::new(&mut netlink), &[], &config.static_addresses);
         addresses.follow(&config);
         let (requests, mut machine) = (Requests::open(&options.file), Machine::new(ha_sys::now(), config));
-        machine.restore(requests.switches());
+        machine.restore(requests.standbys());
         let mut daemon = Self {
             signals,
             sysctls: Sysctls::default(),
@@ -224,7 +225,8 @@ impl Daemon {
         self.vmacs.raise(&self.machine, &self.interfaces);
         match self.ports.follow(self.machine.config(), &self.interfaces) {
             Ok(()) => self.next_refresh = Instant::NEVER,
-            Err(why) => self.retry(&why),
+            Err((name, e)) if self.retry() => log::error!("interface {name}: cannot receive adverts: {e}"),
+            Err(_) => {}
         }
         self.neighbours.follow(self.machine.config(), &self.interfaces);
         self.watch = None;
@@ -233,14 +235,14 @@ impl Daemon {
     }
 
     fn refresh_later(&mut self, error: &io::Error) {
-        self.retry(&format!("cannot list the interfaces: {error}"));
+        if self.retry() {
+            log::error!("cannot list the interfaces: {error}");
+        }
     }
 
-    /// Schedules another refresh. Only the first failure in a row is logged.
-    fn retry(&mut self, why: &str) {
-        if std::mem::replace(&mut self.next_refresh, ha_sys::now() + REFRESH_AGAIN) == Instant::NEVER {
-            log::error!("{why}");
-        }
+    /// Schedules another refresh, and returns whether this is the first failure in a row.
+    fn retry(&mut self) -> bool {
+        std::mem::replace(&mut self.next_refresh, ha_sys::now() + REFRESH_AGAIN) == Instant::NEVER
     }
 
     pub fn serve(&mut self) -> u8 {
@@ -487,7 +489,7 @@ impl Daemon {
 
     fn write_status(&self) {
         status_file::update(Part::Instances(self.machine.status(), self.addresses.added()));
-        self.worker.order(WorkerOrder::Save(self.machine.switches()));
+        self.worker.order(WorkerOrder::Save(self.machine.standbys()));
     }
 
     fn event(&mut self, event: Event<'_>) {
@@ -561,7 +563,7 @@ impl Daemon {
         self.shutdown_script.clone_from(&loaded.shutdown);
         match own_addresses(&mut self.interfaces, &loaded.config) {
             // Without leases, the addresses that this process has added are permanent too.
-            Ok(own) => self.own = &own - &self.addresses.held().map(|a| a.ip).collect(),
+            Ok(own) => self.own = &own - &self.addresses.added().iter().copied().collect(),
             Err(e) => log::error!("cannot list the interfaces: {e}"),
         }
         let before = service_addresses(self.machine.config());

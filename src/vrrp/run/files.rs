@@ -5,11 +5,11 @@ use super::hooks::Hook;
 use super::programs::{Programs, program};
 use super::{Only, Options, includes};
 use crate::conf::{self, Command, Config, Fifo, Included, Probe, Script, Site, Tracked};
+use ha_base::sorted::Map;
 use ha_conf::network_check::{NetworkCheck, Protocol};
 use ha_conf::saved::decode;
 use ha_conf::{Complaint, Severity};
 use ha_sys::files::host_name;
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -32,7 +32,7 @@ pub struct Calls {
 }
 
 /// The commands of virtual and real servers, keyed by location and text.
-pub type ServerCalls = BTreeMap<(PathBuf, usize, String), Call>;
+pub type ServerCalls = Map<(PathBuf, usize, String), Call>;
 
 /// A notification FIFO.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,7 +50,7 @@ pub struct Loaded {
     pub config: Config,
     pub scripts: Vec<(Script, Call)>,
     /// Keyed by whether it is a group, and by name.
-    pub calls: BTreeMap<(bool, String), Calls>,
+    pub calls: Map<(bool, String), Calls>,
     pub servers: ServerCalls,
     pub fifos: Vec<Outlet>,
     pub startup: Hook,

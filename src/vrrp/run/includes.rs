@@ -33,7 +33,7 @@ fn matches_in(directory: &Path, part: Component<'_>) -> Vec<PathBuf> {
         .flatten();
     let mut names: Vec<_> = entries.map(|entry| entry.file_name()).collect();
     names.retain(|name| fits(pattern, name.as_encoded_bytes()));
-    names.sort();
+    ha_base::sorted::sort(&mut names);
     names.iter().map(|name| directory.join(name)).collect()
 }
 
@@ -50,7 +50,7 @@ fn alternatives(pattern: &str) -> Vec<String> {
         }
     }
     // Expanding the inner braces first repeats the outer alternatives.
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = ha_base::sorted::Set::new();
     done.retain(|pattern| seen.insert(pattern.clone()));
     done
 }

@@ -3,11 +3,11 @@
 use super::interfaces::Interfaces;
 use crate::conf::{Address, Config};
 use ha_address::announce::Speaker;
+use ha_base::sorted::{Map, Set};
 use ha_base::time::Instant;
 use ha_base::wire::ethernet::{ETHERTYPE_ARP, ETHERTYPE_IPV6};
 use ha_base::wire::sight::{Sight, filter};
 use ha_sys::packet::PacketSocket;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::os::fd::BorrowedFd;
 use std::{io, thread};
@@ -26,7 +26,7 @@ struct Listener {
 pub struct Neighbours {
     speaker: Speaker,
     /// By interface index and family.
-    listeners: BTreeMap<(u32, bool), Listener>,
+    listeners: Map<(u32, bool), Listener>,
     /// Whether to log each announcement.
     detail: bool,
 }
@@ -39,7 +39,7 @@ impl Neighbours {
     pub fn new(detail: bool) -> Self {
         Self {
             speaker: Speaker::default(),
-            listeners: BTreeMap::new(),
+            listeners: Map::new(),
             detail,
         }
     }
@@ -69,7 +69,7 @@ impl Neighbours {
 
     /// Listens for other hosts' claims to the addresses, on their configured interfaces.
     pub fn follow(&mut self, config: &Config, interfaces: &Interfaces) {
-        let mut wanted = BTreeMap::<(u32, bool), Vec<IpAddr>>::new();
+        let mut wanted = Map::<(u32, bool), Vec<IpAddr>>::new();
         for i in &config.instances {
             for a in i.addresses.iter().chain(&i.excluded) {
                 if let Some(link) = interfaces.link(a.interface.as_ref().unwrap_or(&i.interface)) {
@@ -101,8 +101,8 @@ impl Neighbours {
 
     /// Returns the virtual IPs that other hosts have claimed, with the interface index. `ready` lists the readable
     /// sockets by their position in [`Self::fds`].
-    pub fn claimed(&self, ready: &[usize], interfaces: &Interfaces) -> BTreeSet<(u32, IpAddr)> {
-        let mut claimed = BTreeSet::new();
+    pub fn claimed(&self, ready: &[usize], interfaces: &Interfaces) -> Set<(u32, IpAddr)> {
+        let mut claimed = Set::new();
         for ((index, _), listener) in ready.iter().filter_map(|at| self.listeners.iter().nth(*at)) {
             let frames = std::iter::from_fn(|| listener.socket.receive(Instant::default()).ok()?);
             let sights = frames.take(BATCH_SIZE).filter_map(|frame| Sight::from_frame(&frame));

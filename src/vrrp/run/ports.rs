@@ -3,8 +3,8 @@
 use super::interfaces::Interfaces;
 use crate::conf::{Authentication, Config, Instance};
 use crate::packet;
+use ha_base::sorted::{Map, Set};
 use ha_sys::raw_ip::{RawIp, RawListener};
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::IpAddr;
 use std::os::fd::BorrowedFd;
@@ -27,7 +27,7 @@ struct PortKey {
 #[derive(Debug)]
 struct Port {
     listener: RawListener,
-    groups: BTreeSet<IpAddr>,
+    groups: Set<IpAddr>,
 }
 
 #[derive(Debug)]
@@ -42,7 +42,7 @@ struct Speaker {
 
 #[derive(Debug, Default)]
 pub struct Ports {
-    open: BTreeMap<PortKey, Port>,
+    open: Map<PortKey, Port>,
     speakers: Vec<Speaker>,
 }
 
@@ -55,8 +55,8 @@ fn protocol(i: &Instance) -> u8 {
 
 impl Ports {
     /// Opens the sockets that the instances need on existing interfaces, and closes all others. Returns the last failure.
-    pub fn follow(&mut self, config: &Config, interfaces: &Interfaces) -> Result<(), String> {
-        let mut wanted = BTreeMap::<PortKey, BTreeSet<IpAddr>>::new();
+    pub fn follow(&mut self, config: &Config, interfaces: &Interfaces) -> Result<(), (String, io::Error)> {
+        let mut wanted = Map::<PortKey, Set<IpAddr>>::new();
         for i in &config.instances {
             let Some(link) = interfaces.link(&i.interface) else {
                 continue;
@@ -81,7 +81,7 @@ impl Ports {
             }
             match open(&place, groups) {
                 Ok(port) => drop(self.open.insert(place, port)),
-                Err(e) => result = Err(format!("interface {}: cannot receive adverts: {e}", place.interface)),
+                Err(e) => result = Err((place.interface, e)),
             }
         }
         result
@@ -144,7 +144,7 @@ impl Ports {
     }
 }
 
-fn open(place: &PortKey, groups: BTreeSet<IpAddr>) -> io::Result<Port> {
+fn open(place: &PortKey, groups: Set<IpAddr>) -> io::Result<Port> {
     let listener = RawListener::open(&place.interface, place.v6, place.protocol)?;
     for group in &groups {
         listener.join(*group, place.index)?;

@@ -2,9 +2,9 @@
 
 use crate::conf::{Arguments, Process};
 use crate::machine::tracking::{Source, Status};
+use ha_base::sorted::Map;
 use ha_base::time::Instant;
 use ha_sys::child::is_shortage;
-use std::collections::BTreeMap;
 use std::{fs, io};
 
 /// The kernel truncates process names to this length.
@@ -12,7 +12,7 @@ const NAME: usize = 15;
 
 /// The state of each tracked process, by its configured name.
 #[derive(Debug, Default)]
-pub struct Processes(BTreeMap<String, Seen>);
+pub struct Processes(Map<String, Seen>);
 
 #[derive(Clone, Copy, Debug)]
 struct Seen {

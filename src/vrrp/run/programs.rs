@@ -5,9 +5,9 @@ use super::files::Calls;
 use super::script_file;
 use super::script_security::{checked_command, checked_program};
 use crate::conf::{Command, Fifo, Global, Notify, SourceLine};
+use ha_base::sorted::Map;
 use ha_conf::{Complaint, Severity};
 use ha_sys::files::{group, group_ids, user_id};
-use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -26,7 +26,7 @@ pub struct Programs<'c> {
     umask: Option<u32>,
     as_root: bool,
     /// Whether a user is denied a program. Finding that out takes a process, and many servers may share a script.
-    denied: BTreeMap<(String, PathBuf), bool>,
+    denied: Map<(String, PathBuf), bool>,
 }
 
 /// The user and group that a command runs as.
@@ -49,7 +49,7 @@ impl<'c> Programs<'c> {
             complaints,
             umask: global.umask,
             as_root: false,
-            denied: BTreeMap::new(),
+            denied: Map::new(),
         }
     }
 

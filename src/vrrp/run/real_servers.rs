@@ -5,6 +5,7 @@ use super::files::{ServerCalls, place_of};
 use super::tracked::value_in;
 use crate::conf::{Command, Probe, VirtualServer, Weight};
 use crate::servers::{Change, Servers};
+use ha_base::sorted::Map;
 use ha_base::status::vrrp::RealServer;
 use ha_base::time::Instant;
 use ha_base::wire::ipvs::Table;
@@ -15,7 +16,6 @@ use ha_conf::CheckKind;
 use ha_sys::netlink::Netlink;
 use ha_sys::poll::Want;
 use std::cell::LazyCell;
-use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 
@@ -38,7 +38,7 @@ pub struct RealServers {
     calls: ServerCalls,
     run: u64,
     /// The reason for the last failure of each check, by check number.
-    why: BTreeMap<usize, String>,
+    why: Map<usize, String>,
     /// `smtp_alert_checker`
     alert: bool,
     /// Whether the IPVS table may need updating.
@@ -52,7 +52,7 @@ impl RealServers {
             probes: Probes::new(environment()),
             calls,
             run: 0,
-            why: BTreeMap::new(),
+            why: Map::new(),
             alert,
             changed: true,
         }

@@ -1,9 +1,8 @@
-//! The FIFO through which hb_standby and hb_takeover reach the daemon, and the file in which their effect survives a
+//! The FIFO through which hb_standby and hb_takeover reach the daemon, and the file in which a standby survives a
 //! restart. Both are in /run.
 
-use crate::machine::Switch;
 use ha_base::paths;
-use ha_ipc::vrrp_status::Request;
+use ha_base::status::vrrp::Request;
 use ha_sys::fifo;
 use ha_sys::files::put_note;
 use md5::{Digest, Md5};
@@ -25,28 +24,19 @@ pub fn fifo_path(configuration: &Path) -> PathBuf {
 pub struct Requests {
     path: PathBuf,
     fifo: Option<OwnedFd>,
-    switches: Vec<(String, Switch)>,
+    standbys: Vec<String>,
 }
 
 impl Requests {
     pub fn open(configuration: &Path) -> Self {
         let path = fifo_path(configuration);
         let fifo = fifo::make_ours(&path, 0o600, None);
-        let text = fs::read_to_string(path.with_extension("switches")).unwrap_or_default();
-        let switch = |line: &str| {
-            let (word, name) = line.split_once(' ')?;
-            let switch = if word == "standby" {
-                Switch::Standby
-            } else {
-                Switch::Raised(word.parse().ok()?)
-            };
-            Some((name.to_owned(), switch))
-        };
+        let text = fs::read_to_string(path.with_extension("standby")).unwrap_or_default();
         Self {
             fifo: fifo
                 .inspect_err(|e| log::warn!("cannot create FIFO {}: {e}", path.display()))
                 .ok(),
-            switches: text.lines().filter_map(switch).collect(),
+            standbys: text.lines().map(str::to_owned).collect(),
             path,
         }
     }
@@ -65,34 +55,28 @@ impl Requests {
             .collect()
     }
 
-    pub fn switches(&self) -> &[(String, Switch)] {
-        &self.switches
+    pub fn standbys(&self) -> &[String] {
+        &self.standbys
     }
 
-    /// Records the switches, if they have changed.
-    pub fn save(&mut self, switches: Vec<(String, Switch)>) {
-        if switches == self.switches {
+    /// Records the instances that are in standby, if they have changed.
+    pub fn save(&mut self, standbys: Vec<String>) {
+        if standbys == self.standbys {
             return;
         }
-        let line = |(name, switch): &(String, Switch)| match switch {
-            Switch::Standby => format!("standby {name}\n"),
-            Switch::Raised(to) => format!("{to} {name}\n"),
-        };
-        let (path, text) = (
-            self.path.with_extension("switches"),
-            switches.iter().map(line).collect::<String>(),
-        );
+        let path = self.path.with_extension("standby");
+        let text: String = standbys.iter().map(|name| format!("{name}\n")).collect();
         let saved: io::Result<()> = match text.is_empty() {
             true => fs::remove_file(&path),
             false => put_note(&path, text.as_bytes(), 0o644).map(drop),
         };
         if let Err(e) = saved {
             log::warn!(
-                "cannot write {}, so a restart will forget the last switchover: {e}",
+                "cannot write {}, so a restart will forget the standby: {e}",
                 path.display()
             );
         }
-        self.switches = switches;
+        self.standbys = standbys;
     }
 
     pub fn close(&mut self) {

@@ -5,11 +5,12 @@ use super::programs::program;
 use super::quoted;
 use crate::conf::{Config, Insertion, Route};
 use ha_base::ids::JobId;
+use ha_base::sorted::{Map, Set};
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::route::VRRP_PROTOCOL;
 use ha_scripts::runner::{Jobs, Program};
 use ha_sys::netlink::{News, Notifications};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;
 
 /// The timeout for one run of ip(8).
@@ -26,10 +27,10 @@ pub struct Routes {
     queue: VecDeque<Program>,
     running: bool,
     /// The configured routes, by instance.
-    configured: BTreeMap<String, Vec<Route>>,
+    configured: Map<String, Vec<Route>>,
     /// The routes that the kernel will have when the queue is empty.
-    set: BTreeMap<String, Vec<Route>>,
-    masters: BTreeSet<String>,
+    set: Map<String, Vec<Route>>,
+    masters: Set<String>,
     /// The subscription to deletions of routes and rules, which exists while routes are configured.
     news: Option<News>,
     again_at: Instant,
@@ -42,8 +43,8 @@ impl Routes {
             last: 0,
             queue: VecDeque::new(),
             running: false,
-            configured: BTreeMap::new(),
-            set: BTreeMap::new(),
+            configured: Map::new(),
+            set: Map::new(),
             masters: [STATIC.to_owned()].into(),
             news: None,
             again_at: Instant::NEVER,
@@ -67,7 +68,7 @@ impl Routes {
     }
 
     /// `renamed` maps the old names of instances to their new ones.
-    pub fn adopt(&mut self, config: &Config, renamed: &BTreeMap<String, String>) {
+    pub fn adopt(&mut self, config: &Config, renamed: &Map<String, String>) {
         let new = |name: String| renamed.get(&name).cloned().unwrap_or(name);
         self.masters = std::mem::take(&mut self.masters).into_iter().map(new).collect();
         let set = std::mem::take(&mut self.set).into_iter();

@@ -3,6 +3,7 @@
 
 use ha_base::problem::{Condition, Effect};
 use ha_base::raised::{Raised, Row, Subject};
+use ha_base::sorted::Map;
 use ha_base::sorted::Set;
 use ha_base::status::vrrp::{Daemon, Instance, RealServer, State};
 use ha_base::status::{ProblemKind, Reported, Transition};
@@ -10,7 +11,6 @@ use ha_base::time::{Duration, Instant, Now};
 use ha_ipc::log_pipe::Observer;
 use ha_ipc::vrrp_status;
 use ha_sys::files::put;
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -110,7 +110,7 @@ impl Known {
         match part {
             Part::Instances(instances, added) => {
                 let before = self.instances.iter().flat_map(|(all, _)| all);
-                let before: BTreeMap<&String, State> = before.map(|i| (&i.name, i.state)).collect();
+                let before: Map<&String, State> = before.map(|i| (&i.name, i.state)).collect();
                 let is_new = |i: &&Instance| i.state != State::Init && before.get(&i.name) != Some(&i.state);
                 self.transitions
                     .extend(instances.iter().filter(is_new).map(|i| transition(now, i)));

@@ -1,7 +1,7 @@
 //! The IPv4 interface settings that hb_vrrp changes, and restores on a clean shutdown.
 
 use crate::conf::Instance;
-use std::collections::BTreeMap;
+use ha_base::sorted::Map;
 use std::{fs, io};
 
 fn path(family: &str, interface: &str, name: &str) -> String {
@@ -28,7 +28,7 @@ pub fn set(family: &str, interface: &str, name: &str, value: u8) {
 
 /// The original values, by interface and setting.
 #[derive(Debug, Default)]
-pub struct Sysctls(BTreeMap<(String, &'static str), u8>);
+pub struct Sysctls(Map<(String, &'static str), u8>);
 
 impl Sysctls {
     /// Prepares the parent of an IPv4 virtual MAC interface. Adverts are received on the parent.

@@ -7,12 +7,12 @@ use crate::check::Check;
 use crate::conf::{Config, c_number};
 use crate::machine::tracking::{Source, Status};
 use ha_base::ids::JobId;
+use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 use ha_scripts::job::Exit;
 use ha_scripts::runner::{Ended, Jobs};
 use ha_sys::child::is_shortage;
 use ha_sys::files::{put_note, read_note};
-use std::collections::BTreeMap;
 use std::fs;
 use std::os::fd::BorrowedFd;
 use std::path::Path;
@@ -24,11 +24,11 @@ pub struct Tracked {
     jobs: Jobs,
     last: u64,
     /// The names of the running scripts.
-    running: BTreeMap<JobId, String>,
-    checks: BTreeMap<String, Check>,
+    running: Map<JobId, String>,
+    checks: Map<String, Check>,
     processes: Processes,
     /// The last value read from each file.
-    values: BTreeMap<String, i64>,
+    values: Map<String, i64>,
     inspect: Instant,
 }
 
@@ -53,10 +53,10 @@ impl Tracked {
         Self {
             jobs: Jobs::new(Vec::new(), Vec::new()),
             last: 0,
-            running: BTreeMap::new(),
-            checks: BTreeMap::new(),
+            running: Map::new(),
+            checks: Map::new(),
             processes: Processes::default(),
-            values: BTreeMap::new(),
+            values: Map::new(),
             inspect: Instant::NEVER,
         }
     }

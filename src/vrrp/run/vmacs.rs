@@ -5,9 +5,9 @@ use super::interfaces::Interfaces;
 use super::sysctls::{self, Sysctls};
 use crate::conf::{Config, Instance, Vmac};
 use crate::machine::Machine;
+use ha_base::sorted::{Map, Set};
 use ha_base::wire::{Mac, links};
 use ha_sys::namespace::{RouteSocket, interface_index};
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 /// Settings for the macvlan: answer ARP only for its own addresses, and accept packets whose replies leave through the
@@ -25,9 +25,9 @@ struct Made {
 
 #[derive(Debug, Default)]
 pub struct Vmacs {
-    made: BTreeMap<String, Made>,
+    made: Map<String, Made>,
     /// The interfaces whose creation has failed and been logged.
-    refused: BTreeSet<String>,
+    refused: Set<String>,
     parents: Sysctls,
 }
 
@@ -123,7 +123,7 @@ impl Vmacs {
     /// Brings up the interfaces of master instances.
     pub fn raise(&self, machine: &Machine, interfaces: &Interfaces) {
         for i in machine.masters() {
-            let Some((name, made)) = i.vmac.as_ref().and_then(|v| self.made.get_key_value(&v.name)) else {
+            let Some((name, made)) = i.vmac.as_ref().and_then(|v| Some((&v.name, self.made.get(&v.name)?))) else {
                 continue;
             };
             if let Err(e) = order(&links::link_up(made.index)) {

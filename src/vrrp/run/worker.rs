@@ -11,16 +11,17 @@ use super::routes::Routes;
 use super::status_file::{self, Part};
 use super::tracked::Tracked;
 use crate::machine::tracking::{Source, Status};
-use crate::machine::{Change, Notice, Role, Switch};
+use crate::machine::{Change, Notice, Role};
 use ha_base::problem::Condition;
+use ha_base::sorted::Map;
+use ha_base::status::vrrp::Request;
 use ha_base::time::{Duration, Instant};
 use ha_conf::Severity;
-use ha_ipc::vrrp_status::Request;
 use ha_sys::files::put_note;
 use ha_sys::mailbox::Mailbox;
 use ha_sys::poll::{Want, wait};
 use ha_sys::process;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::io::{self, Read, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::UnixStream;
@@ -40,8 +41,8 @@ pub enum WorkerOrder {
     /// Reload the configuration.
     Load,
     Tell(Notice),
-    /// Record the switches that are in force.
-    Save(Vec<(String, Switch)>),
+    /// Record the instances that are in standby.
+    Save(Vec<String>),
     /// Write a dump that was requested by a signal.
     Write {
         path: PathBuf,
@@ -163,7 +164,7 @@ impl Thread {
             notifier: Notifier::new(),
             requests,
             routes: Routes::new(),
-            servers: RealServers::new(ha_sys::now(), Vec::new(), BTreeMap::new(), false),
+            servers: RealServers::new(ha_sys::now(), Vec::new(), Map::new(), false),
             balancer: Balancer::default(),
             ending: false,
         };
@@ -247,7 +248,7 @@ impl Thread {
         let (old, new) = (&self.loaded.config, &loaded.config);
         let pairs = old.instances.iter().zip(old.successors(new));
         let renamed = pairs.filter_map(|(i, n)| Some((i.name.clone(), new.instances[n?].name.clone())));
-        let renamed: BTreeMap<String, String> = renamed.filter(|(old, new)| old != new).collect();
+        let renamed: Map<String, String> = renamed.filter(|(old, new)| old != new).collect();
         self.routes.adopt(new, &renamed);
         self.balancer.rename(&renamed);
         let (servers, calls) = (&loaded.config.servers, &loaded.servers);
@@ -309,7 +310,7 @@ impl Thread {
         match order {
             WorkerOrder::Load => self.reload(),
             WorkerOrder::Tell(notice) => self.notify(notice),
-            WorkerOrder::Save(switches) => self.requests.save(switches),
+            WorkerOrder::Save(standbys) => self.requests.save(standbys),
             WorkerOrder::Write { path, text, mode } => match put_note(&path, text.as_bytes(), mode) {
                 Ok(_) => log::info!("wrote {}", path.display()),
                 Err(e) => log::warn!("cannot write dump file {}: {e}", path.display()),

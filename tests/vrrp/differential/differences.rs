@@ -59,6 +59,7 @@ fn the_man_page_lists_every_difference() {
         "announces its source address",
         "even with priority 255",
         "reports a priority only",
+        "Every member is notified",
         "until the daemon runs again",
     ];
     for phrase in DIFFERENCES.iter().map(|(phrase, ..)| phrase).chain(&in_code) {

@@ -210,9 +210,11 @@ impl Subject {
         {
             let mut words = line.splitn(3, ' ').skip(1);
             let sequence = sequences.entry(words.next().unwrap_or("").to_owned()).or_default();
-            // The peer causes the same line several times a second.
-            let event = format!(" {},", words.next().unwrap_or(""));
-            *sequence += if sequence.ends_with(&event) { "" } else { &event };
+            // The peer causes this line several times a second, so it may precede any other.
+            let before = sequence
+                .rsplit_once(" MASTER_RX_LOWER_PRI")
+                .map_or(sequence.as_str(), |(before, _)| before);
+            *sequence = format!("{before} {},", words.next().unwrap_or(""));
         }
         all.extend(
             sequences
