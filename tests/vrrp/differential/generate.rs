@@ -437,6 +437,8 @@ fn avoid_faults_of_groups(file: &mut File, kinds: &[usize; 4]) {
     file.group
         .take_if(|_| is_second_fault_after_reload || may_start_with_failed_script);
     let Some(group) = &file.group else { return };
+    // A group of address owners starts as a backup, which is the listed difference for priority 255.
+    file.instances[1].statements.push("priority 110".to_owned());
     // The old priority appears if one object changes both the state of the group and the priority of a member.
     let has_weights = group.iter().any(|s| s == "sync_group_tracking_weight");
     for i in &mut file.instances[1..] {
@@ -482,6 +484,11 @@ pub fn scenario(seed: u64) -> (String, Vec<Event>) {
         file.instances
             .iter_mut()
             .for_each(|i| i.statements.retain(|s| !s.starts_with("track_script")));
+    }
+    // After a kill, it takes a virtual IP with a narrow scope for the host's first address.
+    if kinds.contains(&8) {
+        let statements = file.instances.iter_mut().flat_map(|i| &mut i.statements);
+        statements.for_each(|s| *s = s.replace(".1/24 scope link", ".1/24").replace(" scope host", ""));
     }
     avoid_faults_of_groups(&mut file, &kinds);
     let first = file.text(r);
