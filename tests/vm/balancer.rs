@@ -273,6 +273,65 @@ fn connections_are_balanced_as_by_keepalived() {
     }
 }
 
+/// A script and a file decide the weights of three servers.
+const WEIGHTED: &str = r#"cat >/etc/k.conf <<'END'
+track_file f {
+    file /run/value
+}
+virtual_server 10.1.0.100 80 {
+    protocol TCP
+    delay_loop 1
+    weight 5
+    real_server 10.2.0.11 80 {
+        MISC_CHECK {
+            misc_path "/bin/sh -c \"exit $(cat /run/value)\""
+            misc_dynamic
+            misc_timeout 30
+        }
+    }
+    real_server 10.2.0.12 80 {
+        FILE_CHECK {
+            track_file f
+            weight 0
+        }
+    }
+    real_server 10.2.0.13 80 {
+        FILE_CHECK {
+            track_file f
+        }
+    }
+}
+END
+echo 0 >/run/value
+"#;
+
+#[test]
+fn scripts_and_files_set_the_weights_as_in_keepalived() {
+    let Some(mut machine) = Machine::up("lvs-weights") else {
+        return;
+    };
+    machine.good(WEIGHTED);
+    let weights = r"ipvsadm -Sn | sed -n 's/.*-r 10.2.0.1\(.\).* -w /\1:/p' | sort | tr '\n' ' '";
+    for start in [OURS, KEEPALIVED] {
+        machine.good(start);
+        for (value, expected) in [
+            (0, "1:5 2:5 3:5"),
+            (32, "1:30 3:37"),
+            (0, "1:5 2:5 3:5"),
+            (1, "3:6"),
+            (0, "1:5 2:5 3:5"),
+        ] {
+            machine.good(&format!("echo {value} >/run/new; mv /run/new /run/value"));
+            machine.until(
+                &format!("{start}: the weights are {expected}"),
+                &format!("test \"$({weights})\" = '{expected} '"),
+            );
+        }
+        machine.good("kill $(cat /run/k.pid)");
+        machine.until("it has stopped", "! test -e /run/k.pid");
+    }
+}
+
 #[test]
 fn synchronization_and_timeouts_are_set_as_by_keepalived() {
     let Some(mut machine) = Machine::up("lvs-settings") else {
