@@ -7,8 +7,10 @@ mod spellings;
 
 use ha_base::time::Wall;
 use ha_crm_model::cib::{Cib, Element};
+use ha_crm_model::language::draft::{Draft, Mode};
 use ha_crm_model::policy::plan::plan;
 use ha_crm_model::policy::{apply, history, show, summary, unpack};
+use ha_crm_model::status::view::View;
 use outcome::Outcome;
 use std::path::{Path, PathBuf};
 
@@ -156,6 +158,44 @@ fn an_ordering_cycle_is_broken_and_reported() {
         "{:?}",
         plan.complaints
     );
+}
+
+#[test]
+fn the_evacuation_of_a_host_with_cloned_storage_has_no_cycle() {
+    let layouts = [
+        "clone storage fs",
+        "clone storage fs meta interleave=true notify=true",
+        "group g dlm fs\nclone storage g meta interleave=true",
+        "clone locks dlm meta interleave=true ordered=true\nclone storage fs meta interleave=true\n\
+         order first Mandatory: locks storage\ncolocation near inf: storage locks",
+    ];
+    let state =
+        |n| format!("<node_state id='{n}' uname='{n}' in_ccm='true' crmd='online' join='member' expected='member'/>");
+    let empty = format!(
+        "<cib have-quorum='1'><configuration><crm_config/><nodes><node id='a' uname='a'/><node id='b' uname='b'/></nodes>\
+         <resources/><constraints/></configuration><status>{}{}</status></cib>",
+        state("a"),
+        state("b")
+    );
+    for layout in layouts {
+        let mut cib = Cib::parse(&empty).unwrap();
+        let configuration = format!(
+            "primitive dlm Dummy\nprimitive fs Dummy\nprimitive vm Dummy meta allow-migrate=true\n{layout}\n\
+             order o Mandatory: storage vm\ncolocation c inf: vm storage\nlocation l vm 9: a\nproperty stonith-enabled=false"
+        );
+        let mut actions = String::new();
+        for text in [&*configuration, "node a attributes standby=on"] {
+            let mut draft = Draft::new(cib.clone());
+            draft.load(text, Mode::Update).unwrap();
+            cib.apply(&draft.edits(), &Default::default()).unwrap();
+            let view = View::new(&cib, Wall(0));
+            assert_eq!(view.plan().complaints, [""; 0], "{layout}");
+            actions = summary::actions(&view.input, view.plan());
+            cib = apply::apply(&cib, &view.input, view.plan());
+        }
+        let (_, later) = actions.split_once("migrate_from on b").expect("a live migration");
+        assert!(later.contains("storage_stop_0"), "{actions}");
+    }
 }
 
 #[test]

@@ -157,7 +157,9 @@ pub(super) fn add(graph: &mut Graph, moves: &[Move]) {
             // Two resources that swap nodes cannot both wait for the other one to leave.
             let bits = if edge.bits & CHAIN == 0 { WEAK } else { CHAIN };
             let parts = graph.parts(edge.first);
-            if !parts.iter().any(|p| graph.acts[*p].live) {
+            // A clone that only loses an instance has a start without any action, which follows its stop.
+            let has_action = parts.iter().any(|p| graph.acts[*p].is_done());
+            if has_action && !parts.iter().any(|p| graph.acts[*p].live) {
                 graph.edge(edge.first, first, bits);
                 continue;
             }
