@@ -31,6 +31,20 @@ impl ResourceSpec {
         self.name.as_str() == word || word.parse().is_ok_and(|ip| self.address() == Some(ip))
     }
 
+    /// Whether this mounts a file system that is made for several nodes at once.
+    fn is_cluster_file_system(&self) -> bool {
+        let is_type = |word: &str| ["ocfs2", "gfs2"].contains(&word);
+        match self.script.as_str() {
+            "Filesystem" => self.args.get(2).is_some_and(|word| is_type(word)),
+            "OCF" => self
+                .args
+                .iter()
+                .filter_map(|word| word.strip_prefix("fstype="))
+                .any(is_type),
+            _ => false,
+        }
+    }
+
     /// Returns the virtual IP, if this resource is one.
     pub fn address(&self) -> Option<IpAddr> {
         let written = match self.script.as_str() {
@@ -441,7 +455,7 @@ fn compare(all: &Haresources, bad: &mut Complaints) {
                     group.line,
                     format!("{name} appears twice on this line; remove the duplicate"),
                 );
-            } else if let Some(line) = seen.get(name).filter(|_| i > 0) {
+            } else if let Some(line) = seen.get(name).filter(|_| i > 0 && !resource.is_cluster_file_system()) {
                 bad.warn(
                     group.line,
                     format!(

@@ -18,6 +18,19 @@ fn groups(text: &str) -> Vec<String> {
 }
 
 #[test]
+fn only_a_cluster_file_system_may_be_in_a_group_on_each_node() {
+    for (kind, warnings) in [("ocfs2", 0), ("gfs2", 0), ("ext4", 1)] {
+        for mount in [
+            "Filesystem::/dev/sdb::/srv::",
+            "OCF::Filesystem::device=/dev/sdb::directory=/srv::fstype=",
+        ] {
+            let complaints = read(&format!("n1 a {mount}{kind}\nn2 b {mount}{kind}\n")).complaints;
+            assert_eq!(complaints.len(), warnings, "{complaints:?}");
+        }
+    }
+}
+
+#[test]
 fn lines_comments_and_continuations() {
     #[rustfmt::skip]
     let table: [(&str, &[&str], usize); 12] = [
