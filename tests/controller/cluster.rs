@@ -91,6 +91,8 @@ pub struct Cluster {
     pub migration: [usize; 2],
     /// The milliseconds for which each migration copies memory before it hands the resource over.
     pub copying_takes: u64,
+    /// The milliseconds that are added to each start.
+    pub starting_takes: u64,
     /// The nodes that devices have switched off, other than those that the operator was keeping off.
     pub fenced: Vec<usize>,
     /// The nodes that the quorum protocol has reset, other than the targets of migrations.
@@ -134,6 +136,7 @@ impl Cluster {
             busy: 0,
             migration: [0, 1],
             copying_takes: 0,
+            starting_takes: 0,
             fenced: Vec::new(),
             self_resets: Vec::new(),
             voters: (0..nodes).map(|_| Voter::default()).collect(),

@@ -6,6 +6,7 @@ use crate::schedule::Who::*;
 use crate::site::Site;
 use crate::world::Role;
 use ha_crm_model::controller::ToolRequest;
+use ha_crm_model::fencing::Order;
 
 /// Three nodes and one resource that prefers node0, and otherwise node2.
 fn site(rsc: &'static str, on_fail: &str, properties: &[(&'static str, &'static str)]) -> Site {
@@ -421,4 +422,65 @@ fn have_watchdog_does_not_stand_in_for_the_quorum_protocol() {
     let cluster = after(&site("fs", "restart", &properties), 1, &[]);
     let cib = cluster.controller(0).unwrap().cib();
     assert_eq!(cib.property("have-watchdog"), Some("false"));
+}
+
+/// An action may be blocked on a cluster file system until the lost node has been fenced.
+#[test]
+fn fencing_does_not_wait_for_a_running_action() {
+    let mut plain = Site::new(5);
+    plain.add("fs", "restart", "");
+    plain.objects.push("op_defaults timeout=900s".to_owned());
+    let with = |name, value| {
+        let mut site = plain.clone();
+        site.properties.insert(name, value);
+        site
+    };
+    let protected = plain.clone().protect(10, true);
+    for site in [with("batch-limit", "1"), with("concurrent-fencing", "true"), protected] {
+        // The DC is among the lost nodes, runs the action, or does neither.
+        for (busy, count, failures) in [(0, 1, 0), (3, 1, 0), (4, 2, 0), (2, 2, 0), (0, 1, 20), (3, 1, 20)] {
+            if failures > 0 && site.stop_within.is_some() {
+                continue;
+            }
+            let mut site = site.clone();
+            site.prefer("fs", busy, 100);
+            let mut cluster = after(&site, 1, &[Disable("fs", true)]);
+            (cluster.starting_takes, cluster.device_failures) = (150_000, failures);
+            cluster.take(Disable("fs", false));
+            assert!(cluster.run_until(60_000, |c| c.world.role("fs", busy) == Role::Running));
+            cluster.starting_takes = 0;
+            let mut lost: Vec<usize> = (1..=count).map(|n| (busy + n) % 5).collect();
+            lost.iter().for_each(|node| cluster.take(Isolate(Node(*node))));
+            cluster.run_until(120_000, |_| false);
+            lost.sort();
+            cluster.fenced.sort();
+            assert_eq!(cluster.fenced, lost, "{failures} failures, {site:?}");
+            cluster.run_until(60_000, |_| false);
+            cluster.recover().unwrap();
+        }
+    }
+}
+
+/// dlm_controld asks for fencing before heartbeat has noticed the failure, or while the DC is dealing with it.
+#[test]
+fn a_tool_and_the_dc_share_one_fencing_operation() {
+    for (lost, asker) in (0..3).flat_map(|lost| [(lost, (lost + 1) % 3), (lost, (lost + 2) % 3)]) {
+        for (delay, pause) in [(0, 0), (3, 500), (4, 0), (20, 0), (20, 15_000)] {
+            let mut site = site("fs", "restart", &[]);
+            site.objects[0] += &format!(" pcmk_delay_base={delay}s");
+            let mut cluster = after(&site, 1, &[]);
+            cluster.take(Isolate(Node(lost)));
+            cluster.run_until(pause, |_| false);
+            let [node, action, client] = [&*format!("node{lost}"), "reboot", "dlm"].map(str::to_owned);
+            cluster.ask(asker, ToolRequest::Fence(Order { node, action, client }));
+            cluster.run_until(120_000, |_| false);
+            assert_eq!(
+                cluster.fenced,
+                [lost],
+                "node{asker} asks after {pause} ms, delay {delay} s"
+            );
+            assert_eq!(cluster.waiting_tools(asker), 0);
+            cluster.recover().unwrap();
+        }
+    }
 }

@@ -3,10 +3,11 @@
 use super::watch::{Change, Watch};
 use crate::cib::{Cib, Element, Reach, words};
 use crate::policy::history::{self, State, fail_count};
-use crate::policy::input::Input;
+use crate::policy::input::{Input, Node};
 use crate::policy::plan::{Action, Plan, Task, What, plan};
 use crate::policy::rules::iso_time;
-use crate::policy::{locks, summary, unpack};
+use crate::policy::{locks, nodes, summary, unpack};
+use crate::status::view::View;
 use crate::transition::{Command, Event, Settings, Transition};
 use ha_base::time::{Duration, Instant, Wall};
 use std::collections::{BTreeMap, BTreeSet};
@@ -90,7 +91,7 @@ impl Dc {
 
     pub fn deadline(&self) -> Instant {
         match &self.transition {
-            Some(transition) => transition.deadline(),
+            Some(transition) => transition.deadline().min(self.plan_at),
             None => self.plan_at.min(self.recheck_at),
         }
     }
@@ -174,6 +175,9 @@ impl Dc {
             return Vec::new();
         };
         let commands = transition.handle(now, event);
+        if transition.is_aborted() {
+            self.plan_at = self.plan_at.min(now);
+        }
         self.check(now, &commands);
         commands
     }
@@ -205,6 +209,10 @@ impl Dc {
         if self.transition.as_ref().is_some_and(|t| now >= t.deadline()) {
             turn.commands = self.event(now, Event::Timer);
         }
+        if self.transition.is_some() && now >= self.plan_at {
+            self.plan_at = Instant::NEVER;
+            self.fence_lost_nodes(now, wall, cib, &mut turn.commands);
+        }
         if self.transition.is_some() || now < self.plan_at.min(self.recheck_at) {
             return turn;
         }
@@ -233,6 +241,36 @@ impl Dc {
         turn.planned = true;
         turn.commands.extend(self.begin(now, cib, &input, &state, &plan));
         turn
+    }
+
+    /// Carries out the part of the next plan that must not wait for an aborted transition to end. Its running actions
+    /// may be blocked on a cluster file system until the lost nodes have been fenced.
+    fn fence_lost_nodes(&mut self, now: Instant, wall: Wall, cib: &Cib, out: &mut Vec<Command>) {
+        let running: Vec<&str> = self.transition.iter().flat_map(Transition::fencing).collect();
+        let is_due = |node: &Node| node.unclean && !node.online && !running.contains(&&*node.uname);
+        let settings = nodes::settings(cib, wall);
+        let may_begin = settings.concurrent_fencing || running.is_empty();
+        if !may_begin || !nodes::nodes(cib, &settings).iter().any(is_due) {
+            return;
+        }
+        let view = View::new(cib, wall);
+        let targets = view.plan().actions.iter().filter_map(|action| match action.what {
+            What::Fence { node, .. } => Some(&view.input.nodes[node]),
+            _ => None,
+        });
+        let most = if settings.concurrent_fencing { usize::MAX } else { 1 };
+        let targets: Vec<&str> = targets.filter(|n| is_due(n)).take(most).map(|n| &*n.uname).collect();
+        if targets.is_empty() {
+            return;
+        }
+        if let Some(pause) = self.pause(now, targets.join(" ")) {
+            self.plan_at = pause;
+        } else if let Some(transition) = &mut self.transition {
+            for node in targets {
+                log::info!("transition {}: fencing {node} while actions are running", self.number);
+                transition.fence(now, node, &settings.fence_action, out);
+            }
+        }
     }
 
     fn begin(&mut self, now: Instant, cib: &Cib, input: &Input, state: &State, plan: &Plan) -> Vec<Command> {

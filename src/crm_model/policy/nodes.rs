@@ -27,7 +27,7 @@ fn dc_has_lease(cib: &Cib) -> bool {
     })
 }
 
-pub(super) fn settings(cib: &Cib, now: Wall) -> Settings {
+pub(crate) fn settings(cib: &Cib, now: Wall) -> Settings {
     let properties = properties::written(cib, now);
     let say = |name: &str| properties.get(name).map(|v| &**v);
     let yes = |name: &str, otherwise| truth(&properties, name, otherwise);
@@ -96,7 +96,7 @@ pub(super) fn settings(cib: &Cib, now: Wall) -> Settings {
     }
 }
 
-pub(super) fn nodes(cib: &Cib, settings: &Settings) -> Vec<Node> {
+pub(crate) fn nodes(cib: &Cib, settings: &Settings) -> Vec<Node> {
     let mut nodes: Vec<Node> = Vec::new();
     let configured = || cib.section("nodes").into_iter().flat_map(|s| s.children_named("node"));
     let states = |id: &str| cib.status().children_named("node_state").any(|s| s.id() == id);

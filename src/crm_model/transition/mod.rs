@@ -7,7 +7,7 @@
 //! An action is confirmed by a history entry that carries its transition key. The status and the transition therefore
 //! agree, regardless of which node wrote the entry and how it arrived. After an unexpected event, only the actions
 //! that conclude completed steps are dispatched. The transition ends once its running actions have finished, and a new plan is
-//! then due.
+//! then due. Lost nodes are [fenced](Transition::fence) in the meantime.
 
 pub mod history;
 mod notify;
@@ -21,7 +21,7 @@ use crate::cib::{Edit, Element};
 use crate::policy::history::{Entry, State};
 use crate::policy::index::NodeIndex;
 use crate::policy::input::Input;
-use crate::policy::plan::{Plan, Task, What};
+use crate::policy::plan::{Plan, Task, UNFENCE, What};
 use crate::policy::{locks, migration_log};
 use ha_base::time::{Duration, Instant};
 use notify::NotifyVariables;
@@ -231,6 +231,30 @@ impl Transition {
         self.over
     }
 
+    pub fn is_aborted(&self) -> bool {
+        self.aborted.is_some()
+    }
+
+    /// The targets of the running fencing actions.
+    pub fn fencing(&self) -> impl Iterator<Item = &str> {
+        self.running.iter().filter_map(|(_, id)| match &self.jobs[*id].act {
+            Act::Fence(node, action) if action != UNFENCE => Some(&**node),
+            _ => None,
+        })
+    }
+
+    /// Dispatches a fencing action that is not in the plan, regardless of the batch limit.
+    pub fn fence(&mut self, now: Instant, node: &str, action: &str, out: &mut Vec<Command>) {
+        self.jobs.push(Job {
+            act: Act::Fence(node.to_owned(), action.to_owned()),
+            next: Vec::new(),
+            missing: 0,
+            course: Course::Waits,
+            owed: true,
+        });
+        self.dispatch(now, self.jobs.len() - 1, out);
+    }
+
     /// When the next [`Event::Timer`] is due.
     pub fn deadline(&self) -> Instant {
         self.running.first().map_or(Instant::NEVER, |(at, _)| *at)
@@ -395,21 +419,26 @@ impl Transition {
             if job.course != Course::Waits || self.aborted.is_some() && !job.owed {
                 continue;
             }
-            let (again, mut course) = (job.act.again_at(now), Course::Done);
-            if needs_command {
-                let (command, limit) = self.command(id);
-                out.push(command);
-                if let Some(until) = limit.map(|limit| now + limit) {
-                    course = Course::Runs { until, again };
-                }
-            }
-            self.set_course(id, course);
+            self.dispatch(now, id, out);
         }
         // Any job that is still waiting follows a failure or was cancelled by an abort.
         if self.running.is_empty() {
             self.over = true;
             out.push(Command::Over(self.aborted.clone()));
         }
+    }
+
+    fn dispatch(&mut self, now: Instant, id: Id, out: &mut Vec<Command>) {
+        let job = &self.jobs[id];
+        let (again, mut course) = (job.act.again_at(now), Course::Done);
+        if job.needs_command() {
+            let (command, limit) = self.command(id);
+            out.push(command);
+            if let Some(until) = limit.map(|limit| now + limit) {
+                course = Course::Runs { until, again };
+            }
+        }
+        self.set_course(id, course);
     }
 
     fn exceeds_migration_limit(&self, id: Id) -> bool {

@@ -107,6 +107,9 @@ impl Cluster {
             self.busy = node;
             self.count_event();
         }
+        if order.op == "start" {
+            takes += self.starting_takes;
+        }
         if order.op == "migrate_to" {
             self.migration = [node, node_of(&order.params["CRM_meta_migrate_target"])];
             let at = self.now + self.copying_takes + self.random.below(takes);
