@@ -24,6 +24,7 @@ commands! {
     crm_ticket "crm_ticket" "crm_ticket.rs",
     crm_verify "crm_verify" "crm_verify.rs",
     crmadmin "crmadmin" "crmadmin.rs",
+    dlm_stonith "dlm_stonith" "dlm_stonith.rs",
     hb_report "hb_report" "hb_report.rs",
     iso8601 "iso8601" "iso8601.rs",
     stonith_admin "stonith_admin" "stonith_admin.rs",

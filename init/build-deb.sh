@@ -91,6 +91,7 @@ list_diversions() {
 	foreign resource-agents /usr/libexec/heartbeat/send_arp
 	foreign drbd-utils /usr/share/man/man8/drbddisk.8.gz
 	foreign corosync /usr/share/man/man8/corosync-cmapctl.8.gz
+	foreign dlm-controld /usr/share/man/man8/dlm_stonith.8.gz
 	foreign fake /usr/share/man/man8/send_arp.8.gz
 }
 

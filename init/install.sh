@@ -257,7 +257,7 @@ install_completion() { # PART
 
 # A page belongs to the part of the program that it describes. The other pages belong to the core.
 install_pages() { # PART
-	table=" $(program_table | tr ' \n' '= ')hb_crm=crm hb_agents=crm "
+	table=" $(program_table | tr ' \n' '= ')hb_crm=crm hb_agents=crm hb_storage=crm "
 	for page in "$source_dir"/man/*.[1-8]; do
 		name=${page##*/}
 		case $table in
@@ -316,9 +316,7 @@ install_site() {
 		put_aside "$etc/resource.d/drbddisk"
 	fi
 	link "$libdir/drbddisk" "$etc/resource.d/drbddisk"
-	for agent in "$source_dir"/ha.d/ocf/*; do
-		put_text 755 "$agent" "$PREFIX/lib/ocf/resource.d/heartbeat/${agent##*/}"
-	done
+	put_text 755 "$source_dir/ha.d/ocf/drbd" "$PREFIX/lib/ocf/resource.d/heartbeat/drbd"
 }
 
 install_service() {
@@ -413,6 +411,7 @@ install_core() {
 }
 
 install_crm() {
+	put_text 755 "$source_dir/ha.d/ocf/controld" "$libdir/controld"
 	# pcs runs these to read the metadata of the cluster's options.
 	for name in based controld fenced schedulerd; do link ../heartbeat/crmd "$PREFIX/lib/pacemaker/pacemaker-$name"; done
 }

@@ -75,6 +75,7 @@
 //! | what crmd is to write to a disk that hangs | one CIB, one input of the policy, 4 CIBs to keep aside | the newest takes the place |
 //! | instances of a clone (`crm_model::policy`) | 1000 | not made |
 //! | ha.cf, haresources, authkeys together (`heartbeat::check`) | 96 KiB | refused |
+//! | corosync.conf, for the checks of `crm_model::storage` | 1 MiB, 256 nodes, 8 levels | reported |
 //! | connections remembered of a node | 512 | not tickled |
 //! | what waits for the scripts of hb_vrrp; mails that wait (`vrrp::run`) | 1000; 64 | the oldest is lost |
 //! | addresses known during a flood | 32 | addresses are not looked at |

@@ -103,8 +103,8 @@ for part in core crm vrrp gui %{?with_witness:witness}; do
 	cd "$tree"
 	# rpm keeps the list of files, systemd starts the daemons, and /etc/init.d is a link that belongs to another package.
 	rm -rf usr/lib/heartbeat/installed etc/rc?.d etc/init.d
-	# corosync has a page of this name.
-	rm -f usr/share/man/man8/corosync-cmapctl.8
+	# corosync and dlm have pages of these names.
+	rm -f usr/share/man/man8/corosync-cmapctl.8 usr/share/man/man8/dlm_stonith.8
 	if [ $part = core ]; then
 		# For the respawn lines and cron jobs of heartbeat 3.0.6.
 		mkdir -p usr/lib64/heartbeat

@@ -38,6 +38,7 @@ pub mod corosync;
 pub mod crmd;
 pub mod lrmd;
 pub mod shell;
+mod storage;
 pub mod tools;
 
 pub use ha_crm_model::{

@@ -13,6 +13,9 @@ pub use messages::Order;
 use super::cib::Element;
 use ha_base::time::Wall;
 
+/// The client in the history entry of a node that the quorum protocol has fenced.
+pub const BY_QUORUM: &str = "quorum";
+
 /// The progress of a fencing operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum State {
@@ -42,6 +45,11 @@ pub struct Fenced {
 }
 
 impl Fenced {
+    /// Whether the node was fenced successfully, as opposed to unfenced.
+    pub fn is_off(&self) -> bool {
+        self.state == State::Good && self.action != super::policy::plan::UNFENCE
+    }
+
     pub fn to_element(&self) -> Element {
         let (state, why) = match &self.state {
             State::Pending => ("pending", None),

@@ -6,7 +6,7 @@
 //! * [`agents`]: the calling conventions of agents; [`fencing`]: fencing levels and history; [`alerts`];
 //! * [`controller`]: the state machine of crmd, which connects all of the above;
 //! * [`language`]: the syntax of the crm shell; [`status`]: the output of crm_mon;
-//! * [`protocol`]: the requests that tools send to crmd.
+//! * [`protocol`]: the requests that tools send to crmd; [`storage`]: cluster file systems.
 
 #![forbid(unsafe_code)]
 
@@ -22,4 +22,5 @@ pub mod policy;
 pub mod protection;
 pub mod protocol;
 pub mod status;
+pub mod storage;
 pub mod transition;

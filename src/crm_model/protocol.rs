@@ -107,6 +107,10 @@ pub enum Request {
         how: String,
         program: String,
     },
+    /// Adds to the fencing history that an administrator has declared a node down.
+    Confirmed {
+        node: String,
+    },
     /// The recent fencing history, as XML. `forget` names a node, or `*`, whose entries are deleted.
     Fenced {
         forget: Option<String>,
@@ -218,7 +222,7 @@ impl Request {
             Self::Cib { .. } | Self::Apply { last: false, .. } => Left::Part,
             Self::Apply { last: true, .. } | Self::Cleanup { .. } | Self::Refresh { .. } => Left::PerhapsAll,
             Self::Fail { .. } | Self::Attribute(_) | Self::NodeRemove { .. } => Left::PerhapsAll,
-            Self::Fence { .. } => Left::PerhapsAll,
+            Self::Fence { .. } | Self::Confirmed { .. } => Left::PerhapsAll,
         }
     }
 
@@ -242,6 +246,7 @@ impl Request {
             Self::Meta { .. } => "crm-meta",
             Self::NodeRemove { .. } => "crm-node-remove",
             Self::Fence { .. } => "crm-fence",
+            Self::Confirmed { .. } => "crm-confirmed",
             Self::Fenced { .. } => "crm-fenced",
         }
     }
@@ -294,7 +299,7 @@ impl Request {
                 put(word::PROVIDER, provider);
                 put(word::KIND, kind);
             }
-            Self::NodeRemove { node } => put(fields::NODE, node),
+            Self::NodeRemove { node } | Self::Confirmed { node } => put(fields::NODE, node),
             Self::Fence { node, how, program } => {
                 put(fields::NODE, node);
                 put(word::HOW, how);
@@ -378,6 +383,9 @@ impl Request {
                 node: must(fields::NODE)?,
                 how: must(word::HOW)?,
                 program: must(word::PROGRAM)?,
+            },
+            "crm-confirmed" => Self::Confirmed {
+                node: must(fields::NODE)?,
             },
             "crm-fenced" => Self::Fenced {
                 forget: text(fields::NODE),

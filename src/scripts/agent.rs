@@ -115,7 +115,11 @@ impl Agent {
         match self.class {
             Class::Ocf => {
                 let provider = self.provider.as_deref().unwrap_or(FIRST_PROVIDER);
-                vec![roots.ocf.join("resource.d").join(provider).join(&self.name)]
+                let installed = roots.ocf.join("resource.d").join(provider);
+                match (provider, &*self.name) {
+                    SUBSTITUTE => in_each(&[&installed, &roots.lib]),
+                    _ => in_each(&[&installed]),
+                }
             }
             Class::Lsb | Class::Service => in_each(&[&roots.init_d]),
             Class::Heartbeat => in_each(&[&roots.resource_d, &roots.init_d]),
@@ -129,11 +133,16 @@ impl Agent {
     }
 }
 
+/// The provider and name of the agent that we supply where it is not installed. Debian packages it with Pacemaker's daemons.
+pub const SUBSTITUTE: (&str, &str) = ("pacemaker", "controld");
+
 /// The agent directories on this host.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Roots {
     /// `/usr/lib/ocf`
     pub ocf: PathBuf,
+    /// The directory of the [`SUBSTITUTE`].
+    pub lib: PathBuf,
     pub init_d: PathBuf,
     pub resource_d: PathBuf,
     pub stonith_plugins: PathBuf,
@@ -244,6 +253,7 @@ mod tests {
     fn places_of_agents() {
         let roots = Roots {
             ocf: "/ocf".into(),
+            lib: "/lib".into(),
             init_d: "/init.d".into(),
             resource_d: "/resource.d".into(),
             stonith_plugins: "/external".into(),
@@ -252,6 +262,7 @@ mod tests {
         #[rustfmt::skip]
         let table: &[(&str, &[&str])] = &[
             ("ocf:pacemaker:Dummy",   &["/ocf/resource.d/pacemaker/Dummy"]),
+            ("ocf:pacemaker:controld", &["/ocf/resource.d/pacemaker/controld", "/lib/controld"]),
             ("lsb:apache2",           &["/init.d/apache2"]),
             ("service:apache2",       &["/init.d/apache2"]),
             ("heartbeat:IPaddr",      &["/resource.d/IPaddr", "/init.d/IPaddr"]),

@@ -5,11 +5,13 @@
 //!
 //! * `tool_server`: the connections of tools
 //! * `leases`: the leases of this node's addresses; `links`: whether their interfaces work
-//! * `reported_problems`: crmd's part of heartbeat's status; `alerts`: the alert agents
+//! * `reported_problems`: crmd's part of heartbeat's status, for which `host_settings` reads files
+//! * `alerts`: the alert agents
 //! * `disk`: the writer thread; [`store`]: the CIB on disk
 
 mod alerts;
 mod disk;
+mod host_settings;
 mod leases;
 mod links;
 mod reported_problems;

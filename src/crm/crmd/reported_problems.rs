@@ -1,6 +1,7 @@
 //! The problems that crmd adds to heartbeat's list: those of the CIB's disk and of the resources.
 
 use super::disk;
+use super::host_settings::HostSettings;
 use super::rested;
 use ha_base::json::{Json, Typed};
 use ha_base::msg::Message;
@@ -12,6 +13,7 @@ use ha_crm_model::cib::Version;
 use ha_crm_model::controller::Controller;
 use ha_crm_model::status::view::View;
 use ha_crm_model::status::{self, problems::problems};
+use ha_crm_model::storage::hazards::{hazards, lock_manager};
 use ha_ipc::client::{Client, ClientError};
 
 /// The delay between a change and its evaluation, so that a resource that is being moved is not reported.
@@ -27,6 +29,8 @@ type Subject = (Version, Vec<String>);
 pub(super) struct ToldProblems {
     disk: Option<disk::Problem>,
     resources: Resources,
+    /// Present while a cluster file system is configured.
+    host: Option<HostSettings>,
     /// What was last evaluated, and what is pending.
     seen: Option<Subject>,
     next: Option<(Subject, Instant)>,
@@ -49,6 +53,19 @@ impl ToldProblems {
         self.next.as_ref().map_or(Instant::NEVER, |(_, at)| *at)
     }
 
+    fn problems(&mut self, view: &View<'_>, unreachable: &[String]) -> Vec<Reported> {
+        self.host = lock_manager(view).and_then(|_| self.host.take().or_else(HostSettings::start));
+        let mut found = problems(view, unreachable);
+        for text in hazards(view, self.host.as_ref().and_then(|host| host.current.as_ref())) {
+            found.push(Reported {
+                text,
+                kind: ProblemKind::Configuration,
+                ..Reported::default()
+            });
+        }
+        found
+    }
+
     /// `resend_all` means that heartbeat has lost the previous report.
     pub fn update(
         &mut self,
@@ -58,6 +75,9 @@ impl ToldProblems {
         resend_all: bool,
     ) -> Result<(), ClientError> {
         let now = ha_sys::now();
+        if self.host.as_mut().is_some_and(HostSettings::refresh) {
+            self.seen = None;
+        }
         let subject = (controller.cib().version(), controller.unreachable());
         if controller.has_joined()
             && self.seen.as_ref() != Some(&subject)
@@ -94,7 +114,7 @@ impl ToldProblems {
             true => {
                 let view = View::new(controller.cib(), ha_sys::wall());
                 let found = Resources {
-                    problems: problems(&view, &subject.1),
+                    problems: self.problems(&view, &subject.1),
                     summary: status::report::report(&view),
                 };
                 (self.seen, self.next, self.pause_until) = (Some(subject), None, rested(now));

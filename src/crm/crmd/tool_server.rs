@@ -159,6 +159,7 @@ impl ToolServer {
                 action: how,
                 client: program,
             }),
+            Request::Confirmed { node } => ToolRequest::Confirmed { node },
             Request::Fenced { forget } => ToolRequest::Fenced { forget },
             Request::Idle => ToolRequest::Idle,
             Request::Meta { class, provider, kind } => {

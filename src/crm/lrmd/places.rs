@@ -42,6 +42,7 @@ impl Surroundings {
         let node = env.get("HA_CURHOST").cloned().unwrap_or_else(host);
         let roots = Roots {
             ocf: PathBuf::from(&env["OCF_ROOT"]),
+            lib: paths::lib(),
             init_d: paths::init_d(),
             resource_d: paths::resource_d(),
             stonith_plugins: paths::stonith_plugins(),

@@ -304,7 +304,9 @@ impl Session {
     pub fn report(&mut self, draft: &Draft) -> Done {
         let mut findings = verify::verify(draft, Scope::All, &|a| self.agents.meta(a), ha_sys::wall());
         let cib = self.with_status(draft.cib())?;
-        let of_policy = crate::tools::verify::findings(&cib, &crate::tools::tool::view(&cib));
+        let view = crate::tools::tool::view(&cib);
+        findings.warnings.extend(crate::storage::warnings(&view));
+        let of_policy = crate::tools::verify::findings(&cib, &view);
         for (_, text) in of_policy.errors {
             if !findings.errors.contains(&text) {
                 findings.errors.push(text);

@@ -370,7 +370,7 @@ impl Session {
                 },
             });
         }
-        access.apply(&edits)?;
+        access.confirm_down(node, &edits)?;
         self.settle()
     }
 

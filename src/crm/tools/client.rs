@@ -328,6 +328,14 @@ impl Access {
         self.order(&request, within, "fencing").map(drop)
     }
 
+    /// Applies the edits that declare a node down, and adds that to the fencing history, which the DLM depends on.
+    pub fn confirm_down(&mut self, node: String, edits: &[Edit]) -> Result<(), AccessError> {
+        self.apply(edits)?;
+        // A file has no history, and an older crmd does not know the request. The edits are in force regardless.
+        let _ = self.order(&Request::Confirmed { node }, ANSWER, "fencing");
+        Ok(())
+    }
+
     /// The recent fencing history, oldest first; empty for a file. `forget` names a node, or `*`, whose entries are
     /// deleted.
     pub fn fenced(&mut self, forget: Option<&str>) -> Result<Vec<Fenced>, AccessError> {

@@ -3,7 +3,7 @@
 use ha_base::paths;
 use ha_base::time::Duration;
 use ha_crm_model::agents::{MetaData, metadata};
-use ha_scripts::agent::{Agent, Class, Roots};
+use ha_scripts::agent::{Agent, Class, Roots, SUBSTITUTE};
 use ha_scripts::unit;
 use ha_sys::poll::{Want, wait};
 use ha_sys::program::Program;
@@ -50,6 +50,7 @@ impl Local {
         Self {
             roots: Roots {
                 ocf: ocf.map_or_else(|| PathBuf::from("/usr/lib/ocf"), PathBuf::from),
+                lib: paths::lib(),
                 init_d: paths::init_d(),
                 resource_d: paths::resource_d(),
                 stonith_plugins: paths::stonith_plugins(),
@@ -61,7 +62,10 @@ impl Local {
 
     /// The ocf providers that have at least one agent.
     pub fn providers(&self) -> Vec<String> {
-        let directories = names(&self.roots.ocf.join("resource.d"), |p| p.is_dir());
+        let mut directories = names(&self.roots.ocf.join("resource.d"), |p| p.is_dir());
+        directories.push(SUBSTITUTE.0.to_owned());
+        directories.sort();
+        directories.dedup();
         directories
             .into_iter()
             .filter(|p| !self.agents(Class::Ocf, Some(p)).is_empty())
@@ -91,6 +95,10 @@ impl Local {
             }
             (Class::Systemd, _) => unit::name::services(),
         };
+        let (of, substitute) = SUBSTITUTE;
+        if class == Class::Ocf && provider.is_none_or(|p| p == of) && is_program(&self.roots.lib.join(substitute)) {
+            all.push(substitute.to_owned());
+        }
         all.retain(|n| !n.ends_with(".sh") && !n.starts_with("ocf-"));
         all.sort();
         all.dedup();
@@ -198,7 +206,7 @@ fn is_program(path: &Path) -> bool {
 }
 
 /// The output that a program writes before it exits or times out.
-fn output(mut command: Command) -> Option<String> {
+pub(super) fn output(mut command: Command) -> Option<String> {
     command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())

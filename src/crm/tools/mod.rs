@@ -18,6 +18,7 @@ pub mod client;
 pub mod dates;
 pub mod diff;
 pub mod difference;
+pub mod dlm_stonith;
 pub mod error;
 pub mod file;
 pub mod local;

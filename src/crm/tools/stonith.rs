@@ -158,11 +158,6 @@ fn known_node(cib: &Cib, name: &str) -> Result<String, Failure> {
     node.map_err(|_| Failure::new(code::NO_SUCH_OBJECT, format!("{name}: no such node")))
 }
 
-/// Unfencing does not count as fencing.
-fn is_off(fenced: &Fenced) -> bool {
-    fenced.state == State::Good && fenced.action != How::On.as_str()
-}
-
 fn found(list: &[String], out: &mut Output) {
     out.list("fence devices", Some("device"), list);
     let devices = if list.len() == 1 { "device" } else { "devices" };
@@ -191,7 +186,7 @@ fn stonith(m: &ArgMatches, access: &mut Access, out: &mut Output) -> Result<u8, 
     }
     if let Some(node) = one(m, "last") {
         let all = access.fenced(None)?;
-        let last = all.iter().rfind(|f| is_off(f) && f.node.eq_ignore_ascii_case(node));
+        let last = all.iter().rfind(|f| f.is_off() && f.node.eq_ignore_ascii_case(node));
         out.xml.extend(last.map(|l| {
             Element::new("last-fenced")
                 .with("target", node)
@@ -221,7 +216,7 @@ fn stonith(m: &ArgMatches, access: &mut Access, out: &mut Output) -> Result<u8, 
                 format!("{node} is not down: it is a member of the cluster"),
             ));
         }
-        access.apply(&fenced(&cib, &node))?;
+        access.confirm_down(node.clone(), &fenced(&cib, &node))?;
     } else {
         let resources = cib.section("resources").into_iter().flat_map(|s| s.walk());
         let all = resources.filter(|r| r.name == "primitive" && r.get("class") == Some("stonith"));
@@ -275,8 +270,11 @@ fn history(m: &ArgMatches, access: &mut Access, node: &str, out: &mut Output) ->
             .holding_all(shown.iter().map(|f| f.to_event())),
     );
     if !every {
-        shown.retain(|f| is_off(f));
-        let newest = |f: &&Fenced| !all.iter().any(|g| g.node == f.node && is_off(g) && g.number > f.number);
+        shown.retain(|f| f.is_off());
+        let newest = |f: &&Fenced| {
+            !all.iter()
+                .any(|g| g.node == f.node && g.is_off() && g.number > f.number)
+        };
         shown.retain(newest);
     }
     if m.get_flag("quiet") {

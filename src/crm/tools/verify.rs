@@ -135,12 +135,16 @@ fn check(matches: &ArgMatches, mut access: Access, err: &mut String) -> Result<u
         let unwritable = |e| Failure::new(code::IO, format!("{file}: {e}"));
         std::fs::write(file, cib.root().to_indented()).map_err(unwritable)?;
     }
-    let found = findings(&cib, &tool::view(&cib));
+    let view = tool::view(&cib);
+    let found = findings(&cib, &view);
     for fault in &found.faults {
         let _ = writeln!(err, "{name}:{fault}");
     }
     // These do not affect the exit status, because Pacemaker accepts such a configuration.
-    for text in ambiguity::warnings(cib.configuration()) {
+    for text in ambiguity::warnings(cib.configuration())
+        .into_iter()
+        .chain(crate::storage::warnings(&view))
+    {
         let _ = writeln!(err, "crm_verify: warning: {text}");
     }
     if matches.get_count("verbose") > 0 {

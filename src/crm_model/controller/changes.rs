@@ -136,7 +136,8 @@ impl Controller {
             (Submitter::Action { number, id }, _) => self.action_over(number, id, good),
             (Submitter::SelfFenced { number, id, node }, _) => {
                 if good {
-                    self.feed_fencer(fencing::Event::SelfFenced(node));
+                    let client = crate::fencing::BY_QUORUM.to_owned();
+                    self.feed_fencer(fencing::Event::Confirmed { node, client });
                 }
                 self.action_over(number, id, good);
             }

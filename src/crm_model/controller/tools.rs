@@ -93,10 +93,15 @@ impl Controller {
             }
             ToolRequest::Attribute(attribute) => self.set_attribute(tool, acl, attribute)?,
             ToolRequest::Unwritten { name } => self.answer(tool, self.unwritten(acl, &name)),
-            ToolRequest::Fence(_) if acl.is_some() => {
+            ToolRequest::Fence(_) | ToolRequest::Confirmed { .. } if acl.is_some() => {
                 return Err(Answer::denied("users restricted by ACLs cannot fence nodes"));
             }
             ToolRequest::Fence(order) => self.fence_for_tool(tool, order)?,
+            ToolRequest::Confirmed { node } => {
+                let client = "confirmation".to_owned();
+                self.feed_fencer(fencing::Event::Confirmed { node, client });
+                self.answer(tool, Answer::Done(String::new()));
+            }
             ToolRequest::Fenced { forget } => {
                 if let Some(node) = forget {
                     self.feed_fencer(fencing::Event::Forget(node));

@@ -107,6 +107,9 @@ pub enum ToolRequest {
         name: String,
     },
     Fence(Order),
+    Confirmed {
+        node: String,
+    },
     Fenced {
         forget: Option<String>,
     },

@@ -52,8 +52,11 @@ pub enum Event {
         id: u64,
         good: bool,
     },
-    /// The quorum protocol has fenced this node.
-    SelfFenced(String),
+    /// The quorum protocol or an administrator has established that a node is down.
+    Confirmed {
+        node: String,
+        client: String,
+    },
     View(View),
     /// The view has become active.
     Active,
@@ -178,7 +181,7 @@ impl Fencer {
             }
             Event::Answered { id, result } => self.device_answered(id, &result),
             Event::Recorded { id, good } => self.recorded(id, good),
-            Event::SelfFenced(node) => self.report_self_fencing(node),
+            Event::Confirmed { node, client } => self.report_confirmation(node, client),
             Event::View(view) => self.view_changed(view),
             Event::Active => self.repeat_history(),
             Event::Forget(node) => self.send(None, FenceMessage::Forget(node)),
@@ -254,14 +257,14 @@ impl Fencer {
     }
 
     /// The entry names no life, because a node that has stopped its resources in time may rejoin with the same one.
-    fn report_self_fencing(&mut self, node: String) {
+    fn report_confirmation(&mut self, node: String, client: String) {
         let fenced = Fenced {
             node,
             life: None,
             action: "reboot".to_owned(),
             by: self.me.to_string(),
             number: self.next_id(),
-            client: "quorum".to_owned(),
+            client,
             at: self.now.wall,
             state: State::Good,
         };

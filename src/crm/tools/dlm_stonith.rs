@@ -1,0 +1,132 @@
+//! dlm_stonith: the fence agent of dlm_controld. It exits when a failed node has been fenced.
+
+use super::client::Access;
+use super::local::output;
+use super::tool::{self, Failure, Outcome, one, value};
+use crate::storage;
+use clap::{ArgMatches, Command};
+use ha_base::time::{Duration, Instant, Wall};
+use ha_crm_model::protocol::code;
+use ha_crm_model::storage::corosync::Corosync;
+use ha_crm_model::storage::dlm::{self, NodeFailure};
+use ha_ipc::client::Client;
+use ha_scripts::environment::SAFE_PATH;
+use std::io::Read;
+use std::os::unix::process::parent_id;
+
+const NAME: &str = "dlm_stonith";
+const LONGEST_INPUT: u64 = 4096;
+const CHECK_EVERY: Duration = Duration::from_secs(1);
+const RETRY_AFTER: Duration = Duration::from_secs(10);
+/// A later request joins the operation if that is still running.
+const FENCE_WITHIN: Duration = Duration::from_secs(30);
+
+pub fn run(args: &[String], mut access: Access) -> Outcome {
+    let command = Command::new(NAME)
+        .about("Fence a failed node for dlm_controld")
+        .arg(value("node", 'n', "ID", "Fence the node with this corosync node ID"))
+        .arg(value(
+            "fail-time",
+            't',
+            "TIME",
+            "Set the time of the failure, in seconds since 1970",
+        ));
+    tool::run(command, args, |matches, _| Request::read(matches)?.serve(&mut access))
+}
+
+struct Request {
+    id: u32,
+    noticed: Wall,
+    received: Instant,
+}
+
+impl Request {
+    fn read(matches: &ArgMatches) -> Result<Self, Failure> {
+        let mut input = String::new();
+        if one(matches, "node").is_none() {
+            // Unreadable input lacks the values.
+            let _ = std::io::stdin().take(LONGEST_INPUT).read_to_string(&mut input);
+        }
+        let get = |option, key| one(matches, option).or(input.lines().find_map(|line| line.trim().strip_prefix(key)));
+        let request = || {
+            Some(Self {
+                id: get("node", "node=")?.parse().ok()?,
+                noticed: Wall(get("fail-time", "fail_time=")?.parse().ok()?),
+                received: ha_sys::now(),
+            })
+        };
+        request().ok_or_else(|| Failure::usage("expected -n ID -t TIME, or the input lines node=ID and fail_time=TIME"))
+    }
+
+    /// dlm_controld does not repeat a failed request, so this keeps trying. dlm_controld kills it if the node returns.
+    fn serve(&self, access: &mut Access) -> Result<u8, Failure> {
+        let (parent, mut logged) = (parent_id(), String::new());
+        while parent_id() == parent {
+            let retry_at = ha_sys::now() + RETRY_AFTER;
+            match self.attempt(access) {
+                Ok(true) => return Ok(code::OK),
+                Ok(false) => std::thread::sleep(CHECK_EVERY),
+                Err(Failure { text, .. }) => {
+                    if text != logged {
+                        log(&format!(
+                            "{NAME}: the DLM is blocked until node {} is fenced: {text}",
+                            self.id
+                        ));
+                        logged = text;
+                    }
+                    std::thread::sleep(retry_at - ha_sys::now());
+                }
+            }
+        }
+        Err(Failure::new(code::ERROR, "the calling process has exited"))
+    }
+
+    /// Returns whether the node has been fenced.
+    fn attempt(&self, access: &mut Access) -> Result<bool, Failure> {
+        let error = |text| Failure::new(code::ERROR, text);
+        let heartbeat = storage::heartbeat().ok_or_else(|| error("heartbeat is not running"))?;
+        // corosync.conf may have been edited since it was loaded.
+        let mut corosync = Corosync::from_keys(&ask("corosync-cmapctl", &["nodelist.", "totem."]));
+        corosync.match_names(&heartbeat.nodes, &storage::has_address);
+        let unknown = "corosync-cmapctl shows no node of ha.cf with this ID; correct the node list in corosync.conf";
+        let node = corosync
+            .name_of(self.id)
+            .filter(|name| heartbeat.nodes.iter().any(|node| node == name));
+        let cib = access.cib()?;
+        let input = tool::view(&cib).input;
+        let failure = NodeFailure {
+            node: node.ok_or_else(|| error(unknown))?,
+            noticed: self.noticed,
+            detection_time: corosync.detection_time(),
+            membership_length: dlm::membership_length(&ask("dlm_tool", &["status"]), self.id).unwrap_or_default(),
+            is_dlm_a_resource: dlm::is_a_resource(&input),
+        };
+        if access
+            .fenced(None)?
+            .iter()
+            .any(|entry| failure.is_fenced_by(entry, ha_sys::wall()))
+        {
+            return Ok(true);
+        }
+        // The quorum protocol chooses the survivor. A node that has lost the vote, or may yet lose it, must not fence.
+        let has_won = |delay| ha_sys::now() >= self.received + delay && input.settings.quorate;
+        if !heartbeat.quorum_delay.is_none_or(has_won) {
+            return Ok(false);
+        }
+        access.fence(failure.node, &input.settings.fence_action, FENCE_WITHIN)?;
+        Ok(true)
+    }
+}
+
+/// The output of a system command. The inherited PATH would find our own corosync-cmapctl, which has other IDs.
+fn ask(program: &str, args: &[&str]) -> String {
+    let mut command = std::process::Command::new(program);
+    command.args(args).env("PATH", SAFE_PATH);
+    output(command).unwrap_or_default()
+}
+
+/// dlm_controld discards the output of its agents.
+fn log(text: &str) {
+    eprintln!("{}", ha_base::text::line(text));
+    let _ = Client::connect(CHECK_EVERY).and_then(|mut client| client.log(log::Level::Warn, text));
+}
