@@ -4,6 +4,7 @@ use super::summary::lrm_resources;
 use super::words;
 use crate::cib::Cib;
 use crate::policy::history::{Entry, PENDING};
+use ha_base::sorted;
 use ha_scripts::status::NOT_RUNNING;
 use std::collections::BTreeSet;
 
@@ -34,7 +35,7 @@ impl Events {
             }
         }
         self.seen = Some(now);
-        events.sort_by_key(|(order, _)| *order);
+        sorted::sort_by_key(&mut events, |(order, _)| *order);
         events.into_iter().map(|(_, event)| event).collect()
     }
 }

@@ -8,6 +8,7 @@ use crate::policy::history::{Entry, Failure, PENDING};
 use crate::policy::input::{Node, NodeIndex, ResourceIndex, Shape, Target};
 use ha_base::json::{Json, list, object};
 use ha_base::secret;
+use ha_base::sorted;
 use ha_base::time::{Duration, Wall};
 
 pub fn status(cib: &Cib, now: Wall) -> Json {
@@ -142,7 +143,7 @@ fn operations(view: &View<'_>) -> Vec<Json> {
             }
         }
     }
-    all.sort_by_key(|(at, call, _)| (*at, *call));
+    sorted::sort_by_key(&mut all, |(at, call, _)| (*at, *call));
     all.into_iter().map(|(.., json)| json).collect()
 }
 
