@@ -468,12 +468,12 @@ fn a_tool_and_the_dc_share_one_fencing_operation() {
         for (delay, pause) in [(0, 0), (3, 500), (4, 0), (20, 0), (20, 15_000)] {
             let mut site = site("fs", "restart", &[]);
             site.objects[0] += &format!(" pcmk_delay_base={delay}s");
-            let mut cluster = after(&site, 1, &[]);
+            let mut cluster = after(&site, pause, &[]);
             cluster.take(Isolate(Node(lost)));
             cluster.run_until(pause, |_| false);
             let [node, action, client] = [&*format!("node{lost}"), "reboot", "dlm"].map(str::to_owned);
             cluster.ask(asker, ToolRequest::Fence(Order { node, action, client }));
-            cluster.run_until(120_000, |_| false);
+            cluster.run_until(60_000, |_| false);
             assert_eq!(
                 cluster.fenced,
                 [lost],
@@ -483,4 +483,35 @@ fn a_tool_and_the_dc_share_one_fencing_operation() {
             cluster.recover().unwrap();
         }
     }
+}
+
+/// The result cannot be recorded until there is a new DC, whose first plan may come earlier.
+#[test]
+fn a_dc_that_was_fenced_for_a_tool_is_not_fenced_by_its_successor() {
+    for seed in 0..20 {
+        let mut cluster = after(&site("fs", "restart", &[]), seed, &[]);
+        cluster.take(PowerOff(Dc));
+        let lost = (0..3).find(|node| cluster.controller(*node).is_none()).unwrap();
+        cluster.run_until(2000, |_| false);
+        let [node, action, client] = [&*format!("node{lost}"), "off", "dlm"].map(str::to_owned);
+        cluster.ask(
+            usize::from(lost == 0),
+            ToolRequest::Fence(Order { node, action, client }),
+        );
+        cluster.run_until(20_000, |_| false);
+        assert_eq!(cluster.fenced, [lost], "seed {seed}");
+    }
+}
+
+#[test]
+fn a_delayed_fencing_continues_without_quorum_if_the_policy_is_to_ignore_that() {
+    let mut site = Site::new(2);
+    site.objects[0] += " pcmk_delay_base=20s";
+    let mut cluster = after(&site, 1, &[]);
+    cluster.take(PowerOff(Node(1)));
+    let [node, action, client] = ["node1", "off", "dlm"].map(str::to_owned);
+    cluster.ask(0, ToolRequest::Fence(Order { node, action, client }));
+    cluster.run_until(19_000, |_| false);
+    assert_eq!(cluster.waiting_tools(0), 1, "the request was cancelled");
+    assert!(cluster.run_until(10_000, |c| c.waiting_tools(0) == 0));
 }

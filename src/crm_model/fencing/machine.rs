@@ -13,6 +13,8 @@ use super::{Fenced, State, note};
 use crate::agents::protocol::Fencing;
 use crate::cib::{Cib, Edit};
 use crate::membership::View;
+use crate::policy::input::WithoutQuorum;
+use crate::policy::nodes;
 use crate::policy::plan::UNFENCE;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
@@ -182,7 +184,7 @@ impl Fencer {
             Event::Answered { id, result } => self.device_answered(id, &result),
             Event::Recorded { id, good } => self.recorded(id, good),
             Event::Confirmed { node, client } => self.report_confirmation(node, client),
-            Event::View(view) => self.view_changed(view),
+            Event::View(view) => self.view_changed(cib, view),
             Event::Active => self.repeat_history(),
             Event::Forget(node) => self.send(None, FenceMessage::Forget(node)),
         }
@@ -272,7 +274,7 @@ impl Fencer {
         self.send(None, FenceMessage::Report(fenced));
     }
 
-    fn view_changed(&mut self, view: View) {
+    fn view_changed(&mut self, cib: &Cib, view: View) {
         self.lives
             .extend(view.members.iter().cloned().zip(view.lives.iter().copied()));
         let had_quorum = self.view.replace(view.clone()).is_some_and(|old| old.quorum);
@@ -286,7 +288,9 @@ impl Fencer {
             }
         }
         self.review_requests(&view, &gone);
-        self.review_operations(&view, had_quorum && !view.quorum);
+        let needs_quorum =
+            self.is_fenced || nodes::settings(cib, self.now.wall).without_quorum != WithoutQuorum::Ignore;
+        self.review_operations(&view, needs_quorum && had_quorum && !view.quorum);
     }
 
     /// Resends the history, because newly joined nodes lack it. They may include the new DC, which may itself have been

@@ -52,13 +52,11 @@ impl Fencer {
             let is_recent = |f: &Fenced| self.now.wall.0 < f.at.0 + RECENT && !matches!(f.state, State::Failed(_));
             *node != self.me && self.fencings_of(node).any(is_recent)
         };
-        // A member that is already fencing the target adds the order to its operation.
-        let is_running = |f: &&Fenced| f.state == State::Pending && f.node.eq_ignore_ascii_case(&order.node);
-        let busy = self
-            .history
-            .iter()
-            .filter(is_running)
-            .filter_map(|f| self.member(&f.by));
+        // A member that is fencing the target, or has yet to record its success, adds the order to that operation.
+        let name = order.node.parse::<NodeName>().ok();
+        let attempts = name.iter().flat_map(|name| self.fencings_of(name));
+        let latest = attempts.filter(|f| !matches!(f.state, State::Failed(_))).last();
+        let busy = latest.and_then(|f| self.member(&f.by)).into_iter();
         let mut executors = VecDeque::new();
         for node in busy.chain(self.dc()).chain([&self.me]).chain(self.members()) {
             if Some(node) != target && !executors.contains(node) && !is_going_down(node) {
