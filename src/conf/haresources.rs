@@ -35,6 +35,7 @@ impl ResourceSpec {
     fn is_cluster_file_system(&self) -> bool {
         let is_type = |word: &str| ["ocfs2", "gfs2"].contains(&word);
         match self.script.as_str() {
+            _ if self.name.as_str().contains("lock_nolock") => false,
             "Filesystem" => self.args.get(2).is_some_and(|word| is_type(word)),
             "OCF" => self
                 .args

@@ -78,7 +78,7 @@ pub fn host() -> Option<Host> {
 
 /// The dangerous settings of a configuration on this host, as printable lines.
 pub fn warnings(view: &View<'_>) -> Vec<String> {
-    let host = hazards::lock_manager(view).and_then(|_| host());
+    let host = hazards::needs_lock_manager(view).then(host).flatten();
     let all = hazards::hazards(view, host.as_ref());
     all.iter().map(|text| ha_base::text::line(text).into_owned()).collect()
 }

@@ -35,7 +35,8 @@ pub struct Fenced {
     pub action: String,
     /// The node that called the devices.
     pub by: String,
-    /// Identifies the operation on that node, and is higher than the number of any operation that it knew of.
+    /// Identifies the operation on that node, and is higher than the number of any operation that it knew of. If the
+    /// clocks agree, it is the time at which the operation began, in milliseconds.
     pub number: u64,
     /// The program that requested it.
     pub client: String,

@@ -19,7 +19,12 @@ fn groups(text: &str) -> Vec<String> {
 
 #[test]
 fn only_a_cluster_file_system_may_be_in_a_group_on_each_node() {
-    for (kind, warnings) in [("ocfs2", 0), ("gfs2", 0), ("ext4", 1)] {
+    for (kind, warnings) in [
+        ("ocfs2", 0),
+        ("gfs2", 0),
+        ("ext4", 1),
+        ("gfs2::lockproto=lock_nolock", 1),
+    ] {
         for mount in [
             "Filesystem::/dev/sdb::/srv::",
             "OCF::Filesystem::device=/dev/sdb::directory=/srv::fstype=",

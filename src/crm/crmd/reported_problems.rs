@@ -13,7 +13,7 @@ use ha_crm_model::cib::Version;
 use ha_crm_model::controller::Controller;
 use ha_crm_model::status::view::View;
 use ha_crm_model::status::{self, problems::problems};
-use ha_crm_model::storage::hazards::{hazards, lock_manager};
+use ha_crm_model::storage::hazards::{hazards, needs_lock_manager};
 use ha_ipc::client::{Client, ClientError};
 
 /// The delay between a change and its evaluation, so that a resource that is being moved is not reported.
@@ -54,7 +54,10 @@ impl ToldProblems {
     }
 
     fn problems(&mut self, view: &View<'_>, unreachable: &[String]) -> Vec<Reported> {
-        self.host = lock_manager(view).and_then(|_| self.host.take().or_else(HostSettings::start));
+        self.host = match needs_lock_manager(view) {
+            true => self.host.take().or_else(HostSettings::start),
+            false => None,
+        };
         let mut found = problems(view, unreachable);
         for text in hazards(view, self.host.as_ref().and_then(|host| host.current.as_ref())) {
             found.push(Reported {

@@ -6,9 +6,11 @@ use super::tool::{self, Failure, Outcome, one, value};
 use crate::storage;
 use clap::{ArgMatches, Command};
 use ha_base::time::{Duration, Instant, Wall};
+use ha_crm_model::fencing::{Fenced, State};
 use ha_crm_model::protocol::code;
 use ha_crm_model::storage::corosync::Corosync;
 use ha_crm_model::storage::dlm::{self, NodeFailure};
+use ha_crm_model::storage::hazards::Heartbeat;
 use ha_ipc::client::Client;
 use ha_scripts::environment::SAFE_PATH;
 use std::io::Read;
@@ -16,10 +18,10 @@ use std::os::unix::process::parent_id;
 
 const NAME: &str = "dlm_stonith";
 const LONGEST_INPUT: u64 = 4096;
-const CHECK_EVERY: Duration = Duration::from_secs(1);
-const RETRY_AFTER: Duration = Duration::from_secs(10);
-/// A later request joins the operation if that is still running.
-const FENCE_WITHIN: Duration = Duration::from_secs(30);
+const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
+const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+/// The devices have their own timeouts.
+const FENCE_WITHIN: Duration = Duration::from_secs(3600);
 
 pub fn run(args: &[String], mut access: Access) -> Outcome {
     let command = Command::new(NAME)
@@ -62,31 +64,34 @@ impl Request {
     fn serve(&self, access: &mut Access) -> Result<u8, Failure> {
         let (parent, mut logged) = (parent_id(), String::new());
         while parent_id() == parent {
-            let retry_at = ha_sys::now() + RETRY_AFTER;
-            match self.attempt(access) {
+            // corosync.conf may have been edited since it was loaded.
+            let corosync = Corosync::from_keys(&ask("corosync-cmapctl", &["nodelist.", "totem."]));
+            let absent = Failure::new(code::ERROR, "heartbeat is not running");
+            let result = match storage::heartbeat() {
+                Some(heartbeat) => self.attempt(access, &heartbeat, corosync),
+                // dlm_controld passes the request to another survivor.
+                None if corosync.members.len() > 2 => return Err(absent),
+                None => Err(absent),
+            };
+            let pause = match result {
                 Ok(true) => return Ok(code::OK),
-                Ok(false) => std::thread::sleep(CHECK_EVERY),
+                Ok(false) => SHORTEST_PAUSE,
                 Err(Failure { text, .. }) => {
                     if text != logged {
-                        log(&format!(
-                            "{NAME}: the DLM is blocked until node {} is fenced: {text}",
-                            self.id
-                        ));
+                        log(self.id, &text);
                         logged = text;
                     }
-                    std::thread::sleep(retry_at - ha_sys::now());
+                    // A long pause at first would give away the head start that the fencing delay provides.
+                    ((ha_sys::now() - self.received) / 20).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)
                 }
-            }
+            };
+            std::thread::sleep(pause);
         }
         Err(Failure::new(code::ERROR, "the calling process has exited"))
     }
 
     /// Returns whether the node has been fenced.
-    fn attempt(&self, access: &mut Access) -> Result<bool, Failure> {
-        let error = |text| Failure::new(code::ERROR, text);
-        let heartbeat = storage::heartbeat().ok_or_else(|| error("heartbeat is not running"))?;
-        // corosync.conf may have been edited since it was loaded.
-        let mut corosync = Corosync::from_keys(&ask("corosync-cmapctl", &["nodelist.", "totem."]));
+    fn attempt(&self, access: &mut Access, heartbeat: &Heartbeat, mut corosync: Corosync) -> Result<bool, Failure> {
         corosync.match_names(&heartbeat.nodes, &storage::has_address);
         let unknown = "corosync-cmapctl shows no node of ha.cf with this ID; correct the node list in corosync.conf";
         let node = corosync
@@ -95,22 +100,22 @@ impl Request {
         let cib = access.cib()?;
         let input = tool::view(&cib).input;
         let failure = NodeFailure {
-            node: node.ok_or_else(|| error(unknown))?,
+            node: node.ok_or_else(|| Failure::new(code::ERROR, unknown))?,
             noticed: self.noticed,
             detection_time: corosync.detection_time(),
             membership_length: dlm::membership_length(&ask("dlm_tool", &["status"]), self.id).unwrap_or_default(),
             is_dlm_a_resource: dlm::is_a_resource(&input),
         };
-        if access
-            .fenced(None)?
-            .iter()
-            .any(|entry| failure.is_fenced_by(entry, ha_sys::wall()))
-        {
+        let history = access.fenced(None)?;
+        if history.iter().any(|entry| failure.is_fenced_by(entry, ha_sys::wall())) {
             return Ok(true);
         }
+        // A request would share the result of a running operation, which may be for an earlier failure.
+        let is_running =
+            |entry: &Fenced| entry.state == State::Pending && entry.node.eq_ignore_ascii_case(failure.node);
         // The quorum protocol chooses the survivor. A node that has lost the vote, or may yet lose it, must not fence.
         let has_won = |delay| ha_sys::now() >= self.received + delay && input.settings.quorate;
-        if !heartbeat.quorum_delay.is_none_or(has_won) {
+        if history.iter().any(is_running) || !heartbeat.quorum_delay.is_none_or(has_won) {
             return Ok(false);
         }
         access.fence(failure.node, &input.settings.fence_action, FENCE_WITHIN)?;
@@ -126,7 +131,8 @@ fn ask(program: &str, args: &[&str]) -> String {
 }
 
 /// dlm_controld discards the output of its agents.
-fn log(text: &str) {
+fn log(id: u32, why: &str) {
+    let text = &format!("{NAME}: the DLM is blocked until node {id} is fenced: {why}");
     eprintln!("{}", ha_base::text::line(text));
-    let _ = Client::connect(CHECK_EVERY).and_then(|mut client| client.log(log::Level::Warn, text));
+    let _ = Client::connect(SHORTEST_PAUSE).and_then(|mut client| client.log(log::Level::Warn, text));
 }

@@ -38,14 +38,15 @@ pub struct NodeFailure<'a> {
 }
 
 impl NodeFailure<'_> {
-    /// A fencing may precede the report of the failure, or even be its cause. It must not precede the node's last join.
+    /// A fencing may end before the failure is noticed, or even be its cause. It must have begun after the node's last
+    /// join, because a device can return long after it has acted.
     pub fn is_fenced_by(&self, entry: &Fenced, now: Wall) -> bool {
-        // corosync is late on a busy host.
-        let lead = (self.detection_time * 2).min(self.membership_length);
-        // An entry from the future may be an old one, from a node whose clock is wrong.
-        let period = (self.noticed.0.saturating_sub(lead.as_secs()).saturating_add(1))..=now.0.saturating_add(1);
+        let before = |time: Duration| self.noticed.0.saturating_sub(time.as_secs());
+        // corosync is late on a busy host. An entry from the future may be an old one, from a node whose clock is wrong.
+        let period = before(self.detection_time * 2)..=now.0.saturating_add(1);
         entry.is_off()
             && entry.node.eq_ignore_ascii_case(self.node)
+            && entry.number / 1000 > before(self.membership_length)
             && period.contains(&entry.at.0)
             && (self.is_dlm_a_resource || entry.client != BY_QUORUM)
     }

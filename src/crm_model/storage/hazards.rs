@@ -12,6 +12,9 @@ use ha_base::time::Duration;
 const O2CB_IDLE_TIMEOUT_MS: u64 = 30_000;
 /// The time that a fence device is assumed to need until the node is off.
 const DEVICE_TIME: Duration = Duration::from_secs(10);
+/// Shorter delays do not separate two fencings, even with a fast device.
+const LEAST_HEAD_START: Duration = Duration::from_secs(1);
+const LEAST_RANDOM_DELAY: Duration = Duration::from_secs(5);
 
 /// The settings of the running heartbeat.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,12 +39,6 @@ pub struct Host {
     pub o2cb: (String, String),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum LockManager {
-    Dlm,
-    O2cb,
-}
-
 fn primitives<'a>(view: &'a View<'_>) -> impl Iterator<Item = &'a Primitive> {
     let configured = view.input.resources.indexed().filter(|(_, rsc)| !rsc.orphan);
     configured.filter_map(|(r, _)| view.input.primitive(r))
@@ -51,46 +48,58 @@ fn parameter<'a>(primitive: &'a Primitive, name: &str) -> &'a str {
     primitive.params.get(name).map_or("", |value| value)
 }
 
-/// The lock manager that the configured resources need.
-pub fn lock_manager(view: &View<'_>) -> Option<LockManager> {
-    let mut found = None;
-    for p in primitives(view) {
-        match (
-            p.kind.strip_suffix(".service").unwrap_or(&p.kind),
-            parameter(p, "fstype"),
-        ) {
-            ("Filesystem", _) if parameter(p, "options").contains("lock_nolock") => {}
-            ("controld" | "dlm" | "lvmlockd", _) | ("Filesystem", "gfs2") => return Some(LockManager::Dlm),
-            ("o2cb", _) | ("Filesystem", "ocfs2") => found = Some(LockManager::O2cb),
-            _ => {}
-        }
+/// What a resource depends on.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Need {
+    Dlm,
+    O2cb,
+    /// OCFS2 works with both.
+    Either,
+}
+
+fn need(p: &Primitive) -> Option<Need> {
+    match (p.kind.trim_end_matches(".service"), parameter(p, "fstype")) {
+        ("Filesystem", _) if parameter(p, "options").contains("lock_nolock") => None,
+        ("controld" | "dlm" | "lvmlockd" | "clvm", _) | ("Filesystem", "gfs2") => Some(Need::Dlm),
+        // The OCF agent of that name selects the DLM.
+        ("o2cb", _) if p.class != "ocf" => Some(Need::O2cb),
+        ("Filesystem", "ocfs2") => Some(Need::Either),
+        _ => None,
     }
-    found
+}
+
+pub fn needs_lock_manager(view: &View<'_>) -> bool {
+    primitives(view).any(|p| need(p).is_some())
 }
 
 /// Describes each dangerous setting and its remedy. Without `host`, only the CIB is checked.
 pub fn hazards(view: &View<'_>, host: Option<&Host>) -> Vec<String> {
     let mut out = Vec::new();
-    let Some(manager) = lock_manager(view) else { return out };
+    if !needs_lock_manager(view) {
+        return out;
+    }
+    let needs = |what| primitives(view).any(|p| need(p) == Some(what));
+    let has_o2cb = needs(Need::O2cb)
+        || (needs(Need::Either) && host.is_some_and(|host| setting(&host.o2cb.1, "O2CB_ENABLED") == Some("true")));
+    let has_dlm = needs(Need::Dlm) || (!has_o2cb && host.is_some_and(|host| host.is_dlm_started_at_boot));
     let nodes: Vec<_> = view
         .members()
         .map(|(_, n)| (&*n.uname, fencing_delay(view, &n.uname)))
         .collect();
-    check_fencing(view, manager, &nodes, &mut out);
-    match (host, manager) {
-        (None, _) => {}
-        (Some(host), LockManager::Dlm) => check_corosync(host, &mut out),
-        (Some(host), LockManager::O2cb) => {
-            let longest = nodes.iter().filter_map(|(_, delay)| Some(delay.as_ref()?.1)).max();
-            check_o2cb(
-                host,
-                longest.unwrap_or_default().saturating_add(priority_delay(view)),
-                &mut out,
-            );
-        }
-    }
-    if manager == LockManager::Dlm {
+    check_fencing(view, has_dlm, &nodes, &mut out);
+    if has_dlm {
         check_dlm_controld(view, host, &mut out);
+    }
+    if let Some(host) = host.filter(|_| has_dlm) {
+        check_corosync(host, &mut out);
+    }
+    if let Some(host) = host.filter(|_| has_o2cb || !has_dlm) {
+        let longest = nodes.iter().filter_map(|(_, delay)| Some(delay.as_ref()?.1)).max();
+        check_o2cb(
+            host,
+            longest.unwrap_or_default().saturating_add(priority_delay(view)),
+            &mut out,
+        );
     }
     out
 }
@@ -123,16 +132,16 @@ fn priority_delay(view: &View<'_>) -> Duration {
         .unwrap_or_default()
 }
 
-fn check_fencing(view: &View<'_>, manager: LockManager, nodes: &[(&str, Option<Delay>)], out: &mut Vec<String>) {
+fn check_fencing(view: &View<'_>, has_dlm: bool, nodes: &[(&str, Option<Delay>)], out: &mut Vec<String>) {
     let settings = &view.input.settings;
     // Neither a witness nor priorities can decide when only corosync's connection has failed.
-    let (is_decided, harm) = match manager {
-        LockManager::O2cb if settings.is_protected => return,
-        LockManager::O2cb => (
+    let (is_decided, harm) = match has_dlm {
+        false if settings.is_protected => return,
+        false => (
             !priority_delay(view).is_zero(),
             "OCFS2 has no fencing, so a resource can run twice",
         ),
-        LockManager::Dlm => (
+        true => (
             false,
             "the DLM has no fencing, so a failure can block its file systems on all nodes",
         ),
@@ -142,12 +151,12 @@ fn check_fencing(view: &View<'_>, manager: LockManager, nodes: &[(&str, Option<D
     } else if let Some((node, _)) = nodes.iter().find(|(_, delay)| delay.is_none()) {
         out.push(format!("{harm}; configure a fence device for {node}"));
     } else if let [(first, Some(one)), (second, Some(other))] = nodes
-        && one == other
-        && one.0 == one.1
+        && one.0.abs_diff(other.0) < LEAST_HEAD_START
+        && (one.1 - one.0).max(other.1 - other.0) < LEAST_RANDOM_DELAY
         && !is_decided
     {
         out.push(format!(
-            "{first} and {second} can fence each other at the same time, because neither has a longer fencing delay; \
+            "{first} and {second} can fence each other at the same time, because no fencing delay separates them; \
              set pcmk_delay_base=\"{first}:15s;{second}:0\" on the fence devices"
         ));
     }
@@ -164,11 +173,12 @@ fn check_corosync(host: &Host, out: &mut Vec<String>) {
         Ok(corosync) => corosync,
         Err(why) => return out.push(format!("{why}; the DLM needs this file, as described in hb_storage(7)")),
     };
-    if corosync.members.len() != nodes.len() || nodes.iter().any(|node| corosync.count(node) != 1) {
+    let lacks_id = corosync.members.iter().any(|member| member.id.is_none());
+    if lacks_id || corosync.members.len() != nodes.len() || nodes.iter().any(|node| corosync.count(node) != 1) {
         let names: Vec<&str> = corosync.members.iter().map(|member| &*member.name).collect();
         out.push(format!(
-            "the node lists differ, so the DLM cannot have every node fenced; list the same nodes, by name, in \
-             corosync.conf ({}) and ha.cf ({})",
+            "the node lists of corosync.conf ({}) and ha.cf ({}) do not match, so the DLM cannot have every node \
+             fenced; list exactly the nodes of ha.cf in corosync.conf, each with its name and nodeid",
             names.join(" "),
             nodes.join(" ")
         ));
@@ -214,11 +224,11 @@ fn check_dlm_controld(view: &View<'_>, host: Option<&Host>, out: &mut Vec<String
     // Only a daemon that an agent has started finds our helper in its PATH.
     let uses_other_helper = match conf("fence_all") {
         None | Some("dlm_stonith") => host.is_dlm_started_at_boot || !dlm::is_a_resource(&view.input),
-        Some(path) => path.ends_with("sbin/dlm_stonith"),
+        Some(path) => path != host.helper && !path.contains("fence_"),
     };
     if uses_other_helper {
         out.push(format!(
-            "dlm_controld would ask Pacemaker for fencing, so a failure would block its file systems; \
+            "dlm_controld does not use this cluster's fencing, so a failure can block or corrupt its file systems; \
              put \"fence_all {}\" into /etc/dlm/dlm.conf and restart dlm_controld",
             host.helper
         ));
