@@ -10,7 +10,7 @@ use ha::lab::Watcher;
 use std::time::Duration;
 
 /// A cluster-glue plugin. Its device does not respond while the file `fence-broken` exists.
-const PLUGIN: &str = r#"#!/bin/sh
+pub const PLUGIN: &str = r#"#!/bin/sh
 cd @STATE@ || exit 1
 case $1 in
 getconfignames) echo hostlist ;;
@@ -52,7 +52,7 @@ const AGENT_DEVICE: &str = "<primitive id='power' class='stonith' type='fence_la
      <nvpair id='power-h' name='pcmk_host_list' value='node1 node2 node3'/></instance_attributes></primitive>";
 
 /// Installs the device scripts on all nodes.
-fn equip(crm: &Crm) {
+pub fn equip(crm: &Crm) {
     install(crm, &[("lab", PLUGIN), ("fence_lab", AGENT)]);
 }
 
@@ -110,7 +110,7 @@ pub fn is_off(crm: &Crm, node: &str) -> bool {
     status.lines().any(|l| l == format!("node {node} off"))
 }
 
-fn break_devices(crm: &Crm, broken: bool) {
+pub fn break_devices(crm: &Crm, broken: bool) {
     for node in &crm.nodes {
         let file = crm.c.lab.files(node).state().join("fence-broken");
         match broken {

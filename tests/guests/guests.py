@@ -1,0 +1,97 @@
+"""Guests that `machine` runs, and the Ethernet switch between them."""
+
+import queue
+import socket
+import subprocess
+import threading
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Callable
+
+HERE = Path(__file__).parent
+# A guest's address is this prefix followed by its number.
+ADDRESS_PREFIX = "192.168.1.1"
+TIMEOUT = 600
+QUEUED_FRAMES = 1000
+POWER_FAILURE = "echo o >/proc/sysrq-trigger"
+
+
+class Failure(Exception):
+    pass
+
+
+def wait_for(what: str, condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + TIMEOUT
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Failure(f"timed out waiting for {what}")
+        time.sleep(2)
+
+
+def feed_cable(frames: queue.Queue[bytes], cable: Path) -> None:
+    """Each guest has its own thread and socket, so a guest that is booting does not delay the frames of the others."""
+    port = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    while True:
+        with suppress(OSError):  # The guest is off.
+            port.sendto(frames.get(), str(cable))
+
+
+def forward_frames(switch: socket.socket, work: Path, is_cut: threading.Event) -> None:
+    """An Ethernet switch. The last byte of a guest's MAC address is its number."""
+    ports: dict[int, queue.Queue[bytes]] = {number: queue.Queue(QUEUED_FRAMES) for number in (1, 2, 3)}
+    for number, frames in ports.items():
+        threading.Thread(target=feed_cable, args=(frames, work / f"cable{number}"), daemon=True).start()
+    while True:
+        frame = switch.recv(65536)
+        if is_cut.is_set():
+            continue
+        is_multicast = frame[0] & 1
+        for number in ports.keys() - {frame[11]} if is_multicast else ports.keys() & {frame[5]}:
+            with suppress(queue.Full):
+                ports[number].put_nowait(frame)
+
+
+class Guests:
+    def __init__(self, work: Path) -> None:
+        self.work = work
+        self.running: set[int] = set()
+        self.is_cut = threading.Event()
+        switch = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        switch.bind(str(work / "switch"))
+        threading.Thread(target=forward_frames, args=(switch, work, self.is_cut), daemon=True).start()
+
+    def machine(self, *words: object, script: str = "") -> subprocess.CompletedProcess[str]:
+        command = [str(word) for word in (HERE / "machine", self.work, *words)]
+        return subprocess.run(command, input=script, errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def run(self, number: int, script: str, timeout: int = TIMEOUT) -> subprocess.CompletedProcess[str]:
+        return self.machine("run", number, timeout, script=f"export HOME=/root; cd\n{script}\n")
+
+    def check(self, number: int, script: str) -> str:
+        result = self.run(number, script)
+        if result.returncode != 0:
+            raise Failure(f"guest {number}: {script}: exit status {result.returncode}\n{result.stdout}")
+        return result.stdout
+
+    def boot(self, number: int) -> None:
+        self.machine("start", number).check_returncode()
+        self.running.add(number)
+        wait_for(f"guest {number} to boot", lambda: self.run(number, "systemctl is-active multi-user.target").returncode == 0)
+
+    def is_off(self, number: int) -> bool:
+        with socket.socket(socket.AF_UNIX) as monitor:
+            return monitor.connect_ex(str(self.work / f"monitor{number}")) != 0
+
+    def wait_until_off(self, number: int) -> None:
+        wait_for(f"node{number} to lose power", lambda: self.is_off(number))
+        self.running.remove(number)
+
+    def fail_power(self, number: int) -> None:
+        self.check(number, f"(sleep 1; {POWER_FAILURE}) >/dev/null 2>&1 &")
+        self.wait_until_off(number)
+
+    def diagnose(self, extra: str) -> None:
+        for number in sorted(self.running):
+            script = f"cl_status status; {extra}; tail -n 40 /var/log/ha-log; journalctl --no-pager -n 25"
+            print(f"--- guest {number}\n{self.run(number, script, 60).stdout}")
