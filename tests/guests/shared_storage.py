@@ -61,12 +61,14 @@ class Cluster:
         self.check_machine()
         survivor = 3 - number
         before = self.fencings_by(survivor)
+        # This leaves the host with a lock, which the survivor gets only after the recovery.
+        self.guests.check(number, "date >>/srv/vm/locked && sync /srv/vm/locked")
         yield
         self.guests.running.discard(number)
         wait_for("a host to go off", lambda: self.guests.is_off(number) or self.guests.is_off(survivor))
         self.boots += bool(fencings) and self.host == number
         self.host = survivor
-        self.guests.check(survivor, "touch /srv/vm/unblocked && sync /srv/vm/unblocked")
+        self.guests.check(survivor, "cat /srv/vm/locked")
         self.check_machine()
         self.guests.check(survivor, "crm_resource --wait")
         expect(f"fencings by node{survivor}", self.fencings_by(survivor) - before, fencings)
