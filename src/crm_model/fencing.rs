@@ -15,6 +15,8 @@ use ha_base::time::Wall;
 
 /// The client in the history entry of a node that the quorum protocol has fenced.
 pub const BY_QUORUM: &str = "quorum";
+/// The same for a node that an administrator has declared down.
+pub const BY_CONFIRMATION: &str = "confirmation";
 
 /// The progress of a fencing operation.
 #[derive(Clone, PartialEq, Eq, Debug)]

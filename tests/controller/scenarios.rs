@@ -515,3 +515,27 @@ fn a_delayed_fencing_continues_without_quorum_if_the_policy_is_to_ignore_that() 
     assert_eq!(cluster.waiting_tools(0), 1, "the request was cancelled");
     assert!(cluster.run_until(10_000, |c| c.waiting_tools(0) == 0));
 }
+
+#[test]
+fn fencings_that_fail_in_turn_do_not_keep_the_dc_from_planning() {
+    let mut site = Site::new(5);
+    site.objects[0] += " pcmk_delay_base=\"node1:3s;node2:5s\"";
+    site.add("fs", "restart", "");
+    site.prefer("fs", 0, 100);
+    site.properties.insert("concurrent-fencing", "true");
+    let mut cluster = after(&site, 1, &[]);
+    cluster.device_failures = u64::MAX;
+    cluster.follow(&[(0, PowerOff(Node(1))), (0, PowerOff(Node(2)))]);
+    cluster.run_until(30_000, |_| false);
+    cluster.take(Disable("fs", true));
+    assert!(cluster.run_until(60_000, |c| c.world.role("fs", 0) == Role::Stopped));
+}
+
+#[test]
+fn a_node_that_was_confirmed_to_be_off_can_fence_once_it_is_back() {
+    let mut cluster = after(&Site::new(2), 1, &[]);
+    cluster.ask(0, ToolRequest::Confirmed { node: "node1".into() });
+    let [node, action, client] = ["node0", "off", "test"].map(str::to_owned);
+    cluster.ask(0, ToolRequest::Fence(Order { node, action, client }));
+    assert!(cluster.run_until(20_000, |c| c.fenced == [0]));
+}

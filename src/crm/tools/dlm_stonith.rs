@@ -14,12 +14,16 @@ use ha_crm_model::storage::hazards::Heartbeat;
 use ha_ipc::client::Client;
 use ha_scripts::environment::SAFE_PATH;
 use std::io::Read;
+use std::os::unix::net::UnixDatagram;
 use std::os::unix::process::parent_id;
 
 const NAME: &str = "dlm_stonith";
 const LONGEST_INPUT: u64 = 4096;
 const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+const LOG_WITHIN: Duration = Duration::from_secs(10);
+/// The facility and severity for syslog.
+const DAEMON_WARNING: u8 = 28;
 /// The devices have their own timeouts.
 const FENCE_WITHIN: Duration = Duration::from_secs(3600);
 
@@ -133,6 +137,14 @@ fn ask(program: &str, args: &[&str]) -> String {
 /// dlm_controld discards the output of its agents.
 fn log(id: u32, why: &str) {
     let text = &format!("{NAME}: the DLM is blocked until node {id} is fenced: {why}");
-    eprintln!("{}", ha_base::text::line(text));
-    let _ = Client::connect(SHORTEST_PAUSE).and_then(|mut client| client.log(log::Level::Warn, text));
+    let text = ha_base::text::line(text);
+    eprintln!("{text}");
+    if Client::connect(LOG_WITHIN)
+        .and_then(|mut client| client.log(log::Level::Warn, &text))
+        .is_err()
+        && let Ok(syslog) = UnixDatagram::unbound()
+        && syslog.set_nonblocking(true).is_ok()
+    {
+        let _ = syslog.send_to(format!("<{DAEMON_WARNING}>{text}").as_bytes(), "/dev/log");
+    }
 }

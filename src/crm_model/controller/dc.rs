@@ -175,7 +175,7 @@ impl Dc {
             return Vec::new();
         };
         let commands = transition.handle(now, event);
-        if transition.is_aborted() {
+        if transition.is_draining() {
             self.plan_at = self.plan_at.min(now);
         }
         self.check(now, &commands);
@@ -246,7 +246,10 @@ impl Dc {
     /// Carries out the part of the next plan that must not wait for an aborted transition to end. Its running actions
     /// may be blocked on a cluster file system until the lost nodes have been fenced.
     fn fence_lost_nodes(&mut self, now: Instant, wall: Wall, cib: &Cib, out: &mut Vec<Command>) {
-        let running: Vec<&str> = self.transition.iter().flat_map(Transition::fencing).collect();
+        let Some(transition) = self.transition.as_ref().filter(|t| t.is_draining()) else {
+            return;
+        };
+        let running: Vec<&str> = transition.fencing().collect();
         let is_due = |node: &Node| node.unclean && !node.online && !running.contains(&&*node.uname);
         let settings = nodes::settings(cib, wall);
         let may_begin = settings.concurrent_fencing || running.is_empty();
@@ -263,7 +266,7 @@ impl Dc {
         if targets.is_empty() {
             return;
         }
-        if let Some(pause) = self.pause(now, targets.join(" ")) {
+        if let Some(pause) = self.pause(now, "fencing".to_owned()) {
             self.plan_at = pause;
         } else if let Some(transition) = &mut self.transition {
             for node in targets {

@@ -98,7 +98,7 @@ impl Controller {
             }
             ToolRequest::Fence(order) => self.fence_for_tool(tool, order)?,
             ToolRequest::Confirmed { node } => {
-                let client = "confirmation".to_owned();
+                let client = crate::fencing::BY_CONFIRMATION.to_owned();
                 self.feed_fencer(fencing::Event::Confirmed { node, client });
                 self.answer(tool, Answer::Done(String::new()));
             }

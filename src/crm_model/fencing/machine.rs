@@ -9,7 +9,7 @@
 use super::messages::{FenceMessage, Order};
 use super::operations::Operation;
 use super::requests::Request;
-use super::{Fenced, State, note};
+use super::{BY_CONFIRMATION, Fenced, State, note};
 use crate::agents::protocol::Fencing;
 use crate::cib::{Cib, Edit};
 use crate::membership::View;
@@ -162,7 +162,10 @@ impl Fencer {
         let life = self.lives.get(node).copied();
         let is_meant =
             move |f: &&Fenced| f.node.eq_ignore_ascii_case(node.as_str()) && (f.life.is_none() || f.life == life);
-        self.history.iter().filter(|f| f.action != UNFENCE).filter(is_meant)
+        self.history
+            .iter()
+            .filter(|f| f.action != UNFENCE && f.client != BY_CONFIRMATION)
+            .filter(is_meant)
     }
 
     pub fn deadline(&self) -> Instant {

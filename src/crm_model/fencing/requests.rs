@@ -55,7 +55,9 @@ impl Fencer {
         // A member that is fencing the target, or has yet to record its success, adds the order to that operation.
         let name = order.node.parse::<NodeName>().ok();
         let attempts = name.iter().flat_map(|name| self.fencings_of(name));
-        let latest = attempts.filter(|f| !matches!(f.state, State::Failed(_))).last();
+        let latest = attempts
+            .filter(|f| f.state == State::Pending || (f.is_off() && f.life.is_some()))
+            .last();
         let busy = latest.and_then(|f| self.member(&f.by)).into_iter();
         let mut executors = VecDeque::new();
         for node in busy.chain(self.dc()).chain([&self.me]).chain(self.members()) {

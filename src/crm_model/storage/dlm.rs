@@ -1,6 +1,6 @@
 //! Decides whether a failure that dlm_controld reports has already been fenced.
 
-use crate::fencing::{BY_QUORUM, Fenced};
+use crate::fencing::{BY_CONFIRMATION, BY_QUORUM, Fenced};
 use crate::policy::input::Input;
 use ha_base::time::{Duration, Wall};
 
@@ -44,9 +44,15 @@ impl NodeFailure<'_> {
         let before = |time: Duration| self.noticed.0.saturating_sub(time.as_secs());
         // corosync is late on a busy host. An entry from the future may be an old one, from a node whose clock is wrong.
         let period = before(self.detection_time * 2)..=now.0.saturating_add(1);
+        // Such a clock also leaves the numbers ahead of the time. A confirmation has no duration.
+        let begun = match &*entry.client {
+            BY_QUORUM | BY_CONFIRMATION => entry.at.0,
+            _ => entry.number / 1000,
+        };
         entry.is_off()
             && entry.node.eq_ignore_ascii_case(self.node)
-            && entry.number / 1000 > before(self.membership_length)
+            && begun > before(self.membership_length)
+            && begun <= entry.at.0
             && period.contains(&entry.at.0)
             && (self.is_dlm_a_resource || entry.client != BY_QUORUM)
     }

@@ -177,6 +177,15 @@ fn only_a_fencing_for_this_failure_counts() {
                 state,
             };
             assert_eq!(failure.is_fenced_by(&entry, Wall(1010)), want, "{row:?}");
+            let ahead = Fenced {
+                number: 9_000_000,
+                ..entry
+            };
+            assert_eq!(
+                failure.is_fenced_by(&ahead, Wall(1010)),
+                want && client == "quorum",
+                "{row:?}"
+            );
         }
     }
 }

@@ -231,8 +231,9 @@ impl Transition {
         self.over
     }
 
-    pub fn is_aborted(&self) -> bool {
-        self.aborted.is_some()
+    /// Whether the transition has been aborted, and is waiting for an action other than fencing.
+    pub fn is_draining(&self) -> bool {
+        self.aborted.is_some() && self.running.len() > self.fencing().count()
     }
 
     /// The targets of the running fencing actions.
