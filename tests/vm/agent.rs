@@ -8,7 +8,8 @@ const CRM_MASTER: &str = "#!/bin/sh\necho \"$*\" >>/tmp/scores\n";
 fn agent(lab: &mut Lab, n: usize, action: &str) -> i32 {
     let order = format!(
         "export OCF_RESKEY_drbd_resource=r0 OCF_RESKEY_CRM_meta_interval=10 OCF_RESKEY_CRM_meta_notify_type=post \
-         OCF_RESKEY_CRM_meta_notify_operation=promote HA_SBIN_DIR=/root OCF_RESKEY_wfc_timeout=20; \
+         OCF_RESKEY_CRM_meta_notify_operation=promote HA_SBIN_DIR=/root OCF_RESKEY_wfc_timeout=20 \
+         OCF_RESKEY_CRM_meta_timeout=60000; \
          /usr/lib/ocf/resource.d/heartbeat/drbd {action}"
     );
     lab.run(n, &order).code
