@@ -52,6 +52,11 @@ pub fn main() -> ExitCode {
         });
     // scp would resolve a relative path in the remote home directory.
     let path = std::path::absolute(&path).unwrap_or(path);
+    let copy_command = if arguments.contains_id("output") {
+        format!("scp -p {0} root@OTHER-NODE:{0}", path.display())
+    } else {
+        "ha_propagate".to_owned()
+    };
     let force = arguments.get_flag("force");
     let previous = force.then(|| keygen::strong_method(&path)).flatten();
     let chosen = arguments.get_one::<String>("method").map(String::as_str).or(previous);
@@ -61,9 +66,10 @@ pub fn main() -> ExitCode {
             let shown = path.display();
             let _ = write!(
                 io::stdout(),
-                "hb_keygen: wrote a new witness key to {shown}\nCopy it to the other node and to the witness:\n  \
-                 scp -p {shown} root@OTHER-NODE:{shown}\n  scp -p {shown} root@WITNESS:/etc/ha.d/witness.d/CLUSTER\n\
-                 Then make it readable by hb_witness, and reload hb_witness; see hb_witness(8).\n"
+                "hb_keygen: wrote a new witness key to {shown}\nCopy it to the witness:\n  \
+                 scp -p {shown} root@WITNESS:/etc/ha.d/witness.d/CLUSTER\n\
+                 Make it readable by hb_witness, and reload hb_witness; see hb_witness(8).\n\
+                 Then copy it to the other node:\n  {copy_command}\n"
             );
             ExitCode::SUCCESS
         }
@@ -83,8 +89,8 @@ pub fn main() -> ExitCode {
                 );
             }
             text += &format!(
-                "Now copy it to the other node, over a connection you trust:\n  scp -p {shown} root@OTHER-NODE:{shown}\n\
-                 If heartbeat is running, reload it on both nodes within deadtime:\n  heartbeat -r\n"
+                "Once the configuration is complete, copy it to the other nodes:\n  {copy_command}\n\
+                 If heartbeat is running, follow KEY ROTATION in authkeys(5) instead.\n"
             );
             // Ignore a closed pipe: the file has been written anyway.
             let _ = io::stdout().write_all(text.as_bytes());

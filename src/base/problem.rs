@@ -5,8 +5,9 @@
 //!
 //! # Sources of log messages
 //!
-//! Messages are unbroken string literals, so `grep -rn 'standby request' src` finds their source. This table is an
-//! index by subject. Paths are relative to `src`, and a bare file name is in the same directory as the file before it.
+//! A message includes its remedy, unless that is obvious. It begins with an unbroken string literal,
+//! so `grep -rn 'standby request' src` finds its source. This table is an index by subject. Paths are relative to
+//! `src`, and a bare file name is in the same directory as the file before it.
 //!
 //! | Files | Subjects |
 //! |---|---|

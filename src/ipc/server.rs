@@ -153,7 +153,10 @@ impl Server {
         let directory = place::make(state);
         let group = fifo::group_id(GROUP);
         if group.is_none() {
-            log::warn!("register: group {GROUP} does not exist; only root can query heartbeat");
+            log::warn!(
+                "register: group {GROUP} does not exist; only root can query heartbeat. \
+                 Create the group, then restart heartbeat"
+            );
         }
         let register = match create_in(&directory, group) {
             // In a container, the group ID may be unmapped.
@@ -530,7 +533,8 @@ fn create_in(directory: &Path, group: Option<u32>) -> io::Result<OwnedFd> {
         });
         if !guarded.map_err(|e| named(&path, e))? {
             log::warn!(
-                "{}: this file system has no ACLs; only root and {USER} can query heartbeat",
+                "{}: this file system has no ACLs; only root and {USER} can query heartbeat. \
+                 Use a tmpfs with CONFIG_TMPFS_POSIX_ACL",
                 path.display()
             );
         }

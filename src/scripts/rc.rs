@@ -102,7 +102,10 @@ impl RcScripts {
         }
         if self.waiting.len() == MOST_WAITING {
             if self.dropped == 0 {
-                log::warn!("rc.d/{kind}: {MOST_WAITING} messages are waiting for scripts; dropping further messages");
+                log::warn!(
+                    "rc.d/{kind}: {MOST_WAITING} messages are waiting for scripts; dropping further messages. \
+                     Check for a hung script"
+                );
             }
             self.dropped += 1;
             return;

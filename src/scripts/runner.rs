@@ -436,7 +436,8 @@ impl Jobs {
                 let mut oldest = self.tails.remove(0);
                 oldest.close();
                 log::warn!(
-                    "{}: no longer reading its output, because too many pipes are open",
+                    "{}: no longer reading its output, because too many pipes are open; \
+                     redirect the output of background processes",
                     oldest.title()
                 );
             }

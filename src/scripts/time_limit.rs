@@ -118,7 +118,10 @@ impl TimeLimit {
             }
             Step::Killed => {
                 let pid = process.pid();
-                log::error!("{title}: process {pid} survived SIGKILL (it is hung in the kernel); abandoning it");
+                log::error!(
+                    "{title}: process {pid} survived SIGKILL (it is hung in the kernel); abandoning it. \
+                     Check for an unresponsive disk or NFS server"
+                );
                 true
             }
         }

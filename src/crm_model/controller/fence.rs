@@ -76,7 +76,10 @@ impl Controller {
             log::error!("CRIT: this node was fenced but is still running; resetting it (fence-reaction=panic)");
             return self.out.push(super::Action::Exit(Some(reaction)));
         }
-        log::error!("CRIT: this node was fenced but is still running; stopping its resources and leaving the cluster");
+        log::error!(
+            "CRIT: this node was fenced but is still running; stopping its resources and leaving the cluster. \
+             Check the fence device, then restart heartbeat"
+        );
         self.isolate();
         self.begin_shutdown();
     }

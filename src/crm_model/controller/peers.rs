@@ -74,7 +74,7 @@ impl Controller {
         match message.kind() {
             RUN if of_dc => match Operation::from_message(message, self.me.as_str()) {
                 Some(operation) => self.run_if_permitted(operation),
-                None => log::error!("cannot parse a request from node {from}"),
+                None => log::error!("cannot parse a request from node {from}; install the same version on all nodes"),
             },
             messages::PRIVATE => drop(self.private.hear(message)),
             messages::CANCEL | messages::FORGET => self.ordered(from, message),

@@ -153,7 +153,9 @@ impl Fencer {
                     self.out.push(Action::Ask(request));
                 }
                 Progress::Failed(why) => {
-                    log::error!("node {node}: no device could fence it");
+                    log::error!(
+                        "node {node}: no device could fence it; if it is powered off, run crm node clearstate {node}"
+                    );
                     self.report(operation, State::Failed(why));
                     return Some(false);
                 }

@@ -324,7 +324,7 @@ impl Dopd {
     }
 
     /// Handles a result from a peer. It must come from the node that was asked, and must match the request ID if it has
-    /// one. The heartbeat 3.0.6 dopd sends no ID.
+    /// one. The heartbeat 3.0.6 dopd sends no ID, so its late reply counts for the next request.
     fn answered(&mut self, src: &NodeName, message: &Message) {
         let Ok(resource) = message.get(word::DOP_RES).unwrap_or("").parse::<DrbdName>() else {
             return log::warn!("node {src}: ignoring a result without a valid resource name");

@@ -137,10 +137,16 @@ pub fn run() -> io::Result<()> {
 fn take_place(cf: &HaCf) {
     if cf.realtime {
         if let Err(e) = process::realtime(cf.rtprio) {
-            log::warn!("core: cannot set real-time priority ({e}); heartbeats may be late on a busy machine");
+            log::warn!(
+                "core: cannot set real-time priority ({e}); heartbeats may be late on a busy machine. \
+                 Check CAP_SYS_NICE and LimitRTPRIO"
+            );
         }
         if let Err(e) = process::lock_memory() {
-            log::warn!("core: cannot lock memory ({e}); heartbeats may be late if the machine swaps");
+            log::warn!(
+                "core: cannot lock memory ({e}); heartbeats may be late if the machine swaps. \
+                 Check CAP_IPC_LOCK and LimitMEMLOCK"
+            );
         }
     }
     if !process::is_root() {
@@ -543,7 +549,9 @@ impl Driver {
             QuorumAction::Keep(record) => {
                 if let Err(e) = quorum_files::write(&self.quorum_lease, &record) {
                     // With an outdated record, the next process could keep the watchdog from firing.
-                    log::error!("CRIT: core: cannot store the quorum lease ({e}); exiting");
+                    log::error!(
+                        "CRIT: core: cannot store the quorum lease ({e}); exiting. Check the free space in /run"
+                    );
                     std::process::exit(1);
                 }
             }

@@ -178,7 +178,8 @@ impl Files {
                 ),
             });
         }
-        log::error!(target: IN_STATE, "haresources: differs from the copy on node {from}; copy the correct file to both nodes, then reload");
+        log::error!(target: IN_STATE, "haresources: differs from the copy on node {from}; \
+            run ha_propagate on the node with the correct file");
         for line in &peer.differs {
             log::error!(target: IN_STATE, "{line}");
         }

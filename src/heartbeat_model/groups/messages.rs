@@ -86,7 +86,8 @@ pub(super) fn take_claims(
     }
     if peer.claims_text.as_deref() != Some(claims) {
         let Some(read) = read_claims(claims) else {
-            log::warn!(target: EVENT, "node {from}: cannot parse its claims; ignored");
+            log::warn!(target: EVENT, "node {from}: cannot parse its claims; ignored. \
+                Install the same version on all nodes");
             return false;
         };
         let before = std::mem::replace(&mut peer.claims, read.clone());

@@ -60,7 +60,8 @@ impl Messaging {
                 }
                 Some(_) => {
                     log::warn!(
-                        "node {} was deleted with hb_delnode, but remains a node because it is in ha.cf",
+                        "node {} was deleted with hb_delnode, but remains a node because it is in ha.cf; \
+                         remove it there, or run hb_addnode",
                         entry.name
                     );
                     self.table_changed = true;

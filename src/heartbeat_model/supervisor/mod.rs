@@ -179,7 +179,10 @@ impl Supervisor {
         if now.mono >= self.gives_up_at() {
             let held = self.checkpoint.groups.held.iter();
             let keys: Vec<_> = held.filter_map(|group| group.resources.first()).collect();
-            log::error!("CRIT: stopping took longer than an hour; giving up with resources still held: {keys:?}");
+            log::error!(
+                "CRIT: stopping took longer than an hour; giving up with resources still held: {keys:?}; \
+                 stop them manually"
+            );
             self.core = Core::Stopped;
         }
         match self.core {

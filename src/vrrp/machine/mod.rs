@@ -342,7 +342,10 @@ impl Machine {
                 && now >= *answered + ANSWER_EVERY
             {
                 *answered = now;
-                log::warn!("({}) another host claims {ip}; announcing it again", i.name);
+                log::warn!(
+                    "({}) another host claims {ip}; announcing it again. Check that firewalls pass IP protocol 112",
+                    i.name
+                );
                 out.push(Action::Announce { addresses, times: 1 });
             }
         }

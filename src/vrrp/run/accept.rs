@@ -106,7 +106,10 @@ impl AcceptFilter {
         let result = self.send(&accept_filter::replace(&self.table, &Vec::from_iter(addresses.clone())));
         match &result {
             Ok(()) => self.filtered = addresses,
-            Err(e) => log::error!("no_accept: cannot update the nftables table {}: {e}", self.table),
+            Err(e) => log::error!(
+                "no_accept: cannot update the nftables table {}: {e}; check the module nf_tables, then reload",
+                self.table
+            ),
         }
         result.is_ok()
     }

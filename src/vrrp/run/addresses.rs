@@ -194,7 +194,8 @@ impl Addresses {
         if self.late.len() >= MOST_LATE && std::mem::take(&mut self.leasing) {
             log::error!(
                 target: &Condition::NoLeases.raise(""),
-                "leases expired {MOST_LATE} times within a minute; virtual IPs are permanent until hb_vrrp is restarted"
+                "leases expired {MOST_LATE} times within a minute; virtual IPs are permanent until hb_vrrp is \
+                 restarted. Set vrrp_rt_priority, or increase advert_int"
             );
             self.remove_filter();
         }

@@ -59,7 +59,11 @@ impl Vmacs {
                     changed = true;
                 }
                 Err(e) if self.refused.insert(vmac.name.clone()) => {
-                    log::error!("use_vmac: cannot create interface {}: {e}", vmac.name);
+                    log::error!(
+                        "use_vmac: cannot create interface {}: {e}; \
+                         check that the module macvlan is loaded and the name is free",
+                        vmac.name
+                    );
                 }
                 Err(_) => {}
             }
@@ -127,7 +131,9 @@ impl Vmacs {
                 continue;
             };
             if let Err(e) = order(&links::link_up(made.index)) {
-                log::error!("use_vmac: cannot set up interface {name}: {e}");
+                log::error!(
+                    "use_vmac: cannot set up interface {name}: {e}; check for another interface with its MAC address"
+                );
             }
             // IPv6 cannot send without a link-local address. It may already exist.
             if let Some(own) = interfaces.link_local(&i.interface).filter(|_| i.is_v6()) {

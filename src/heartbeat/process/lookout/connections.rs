@@ -52,7 +52,7 @@ impl Watch {
             Ok(found) => seen.extend(found.into_iter().map(|c| (c.local, c.remote))),
             Err(e) if !self.fails => {
                 self.fails = true;
-                log::warn!("lookout: cannot list TCP connections: {e}");
+                log::warn!("lookout: cannot list TCP connections: {e}; tickle needs the kernel module tcp_diag");
             }
             Err(_) => {}
         }

@@ -122,7 +122,10 @@ impl QuorumFiles {
         if !quorum_files::record().demands_reset(ha_sys::now(), settings) {
             return;
         }
-        log::error!("CRIT: a previous heartbeat process left resources without a quorum lease; resetting this node");
+        log::error!(
+            "CRIT: a previous heartbeat process left resources without a quorum lease; resetting this node. \
+             Never stop heartbeat with SIGKILL"
+        );
         let reason = "heartbeat was killed and its quorum lease expired".to_owned();
         resets::leave(&self.state_writer, Note::SelfFencing(reason));
         Self::reset();
@@ -131,7 +134,10 @@ impl QuorumFiles {
     /// The core is exposed to the network, so its word alone does not reset the machine.
     pub fn reset_if_self_fencing(&self) {
         if quorum_files::read(&self.lease).guard == Guard::SelfFencing {
-            log::error!("CRIT: self-fencing has not stopped all resources in time; resetting this node");
+            log::error!(
+                "CRIT: self-fencing has not stopped all resources in time; resetting this node. \
+                 If they are merely slow, increase stop_within"
+            );
             Self::reset();
         }
     }
@@ -139,7 +145,10 @@ impl QuorumFiles {
     fn reset() -> ! {
         log_pipe::settle(Duration::from_millis(100));
         let error = reboot::without_notice();
-        log::error!("CRIT: cannot reset this node ({error}); exiting so that the watchdog does");
+        log::error!(
+            "CRIT: cannot reset this node ({error}); exiting so that the watchdog does. \
+             If it does not, power the node off"
+        );
         log_pipe::settle(Duration::from_millis(100));
         std::process::exit(1);
     }

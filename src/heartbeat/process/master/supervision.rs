@@ -30,7 +30,10 @@ impl Master {
         match order {
             Order::Save => {
                 if let Err(e) = self.slate.write(&checkpoint.encode()) {
-                    log::error!("cannot save the checkpoint ({e}); the heir process would take over with an older one");
+                    log::error!(
+                        "cannot save the checkpoint ({e}); the heir process would take over with an older one. \
+                         Free some memory, then run heartbeat -r"
+                    );
                 }
                 self.run_files.mark_stale();
             }

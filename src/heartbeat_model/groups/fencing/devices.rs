@@ -154,7 +154,8 @@ impl Fencing {
                 }
                 let missing: Vec<&NodeName> = self.nodes.keys().filter(|n| self.covers(n) == Some(false)).collect();
                 for name in missing {
-                    log::warn!(target: EVENT, "node {name}: no STONITH device on this node can reset it; its groups will be taken over without fencing");
+                    log::warn!(target: EVENT, "node {name}: no STONITH device on this node can reset it; its groups will be taken over without fencing. \
+                         Add a stonith_host line for it");
                 }
             }
             (None, _) => {

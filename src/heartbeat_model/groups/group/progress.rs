@@ -199,7 +199,7 @@ impl Group {
                 return self.give_up(scripts, why);
             }
             starting::Verdict::NotAdded(why) => {
-                log::error!("group {key}: cannot add a resource: {why}");
+                log::error!("group {key}: cannot add a resource: {why}; fix the cause, then move the group");
                 self.members.end_job(Finding::Nothing);
                 // A service may have started in part, and is stopped with the group. A missing address would fail the group.
                 if resource.address().is_some() {
@@ -217,7 +217,8 @@ impl Group {
                 return self.give_up(scripts, why);
             }
             starting::Verdict::Limp(why) => {
-                log::error!(target: IN_STATE, "CRIT: group {key}: {why}; no failover target, so its running resources stay up");
+                log::error!(target: IN_STATE, "CRIT: group {key}: {why}; no failover target, so its running resources stay up. \
+                     Fix the cause, then run hb_takeover");
                 self.last = format!("restart in place failed: {why}");
                 self.members.abandon();
                 self.enter(now, State::Running);
@@ -246,7 +247,10 @@ impl Group {
             stopping::Verdict::Retry(why) => self.pause(scripts.now.mono, why),
             // The rest of the group keeps its addresses.
             stopping::Verdict::Stuck(why) if goal == Goal::Shrink && !self.members.interrupts(&self.spec.resources) => {
-                log::error!("group {}: cannot remove a resource: {why}", self.key());
+                log::error!(
+                    "group {}: cannot remove a resource: {why}; stop it manually, then move the group",
+                    self.key()
+                );
                 self.change_failure = Some((resource, why));
                 return self.reached(scripts.now, goal);
             }

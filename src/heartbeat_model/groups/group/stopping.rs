@@ -114,7 +114,8 @@ impl Stopping {
             Exit::CannotRun(why) => {
                 // Otherwise its start has failed for the same reason.
                 let target = if stop.past == Past::HasRun { EVENT } else { IN_STATE };
-                log::error!(target: target, "group {group}: {resource} cannot be stopped: {why}; continuing");
+                log::error!(target: target, "group {group}: {resource} cannot be stopped: {why}; continuing. \
+                    Verify that it is not running");
                 return Verdict::Stopped;
             }
             Exit::Code(_) | Exit::Signal(_) | Exit::TimedOut | Exit::NotStarted(_) => {
