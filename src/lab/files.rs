@@ -83,8 +83,9 @@ impl NodeFiles {
         self.root.join("ttyS0")
     }
 
+    /// The host's path to what the node sees as `/run/watchdog`.
     pub fn watchdog(&self) -> PathBuf {
-        self.root.join("watchdog")
+        self.run().join("watchdog")
     }
 
     /// The environment variables with which the node's programs locate their files.
@@ -99,7 +100,7 @@ impl NodeFiles {
             ("HA_RUN", self.run()),
             ("HA_LIBDIR", plan.programs.clone()),
             ("HA_INITDIR", self.init_d()),
-            ("HA_LAB_WATCHDOG", self.watchdog()),
+            ("HA_LAB_WATCHDOG", WATCHDOG.into()),
             // A shared ssh connection would lead to the real node of the same name.
             ("HA_SSH", "ssh -oControlPath=none".into()),
             // Hide the real fence agents, so that a site's configuration cannot power off real machines.
@@ -189,6 +190,9 @@ fn make_accounts(directory: &Path) -> io::Result<()> {
     fs::write(directory.join("group"), groups)
 }
 
+/// The path is the same on all nodes, so that ha.cf can be copied between them.
+const WATCHDOG: &str = "/run/watchdog";
+
 /// The resource scripts that are implemented by our binaries.
 const OUR_SCRIPTS: [(&str, &str); 5] = [
     ("IPaddr", "IPaddr"),
@@ -238,9 +242,7 @@ fn make_ha_d(plan: &Plan, files: &NodeFiles, contents: &Contents) -> io::Result<
         match words(line)[..] {
             ["witness" | "quorum" | "stop_within" | "watchdog", ..] if is_hb3 => ha_cf.push('\n'),
             ["serial", ..] => ha_cf.push_str(&format!("serial {}\n", files.serial().display())),
-            ["watchdog", ..] if plan.has_watchdogs => {
-                ha_cf.push_str(&format!("watchdog {}\n", files.watchdog().display()))
-            }
+            ["watchdog", ..] if plan.has_watchdogs => ha_cf.push_str(&format!("watchdog {WATCHDOG}\n")),
             // Root is the only user in an unprivileged lab.
             [directive @ ("respawn" | "failfast"), _, ref command @ ..] if !process::is_root() => {
                 ha_cf.push_str(&format!("{directive} root {}\n", command.join(" ")));

@@ -225,8 +225,8 @@ fn a_witness_key_is_replaced_only_if_the_witness_has_it() {
         return;
     };
     let before = writer(&c, "a", "db");
-    // In a lab, each ha.cf names its node's own watchdog.
-    let propagate = || admin(&c, "a", "ha_propagate haresources witness.key");
+    let propagate = || admin(&c, "a", "ha_propagate");
+    assert!(propagate().good("a new lab").contains("already"));
     edit(&c, "a", "echo '# a comment' | tee -a haresources witness.key");
     propagate().good("ha_propagate");
     assert!(propagate().good("again").contains("already"));
