@@ -1,4 +1,4 @@
-//! The status of a host, as heartbeat, crmd and hb_vrrp report it. The field names are the JSON keys of cl_status(1), and
+//! The status of a host, as heartbeat, crmd and hb_vrrp report it. The field names are the JSON keys of hb_api(7), and
 //! times without a unit are seconds since 1970.
 
 pub mod crm;
@@ -190,13 +190,18 @@ json_structs! {
         pub name: String,
         pub kind: NodeKind,
         pub status: NodeState,
+        /// Another node with the same UUID, which means that one is a clone of the other.
         pub same_uuid_as: Option<String>,
         pub since_ms: u64,
         /// `None` if the daemon is too old to report it.
         pub ever_heard: Option<bool>,
+        /// The heartbeats that arrived later than warntime.
         pub late_beats: u64,
+        /// The longest interval between heartbeats since it last started or was declared dead.
         pub longest_interval_ms: u64,
+        /// The packets that it sent in the last one to two minutes.
         pub packets_expected: u64,
+        /// How many of them were lost on all links.
         pub packets_missed: u64,
         pub links: Vec<Link>,
         pub haresources_differ: Vec<String>,
@@ -222,6 +227,7 @@ json_structs! {
         pub state: FencingState,
         pub failures: u64,
         pub last: String,
+        /// What the operator must do.
         pub todo: Option<String>,
     }
 
@@ -243,11 +249,15 @@ json_structs! {
         pub preferred: String,
         pub here: GroupState,
         pub owners: Vec<String>,
+        /// When the first owner claimed it, by that node's clock.
         pub owner_since: Option<u64>,
         pub since_ms: u64,
+        /// How long it has not been running on any node.
         pub unserved_ms: Option<u64>,
         pub last: String,
+        /// The lifetime of its addresses on this node: 0 if they do not expire, and `None` if there are none.
         pub lease_s: Option<u64>,
+        /// The time after the last heartbeat at which nf_tables blocks the addresses, if it does.
         pub gate_ms: Option<u64>,
         pub failed: Vec<Failure>,
         /// The state on the first owner.

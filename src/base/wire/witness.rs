@@ -1,4 +1,25 @@
-//! The packets between a node and hb_witness. Requests and replies have the same fixed size; see hb_witness(8).
+//! The packets between a node and hb_witness. Requests and replies have the same fixed size.
+//!
+//! Integers are big-endian, and times are in milliseconds. A stamp is a random process identifier and a reading of that
+//! process's clock, 8 bytes each. A node puts a hash of its UUID into the first 4 bytes of the identifier, and a hash of
+//! the node names into the first 2 bytes of the time.
+//!
+//! | Offset | Size | Request | Reply |
+//! |---|---|---|---|
+//! | 0 | 4 | `HBW1` | the same |
+//! | 4 | 1 | 1 | 2 |
+//! | 5 | 1 | the node: 0 or 1, in alphabetical order | the same |
+//! | 6 | 1 | 0 probe, 1 vote if free, 2 vote | 1 if it is a vote |
+//! | 7 | 1 | 1 if the stamp identifies the node | 1 if another node is refused, 2 if this one is |
+//! | 8 | 16 | the cluster: a hash of its key | the same |
+//! | 24 | 16 | the node's stamp | the same |
+//! | 40 | 16 | the last stamp from the witness | the witness's stamp |
+//! | 56 | 4 | the lease time | the time until the other node expires |
+//! | 60 | 4 | the fencing delay | byte 6 of the other node's request |
+//! | 64 | 32 | HMAC-SHA256 of the preceding bytes | likewise |
+//!
+//! An invalid packet gets no reply. The witness votes only for a request that quotes one of its recent stamps, so a
+//! replay has no effect after the lease time, and the clocks need not be synchronized.
 
 use crate::ids::NodeName;
 use crate::time::{Duration, Instant};

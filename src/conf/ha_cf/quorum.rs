@@ -41,6 +41,8 @@ pub fn watchdog_timeout(deadtime: Duration) -> Duration {
 
 /// The second watchdog timeout covers a pause between the check of the lease and the feeding. The margin covers the reset
 /// itself and clocks that differ by 2 %.
+///
+/// The death of all processes also feeds the watchdog, by closing it. The delay covers that or the pause, but not both.
 fn fencing_delay(lease: Duration, stop_within: Duration, watchdog: Duration) -> Duration {
     let least = lease + stop_within + watchdog;
     let margin = Duration::from_millis((least.as_millis() as u64).div_ceil(49));

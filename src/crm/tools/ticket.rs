@@ -45,7 +45,7 @@ fn command() -> Command {
         .arg(flag(
             "standby",
             's',
-            "Put the ticket in standby: apply its loss-policy, but keep it granted",
+            "Put the ticket in standby: stop or demote its resources, but keep it granted",
         ))
         .arg(flag("activate", 'a', "Take the ticket out of standby"))
         .arg(value("get-attr", 'G', "NAME", "Print a ticket attribute"))

@@ -123,7 +123,7 @@ const CONFIGURE: &[Command] = &[
     c("role", &[], "ID read|write|deny WHAT [read|write|deny WHAT ...]", "Define an ACL role\nA permission selects xpath:PATH, ref:ID, type:ELEMENT, attribute:NAME,\nmeta:RSC:NAME, status, cib, ...", &[Any]),
     c("acl_target", &[], "USER ROLE ...", "Assign ACL roles to a user", &[Any, Object]),
     c("acl_group", &[], "GROUP ROLE ...", "Assign ACL roles to a group of users", &[Any, Object]),
-    c("alert", &[], "ID PATH [select WHAT ...] [attributes N=V ...] [meta N=V ...] [to RECIPIENT ...]", "Define an alert, which is stored but not sent", &[Any]),
+    c("alert", &[], "ID PATH [select WHAT ...] [attributes N=V ...] [meta N=V ...] [to RECIPIENT ...]", "Define a program to run for cluster events", &[Any]),
     c("xml", &[], "<ELEMENT>", "Define an object as XML", &[Any]),
     c("show", &[], "[xml] [changed | type:KIND | tag:TAG | related:RSC | ID ...]", "Show the configuration, including pending changes", &[Object, Object, Object]),
     c("get_property", &["get-property"], "NAME", "Print the value of a property", &[Any]),

@@ -9,6 +9,13 @@
 //!   while its node may not self-fence under these settings.
 //! * One of two nodes that shuts down cleanly stores a *leave marker* and says goodbye. That gives its peer a *waiver*.
 //! * A node that the administrator has *confirmed* to be off is fenced, and is no voter, until it is known to be alive.
+//!
+//! Limits:
+//! * A takeover needs one more deadtime if the owner can send but not receive.
+//! * If a node fails during the milliseconds of a change of settings, nothing is taken over until it is confirmed or returns.
+//! * Two nodes that shut down simultaneously wait for each other at the next start. So does a node whose peer crashed less
+//!   than deadtime before the shutdown.
+//! * A node that restarts before `hb_agreed` is written forgets that its peer has left unmanaged resources running.
 
 pub mod agreement;
 mod ballot;

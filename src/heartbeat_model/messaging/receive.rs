@@ -1,4 +1,13 @@
 //! Verifies the signature, sender, generation and sequence number of packets, and passes on those that count.
+//!
+//! Against replays, each sequence number is accepted once, and no generation below the highest known. Both are saved in
+//! `hb_peers`. A dead node's packet must also be recent by that node's clock. The remaining gaps are these:
+//!
+//! * Recorded packets that never arrived here are accepted once, if the replay begins before their sender is declared
+//!   dead, or if it restarted while unreachable. It then appears alive during the replay, and for one more deadtime.
+//! * The same holds for packets since the last save, if both nodes lose power ([`super::table::LIVES_EVERY`]).
+//! * A live node's newest packet, replayed on another link, makes that link appear up. It does not keep the node alive.
+//! * A ping node's reply is valid as long as its request is remembered ([`super::ping`]).
 
 use super::layer::{ClusterEvent, Messaging, PacketVerdict};
 use super::node::NodeStatus;

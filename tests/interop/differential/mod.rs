@@ -1,6 +1,6 @@
 //! The differential test: generated sites and faults run on two nodes with heartbeat 3.0.6, and on two with this version.
 //! An HTTP client must never see a line down for longer here, apart from [`MARGIN`] and the safety rules of
-//! hb_differences(7).
+//! hb_migrate(7).
 //!
 //! `HA_TEST_SEED` is the first site, and `HA_TEST_COUNT` the number of sites, which all run in parallel.
 
@@ -151,7 +151,7 @@ fn generated_sites_are_never_down_for_longer_than_with_hb3() {
 
 #[test]
 fn the_manual_lists_the_same_safety_rules() {
-    let page = include_str!("../../../man/hb_differences.7");
+    let page = include_str!("../../../man/hb_migrate.7");
     let section = page
         .split(".Ss Safety rules that can prolong an outage\n")
         .nth(1)
