@@ -42,6 +42,7 @@ mod dopd;
 mod edits;
 mod errors;
 mod errors_in_files;
+mod examples;
 mod faults;
 mod fence_devices;
 mod fencing;
@@ -56,6 +57,8 @@ mod lease;
 mod link_flaps;
 mod looking;
 mod maintenance;
+#[path = "../manual.rs"]
+mod manual;
 mod media;
 mod monitor;
 mod moves;

@@ -6,6 +6,8 @@ mod conf_files;
 mod conventions;
 mod first_steps;
 mod layers;
+#[path = "../manual.rs"]
+mod manual;
 mod pages;
 #[path = "../programs.rs"]
 mod programs;

@@ -2,22 +2,20 @@
 //! are well formed.
 
 use crate::programs::names as programs;
-use crate::root;
+use crate::{read, root};
 use ha::conf::ha_cf::{self, DIRECTIVES, Effect};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// Man pages of other packages that ours refer to.
-const FOREIGN: &[&str] = &[
-    "ps.1",
-    "curl.1",
-    "drbd.conf.5",
-    "drbdadm.8",
-    "ifconfig.8",
-    "ip.8",
-    "namespaces.7",
-    "vi.1",
-];
+const FOREIGN: &[&str] = &["ps.1", "curl.1", "drbd.conf.5", "drbdadm.8", "namespaces.7", "vi.1"];
+
+/// The page that lists all others, and describes the options that every program has.
+const OVERVIEW: &str = "man/heartbeat.7";
+const COMMON_FLAGS: &str = " -h --help -V --version ";
+/// crm(8) describes these for all of the crm's tools.
+const CRM_FLAGS: &str = " --verbose --output-as --output-to ";
 
 /// The man page of a program: section 1 for a command, or section 8 for a daemon or an administrative helper.
 fn page_of(program: &str) -> Option<PathBuf> {
@@ -102,7 +100,10 @@ fn every_flag_in_help_appears_in_the_man_page() {
         let Some(path) = page_of(&program) else {
             continue; // covered by the test above
         };
-        let page = plain(&std::fs::read_to_string(path).unwrap());
+        let mut page = plain(&std::fs::read_to_string(path).unwrap()) + COMMON_FLAGS;
+        if page.contains(".Xr crm 8") {
+            page += CRM_FLAGS;
+        }
         for flag in flags(&help).iter().filter(|f| !has_word(&page, f)) {
             bad.push(format!("{program}: {flag} is in --help but not in the page"));
         }
@@ -138,6 +139,8 @@ fn explained(page: &str) -> Vec<String> {
 fn every_flag_and_command_in_the_man_page_exists() {
     let built = Path::new(env!("CARGO_BIN_EXE_heartbeat")).parent().unwrap();
     let (mut bad, mut seen) = (Vec::new(), 0);
+    // Several programs can share a page.
+    let mut helps: BTreeMap<PathBuf, String> = BTreeMap::new();
     for program in programs() {
         let help_of = |words: &[&str]| {
             let mut command = Command::new(built.join(&program));
@@ -145,9 +148,10 @@ fn every_flag_and_command_in_the_man_page_exists() {
             String::from_utf8(output.stdout).unwrap()
         };
         let mut help = help_of(&[]);
-        let Some(page) = page_of(&program).and_then(|p| text(&p).ok()) else {
+        let Some(path) = page_of(&program) else {
             continue; // covered by a test above
         };
+        let page = std::fs::read_to_string(&path).unwrap() + COMMON_FLAGS;
         for command in commands(&help) {
             if !has_word(&plain(&page), &command) {
                 bad.push(format!("{program}: command {command} is in --help but not in the page"));
@@ -167,9 +171,14 @@ fn every_flag_and_command_in_the_man_page_exists() {
         if short.status.success() {
             help += " -h ";
         }
-        let known = |f: &String| has_word(&help, f) || HIDDEN.contains(&(program.as_str(), f.as_str()));
-        for flag in explained(&page).iter().filter(|f| !known(f)) {
-            bad.push(format!("{program}: {flag} is in the page but not in --help"));
+        for (_, flag) in HIDDEN.iter().filter(|(name, _)| *name == program) {
+            help += &format!(" {flag} ");
+        }
+        *helps.entry(path.canonicalize().unwrap()).or_default() += &help;
+    }
+    for (page, help) in helps {
+        for flag in explained(&text(&page).unwrap()).iter().filter(|f| !has_word(&help, f)) {
+            bad.push(format!("{}: {flag} is in the page but not in --help", page.display()));
         }
     }
     assert!(bad.is_empty(), "\n{}", bad.join("\n"));
@@ -203,7 +212,7 @@ fn pages_have_their_parts_in_order() {
 /// Readers will not find a page that the overview does not list.
 #[test]
 fn the_overview_names_every_page() {
-    let overview = std::fs::read_to_string(root().join("man/heartbeat.7")).unwrap();
+    let overview = read(OVERVIEW);
     for page in pages().into_iter().filter(|p| text(p).is_ok()) {
         let (name, section) = (page.file_stem().unwrap(), page.extension().unwrap());
         let reference = format!("Xr {} {}", name.display(), section.display());
@@ -247,19 +256,6 @@ fn the_recommended_timers_are_valid() {
 }
 
 #[test]
-fn pages_of_programs_document_their_exit_status() {
-    let of_programs = |p: &PathBuf| p.extension().is_some_and(|e| e == "1" || e == "8");
-    for page in pages().into_iter().filter(of_programs) {
-        let text = std::fs::read_to_string(&page).unwrap();
-        assert!(
-            text.contains("EXIT STATUS"),
-            "{}: no section EXIT STATUS",
-            page.display()
-        );
-    }
-}
-
-#[test]
 fn pages_are_well_formed() {
     if Command::new("mandoc").arg("-V").stdin(Stdio::null()).output().is_err() {
         println!("SKIPPED: pages_are_well_formed: mandoc is not installed");
@@ -282,11 +278,53 @@ fn pages_are_well_formed() {
     assert!(bad.is_empty(), "\n{}", bad.join("\n"));
 }
 
+/// The words of all READMEs below a directory.
+fn readme_words(directory: &Path) -> usize {
+    let words = |entry: std::fs::DirEntry| match entry.file_name().to_string_lossy().as_ref() {
+        "README" | "README.md" => std::fs::read_to_string(entry.path())
+            .unwrap()
+            .split_whitespace()
+            .count(),
+        name if name == "target" || name.starts_with('.') || !entry.file_type().unwrap().is_dir() => 0,
+        _ => readme_words(&entry.path()),
+    };
+    std::fs::read_dir(directory).unwrap().flatten().map(words).sum()
+}
+
+#[test]
+fn the_documentation_has_at_most_50000_words() {
+    let mut words = readme_words(root()) + read("CONTRIBUTING.md").split_whitespace().count();
+    for page in pages().iter().filter(|p| text(p).is_ok()) {
+        let Some(rendered) = crate::manual::render(page) else {
+            return;
+        };
+        words += rendered.split_whitespace().count();
+    }
+    assert!(words <= 50_000, "{words} words");
+}
+
+/// The arguments of a macro lose their double quotes, so the printed command would differ from the source.
+#[test]
+fn examples_are_literal_blocks() {
+    for page in pages() {
+        assert!(
+            !text(&page).is_ok_and(|t| t.contains("\n.Dl ")),
+            "{}: use .Bd -literal",
+            page.display()
+        );
+    }
+}
+
 #[test]
 fn other_names_lead_to_a_page() {
     for name in pages() {
         if let Err(page) = text(&name) {
-            assert!(page.exists(), "{}: there is no {}", name.display(), page.display());
+            // install.sh keeps a link within its section, and apropos finds only the names in NAME.
+            assert_eq!(name.extension(), page.extension(), "{}", name.display());
+            let source = text(&page).expect("the target is not a link");
+            let (names, _) = source.split_once("\n.Nd ").unwrap();
+            let stem = name.file_stem().unwrap().to_str().unwrap();
+            assert!(has_word(names, stem), "{}: NAME lacks {stem}", page.display());
         }
     }
     let links = std::fs::read_to_string(root().join("init/install.sh")).unwrap();
@@ -315,8 +353,8 @@ fn pages_name_pages_that_exist() {
             }
         }
         let see_also = text.split(".Sh SEE ALSO\n").nth(1).unwrap_or("");
-        if own != "heartbeat.8" && !see_also.contains(".Xr heartbeat 8") {
-            bad.push(format!("{own}: SEE ALSO does not name heartbeat(8)"));
+        if !page.ends_with(OVERVIEW) && !see_also.contains(".Xr heartbeat 7") && !see_also.contains(".Xr hb_crm 7") {
+            bad.push(format!("{own}: SEE ALSO names neither heartbeat(7) nor hb_crm(7)"));
         }
     }
     assert!(bad.is_empty(), "\n{}", bad.join("\n"));

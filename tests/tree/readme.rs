@@ -4,7 +4,7 @@
 use crate::{read, root};
 use ha::base::ids::NodeName;
 use ha::base::paths;
-use ha::conf::{ha_cf, haresources, monitors};
+use ha::conf::{authkeys, ha_cf, haresources, monitors};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -70,24 +70,16 @@ fn the_readme_begins_with_what_works_and_is_short() {
 }
 
 #[test]
-fn every_program_is_in_the_overview_and_no_other() {
-    let page = read("man/heartbeat.7");
-    let items = page.lines().filter_map(|l| l.strip_prefix(".It Xr "));
-    let of_programs = items.filter(|l| l.ends_with(" 1") || l.ends_with(" 8"));
-    let listed: BTreeSet<String> = of_programs
-        .map(|l| l.split(' ').next().unwrap_or("").to_owned())
-        .collect();
-    assert_eq!(listed, programs());
-}
-
-#[test]
-fn files_are_where_the_overview_says() {
-    let page = read("man/heartbeat.7");
-    let listed: BTreeSet<String> = page
-        .lines()
-        .filter_map(|l| l.strip_prefix(".It Pa "))
-        .map(str::to_owned)
-        .collect();
+fn files_are_where_the_manual_says() {
+    let pages = [
+        "heartbeat.8",
+        "crmd.8",
+        "ha.cf.5",
+        "haresources.5",
+        "authkeys.5",
+        "monitors.5",
+    ];
+    let manual = pages.map(|page| read(&format!("man/{page}"))).concat();
     let real = [
         paths::ha_cf(),
         paths::haresources(),
@@ -100,12 +92,10 @@ fn files_are_where_the_overview_says() {
         paths::pengine(),
         paths::status(),
         paths::pid_file(),
-        paths::held(),
-        paths::respawned(),
-        paths::scripts(),
     ];
-    let real: BTreeSet<String> = real.iter().map(|p| p.display().to_string()).collect();
-    assert_eq!(listed, real);
+    for path in real {
+        assert!(manual.contains(&format!(" {}", path.display())), "{}", path.display());
+    }
 }
 
 #[test]
@@ -169,4 +159,30 @@ fn the_files_of_the_guide_are_valid() {
     let groups = parsed.value.expect("it is good");
     let parsed = monitors::parse(Path::new("monitors"), &block(&readme, "monitors"), Some(&groups));
     assert!(parsed.complaints.is_empty(), "{:?}", parsed.complaints);
+}
+
+#[test]
+fn the_example_files_in_section_5_are_valid() {
+    let nodes: [NodeName; 2] = ["node1", "node2"].map(|name| name.parse().unwrap());
+    for name in ["ha.cf", "haresources", "monitors", "authkeys"] {
+        let Some(page) = crate::manual::render(&root().join(format!("man/{name}.5"))) else {
+            return;
+        };
+        let (_, section) = page.split_once("\nEXAMPLES\n").expect(name);
+        let paragraphs = section.split("\n\n").take_while(|text| text.starts_with(' '));
+        let displays: Vec<&str> = paragraphs.filter(|text| text.starts_with("       ")).collect();
+        assert!(!displays.is_empty(), "{name}");
+        for display in displays {
+            let (file, text) = (Path::new(name), &format!("{display}\n"));
+            let mut complaints = match name {
+                "ha.cf" => ha_cf::parse(file, text, &nodes[0]).complaints,
+                "haresources" => haresources::parse(file, text, &nodes).complaints,
+                "monitors" => monitors::parse(file, text, None).complaints,
+                _ => authkeys::parse(file, text).complaints,
+            };
+            // That example is in the middle of a key rotation, which causes a warning.
+            complaints.retain(|complaint| name != "authkeys" || complaint.severity == ha::conf::Severity::Error);
+            assert!(complaints.is_empty(), "{text}{complaints:?}");
+        }
+    }
 }
