@@ -55,7 +55,7 @@ pub fn main() -> ExitCode {
     let copy_command = if arguments.contains_id("output") {
         format!("scp -p {0} root@OTHER-NODE:{0}", path.display())
     } else {
-        "ha_propagate".to_owned()
+        format!("ha_propagate {}", path.file_name().unwrap_or_default().display())
     };
     let force = arguments.get_flag("force");
     let previous = force.then(|| keygen::strong_method(&path)).flatten();
@@ -90,7 +90,7 @@ pub fn main() -> ExitCode {
             }
             text += &format!(
                 "Once the configuration is complete, copy it to the other nodes:\n  {copy_command}\n\
-                 If heartbeat is running, follow KEY ROTATION in authkeys(5) instead.\n"
+                 If heartbeat is running, keep or restore the old authkeys instead, and follow KEY ROTATION in authkeys(5).\n"
             );
             // Ignore a closed pipe: the file has been written anyway.
             let _ = io::stdout().write_all(text.as_bytes());

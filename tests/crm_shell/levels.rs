@@ -137,7 +137,7 @@ fn an_unsupported_command_is_refused_with_its_alternative() {
     let table: [(&[&str], &str); 5] = [
         (&["corosync", "status"],              "ERROR: corosync: heartbeat does not use corosync; configure nodes and links in ha.cf(5)\n"),
         (&["configure", "user", "joe"],        "ERROR: configure.user: use acl_target USER ROLE\n"),
-        (&["cluster", "join"],                 "hb_addnode(8)"),
+        (&["cluster", "join"],                 "hb_operations(7)"),
         (&["history", "limit"],                "use hb_report(8) to select times and nodes"),
         (&["options", "sort-elements", "no"],  "this shell has no such setting"),
     ];

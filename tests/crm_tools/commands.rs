@@ -353,7 +353,7 @@ fn crm_verify_names_each_use_of_what_is_not_supported_once() {
         );
     }
     let rows = page
-        .split(".Ss What Pacemaker has")
+        .split(".Ss Unsupported Pacemaker features")
         .nth(1)
         .and_then(|p| p.split(".El").next());
     assert_eq!(rows.map(|r| r.matches("\n.It ").count()), Some(TABLE.len()));

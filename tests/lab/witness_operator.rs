@@ -169,7 +169,10 @@ fn the_voters_are_not_changed_by_hb_addnode_or_hb_delnode() {
     c.lab.power_off("c").expect("off");
     for words in [["hb_addnode", "d"], ["hb_delnode", "c"]] {
         let said = c.run("a", &words);
-        assert!(said.code == Some(1) && said.err.contains("hb_quorum(7)"), "{said:?}");
+        assert!(
+            said.code == Some(1) && said.err.contains("hb_operations(7)"),
+            "{said:?}"
+        );
     }
     // Two nodes need a witness. This one does not answer.
     let script = format!(

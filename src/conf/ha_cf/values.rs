@@ -109,7 +109,7 @@ pub(super) fn interface(word: &str) -> Result<String, String> {
 pub(super) fn host4(word: &str) -> Result<String, String> {
     if word.contains(':') {
         return Err(format!(
-            "\"{}\" is not an IPv4 address or a host name; for IPv6, use ucast6",
+            "\"{}\" is not an IPv4 address or a host name; for IPv6, use ucast6 or ping6",
             shown(word)
         ));
     }

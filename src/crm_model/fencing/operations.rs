@@ -154,7 +154,7 @@ impl Fencer {
                 }
                 Progress::Failed(why) => {
                     log::error!(
-                        "node {node}: no device could fence it; if it is powered off, run crm node clearstate {node}"
+                        "node {node}: no device could fence it; power it off, and only then run crm node clearstate {node}"
                     );
                     self.report(operation, State::Failed(why));
                     return Some(false);

@@ -237,7 +237,7 @@ const OPTIONS: &[Command] = &[
     c("pager", &[], "PROGRAM", "Set the pager", &[Any]),
 ];
 
-const OUTSIDE: &str = "ha.cf(5) lists the nodes; hb_addnode(8) and hb_delnode(8) change them at run time";
+const OUTSIDE: &str = "ha.cf(5) lists the nodes; hb_operations(7) shows how to add or remove one";
 const KEPT: &str = "this shell has no such setting";
 
 /// Unsupported crmsh commands, each with the alternative to suggest.

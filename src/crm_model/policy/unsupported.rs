@@ -48,7 +48,7 @@ pub const TABLE: &[Unsupported] = &[
     Unsupported { what: "interval-origin", found: Attribute("op", "interval-origin", &[]),
         instead: "the first monitor runs one interval after the start" },
     Unsupported { what: "stonith-watchdog-timeout", found: Property("stonith-watchdog-timeout"),
-        instead: "for self-fencing, use `witness` or `quorum on` in ha.cf" },
+        instead: "for self-fencing, use the witness or quorum directive in ha.cf" },
 ];
 
 /// A message for each use, in document order.

@@ -92,7 +92,7 @@ fn of_node(step: &Step<'_>) -> Option<String> {
     let why = if old.crm != new.crm {
         "ha.cf: crm cannot be changed in a running cluster; stop heartbeat on all nodes first"
     } else if old.quorum.is_some() && only_in(old, new).max(only_in(new, old)) > 1 {
-        "ha.cf: with quorum, add or remove one node at a time; see hb_quorum(7)"
+        "ha.cf: with quorum, add or remove one node at a time; see hb_operations(7)"
     } else if step.changes_witness_key && old.quorum == new.quorum && witness.is_some_and(|w| !w.responds) {
         "witness.key: the witness is not responding; make sure that it has the new key"
     } else {

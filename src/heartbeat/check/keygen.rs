@@ -22,7 +22,7 @@ impl fmt::Display for KeygenError {
         match self {
             Self::Exists(path) => write!(
                 f,
-                "{} already exists, and the peer may be using its key; copy it with ha_propagate, or replace it with \
+                "{} already exists, and the peer may be using its key; copy it to the peer, or replace it with \
                  --force",
                 path.display()
             ),

@@ -80,7 +80,7 @@ impl Files {
         let groups = groups.or_else(|| crm.then(Haresources::default));
         let keys_text = read::keys(
             &self.authkeys,
-            "generate it with hb_keygen and copy it to the peer with ha_propagate",
+            "copy it from another node or, for a new cluster, generate it with hb_keygen",
             &mut complaints,
         );
         let keys_text = keys_text.filter(|text| read::is_short(&self.authkeys, text, &mut complaints));

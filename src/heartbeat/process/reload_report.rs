@@ -69,7 +69,9 @@ pub(super) fn outcome(old: &Haresources, new: &Haresources) -> Result<String, St
     for node in status.nodes.iter().filter(|n| !n.haresources_differ.is_empty()) {
         if node.status != NodeState::Dead {
             let name = &node.name;
-            text += &format!("heartbeat: node {name} has a different haresources; run ha_propagate to copy this one\n");
+            text += &format!(
+                "heartbeat: node {name} has a different haresources; run `ha_propagate haresources` to copy this one\n"
+            );
         }
     }
     if has_failed { Err(text) } else { Ok(text) }

@@ -179,7 +179,7 @@ impl Files {
             });
         }
         log::error!(target: IN_STATE, "haresources: differs from the copy on node {from}; \
-            run ha_propagate on the node with the correct file");
+            run `ha_propagate haresources` on the node with the correct file");
         for line in &peer.differs {
             log::error!(target: IN_STATE, "{line}");
         }

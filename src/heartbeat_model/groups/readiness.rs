@@ -102,7 +102,7 @@ pub(super) fn set(cluster: &mut Cluster, i: usize, cause: Cause, why: &str) {
     }
     let key = group.key().clone();
     if cause == Cause::Files {
-        log::warn!("group {key}: this node is {why}; run ha_propagate on the node with the correct file");
+        log::warn!("group {key}: this node is {why}; run `ha_propagate haresources` on the node with the correct file");
     } else {
         log::warn!("group {key}: this node is {why}; it will take the group only if no other node can");
     }

@@ -149,7 +149,9 @@ pub(super) fn unapplied_lines(cluster: &Cluster, files: &Files) -> Vec<Notice> {
             (Some((_, why)), _) => format!("{why}; fix the cause, then move the group"),
             (None, false) => return None,
             (None, true) => match files.obstacle(cluster, group, group.change().incoming())? {
-                Obstacle::FileConflict(why) => format!("{why}; run ha_propagate on the node with the correct file"),
+                Obstacle::FileConflict(why) => {
+                    format!("{why}; run `ha_propagate haresources` on the node with the correct file")
+                }
                 _ => return None,
             },
         };

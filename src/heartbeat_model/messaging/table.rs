@@ -231,7 +231,7 @@ impl Messaging {
             "addnode" | "delnode" if self.has_voters() => {
                 return Err(
                     "with `witness` or `quorum on`, every node is a voter; edit the node lines in ha.cf and run \
-                            heartbeat -r on each node, as hb_quorum(7) describes"
+                            ha_propagate, as hb_operations(7) describes"
                         .to_owned(),
                 );
             }

@@ -181,7 +181,7 @@ impl Supervisor {
             let keys: Vec<_> = held.filter_map(|group| group.resources.first()).collect();
             log::error!(
                 "CRIT: stopping took longer than an hour; giving up with resources still held: {keys:?}; \
-                 stop them manually"
+                 stop them manually before another node starts them"
             );
             self.core = Core::Stopped;
         }

@@ -89,7 +89,7 @@ fn groups(status: &Status, face: &Face) -> Section {
 
 /// If the group has an owner, its failures are of more interest than the last move.
 fn last_event(group: &Group, face: &Face) -> String {
-    const TO_CLEAR: &str = "to clear, run hb_monitor --clear, hb_takeover or a reload on that node";
+    const TO_CLEAR: &str = "to clear, run hb_monitor --clear or hb_takeover on that node";
     if group.failed.is_empty() || group.owners.is_empty() {
         let lease = match (group.lease_s, group.gate_ms) {
             (_, Some(ms)) => format!("; lease {ms} ms by nf_tables"),

@@ -218,7 +218,7 @@ impl Group {
             }
             starting::Verdict::Limp(why) => {
                 log::error!(target: IN_STATE, "CRIT: group {key}: {why}; no failover target, so its running resources stay up. \
-                     Fix the cause, then run hb_takeover");
+                     Fix the cause, then run hb_monitor --clear");
                 self.last = format!("restart in place failed: {why}");
                 self.members.abandon();
                 self.enter(now, State::Running);
