@@ -66,8 +66,8 @@ fn crm_with_a_group(name: &str) -> Option<Cluster> {
     Some(c)
 }
 
-/// A command must print its sample or, if it has none, succeed. A status command is repeated until the cluster has
-/// settled, as a reader would repeat it.
+/// A command must print its sample, if it has one, and succeed unless that shows an error. A status command is repeated
+/// until the cluster has settled, as a reader would repeat it.
 fn check(example: &Example, shell: impl Fn(&str) -> Said, expired: impl Fn(&str)) {
     let Example { command, sample, .. } = example;
     let mut what = String::new();
@@ -77,11 +77,7 @@ fn check(example: &Example, shell: impl Fn(&str) -> Said, expired: impl Fn(&str)
             "# {command}\n--- the page shows\n{sample}\n--- {:?}, and it prints\n{}",
             said.code, said.out
         );
-        if sample.is_empty() {
-            said.code == Some(0)
-        } else {
-            is_sample_of(sample, &said.out)
-        }
+        (said.code == Some(0)) != sample.contains("error:") && (sample.is_empty() || is_sample_of(sample, &said.out))
     };
     if !command.ends_with("status") {
         assert!(is_as_shown(), "{what}");

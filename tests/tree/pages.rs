@@ -13,9 +13,19 @@ const FOREIGN: &[&str] = &["ps.1", "curl.1", "drbd.conf.5", "drbdadm.8", "namesp
 
 /// The page that lists all others, and describes the options that every program has.
 const OVERVIEW: &str = "man/heartbeat.7";
-const COMMON_FLAGS: &str = " -h --help -V --version ";
-/// crm(8) describes these for all of the crm's tools.
-const CRM_FLAGS: &str = " --verbose --output-as --output-to ";
+
+/// The flags in a help text, without those that the overview or crm(8) describes for many programs.
+fn own_flags(help: &str, page: &str) -> Vec<String> {
+    let mut common = vec!["-h, --help", "-V, --version", "--help", "--version"];
+    if page.contains(".Xr crm 8") {
+        common.extend(["-V, --verbose", "--output-as", "--output-to"]);
+    }
+    flags(
+        &common
+            .iter()
+            .fold(help.to_owned(), |help, option| help.replace(option, "")),
+    )
+}
 
 /// The man page of a program: section 1 for a command, or section 8 for a daemon or an administrative helper.
 fn page_of(program: &str) -> Option<PathBuf> {
@@ -100,11 +110,8 @@ fn every_flag_in_help_appears_in_the_man_page() {
         let Some(path) = page_of(&program) else {
             continue; // covered by the test above
         };
-        let mut page = plain(&std::fs::read_to_string(path).unwrap()) + COMMON_FLAGS;
-        if page.contains(".Xr crm 8") {
-            page += CRM_FLAGS;
-        }
-        for flag in flags(&help).iter().filter(|f| !has_word(&page, f)) {
+        let page = plain(&std::fs::read_to_string(path).unwrap());
+        for flag in own_flags(&help, &page).iter().filter(|f| !has_word(&page, f)) {
             bad.push(format!("{program}: {flag} is in --help but not in the page"));
         }
     }
@@ -151,13 +158,16 @@ fn every_flag_and_command_in_the_man_page_exists() {
         let Some(path) = page_of(&program) else {
             continue; // covered by a test above
         };
-        let page = std::fs::read_to_string(&path).unwrap() + COMMON_FLAGS;
+        let page = std::fs::read_to_string(&path).unwrap();
         for command in commands(&help) {
             if !has_word(&plain(&page), &command) {
                 bad.push(format!("{program}: command {command} is in --help but not in the page"));
             }
             let of_command = help_of(&[&command]);
-            for flag in flags(&of_command).iter().filter(|f| !has_word(&plain(&page), f)) {
+            for flag in own_flags(&of_command, &page)
+                .iter()
+                .filter(|f| !has_word(&plain(&page), f))
+            {
                 bad.push(format!("{program} {command}: {flag} is in --help but not in the page"));
             }
             help += &of_command;

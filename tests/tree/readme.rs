@@ -92,6 +92,9 @@ fn files_are_where_the_manual_says() {
         paths::pengine(),
         paths::status(),
         paths::pid_file(),
+        paths::held(),
+        paths::respawned(),
+        paths::scripts(),
     ];
     for path in real {
         assert!(manual.contains(&format!(" {}", path.display())), "{}", path.display());
