@@ -9,7 +9,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// Man pages of other packages that ours refer to.
-const FOREIGN: &[&str] = &["ps.1", "curl.1", "drbd.conf.5", "drbdadm.8", "namespaces.7", "vi.1"];
+const FOREIGN: &[&str] = &[
+    "ps.1",
+    "curl.1",
+    "drbd.conf.5",
+    "drbdadm.8",
+    "ip.8",
+    "namespaces.7",
+    "vi.1",
+];
 
 /// The page that lists all others, and describes the options that every program has.
 const OVERVIEW: &str = "man/heartbeat.7";
