@@ -344,7 +344,7 @@ impl Machine {
                 *answered = now;
                 log::warn!(
                     "({}) another host claims {ip}; announcing it again. \
-                     Check that it has the same virtual_router_id, and that firewalls pass IP protocol 112",
+                     If this persists, compare virtual_router_id, and check that firewalls pass IP protocol 112",
                     i.name
                 );
                 out.push(Action::Announce { addresses, times: 1 });
