@@ -1,5 +1,9 @@
 //! crmd's controller with the real policy, membership and fencing, judged by where the resources really run.
 //!
+//! The simulator has no stalled processes or failing disks, and its clocks differ by less than `failure-timeout`. In
+//! schedule.rs, `may_reset` lists the permitted causes of a reset, and `is_covered` omits the faults whose protection
+//! a property has turned off.
+//!
 //! A failing schedule is identified by its seed, and is printed without the steps that do not matter.
 //! `HA_TEST_SEED=… HA_TEST_COUNT=1 HA_TEST_LOG=1` reruns that short form with the nodes' logs. With
 //! `HA_TEST_INPUTS=DIRECTORY`, it also saves the input of each plan for crm_simulate.

@@ -1,4 +1,13 @@
 //! Compares this policy with Debian's crm_simulate: placement, actions and order. See README.md in this directory.
+//!
+//! | Option | Effect |
+//! |---|---|
+//! | `--seed N`, `--count N` | Use `count` seeds, starting at `seed`. The defaults are 1 and 2000. |
+//! | `--show N` | Print the first N differences and save their CIBs. The default is 20. |
+//! | `--out DIR` | Save those CIBs in DIR instead of the current directory. |
+//! | `--shrink` | Reduce each of those CIBs to the elements that the difference needs. |
+//! | `--keep DIR` | Save Pacemaker's results in DIR, in the format of the golden cases. |
+//! | `--answers DIR` | Cache Pacemaker's results in DIR. |
 
 mod debian;
 mod events;

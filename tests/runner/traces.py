@@ -1,5 +1,9 @@
 """Compares what the simulated daemons do in the working tree with what they did at a commit.
 
+A trace covers the time and order of every packet, script, fencing request, lease renewal, lookout request and saved state. It
+omits log messages, the status, messages to clients, and the I/O code. The commit is built with its own simulator, so a change
+to tests/sim can also cause differences.
+
 Exits with status 0 if all traces are identical, 1 if some differ, and 2 on an error.
 """
 
