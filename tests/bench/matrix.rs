@@ -1,4 +1,4 @@
-//! The fault matrix: for each fault and each kind of cluster, how long a service had two writers or none.
+//! The fault matrix: for each fault and each kind of cluster, how long a service ran twice or was down.
 //!
 //! `cargo bench --bench matrix [-- WORD]` runs all faults, or those whose name contains `WORD`, and prints a table.
 
@@ -45,15 +45,15 @@ struct Shape {
 
 #[rustfmt::skip]
 const SHAPES: [Shape; 9] = [
-    Shape { name: "2 nodes",         nodes: 2, ping: false, crm: false, quorum: false },
-    Shape { name: "2, ping, ipfail", nodes: 2, ping: true,  crm: false, quorum: false },
-    Shape { name: "3 nodes",         nodes: 3, ping: false, crm: false, quorum: false },
-    Shape { name: "crm 2 (ignore)",  nodes: 2, ping: false, crm: true,  quorum: false },
-    Shape { name: "crm 3",           nodes: 3, ping: false, crm: true,  quorum: false },
-    Shape { name: "2, witness",      nodes: 2, ping: false, crm: false, quorum: true },
-    Shape { name: "3, quorum",       nodes: 3, ping: false, crm: false, quorum: true },
-    Shape { name: "crm 2, witness",  nodes: 2, ping: false, crm: true,  quorum: true },
-    Shape { name: "crm 3, quorum",   nodes: 3, ping: false, crm: true,  quorum: true },
+    Shape { name: "2 nodes",               nodes: 2, ping: false, crm: false, quorum: false },
+    Shape { name: "2 nodes, ipfail",       nodes: 2, ping: true,  crm: false, quorum: false },
+    Shape { name: "3 nodes",               nodes: 3, ping: false, crm: false, quorum: false },
+    Shape { name: "2 nodes, crm",          nodes: 2, ping: false, crm: true,  quorum: false },
+    Shape { name: "3 nodes, crm",          nodes: 3, ping: false, crm: true,  quorum: false },
+    Shape { name: "2 nodes, witness",      nodes: 2, ping: false, crm: false, quorum: true },
+    Shape { name: "3 nodes, quorum",       nodes: 3, ping: false, crm: false, quorum: true },
+    Shape { name: "2 nodes, crm, witness", nodes: 2, ping: false, crm: true,  quorum: true },
+    Shape { name: "3 nodes, crm, quorum",  nodes: 3, ping: false, crm: true,  quorum: true },
 ];
 
 struct Fault {
@@ -77,15 +77,17 @@ const fn fault(name: &'static str, begin: fn(&Crm)) -> Fault {
 }
 
 const FAULTS: [Fault; 16] = [
-    fault("owner cut from the nodes; clients reach all", cut_owner),
-    fault("owner cut from everything", |c| c.c.lab.cut_node(OWNER).unwrap()),
-    fault("standby cut from everything", |c| c.c.lab.cut_node(STANDBY).unwrap()),
-    fault("all cut from everything", |c| c.c.lab.cut("*", "*").unwrap()),
-    fault("one way: owner unheard", |c| mute(c, OWNER)),
-    fault("one way: standby unheard", |c| mute(c, STANDBY)),
+    fault("owner loses its peers, but not the clients", cut_owner),
+    fault("owner is isolated", |c| c.c.lab.cut_node(OWNER).unwrap()),
+    fault("passive node is isolated", |c| c.c.lab.cut_node(STANDBY).unwrap()),
+    fault("all nodes are isolated", |c| c.c.lab.cut("*", "*").unwrap()),
+    fault("owner cannot send to its peers", |c| mute(c, OWNER)),
+    fault("passive node cannot send to its peers", |c| mute(c, STANDBY)),
     Fault {
         min_nodes: 3,
-        ..fault("one link of three", |c| c.c.lab.cut(OWNER, STANDBY).unwrap())
+        ..fault("two of three nodes lose contact", |c| {
+            c.c.lab.cut(OWNER, STANDBY).unwrap()
+        })
     },
     fault("owner's service interface down", |c| {
         c.c.shell(OWNER, "ip link set eth0 down").good("ip");
@@ -94,7 +96,7 @@ const FAULTS: [Fault; 16] = [
         c.c.lab.fault(OWNER, "*", "eth0", 100).unwrap();
         c.c.lab.fault("*", OWNER, "eth0", 100).unwrap();
     }),
-    fault("kill -9 of all daemons", kill_daemons),
+    fault("kill -9 of the owner's daemons", kill_daemons),
     Fault {
         before: |c| {
             kill_daemons(c);
@@ -105,7 +107,7 @@ const FAULTS: [Fault; 16] = [
             c.c.start(OWNER);
         })
     },
-    fault("frozen for 6 s", |c| {
+    fault("owner is frozen for 6 s", |c| {
         c.c.lab.freeze(OWNER).unwrap();
         sleep(Duration::from_secs(6));
         // The watchdog may have powered it off.
@@ -120,9 +122,9 @@ const FAULTS: [Fault; 16] = [
     },
     Fault {
         stop: "20",
-        ..fault("stop hangs, owner cut", cut_owner)
+        ..fault("stop hangs after the owner loses its peers", cut_owner)
     },
-    fault("flapping: 3 times 3 s cut, 2 s good", |c| {
+    fault("three partitions of 3 s, 2 s apart", |c| {
         for _ in 0..3 {
             cut_owner(c);
             sleep(Duration::from_secs(3));
@@ -135,7 +137,7 @@ const FAULTS: [Fault; 16] = [
             cut_owner(c);
             sleep(FAULT_LASTS);
         },
-        ..fault("healing", |c| c.c.lab.heal().unwrap())
+        ..fault("a partition heals", |c| c.c.lab.heal().unwrap())
     },
 ];
 
@@ -223,7 +225,7 @@ fn seconds(prefix: &str, matches: impl Iterator<Item = bool>) -> Option<String> 
     let matches: Vec<bool> = matches.collect();
     let millis = matches.iter().filter(|m| **m).count() as u64 * TICK;
     let lasts = if matches.last() == Some(&true) { "+" } else { "" };
-    (millis >= 50).then(|| format!("{prefix}{:.1}{lasts}", millis as f64 / 1000.0))
+    (millis >= 50).then(|| format!("{prefix} {:.1}{lasts} s", millis as f64 / 1000.0))
 }
 
 fn measure(shape: Shape, name: &str, fault: &Fault) -> String {
@@ -247,12 +249,12 @@ fn measure(shape: Shape, name: &str, fault: &Fault) -> String {
         let span = timeline.spans().iter().rfind(|span| span.from <= at);
         span.is_none_or(|span| !span.owners.is_empty())
     };
-    let cell = [
-        seconds("", ticks().map(|tick| count(tick) > 1)).or_else(|| Some("0".to_owned())),
-        seconds("n", ticks().map(|tick| count(tick) == 0)),
-        seconds("u", ticks().map(|tick| count(tick) > 0 && !is_answered(tick))),
+    let effects = [
+        seconds("twice", ticks().map(|tick| count(tick) > 1)),
+        seconds("down", ticks().map(|tick| count(tick) == 0 || !is_answered(tick))),
     ];
-    cell.into_iter().flatten().collect::<Vec<_>>().join(", ")
+    let cell = effects.into_iter().flatten().reduce(|a, b| format!("{a}, {b}"));
+    cell.unwrap_or_else(|| "ok".to_owned())
 }
 
 fn main() {

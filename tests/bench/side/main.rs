@@ -95,7 +95,7 @@ fn arguments() -> Command {
             "Directory of this toolkit's programs [default: the release build]",
         ))
         .arg(path("valgrind", "Count instructions with this valgrind"))
-        .arg(path("out", "Directory for result.md, .json and .svg").default_value("target/bench"))
+        .arg(path("out", "Directory for the tables, plots and result.json").default_value("target/bench"))
         .arg(
             Arg::new("date")
                 .long("date")
@@ -190,7 +190,9 @@ fn measure(matches: &ArgMatches, out: &Path) -> io::Result<()> {
         let file = |suffix: &str| out.join(format!("result.{suffix}"));
         let table = results::markdown(&occasion, &bench.results);
         fs::write(file("json"), results::json(&occasion, &bench.results))?;
-        fs::write(file("md"), &table)?;
+        for (name, page) in results::pages(&occasion, &bench.results) {
+            fs::write(out.join(name), page)?;
+        }
         let title = format!("{}, {}", occasion.date, occasion.machine);
         fs::write(file("svg"), plot::svg(&title, &bench.results))?;
         if let Some(curves) = scale::svg(&bench.results) {

@@ -9,7 +9,7 @@ use std::io;
 use std::thread::{self, sleep};
 use std::time::Duration;
 
-const SECTION: &str = "Compared with keepalived";
+pub const SECTION: &str = "Compared with keepalived";
 const BOTH: [Program; 2] = [Program::Ours, Program::Keepalived];
 /// keepalived cannot be set to exactly 1 s. With an interval of 310 ms, it waits 997.8 ms.
 const SECOND: Pace = Pace::of(998);

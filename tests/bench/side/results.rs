@@ -1,7 +1,7 @@
 //! The results of each run, their medians, and their output as JSON and Markdown.
 
-use crate::crm;
 use crate::programs::Program;
+use crate::{crm, race};
 use std::fmt::Write;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -124,8 +124,7 @@ pub fn number(value: f64) -> String {
     match value.abs() {
         0.0 => "0".to_owned(),
         v if v < 10.0 => format!("{value:.1}"),
-        v if v < 10_000.0 => format!("{value:.0}"),
-        v if v < 10_000_000.0 => format!("{:.0} k", value / 1e3),
+        v if v < 1_000_000.0 => format!("{value:.0}"),
         _ => format!("{:.1} M", value / 1e6),
     }
 }
@@ -150,10 +149,7 @@ fn head(programs: &[Program]) -> String {
 /// All results with their ranges. Sections appear in the order of measurement.
 pub fn markdown(occasion: &Occasion, results: &Results) -> String {
     let figures = results.figures();
-    let mut out = format!(
-        "{}\n## All results\n\nMedian (minimum to maximum).\n",
-        short(occasion, results)
-    );
+    let mut out = format!("{}\n\nMedian (minimum to maximum).\n", occasion.said());
     for section in unique(figures.iter().map(|f| f.section)) {
         let of = |f: &&Figure| f.section == section;
         let programs: Vec<Program> = [&Program::ALL[..], &Program::MANAGERS]
@@ -188,12 +184,21 @@ pub fn markdown(occasion: &Occasion, results: &Results) -> String {
 }
 
 /// The rows of the summary: section, row, and label in the summary.
-const SHOWN: [(&str, &str, &str); 12] = [
-    ("Downtime", "planned move, 1 s", "planned move"),
-    ("Downtime", "clean shutdown, 1 s", "clean shutdown"),
-    ("Downtime", "crash, 1 s", "crash, detected after 1 s"),
-    ("Downtime", "crash, fastest", "crash, at the fastest setting"),
-    ("Downtime", "failback, 1 s", "failback"),
+const SHOWN: [(&str, &str, &str); 13] = [
+    ("Downtime", "planned move, 1 s", "downtime in a planned move"),
+    (
+        race::SECTION,
+        "idle: planned move, downtime",
+        "the same, with only one cluster running",
+    ),
+    ("Downtime", "clean shutdown, 1 s", "downtime in a clean shutdown"),
+    ("Downtime", "crash, 1 s", "downtime after a crash with a 1 s timeout"),
+    (
+        "Downtime",
+        "crash, fastest",
+        "downtime after a crash with the shortest timeout",
+    ),
+    ("Downtime", "failback, 1 s", "downtime in a failback"),
     (
         "Two owners",
         "kill -9 of all processes",
@@ -217,43 +222,50 @@ const SHOWN: [(&str, &str, &str); 12] = [
     (
         "Packet loss, floods and load",
         "30 % loss: moves",
-        "failovers at 30 % loss",
+        "failovers at 30 % packet loss",
     ),
     ("Cost", "PSS, media: 1", "memory (PSS)"),
-    ("Cost", "CPU, interval 100 ms, media: 1", "CPU at an interval of 100 ms"),
+    (
+        "Cost",
+        "CPU, interval 100 ms, media: 1",
+        "CPU time at ten heartbeats per second",
+    ),
 ];
 
 /// The same for the clusters with a resource manager.
 const SHOWN_OF_MANAGERS: [(&str, &str, &str); 8] = [
-    (crm::SECTION, crm::MOVE, "planned move"),
-    (crm::SECTION, crm::STOP, "clean shutdown"),
-    (crm::SECTION, crm::CRASH, "crash, detected after 1 s"),
-    (crm::SECTION, crm::FAILBACK, "failback"),
+    (crm::SECTION, crm::MOVE, "downtime in a planned move"),
+    (crm::SECTION, crm::STOP, "downtime in a clean shutdown"),
+    (crm::SECTION, crm::CRASH, "downtime after a crash with a 1 s timeout"),
+    (crm::SECTION, crm::FAILBACK, "downtime in a failback"),
     (crm::SECTION, crm::HEALED, "two owners after a partition has healed"),
     (crm::SECTION, crm::START, "startup until a lone node has the VIP"),
     (crm::SECTION, crm::PROCESSES, "processes"),
     (crm::SECTION, crm::PSS, "memory (PSS)"),
 ];
 
-/// Selected medians, with the ratio of each other program to ours.
-pub fn short(occasion: &Occasion, results: &Results) -> String {
+/// The file names and contents of the published pages. Each has one table of selected medians.
+pub fn pages(occasion: &Occasion, results: &Results) -> [(&'static str, String); 2] {
     let figures = results.figures();
-    let mut out = format!("{}\n", occasion.said());
-    for (programs, shown) in [
-        (&Program::ALL[..], &SHOWN[..]),
-        (&Program::MANAGERS, &SHOWN_OF_MANAGERS),
-    ] {
+    let page = |title: &str, programs: &[Program], shown: &[(&str, &str, &str)]| {
         let rows: String = shown.iter().map(|shown| short_row(&figures, programs, shown)).collect();
-        if !rows.is_empty() {
-            let _ = write!(out, "\n{}{rows}", head(programs));
-        }
-    }
-    let _ = write!(
-        out,
-        "\nMedians of all runs, with the ratio to the first column in parentheses. Runs that ended early: {}.\n",
-        results.failures().len()
-    );
-    out
+        format!(
+            "# {title}\n\nLower is better. Each figure is a median, followed by its ratio to the first column. \
+             *Two owners* is the time for which\nboth nodes answer on the virtual IP. \
+             [README.md](README.md) has the method, and [result.json](result.json) every measurement.\n\n\
+             {}{rows}\nMeasured on {}. Measurements that ended early: {}.\n",
+            head(programs),
+            occasion.said(),
+            results.failures().len()
+        )
+    };
+    [
+        ("result.md", page("Failover of a virtual IP", &Program::ALL, &SHOWN)),
+        (
+            "managers.md",
+            page("The crm and Pacemaker", &Program::MANAGERS, &SHOWN_OF_MANAGERS),
+        ),
+    ]
 }
 
 /// The first program is the baseline for the others. There is no row if it lacks the measurement.
@@ -266,7 +278,7 @@ fn short_row(figures: &[Figure], programs: &[Program], (section, row, words): &(
     let Some(first) = find(programs[0]) else {
         return String::new();
     };
-    let mut out = format!("| {words}, {} |", first.unit);
+    let mut out = format!("| {words} ({}) |", first.unit);
     for program in programs {
         let _ = match find(*program) {
             None => write!(out, " – |"),
