@@ -250,6 +250,35 @@ fn ipv6_addresses_have_a_lease_too() {
     c.wait("it is gone where all was killed", || !shows("hello"));
 }
 
+/// The pause outlasts half a lease wherever it begins, and ends two seconds before deadtime does.
+#[test]
+fn a_master_that_stalls_for_less_than_deadtime_keeps_the_resources() {
+    let with = Setup {
+        haresources: format!("hello {VIP} db\n"),
+        ..setup("8", "")
+    };
+    let Some(c) = with.make("lease-stall") else { return };
+    c.recorder("db");
+    for node in NODES {
+        c.start(node);
+    }
+    let watcher = c.watch(VIP);
+    c.wait_owner(&watcher, "hello", 0);
+    c.stable(&NODES);
+    let calls = || NODES.map(|node| c.calls(node));
+    let before = calls();
+    let master = c.processes("hello", "master control process")[0];
+    let pause = format!("kill -STOP {master}; sleep 6; kill -CONT {master}");
+    c.shell("hello", &pause).good("the pause");
+    c.wait("the lease is renewed, or a script runs", || {
+        let addresses = c.run("hello", &["ip", "-4", "addr", "show"]).good("ip addr");
+        addresses.contains("valid_lft 7sec") || calls() != before
+    });
+    c.stable(&NODES);
+    assert_eq!(calls(), before, "{}", c.log("hello"));
+    c.wait_owner(&watcher, "hello", Watcher::now());
+}
+
 #[test]
 fn a_master_that_hangs_loses_the_resources_and_the_other_node_takes_them_alone() {
     let Some(c) = setup("4", "").started("lease-hang") else {

@@ -201,7 +201,7 @@ impl Groups {
     /// it is overdue. Call this after reading the master's messages.
     pub fn check_leases(&mut self, now: Now) -> bool {
         self.cluster.set_time(now);
-        let Some(until) = self.leases.give_up_if_overdue(now) else {
+        let Some(until) = self.leases.give_up_if_overdue(now, self.cluster.deadtime) else {
             return false;
         };
         self.cluster.touch();

@@ -4,9 +4,10 @@
 //! A renewal is requested with a heartbeat, at most four times per lease. The master replies with the state of each
 //! address. A missing address is treated as lost, as if the lookout process had reported it (see `lookout`).
 //!
-//! A master that does not reply for half a lease can neither renew nor stop anything. This node then withdraws its
-//! claims, and the peers may take the groups as soon as the leases must have expired. Under the quorum protocol it
-//! self-fences instead, so a node with resources asks for renewals even if it has no address.
+//! Like a peer, the master may be silent for a deadtime. That is safe, because this node still claims its groups. After
+//! that it counts as hung, and unable to renew or stop anything. This node then withdraws its claims, and the peers may
+//! take the groups as soon as the leases must have expired. Under the quorum protocol it self-fences instead, so a node
+//! with resources asks for renewals even if it has no address.
 
 use super::cluster::{Cluster, GroupOrder};
 use super::group::{ADDRESS_SCRIPTS, Group};
@@ -24,6 +25,12 @@ use std::net::IpAddr;
 
 /// Without leases, the delay before the master checks a missing address again.
 const OFF_AGAIN: Duration = Duration::from_secs(1);
+
+/// How long the master has to reply. Unlike a heartbeat, a renewal needs the kernel's RTNL lock, which any process that
+/// configures the network may hold. The limit therefore does not follow a very short deadtime.
+fn reply_limit(deadtime: Duration) -> Duration {
+    deadtime.max(Duration::from_secs(2))
+}
 
 record! {
     /// An address in a renewal.
@@ -126,10 +133,10 @@ impl Leases {
         if !is_watched && (addresses.is_empty() && !is_last || !renewing && addresses.iter().all(settled)) {
             return self.forget_renewals();
         }
-        let due = match self.length.filter(|_| is_last || !addresses.is_empty()) {
-            Some(length) => now.mono + length.lifetime / 2,
-            None if is_watched => now.mono + cluster.deadtime,
-            None => Instant::NEVER,
+        let due = if renewing || is_watched {
+            now.mono + reply_limit(cluster.deadtime)
+        } else {
+            Instant::NEVER
         };
         let number = self.number + 1;
         self.number = number;
@@ -238,7 +245,7 @@ impl Leases {
     }
 
     /// Gives up waiting if the master's reply is overdue. Returns the time by which the addresses will have expired.
-    pub fn give_up_if_overdue(&mut self, now: Now) -> Option<Instant> {
+    pub fn give_up_if_overdue(&mut self, now: Now, deadtime: Duration) -> Option<Instant> {
         if now.mono < self.answer_due() {
             return None;
         }
@@ -249,7 +256,7 @@ impl Leases {
             log::error!(
                 "CRIT: the master process has not renewed this node's addresses for {} ms; its resources are lost, and \
                  other nodes may take them over once the kernel has removed the addresses",
-                (length / 2).as_millis()
+                reply_limit(deadtime).as_millis()
             );
         }
         Some(last.unwrap_or(now.mono) + length + KERNEL_LATE)
@@ -325,7 +332,8 @@ mod tests {
         fn with(cf: &str, lines: &str) -> Self {
             let [me, other]: [NodeName; 2] = ["a", "b"].map(|n| n.parse().unwrap());
             let text = format!("keepalive 500ms\nauto_failback on\nnode a b\nbcast eth0\n{cf}");
-            let cf = ha_cf::parse(Path::new("ha.cf"), &text, &me).value.expect("a good file");
+            let mut cf = ha_cf::parse(Path::new("ha.cf"), &text, &me).value.expect("a good file");
+            cf.has_lease_filter = true;
             let groups = haresources::parse(Path::new("haresources"), lines, &[me.clone(), other]);
             let groups = groups.value.expect("good groups");
             let mut node = Self {
@@ -488,21 +496,35 @@ mod tests {
     }
 
     #[test]
-    fn a_master_without_an_answer_for_half_a_lease_loses_the_groups() {
-        let mut a = Node::with("deadtime 5\n", ONE);
-        a.heartbeat(100);
-        a.heartbeat(1_100);
-        assert_eq!(a.check(2_099), [""; 0], "one below");
-        assert_eq!(a.claim(0), "running");
-        assert_eq!(a.check(2_100), ["stop 10.0.0.1"]);
-        assert_eq!(a.claim(0), "failed", "the stop script finished immediately");
+    fn a_master_without_an_answer_for_a_deadtime_loses_the_groups() {
+        for (deadtime, limit) in [(1_200, 2_000), (2_000, 2_000), (3_000, 3_000), (5_000, 5_000)] {
+            let mut a = Node::with(&format!("deadtime {deadtime}ms\n"), ONE);
+            a.heartbeat(100);
+            a.heartbeat(1_100);
+            assert_eq!(a.check(99 + limit), [""; 0], "deadtime {deadtime}");
+            assert_eq!(a.claim(0), "running");
+            assert_eq!(a.check(100 + limit), ["stop 10.0.0.1"], "deadtime {deadtime}");
+            assert_eq!(a.claim(0), "failed", "the stop script finished immediately");
+        }
 
         let mut a = Node::with("deadtime 5\n", ONE);
         a.heartbeat(100);
         a.heartbeat(1_100);
         a.answer(2, &[("10.0.0.1", Found::Renewed)]);
-        assert_eq!(a.check(2_100), [""; 0], "the answer to the second was one to the first");
+        assert_eq!(a.check(5_100), [""; 0], "the answer to the second was one to the first");
         assert_eq!(a.check(60_000), [""; 0], "nothing is due when nothing was asked");
+    }
+
+    #[test]
+    fn an_address_that_expired_while_the_master_stalled_is_restored_without_a_restart() {
+        let mut a = Node::with("deadtime 2\n", ONE);
+        for ms in [100, 600, 1_100, 1_600] {
+            a.heartbeat(ms);
+            assert_eq!(a.check(ms), [""; 0], "{ms}");
+        }
+        assert_eq!(a.answer(4, &[("10.0.0.1", Found::Gone)]), ["start 10.0.0.1"]);
+        assert_eq!(a.check(60_000), [""; 0]);
+        assert_eq!(a.claim(0), "running");
     }
 
     /// The stop script is blocked, waiting for the unresponsive master process.
@@ -511,11 +533,11 @@ mod tests {
         let mut a = Node::with("deadtime 5\n", ONE);
         a.heartbeat(100);
         a.heartbeat(1_100);
-        a.now = at(2_100);
+        a.now = at(5_100);
         a.groups.check_leases(a.now);
         a.groups.settle(a.now, &|_| true);
         a.groups.take_orders();
-        for (ms, word) in [(2_100, "stopping"), (6_099, "stopping"), (6_100, "failed")] {
+        for (ms, word) in [(5_100, "stopping"), (6_099, "stopping"), (6_100, "failed")] {
             // Last renewed at 1.1 s. Add 4 s for the lease, and 1 s because the kernel may expire it late.
             a.groups.settle(at(ms), &|_| true);
             assert_eq!(a.claim(0), word, "{ms}");
