@@ -266,7 +266,7 @@ fn s2_01_one_command_installs_everything_a_site_needs() {
 }
 
 #[test]
-fn every_command_is_there_under_its_name_within_the_size_limit() {
+fn every_command_is_there_under_its_name() {
     let tree = Tree::installed("names");
     for name in default_programs() {
         let path = tree.path(&format!("/usr/lib/heartbeat/{name}"));
@@ -291,15 +291,6 @@ fn every_command_is_there_under_its_name_within_the_size_limit() {
             "{output:?}"
         );
     }
-    let mut bytes = 0;
-    walk(&tree.0, &mut |path| {
-        let meta = path.symlink_metadata().unwrap();
-        if meta.is_file() {
-            bytes += meta.len() - relocation_bytes(path);
-        }
-    });
-    // This build has no link-time optimization. tests/package holds the packaged programs to 25 MB, with everything.
-    assert!(bytes < 28_250_000, "{bytes}");
 }
 
 /// The output of objdump, or nothing if the file is not a binary.
@@ -310,13 +301,6 @@ fn objdump(option: &str, path: &Path) -> String {
     let output = Command::new("objdump").arg(option).arg(path).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
-}
-
-/// The size of the relocation table, whose format depends on the toolchain.
-fn relocation_bytes(path: &Path) -> u64 {
-    let headers = objdump("-p", path);
-    let size = headers.lines().find_map(|line| line.trim().strip_prefix("RELASZ"));
-    size.map_or(0, |hex| u64::from_str_radix(&hex.trim()[2..], 16).unwrap())
 }
 
 /// Packed relocations require glibc 2.36, which Ubuntu 22.04 and RHEL 9 do not have.
