@@ -6,16 +6,16 @@
 #[path = "../lab/cluster.rs"]
 mod cluster;
 #[allow(dead_code)]
-#[path = "../lab/crm.rs"]
+#[path = "../lab/crm/harness.rs"]
 mod crm;
 
 mod attributes;
 mod calls;
-#[path = "../observer.rs"]
+#[path = "../common/observer.rs"]
 mod observer;
 mod servers;
 mod tools;
-#[path = "../wait.rs"]
+#[path = "../common/wait.rs"]
 mod wait;
 
 use crm::Crm;

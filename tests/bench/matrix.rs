@@ -5,12 +5,12 @@
 #[path = "../lab/cluster.rs"]
 #[allow(dead_code, reason = "shared with the lab tests")]
 mod cluster;
-#[path = "../lab/crm.rs"]
+#[path = "../lab/crm/harness.rs"]
 #[allow(dead_code, reason = "shared with the lab tests")]
 mod crm;
-#[path = "../observer.rs"]
+#[path = "../common/observer.rs"]
 mod observer;
-#[path = "../wait.rs"]
+#[path = "../common/wait.rs"]
 mod wait;
 #[path = "../lab/writers.rs"]
 #[allow(dead_code, reason = "shared with the lab tests")]

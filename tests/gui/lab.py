@@ -134,7 +134,7 @@ class Lab:
         return sorted({address for address in found if found.count(address) > 1})
 
     def crashes(self):
-        """The log lines that report a crash; see tests/wait.rs."""
+        """The log lines that report a crash; see tests/common/wait.rs."""
         logs = [file.read_text(errors="replace") for file in self.root.glob("*/log/*") if file.is_file()]
         return re.findall(r".*(?:panicked at|has overflowed its stack|signal:? (?:4|6|7|11)\b).*", "\n".join(logs))
 

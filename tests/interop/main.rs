@@ -18,11 +18,11 @@ mod leaving;
 mod legacy;
 mod media;
 mod moves;
-#[path = "../observer.rs"]
+#[path = "../common/observer.rs"]
 mod observer;
 mod partition;
 mod replacement;
 mod self_test;
 mod starting;
-#[path = "../wait.rs"]
+#[path = "../common/wait.rs"]
 mod wait;

@@ -16,27 +16,6 @@ mod cluster;
 mod command_line;
 mod configured;
 mod crm;
-mod crm_alerts;
-mod crm_articles;
-mod crm_cuts;
-mod crm_debian;
-mod crm_failures;
-mod crm_fencing;
-mod crm_gaps;
-mod crm_history;
-mod crm_kills;
-mod crm_leases;
-mod crm_libvirt;
-mod crm_links;
-mod crm_loss;
-mod crm_moves;
-mod crm_once;
-mod crm_order;
-mod crm_partitions;
-mod crm_pcs;
-mod crm_quorum;
-mod crm_storage;
-mod crm_unique;
 mod differing;
 mod dopd;
 mod edits;
@@ -57,13 +36,13 @@ mod lease;
 mod link_flaps;
 mod looking;
 mod maintenance;
-#[path = "../manual.rs"]
+#[path = "../common/manual.rs"]
 mod manual;
 mod media;
 mod monitor;
 mod moves;
 mod nodes;
-#[path = "../observer.rs"]
+#[path = "../common/observer.rs"]
 mod observer;
 mod old_machines;
 mod old_sites;
@@ -73,7 +52,7 @@ mod pages;
 mod partitions;
 mod ping;
 mod power_supplies;
-#[path = "../programs.rs"]
+#[path = "../common/programs.rs"]
 mod programs;
 mod propagate;
 mod rc_scripts;
@@ -103,7 +82,7 @@ mod succession;
 mod talk;
 mod timeouts;
 mod true_status;
-#[path = "../wait.rs"]
+#[path = "../common/wait.rs"]
 mod wait;
 mod watchdog;
 mod watching;

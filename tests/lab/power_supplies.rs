@@ -1,7 +1,7 @@
 //! Fencing that takes time or several requests: redundant power supplies, delays, and devices that can only power off.
 
+use crate::crm::fencing::{fence_calls, install, is_off};
 use crate::crm::{Crm, THREE, TWO, vip};
-use crate::crm_fencing::{fence_calls, install, is_off};
 
 /// One power supply of every node, with the fence-agents interface. It does not support `reboot`. A node is off when
 /// both of its supplies are off.

@@ -50,11 +50,11 @@ def all_forms() -> list[Form]:
     edits = "edits::no_resource_runs_twice_or_is_lost_when_haresources_is_edited"
     fencing = "fencing::a_node_counts_as_fenced_only_if_its_device_has_acted_on_its_current_life"
     leases = "tests::leases_leave_the_addresses_routes_and_rules_of_the_host_unchanged"
-    disks = "crm_kills::no_acknowledged_change_is_lost_while_disks_fill_and_fail"
-    kills = [f"crm_kills::no_acknowledged_change_is_lost_when_{event}"
+    disks = "crm::kills::no_acknowledged_change_is_lost_while_disks_fill_and_fail"
+    kills = [f"crm::kills::no_acknowledged_change_is_lost_when_{event}"
              for event in ("the_crmd_of_the_dc_is_killed", "the_dc_loses_its_power")]
-    history = "crm_history::every_call_holds_under_changing_faults"
-    cleanups = "crm_fencing::cleanup_at_any_moment_of_starts_stops_and_moves_costs_no_more_than_the_agent_takes"
+    history = "crm::history::every_call_holds_under_changing_faults"
+    cleanups = "crm::fencing::cleanup_at_any_moment_of_starts_stops_and_moves_costs_no_more_than_the_agent_takes"
     oracle = [f"oracle::the_status_of_{mode}_agrees_with_a_client" for mode in ("haresources", "the_crm", "vrrp")]
     shortage = ["shortage::a_node_short_of_processes_memory_or_descriptors_releases_no_running_resource",
                 "shortage::a_crm_node_with_a_shortage_releases_no_running_resource"]
@@ -120,5 +120,5 @@ def all_forms() -> list[Form]:
                   evidence="never ran twice") for kind in ("ocfs2", "gfs2")], ("vm", "guests", "dist")),
         Form("fuzz", "coverage-guided fuzzing of every target",
              [Job("fuzz", "", ("tests/fuzz/run",), evidence="nothing found")], ("c++",)),
-        Form("32bit", "a type check for 32-bit x86", [Job("32bit", "", ("tests/check-32bit",), evidence="Finished")]),
+        Form("32bit", "a type check for 32-bit x86", [Job("32bit", "", ("tests/machine/check-32bit",), evidence="Finished")]),
     ]

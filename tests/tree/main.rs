@@ -6,10 +6,10 @@ mod conf_files;
 mod conventions;
 mod first_steps;
 mod layers;
-#[path = "../manual.rs"]
+#[path = "../common/manual.rs"]
 mod manual;
 mod pages;
-#[path = "../programs.rs"]
+#[path = "../common/programs.rs"]
 mod programs;
 mod readme;
 mod scripts;

@@ -39,6 +39,7 @@ fn shellcheck_finds_nothing() {
         "tests",
         "tests/guests",
         "tests/interop",
+        "tests/machine",
         "tests/vm",
         "tests/vm/guest",
     ] {

@@ -5,5 +5,5 @@ mod container;
 mod managers;
 mod node;
 mod preflight;
-#[path = "../wait.rs"]
+#[path = "../common/wait.rs"]
 mod wait;

@@ -121,7 +121,7 @@ fn s4_04_a_device_from_create_md_to_a_switch_of_roles() {
     let up = lab.good(1, &format!("{script} r0 start && drbdctl cstate r0"));
     assert!(up.contains("INFO: resource r0: not up; bringing it up"), "{up}");
     assert!(up.ends_with("primary\nConnected\n"), "{up}");
-    // For the table in tests/scripts.md.
+    // For the table in tests/machine/scripts.md.
     for verb in ["stop", "start"] {
         let order = format!(
             "b=$(cut -d' ' -f1 /proc/uptime); {script} r0 {verb} >/dev/null && echo $b $(cut -d' ' -f1 /proc/uptime)"

@@ -18,6 +18,6 @@ mod image;
 mod lab;
 mod media;
 mod split_brain;
-#[path = "../wait.rs"]
+#[path = "../common/wait.rs"]
 mod wait;
 mod witness;

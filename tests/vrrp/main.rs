@@ -12,7 +12,7 @@ mod host;
 mod interfaces;
 mod keywords;
 mod lab;
-#[path = "../observer.rs"]
+#[path = "../common/observer.rs"]
 mod observer;
 mod original;
 mod pair;
@@ -23,5 +23,5 @@ mod restarts;
 mod simulator;
 mod switchover;
 mod vmac;
-#[path = "../wait.rs"]
+#[path = "../common/wait.rs"]
 mod wait;

@@ -1,5 +1,5 @@
 //! The fuzz targets. Each function passes arbitrary bytes to code that handles untrusted input, and panics if that code
-//! panics or violates an invariant. Used by libFuzzer (`tests/fuzz/bin`) and by `tests/fuzz_corpus.rs`.
+//! panics or violates an invariant. Used by libFuzzer (`tests/fuzz/bin`) and by `tests/programs/fuzz_corpus.rs`.
 
 mod cluster;
 mod files;

@@ -116,7 +116,7 @@ fn put(c: &Cluster, node: &str, file: &str, text: &str) -> String {
     path.display().to_string()
 }
 
-/// For tests/scripts-table, which fills the table in tests/scripts.md.
+/// For tests/machine/scripts-table, which fills the table in tests/machine/scripts.md.
 fn note(script: &str, with: &str, start: f64, stop: f64) {
     let Some(file) = std::env::var_os("HA_SCRIPT_TIMES") else {
         return;

@@ -8,7 +8,7 @@ use super::{NODE, put};
 use crate::cluster::{Cluster, Setup, skipped};
 use std::collections::BTreeSet;
 
-/// These scripts need a kernel or an init that this machine lacks. `tests/scripts-debian` runs them.
+/// These scripts need a kernel or an init that this machine lacks. `tests/machine/scripts-debian` runs them.
 const ELSEWHERE: [&str; 5] = ["LVM", "LinuxSCSI", "Raid1", "drbddisk", "systemd"];
 
 /// A resource, the program it requires, and two shell commands. The first succeeds while the real resource is present.

@@ -2,8 +2,8 @@
 //! simulator in `tests/controller` tries these faults at every event.
 
 use crate::cluster::VIP;
+use crate::crm::fencing::{external, is_off};
 use crate::crm::{Crm, THREE};
-use crate::crm_fencing::{external, is_off};
 use ha::lab::Watcher;
 
 /// The machine runs on each node that has a file in `@HOSTS@`. It reaches its target long before `migrate_to` returns.

@@ -2,9 +2,9 @@
 //! `tests/guests/recorder.py`. It has no monitor, which would hide a wrong recovery by repeating it.
 
 use crate::cluster::{Said, Setup, skipped};
+use crate::crm::fencing::{equip, fence_calls};
+use crate::crm::order::configure;
 use crate::crm::{Crm, TWO};
-use crate::crm_fencing::{equip, fence_calls};
-use crate::crm_order::configure;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;

@@ -1,5 +1,6 @@
 //! Tests with real scripts and processes: what a script receives, how it ends, and that it always ends.
 
+#[path = "../common/wait.rs"]
 mod wait;
 
 use ha::base::ids::JobId;

@@ -1,5 +1,5 @@
 //! The downtime of the address during a move. These are measurements, not guarantees:
-//! `cargo test --release --test lab crm_gaps -- --ignored --nocapture` prints them.
+//! `cargo test --release --test lab crm::gaps -- --ignored --nocapture` prints them.
 
 use crate::cluster::{VIP, skipped};
 use crate::crm::{Crm, THREE, vip};

@@ -1,7 +1,7 @@
 //! The order in which the crm calls its agents, checked with an agent that logs its calls.
 
+use crate::crm::fencing::install;
 use crate::crm::{Crm, TWO};
-use crate::crm_fencing::install;
 
 /// Each step takes 0.3 seconds, so that steps that are not ordered overlap. Like ocf:pacemaker:Stateful, the agent
 /// changes its promotion score when it changes its role, which causes a new plan. A failure lasts until the next stop.

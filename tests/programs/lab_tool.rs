@@ -2,6 +2,7 @@
 
 #[path = "lab_tool/rehearsal.rs"]
 mod rehearsal;
+#[path = "../common/wait.rs"]
 mod wait;
 
 use ha::lab::{CLIENT, Config, Inside, Lab, Options, Watcher};

@@ -1,7 +1,7 @@
 //! Quick fuzzing without libFuzzer: the targets receive their corpus and seeded mutations of it. `tests/fuzz/run` does
 //! the coverage-guided search.
 
-#[path = "fuzz/targets/mod.rs"]
+#[path = "../fuzz/targets/mod.rs"]
 mod targets;
 
 use ha::heartbeat::messaging::random::Random;

@@ -1,6 +1,7 @@
 //! Tests the media over real sockets, interfaces and pseudo terminals. The sockets are in network namespaces that the
 //! tests create. This requires root; otherwise the tests print `SKIPPED: reason` on stdout.
 
+#[path = "../common/wait.rs"]
 mod wait;
 
 use ha::base::time::Duration;
@@ -653,7 +654,7 @@ fn serial_lines_carry_messages_both_ways() {
 
 #[test]
 fn a_recorded_line_of_hb3_is_cut_into_its_messages() {
-    let bytes = include_bytes!("data/media/serial-n1-to-n2");
+    let bytes = include_bytes!("../data/media/serial-n1-to-n2");
     for chunk in [1, 100, 512, bytes.len()] {
         let mut framer = Framer::default();
         let cut: Vec<Vec<u8>> = bytes.chunks(chunk).flat_map(|c| framer.push(c)).collect();

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 const COMPUTE: [&str; 2] = ["compute-1", "compute-2"];
 /// The configuration from the article, verbatim.
-const ARTICLE: &str = include_str!("../data/crm/openstack.crm");
+const ARTICLE: &str = include_str!("../../data/crm/openstack.crm");
 
 fn has(program: &str) -> bool {
     let found = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"]

@@ -1,6 +1,7 @@
 //! Tests the lrmd process with real agents: Debian's resource-agents if installed, init.d and resource.d scripts, and
 //! agents that hang, flood their output, are missing or are orphaned.
 
+#[path = "../common/wait.rs"]
 mod wait;
 
 use ha::base::time::Duration;

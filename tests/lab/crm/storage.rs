@@ -2,9 +2,9 @@
 //! dlm_controld's requests themselves. `tests/guests/shared-storage` runs the real one.
 
 use crate::cluster::{Cluster, skipped};
+use crate::crm::fencing::{PLUGIN, break_devices, equip, external, fence_calls, install, is_off};
+use crate::crm::order::configure;
 use crate::crm::{Crm, THREE, TWO, stays};
-use crate::crm_fencing::{PLUGIN, break_devices, equip, external, fence_calls, install, is_off};
-use crate::crm_order::configure;
 use crate::witness::{self, Mode, status, wait_problem};
 use ha::lab::Inside;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! The behavior of a partition without quorum for each no-quorum-policy. Scenarios S0 and S3 cover `stop` and `ignore`.
 
+use crate::crm::fencing::{external, fence_calls, is_off};
+use crate::crm::order::{configure, fail, forget_calls, install_agent, wait_call};
 use crate::crm::{Crm, THREE, dummy, stays, vip};
-use crate::crm_fencing::{external, fence_calls, is_off};
-use crate::crm_order::{configure, fail, forget_calls, install_agent, wait_call};
 use std::time::Duration;
 
 #[test]

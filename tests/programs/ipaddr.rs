@@ -3,6 +3,7 @@
 //! Each test has its own pair of namespaces and leaves nothing behind. `ip` and `ifconfig` set up the link and check
 //! the result, but the programs under test do not use them.
 
+#[path = "../common/wait.rs"]
 mod wait;
 
 use ha::address::{self, Keeper, Renewal, Spec, Wanted};

@@ -1,6 +1,7 @@
 //! Tests the FIFOs between the daemon and its clients, using real FIFOs in a test directory. The daemon's side runs in
 //! one thread and the clients in others.
 
+#[path = "../common/wait.rs"]
 mod wait;
 
 use ha::base::ids::ClientId;

@@ -1,14 +1,14 @@
 //! S3 in full: every two-way and one-way cut between three nodes, each for a minute, with measurements.
 //!
-//! `cargo test --release --test lab crm_cuts -- --ignored --nocapture` prints a table. It shows the time until all
+//! `cargo test --release --test lab crm::cuts -- --ignored --nocapture` prints a table. It shows the time until all
 //! nodes report their partition, DC and quorum, the time until the address is on the right node, the longest run time
 //! of `crm status` between the cut and full recovery, and whether the state was stable for the rest of the minute.
 //! `CRM_CUTS_AT_ONCE` is the number of parallel clusters (default 3), and `CRM_CUTS_FOR` is the duration of each cut in
 //! seconds (default 60).
 
 use crate::cluster::VIP;
+use crate::crm::partitions::{CUTS, Cut};
 use crate::crm::{Crm, THREE, vip};
-use crate::crm_partitions::{CUTS, Cut};
 use ha::lab::Watcher;
 use std::collections::BTreeSet;
 use std::sync::Mutex;

@@ -1,5 +1,6 @@
 //! Runs `init/install.sh` with the real programs into a directory tree, and tests the scripts that it installs.
 
+#[path = "../common/programs.rs"]
 mod programs;
 
 use std::collections::BTreeMap;
