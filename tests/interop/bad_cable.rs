@@ -37,6 +37,7 @@ const PREFERRED: [(&str, &str); 2] = [(PRIMARY, "web"), (SECONDARY, "mail")];
 
 /// 30 % of the packets in both directions are lost for a minute. They are retransmitted, and no node is declared dead.
 #[test]
+#[ignore = "long: it takes over a minute"]
 fn thirty_percent_loss_for_a_minute_kills_no_node() {
     let setup = Setup {
         deadtime: "5",

@@ -67,6 +67,15 @@ def all_forms() -> list[Form]:
     handlers = [f"fence_peer::the_handler_of_{version}_places_and_removes_its_constraint" for version in (8, 9)]
     resets = [f"witness::an_isolated_owner_is_reset_in_time_{case}" for case in (
         "with_the_itco_watchdog", "with_the_ipmi_watchdog", "by_ipmi_if_its_daemon_is_frozen", "while_chrony_slews_its_clock")]
+    drbd = ["agent::the_agent_has_the_codes_and_scores_of_a_resource_with_two_roles",
+            "devices::s4_04_a_device_from_create_md_to_a_switch_of_roles",
+            "split_brain::s4_05_a_split_brain_is_named_and_healed_by_one_command_and_nothing_is_lost_unasked"]
+    serial = "media::s4_06_a_serial_cable_holds_the_cluster_together_and_the_watchdog_ends_a_hung_node"
+    ipvs = ["balancer::scripts_and_files_set_the_weights_as_in_keepalived",
+            "balancer::synchronization_and_timeouts_are_set_as_by_keepalived"]
+    pcs = ["crm::pcs::pcs_edits_a_file_and_pushes_it", "crm::pcs::pcs_0_12_follows_its_own_help"]
+    units = ["managers::the_disk_stays_until_a_mariadb_that_systemd_cannot_stop_has_ended",
+             "managers::nginx_keeps_running_while_systemd_executes_itself_again"]
     return [
         Form("schedules", "100,000 simulated fault schedules", schedules(100_000)),
         Form("fast-schedules", "10,000 schedules with short leases", schedules(10_000, SIM_KIND="fast")),
@@ -101,15 +110,27 @@ def all_forms() -> list[Form]:
         Form("sites", "200 generated sites compared with heartbeat 3.0.6",
              [Test("interop", sites, {"HA_TEST_SEED": first, "HA_TEST_COUNT": 10}, load=1.5) for first in range(0, 200, 10)],
              ("lab", "hb3")),
+        Form("loss", "a minute of packet loss with heartbeat 3.0.6",
+             [Test("interop", "bad_cable::thirty_percent_loss_for_a_minute_kills_no_node")], ("lab", "hb3")),
+        Form("pcs", "pcs on a CIB file, and pcs 0.12",
+             [Test("lab", test, load=0.8) for test in pcs], ("lab", "agents", "all-pcs")),
+        Form("units", "MariaDB's unit, and the re-execution of systemd",
+             [Test("units", test, load=1.0) for test in units], ("lab", "units", "mariadb")),
         Form("keepalived", "500 configurations compared with keepalived",
              seed_ranges("vrrp", "differential::generated_configurations_behave_as_with_keepalived", 500, 100),
              ("lab", "keepalived")),
         Form("databases", "failover of PostgreSQL, Redis and Galera",
              [Test("agents", test, load=1.5) for test in databases], ("lab", "agents", "databases")),
         Form("upgrades", "rolling upgrades from each release", [Test("lab", test) for test in upgrades], ("lab", "releases")),
+        Form("ipvs", "IPVS weights and settings compared with keepalived",
+             [Test("vm", test) for test in ipvs], ("lab", "vm", "keepalived")),
+        Form("serial", "a serial cable and a hung node in virtual machines", [Test("vm", serial)], ("lab", "vm")),
+        Form("drbd", "DRBD's agent, roles and split brain in virtual machines",
+             [Test("vm", test) for test in drbd], ("lab", "vm")),
         Form("drbd-handlers", "DRBD's crm handlers in virtual machines",
              [Test("vm", test) for test in handlers], ("lab", "vm", "keepalived")),
-        Form("watchdogs", "self-fencing with iTCO, IPMI and a slewed clock", [Test("vm", test) for test in resets], ("vm",)),
+        Form("watchdogs", "self-fencing with iTCO, IPMI and a slewed clock",
+             [Test("vm", test) for test in resets], ("lab", "vm", "watchdogs")),
         Form("setup", "the hb_setup command of the README in virtual machines",
              [Job("vm", "setup", ("tests/guests/setup",), evidence="on one node at a time")], ("vm", "guests", "dist")),
         Form("tutorial", "hb_tutorial(7) in virtual machines",

@@ -8,10 +8,9 @@ use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(90);
 const PATH: &str = "/usr/local/bin:/usr/lib/heartbeat:/usr/sbin:/usr/bin:/sbin:/bin";
-const NEEDS: [&str; 4] = [
+const NEEDS: [&str; 3] = [
     "/usr/bin/systemd-nspawn",
     "/usr/sbin/nginx",
-    "/usr/sbin/mariadbd",
     "/usr/bin/pg_createcluster",
 ];
 

@@ -1,6 +1,7 @@
 //! Units in a group, under each resource manager.
 
 use crate::node::{Manager, each_manager};
+use std::path::Path;
 
 const POSTGRES: &str = "(/usr/lib/postgresql/|postgres: )";
 /// A service that takes a moment to stop.
@@ -27,7 +28,12 @@ fn postgresql_is_repaired_and_has_ended_before_its_disk_is_released() {
 }
 
 #[test]
+#[ignore = "long: it needs MariaDB"]
 fn the_disk_stays_until_a_mariadb_that_systemd_cannot_stop_has_ended() {
+    if !Path::new("/usr/sbin/mariadbd").exists() {
+        println!("SKIPPED: the test with MariaDB needs /usr/sbin/mariadbd");
+        return;
+    }
     each_manager(|node| {
         let machine = &node.machine;
         let hurried = "[Service] | TimeoutStopSec=1 | KillSignal=SIGWINCH | ExecStartPost= | AmbientCapabilities=";
@@ -118,6 +124,7 @@ fn a_unit_is_not_shown_as_started_while_it_is_starting() {
 }
 
 #[test]
+#[ignore = "long: it re-executes systemd 24 times"]
 fn nginx_keeps_running_while_systemd_executes_itself_again() {
     for resource in ["systemd:nginx", "lsb:nginx"] {
         each_manager(|node| {

@@ -19,6 +19,7 @@ fn the_check_reports_what_would_fail_later_and_counts_its_warnings() {
     let service = "[Service] | ExecStart=/bin/sleep 1001 | [Install] | WantedBy=multi-user.target";
     machine.install(&[
         ("web.service", service),
+        ("db.service", &format!("{service} | Alias=sql.service")),
         (
             "web.socket",
             "[Socket] | ListenStream=8080 | [Install] | WantedBy=sockets.target",
@@ -26,7 +27,7 @@ fn the_check_reports_what_would_fail_later_and_counts_its_warnings() {
         ("late.service", &format!("[Unit] | After=heartbeat.service | {service}")),
         ("loose.target", "[Unit] | Wants=web.service"),
     ]);
-    machine.run("systemctl enable -q mariadb web.socket; ln -s /dev/null /etc/systemd/system/cron.service; cp -a /etc/ha.d /run/good");
+    machine.run("systemctl enable -q db web.socket; ln -s /dev/null /etc/systemd/system/cron.service; cp -a /etc/ha.d /run/good");
     #[rustfmt::skip]
     let table = [
         // edit                                         warnings
@@ -35,7 +36,7 @@ fn the_check_reports_what_would_fail_later_and_counts_its_warnings() {
         ("add systemd::ngnix",                          &["haresources:2: warning: systemd::ngnix: no such unit"]),
         ("add systemd::cron",                           &["cron.service is masked"]),
         ("add systemd::postgresql@",                    &["is a template"]),
-        ("add systemd::mysql",                          &["write mariadb.service instead", "mariadb.service is enabled at boot"]),
+        ("add systemd::sql",                            &["write db.service instead", "db.service is enabled at boot"]),
         ("add systemd::web",                            &["web.socket is enabled at boot"]),
         ("add systemd::late",                           &["late.service is ordered after heartbeat"]),
         ("add systemd::loose.target",                   &["no unit stops with loose.target"]),

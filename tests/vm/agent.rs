@@ -20,6 +20,7 @@ fn last_score(lab: &mut Lab, n: usize) -> String {
 }
 
 #[test]
+#[ignore = "long: it emulates two machines"]
 fn the_agent_has_the_codes_and_scores_of_a_resource_with_two_roles() {
     let Some(mut lab) = Lab::with("agent", &[("/root/crm_master", 0o755, CRM_MASTER)]) else {
         return;

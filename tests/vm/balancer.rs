@@ -306,6 +306,7 @@ echo 0 >/run/value
 "#;
 
 #[test]
+#[ignore = "long: it emulates a machine"]
 fn scripts_and_files_set_the_weights_as_in_keepalived() {
     let Some(mut machine) = Machine::up("lvs-weights") else {
         return;
@@ -333,6 +334,7 @@ fn scripts_and_files_set_the_weights_as_in_keepalived() {
 }
 
 #[test]
+#[ignore = "long: it emulates a machine"]
 fn synchronization_and_timeouts_are_set_as_by_keepalived() {
     let Some(mut machine) = Machine::up("lvs-settings") else {
         return;

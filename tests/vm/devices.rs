@@ -5,6 +5,7 @@ use crate::lab::{Lab, file_system};
 use std::time::{Duration, Instant};
 
 #[test]
+#[ignore = "long: it emulates two machines"]
 fn s4_04_a_device_from_create_md_to_a_switch_of_roles() {
     let groups = format!("node1 10.77.0.100 drbddisk::r0 {}", file_system());
     let Some(mut lab) = Lab::cluster("s4-04", "bcast eth0", &groups, &[]) else {

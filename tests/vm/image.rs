@@ -80,7 +80,7 @@ fn make(kind: Kernel) -> Result<Image, String> {
         Kernel::Generic => "target/vm/generic",
     });
     if !kernel.join("vmlinuz").exists() {
-        return Err("virtual machines: no kernel for them (tests/vm/packages gets it)".to_owned());
+        return Err("virtual machines: no kernel for them (tests/vm/packages --watchdogs gets it)".to_owned());
     }
     for tool in TOOLS {
         if !Path::new(tool).exists() {
@@ -213,7 +213,7 @@ fn chrony(archive: &mut Archive) -> Result<(), String> {
     let mut files = BTreeSet::new();
     for program in ["usr/sbin/chronyd", "usr/bin/chronyc"].map(|path| packages.join(path)) {
         if !program.exists() {
-            return Err("virtual machines: no chrony for them (tests/vm/packages gets it)".to_owned());
+            return Err("virtual machines: no chrony for them (tests/vm/packages --watchdogs gets it)".to_owned());
         }
         files.extend(libraries_with(&program, &packages).into_iter().map(PathBuf::from));
         files.insert(program);

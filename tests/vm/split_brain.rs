@@ -33,6 +33,7 @@ fn split(lab: &mut Lab, serving: usize, other: usize, mark: &str) {
 }
 
 #[test]
+#[ignore = "long: it emulates two machines"]
 fn s4_05_a_split_brain_is_named_and_healed_by_one_command_and_nothing_is_lost_unasked() {
     let groups = format!("node1 10.77.0.100 drbddisk::r0 {}", file_system());
     let Some(mut lab) = Lab::cluster("s4-05", "bcast eth0", &groups, &[]) else {

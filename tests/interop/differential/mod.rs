@@ -130,7 +130,7 @@ fn generated_sites_are_never_down_for_longer_than_with_hb3() {
         return skipped(&format!("tests with heartbeat 3.0.6: {why}"));
     }
     let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().expect("a number"));
-    let (first, count): (u64, u64) = (number("HA_TEST_SEED", 0), number("HA_TEST_COUNT", 3));
+    let (first, count): (u64, u64) = (number("HA_TEST_SEED", 0), number("HA_TEST_COUNT", 1));
     let failures: Vec<String> = thread::scope(|s| {
         let start = |seed| {
             // Heartbeat 3.0.6 needs much CPU time to start.

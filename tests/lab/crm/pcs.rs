@@ -103,7 +103,7 @@ impl Site {
     fn with_pcs(test: &str, pcs: &str) -> Option<Self> {
         let needed = [&format!("{pcs}/usr/sbin/pcs"), "agents/usr/sbin/fence_dummy"];
         if !needed.iter().all(|file| Path::new(TARGET).join(file).exists()) {
-            skipped("tests with pcs: run tests/crm_tools/packages and tests/agents/packages");
+            skipped("tests with pcs: run tests/crm_tools/packages --all and tests/agents/packages");
             return None;
         }
         let crm = Crm::started(test, &TWO)?;
@@ -220,6 +220,7 @@ fn pcs_follows_its_own_help() {
 }
 
 #[test]
+#[ignore = "long: it needs a package from Debian 13"]
 fn pcs_0_12_follows_its_own_help() {
     let Some(site) = Site::with_pcs("pcs-12", "pcs-0.12") else {
         return;
@@ -234,6 +235,7 @@ fn pcs_0_12_follows_its_own_help() {
 }
 
 #[test]
+#[ignore = "long: it starts pcs fifty times"]
 fn pcs_edits_a_file_and_pushes_it() {
     let Some(site) = Site::new("pcs-file") else { return };
     let file = site.file("pcs.xml");
