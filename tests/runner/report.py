@@ -42,6 +42,15 @@ def suite_table(results: list[Result]) -> list[str]:
     return lines
 
 
+def judged(results: list[Result]) -> list[str]:
+    """The output of a job that failed has already been printed in full."""
+    lines = []
+    for result in sorted(results, key=lambda result: result.job.title):
+        if result.ok:
+            lines += result.judged
+    return ["", *lines] if lines else []
+
+
 def failures(results: list[Result], timed_out: list[Timeout]) -> list[str]:
     """Repeats the failures, because often only the end of a long log is kept."""
     lines = []
@@ -60,7 +69,7 @@ def failures(results: list[Result], timed_out: list[Timeout]) -> list[str]:
 
 def summary(results: list[Result], timed_out: list[Timeout], ignored: list[str]) -> list[str]:
     total = "{} passed, {} failed".format(*totals(results, timed_out))
-    return [*ignored_tests(results, ignored), *suite_table(results), *failures(results, timed_out), "", total]
+    return [*ignored_tests(results, ignored), *suite_table(results), *judged(results), *failures(results, timed_out), "", total]
 
 
 def flaky_section(flaky: list[tuple[Timeout, Path]]) -> list[str]:

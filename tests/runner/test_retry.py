@@ -38,6 +38,12 @@ class RetryTest(unittest.TestCase):
         self.check([self.job("a_pass"), self.job("b_catch", "c_skip")], "3 passed, 0 failed", [])
         self.assertEqual(self.flaky, [])
 
+    def test_the_summary_shows_what_the_passing_jobs_have_judged(self) -> None:
+        jobs = [self.job("c_judge"), self.job("a_judge", "b_judge"), self.job("d_judge", "e_violate")]
+        self.check(jobs, "4 passed, 1 failed", [])
+        shown = [line for line in report.summary(self.results, [], []) if "JUDGED" in line]
+        self.assertEqual(shown, [f"JUDGED: {name}_judge: progress: 95 of 100 schedules" for name in "abc"])
+
     def test_a_test_that_times_out_once_is_flaky(self) -> None:
         jobs = [self.job("a_timeout_pass"), self.job("b_pass")]
         self.check(jobs, "2 passed, 0 failed", ["a_timeout_pass"])

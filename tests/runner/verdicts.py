@@ -31,6 +31,11 @@ class Result:
         return re.findall(r"SKIPPED: .*", self.output)
 
     @property
+    def judged(self) -> list[str]:
+        """The lines in which a simulator reports in how many schedules a check could have failed."""
+        return re.findall(r"^JUDGED: .*", self.output, re.MULTILINE)
+
+    @property
     def reported(self) -> tuple[int, int, int]:
         """The numbers of passed, failed and ignored tests that the job itself reports."""
         if self.job.evidence:
