@@ -35,7 +35,11 @@ struct Hosts {
 }
 
 fn recorder(verb: &str, paths: &[&Path]) -> String {
-    let output = Command::new("python3").args([RECORDER, verb]).args(paths).output();
+    // Tests poll this, and a wrapper in the PATH, such as pyenv's, takes much longer to start than Python.
+    let output = Command::new("/usr/bin/python3")
+        .args([RECORDER, verb])
+        .args(paths)
+        .output();
     Said::from(output.expect("python3 is installed")).good(verb)
 }
 
