@@ -113,7 +113,7 @@ put_aside() { # PATH
 
 # Write to a temporary name and rename, so that a running program keeps its executable.
 put() { # MODE SOURCE PATH
-	make_dir "$(dirname "$3")"
+	make_dir "${3%/*}"
 	put_aside "$3"
 	cp "$2" "$DESTDIR$3.new"
 	chmod "$1" "$DESTDIR$3.new"
@@ -123,7 +123,7 @@ put() { # MODE SOURCE PATH
 
 # This may also replace a program.
 put_link() { # TARGET PATH
-	make_dir "$(dirname "$2")"
+	make_dir "${2%/*}"
 	put_aside "$2"
 	ln -sfn "$1" "$DESTDIR$2.new"
 	mv -f "$DESTDIR$2.new" "$DESTDIR$2"
@@ -142,7 +142,7 @@ put_text() { # MODE SOURCE PATH
 
 # Installs a configuration file. It is replaced only if it has not changed since the last installation.
 put_conf() { # MODE SOURCE PATH
-	make_dir "$(dirname "$3")"
+	make_dir "${3%/*}"
 	with_directories "$2" >"$new.1"
 	if [ -e "$DESTDIR$3" ] && ! cmp -s "$new.1" "$DESTDIR$3"; then
 		old=$(known_sum "$3")
@@ -158,7 +158,7 @@ put_conf() { # MODE SOURCE PATH
 }
 
 link() { # TARGET PATH
-	make_dir "$(dirname "$2")"
+	make_dir "${2%/*}"
 	if [ -L "$DESTDIR$2" ] || [ ! -e "$DESTDIR$2" ]; then
 		ln -sfn "$1" "$DESTDIR$2"
 		echo "file $2" >>"$new"
@@ -169,7 +169,7 @@ link() { # TARGET PATH
 
 # Creates a link where another heartbeat installation may have a program.
 link_program() { # TARGET PATH
-	make_dir "$(dirname "$2")"
+	make_dir "${2%/*}"
 	put_aside "$2"
 	link "$1" "$2"
 }
@@ -342,7 +342,7 @@ install_service() {
 # A keepalived name, for existing scripts. It is created only without DESTDIR, and only if keepalived is not installed.
 alias_of() { # TARGET PATH
 	if [ -L "$2" ] || [ ! -e "$2" ]; then
-		make_dir "$(dirname "$2")"
+		make_dir "${2%/*}"
 		ln -sfn "$1" "$2"
 		echo "alias $2" >>"$new"
 	fi
@@ -437,8 +437,8 @@ install_witness() {
 remove_leftovers() {
 	[ -f "$DESTDIR$manifest" ] || return 0
 	grep -e '^dir ' -e '^aside ' -e '^diverted ' "$DESTDIR$manifest" >>"$new" || true
-	awk '$1 == "file" { print $2 }' "$DESTDIR$manifest" | while read -r path; do
-		if ! grep -qxF "file $path" "$new"; then rm -f "$DESTDIR$path"; fi
+	grep -vxF -f "$new" "$DESTDIR$manifest" | awk '$1 == "file" { print $2 }' | while read -r path; do
+		rm -f "$DESTDIR$path"
 	done
 }
 
