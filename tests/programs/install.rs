@@ -544,7 +544,7 @@ fn resource_scripts_of_the_old_package_go_aside_and_come_back() {
     tree.write("/etc/ha.d/resource.d/Filesystem", old);
     tree.write("/etc/ha.d/resource.d/OCF", "#!/bin/sh\nOCF_RES_VERSION_MAJOR=1\n");
     tree.write("/etc/ha.d/resource.d/apache", own);
-    tree.install();
+    tree.install_part("core");
     for _ in 0..2 {
         let text = tree.text("/etc/ha.d/resource.d/Filesystem");
         assert!(text.contains("resource.d/functions") && text != old);
@@ -856,7 +856,7 @@ exit $OCF_NOT_RUNNING",
 fn programs_are_found_in_lib64_where_a_distribution_has_it() {
     let tree = Tree::new("lib64");
     std::fs::create_dir_all(tree.path("/usr/lib64")).unwrap();
-    tree.install();
+    tree.install_part("core");
     for name in ["hb_standby", "hb_takeover", "cl_status", "ResourceManager", "send_arp"] {
         let path = tree.path("/usr/lib64/heartbeat").join(name);
         assert!(path.is_file(), "{}", path.display());
