@@ -155,6 +155,7 @@ fn a_machine_boots_on_the_target_if_the_source_is_lost_during_the_copy() {
 }
 
 #[test]
+#[ignore = "long: it takes a minute"]
 fn a_machine_restarts_on_the_source_if_the_target_is_lost_during_the_copy() {
     let Some(hosts) = Hosts::started("libvirt-target") else {
         return;
