@@ -12,7 +12,7 @@ json_structs! {
     pub struct Holdings {
         /// Resources may be running, so the node must self-fence if it loses its lease.
         pub runs: bool,
-        /// They will not be stopped. The node need not self-fence once its peers have seen the round in which it said so.
+        /// They will not be stopped. The node need not self-fence once its peers have seen the round that reports this.
         pub is_unmanaged: bool,
         /// The round in which a resource last became unmanaged, or 0 if no unmanaged resource is active.
         pub unmanaged_since: u64,
@@ -68,25 +68,26 @@ json_structs! {
 impl Standing {
     /// Whether a claim that is made now could be granted.
     pub fn is_ready(&self) -> bool {
-        self.may_start && self.peers.iter().all(|p| p.is_fenced || p.report.is_some())
+        self.may_start && self.peers.iter().all(|peer| peer.is_fenced || peer.report.is_some())
     }
 
     /// Whether the claim of `round` is granted. `agrees` tells whether a peer's report leaves room for it.
     pub fn grants(&self, round: u64, agrees: impl Fn(&str, &Report) -> bool) -> bool {
-        let reported = |p: &PeerStanding| {
-            p.report
-                .as_ref()
-                .is_some_and(|r| r.round >= round && agrees(&p.name, r))
-        };
-        self.may_start && self.round >= round && self.peers.iter().all(|p| p.is_fenced || reported(p))
+        if !self.may_start || self.round < round {
+            return false;
+        }
+        self.peers.iter().filter(|peer| !peer.is_fenced).all(|peer| {
+            let Some(report) = &peer.report else { return false };
+            report.round >= round && agrees(&peer.name, report)
+        })
     }
 
     pub fn peer(&self, name: &str) -> Option<&PeerStanding> {
-        self.peers.iter().find(|p| p.name == name)
+        self.peers.iter().find(|peer| peer.name == name)
     }
 
     /// A node that is not yet a voter cannot have had a lease.
     pub fn is_fenced(&self, name: &str) -> bool {
-        self.peer(name).is_none_or(|p| p.is_fenced)
+        self.peer(name).is_none_or(|peer| peer.is_fenced)
     }
 }

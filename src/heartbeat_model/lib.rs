@@ -394,7 +394,7 @@ impl Daemon {
         self.answer(now, seen);
         self.answer(now, answers);
         if message.get(field::REQTYPE) == Some(request::SIGNON) && message.get(fields::FROM_ID) == Some("crmd") {
-            self.tell_standing(now);
+            self.send_standing(now);
         }
     }
 

@@ -33,8 +33,14 @@ impl Daemon {
     /// Gives the resource manager the current standing.
     pub(crate) fn share_standing(&mut self, now: Now) {
         self.messaging.negotiate(now.mono);
-        let responds = self.messaging.quorum().is_some_and(|q| q.witness_responds(now.mono));
-        self.news += u64::from(std::mem::replace(&mut self.witness_responds, responds) != responds);
+        let responds = self
+            .messaging
+            .quorum()
+            .is_some_and(|quorum| quorum.witness_responds(now.mono));
+        if responds != self.witness_responds {
+            self.witness_responds = responds;
+            self.news += 1;
+        }
         let standing = self.messaging.quorum().map(|quorum| quorum.standing(now.mono));
         if standing == self.standing {
             return;
@@ -42,10 +48,10 @@ impl Daemon {
         self.news += 1;
         self.standing.clone_from(&standing);
         self.groups.set_standing(now, standing);
-        self.tell_standing(now);
+        self.send_standing(now);
     }
 
-    pub(crate) fn tell_standing(&mut self, now: Now) {
+    pub(crate) fn send_standing(&mut self, now: Now) {
         if self.messaging.cf().crm {
             let mut standing = self.standing.to_json();
             if let Json::Object(members) = &mut standing {
@@ -61,8 +67,13 @@ impl Daemon {
 
     /// Gives the protocol the holdings of the groups. Returns true if that has changed the standing.
     pub(crate) fn share_holdings(&mut self, now: Now) -> bool {
-        let holdings = self.groups.take_holdings().filter(|_| !self.messaging.cf().crm);
-        let Some((quorum, holdings)) = self.messaging.quorum_mut().zip(holdings) else {
+        let Some(holdings) = self.groups.take_holdings() else {
+            return false;
+        };
+        if self.messaging.cf().crm {
+            return false;
+        }
+        let Some(quorum) = self.messaging.quorum_mut() else {
             return false;
         };
         quorum.set_holdings(now.mono, holdings);
@@ -72,7 +83,10 @@ impl Daemon {
     /// Handles meatclient. Returns false if the node is not a voter.
     pub(crate) fn confirm_off(&mut self, now: Now, message: &Message) -> bool {
         let name = message.get(fields::NODE).unwrap_or("");
-        let Some(result) = (self.messaging.quorum_mut()).and_then(|quorum| quorum.confirm_off(now.mono, name)) else {
+        let Some(quorum) = self.messaging.quorum_mut() else {
+            return false;
+        };
+        let Some(result) = quorum.confirm_off(now.mono, name) else {
             return false;
         };
         match result {

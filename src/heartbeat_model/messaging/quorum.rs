@@ -38,7 +38,7 @@ use ha_base::time::{Duration, Instant};
 use ha_base::wire::witness::{Asker, SIZE, Stamp, Wish};
 use ha_conf::ha_cf::Quorum as Settings;
 use leaving::Leaving;
-use peer::Peer;
+use peer::{Heartbeat, Peer};
 use record::{Guard, Record, Waiver};
 use witness::WitnessLink;
 
@@ -98,7 +98,8 @@ pub struct Quorum {
     witness: Option<WitnessLink>,
     holdings: Holdings,
     record: Record,
-    kept: Record,
+    /// The record as it was last stored.
+    stored_record: Record,
     /// Why this node is self-fencing.
     reason: String,
     /// When the machine is reset, unless that has already been ordered.
@@ -111,14 +112,19 @@ pub struct Quorum {
     /// Until this time, an empty node only probes the witness, so that its promise expires and the peer can take over.
     yields_until: Instant,
     /// When the last ballot was sent, and its flags.
-    sent: (Instant, Flags),
+    sent_at: Instant,
+    sent_flags: Flags,
     must_send: bool,
     out: Vec<QuorumAction>,
 }
 
 /// The interval at which unanswered requests are repeated.
-fn retry(lease: Duration) -> Duration {
+fn retry_interval(lease: Duration) -> Duration {
     (lease / 20).max(Duration::from_millis(4))
+}
+
+fn has_bit(bits: u128, position: usize) -> bool {
+    (bits >> position) & 1 == 1
 }
 
 impl Quorum {
@@ -126,23 +132,33 @@ impl Quorum {
         let settings = &terms.settings;
         let index = settings.nodes.iter().position(|node| *node == me.name).unwrap_or(0);
         let mut record = inherited.record;
-        if std::mem::replace(&mut record.settings, terms.checksum) != terms.checksum {
-            let stored = inherited.agreement.iter().flat_map(|agreement| &agreement.unreliable);
-            let positions = stored.filter_map(|peer| settings.nodes.iter().position(|node| node == peer));
-            record.unreliable = positions.fold(0, |bits, i| bits | 1 << i);
-            (record.waiver, record.confirmed) = (Waiver::None, 0);
+        if record.settings != terms.checksum {
+            record.settings = terms.checksum;
+            record.waiver = Waiver::None;
+            record.confirmed = 0;
+            record.unreliable = 0;
+            for name in inherited.agreement.iter().flat_map(|agreement| &agreement.unreliable) {
+                if let Some(position) = settings.nodes.iter().position(|node| node == name) {
+                    record.unreliable |= 1 << position;
+                }
+            }
         }
-        let others = settings.nodes.iter().enumerate().filter(|(i, _)| *i != index);
-        let peers = others.map(|(i, name)| {
-            let mut peer = Peer::new(name.clone(), i, now + settings.delay);
-            peer.is_confirmed = record.waiver == Waiver::Manual || record.confirmed >> i & 1 == 1;
-            peer.is_unreliable = record.unreliable >> i & 1 == 1;
-            peer
-        });
+
+        let mut peers = Vec::new();
+        for (position, name) in settings.nodes.iter().enumerate() {
+            if position == index {
+                continue;
+            }
+            let mut peer = Peer::new(name.clone(), position, now + settings.delay);
+            peer.is_confirmed = record.waiver == Waiver::Manual || has_bit(record.confirmed, position);
+            peer.is_unreliable = has_bit(record.unreliable, position);
+            peers.push(peer);
+        }
+
         Self {
             index,
             life: me.life,
-            peers: peers.collect(),
+            peers,
             witness: WitnessLink::new(now, settings, index == 1, Asker::new(&me.uuid, &settings.nodes)),
             holdings: Holdings {
                 runs: record.guard != Guard::Idle,
@@ -150,7 +166,7 @@ impl Quorum {
                 ..Holdings::default()
             },
             record,
-            kept: inherited.record,
+            stored_record: inherited.record,
             reason: "the previous core process had started self-fencing".to_owned(),
             reset_at: match record.guard {
                 Guard::SelfFencing => record.until + settings.stop_within,
@@ -161,7 +177,8 @@ impl Quorum {
             watchdog: None,
             leaving: Leaving::No,
             yields_until: now + settings.delay,
-            sent: (now, Flags::default()),
+            sent_at: now,
+            sent_flags: Flags::default(),
             must_send: false,
             out: Vec::new(),
             terms,
@@ -169,7 +186,7 @@ impl Quorum {
     }
 
     /// Continues under other settings. No peer counts on this node to self-fence, so a lease lasts until they have voted.
-    pub(super) fn under(self, now: Instant, terms: Terms, me: &Identity) -> Self {
+    pub(super) fn with_terms(self, now: Instant, terms: Terms, me: &Identity) -> Self {
         let inherited = Inherited {
             record: self.record,
             agreement: None,
@@ -182,11 +199,15 @@ impl Quorum {
         }
         for old in self.peers {
             if let Some(peer) = new.peers.iter_mut().find(|peer| peer.name == old.name) {
-                (peer.promised_until, peer.heard_until) = (old.promised_until, old.heard_until);
+                peer.promised_until = old.promised_until;
+                peer.heard_until = old.heard_until;
                 peer.is_confirmed = old.is_confirmed;
             }
         }
-        (new.holdings, new.leaving, new.kept, new.out) = (self.holdings, self.leaving, self.kept, self.out);
+        new.holdings = self.holdings;
+        new.leaving = self.leaving;
+        new.stored_record = self.stored_record;
+        new.out = self.out;
         new.update(now);
         new
     }
@@ -223,22 +244,31 @@ impl Quorum {
             if peer.party_since.is_some() {
                 peer.promise(until);
             }
-            peer.party_since = change.filter(|change| change.parties.contains(&peer.name)).map(|_| now);
-            peer.is_eligible = change.is_none() || peer.party_since.is_some();
+            let is_party = change.is_some_and(|change| change.parties.contains(&peer.name));
+            peer.party_since = if is_party { Some(now) } else { None };
+            peer.is_eligible = change.is_none() || is_party;
         }
     }
 
     /// Whether each party has voted since it could have heard of this node's goal.
     pub(super) fn parties_have_voted(&self, now: Instant) -> bool {
         let lease = self.settings().lease;
-        let has_voted = |p: &Peer| (p.party_since).is_none_or(|at| p.vote(now).is_some_and(|v| v.until > at + lease));
-        self.peers.iter().all(|p| has_voted(p) || self.is_absent(now, p))
+        for peer in &self.peers {
+            let Some(since) = peer.party_since else { continue };
+            let has_voted = peer.vote(now).is_some_and(|vote| vote.until > since + lease);
+            if !has_voted && !self.is_absent(now, peer) {
+                return false;
+            }
+        }
+        true
     }
 
-    /// The peers that are not certain to start nothing.
+    /// The peers that might start resources.
     pub(super) fn present(&self, now: Instant) -> impl Iterator<Item = &NodeName> {
-        let present = self.peers.iter().filter(move |peer| !self.is_absent(now, peer));
-        present.map(|peer| &peer.name)
+        self.peers
+            .iter()
+            .filter(move |peer| !self.is_absent(now, peer))
+            .map(|peer| &peer.name)
     }
 
     /// One of two nodes that is merely fenced can return and get the witness's vote, without meeting this node.
@@ -262,8 +292,7 @@ impl Quorum {
         self.watchdog.is_some() && self.watchdog_fault().is_none()
     }
 
-    /// Whether this node would self-fence.
-    fn confirms(&self) -> bool {
+    fn would_self_fence(&self) -> bool {
         self.record.guard != Guard::Unprotected && !self.holdings.is_unmanaged && self.watchdog_fault().is_none()
     }
 
@@ -282,30 +311,52 @@ impl Quorum {
     }
 
     fn is_fenced(&self, now: Instant, peer: &Peer) -> bool {
-        let votes = self
+        let is_known_off = peer.is_confirmed || self.record.waiver != Waiver::None;
+        if is_known_off && !peer.is_unreliable {
+            return true;
+        }
+        peer.has_expired(now) && self.expired_promises(now, peer) >= self.votes_needed()
+    }
+
+    /// The number of other voters that report that their promise to the peer has expired.
+    fn expired_promises(&self, now: Instant, peer: &Peer) -> usize {
+        let by_nodes = self
             .peers
             .iter()
-            .filter(|p| p.index != peer.index)
-            .filter_map(|p| p.vote(now));
-        let by_nodes = votes.filter(|vote| vote.entries[peer.index].is_expired).count();
-        let by_witness = self.witness.iter().filter(|w| now < w.peer_expired_until).count();
-        let is_excused = peer.is_confirmed || self.record.waiver != Waiver::None;
-        (is_excused && !peer.is_unreliable) || (peer.has_expired(now) && by_nodes + by_witness >= self.votes_needed())
+            .filter(|voter| voter.index != peer.index)
+            .filter_map(|voter| voter.vote(now))
+            .filter(|vote| vote.entries[peer.index].is_expired)
+            .count();
+        let by_witness = self
+            .witness
+            .as_ref()
+            .is_some_and(|witness| now < witness.peer_expired_until);
+        by_nodes + usize::from(by_witness)
+    }
+
+    /// What the peer is currently asking of the witness, if that is known.
+    fn peer_wish(&self, now: Instant) -> Option<Wish> {
+        self.witness.as_ref()?.peer_wish(now)
+    }
+
+    fn hears_any_peer(&self, now: Instant) -> bool {
+        self.peers.iter().any(|peer| peer.is_heard(now))
     }
 
     /// Who has been in contact with the peer within the last lease time.
     fn in_contact(&self, now: Instant, peer: &Peer) -> Option<String> {
-        let hears_it = |other: &&Peer| other.vote(now).is_some_and(|vote| vote.entries[peer.index].is_heard);
-        if now < peer.heard_until {
-            Some("this node".to_owned())
-        } else if self.witness.as_ref().is_some_and(|w| w.peer_wish(now).is_some()) {
-            Some("the witness".to_owned())
-        } else {
-            self.peers
-                .iter()
-                .find(hears_it)
-                .map(|other| format!("node {}", other.name))
+        if peer.is_heard(now) {
+            return Some("this node".to_owned());
         }
+        if self.peer_wish(now).is_some() {
+            return Some("the witness".to_owned());
+        }
+        for voter in &self.peers {
+            if voter.vote(now).is_some_and(|vote| vote.entries[peer.index].is_heard) {
+                return Some(format!("node {}", voter.name));
+            }
+        }
+        None
     }
 
     pub fn standing(&self, now: Instant) -> Standing {
@@ -323,7 +374,7 @@ impl Quorum {
             has_lease,
             may_start: has_lease && !self.is_marked && self.has_watchdog() && self.leaving == Leaving::No,
             is_self_fencing: self.is_self_fencing(),
-            has_rival: self.witness.as_ref().and_then(|w| w.peer_wish(now)) == Some(Wish::VoteIfFree),
+            has_rival: self.peer_wish(now) == Some(Wish::VoteIfFree),
             is_essential: voters + usize::from(self.witness_responds(now)) <= self.votes_needed(),
             peers: peers.collect(),
         }
@@ -351,46 +402,55 @@ impl Quorum {
     /// Handles the newest heartbeat of a node.
     pub(super) fn hear(&mut self, now: Instant, from: &NodeName, field: Option<&str>) {
         let Settings { lease, delay, .. } = *self.settings();
-        let (has_witness, count) = (self.has_witness(), self.settings().nodes.len());
+        let has_witness = self.has_witness();
+        let node_count = self.settings().nodes.len();
         let Some(peer) = self.peers.iter_mut().find(|peer| peer.name == *from) else {
             return;
         };
-        let ballot = field.and_then(Ballot::parse);
-        let is_alike = |b: &Ballot| b.settings == self.terms.checksum && b.entries.len() == count;
         if peer.is_unreliable {
             peer.promise(now + delay);
         }
-        peer.take_heartbeat(
-            now + lease,
-            ballot.as_ref().map(|b| (b.flags, is_alike(b))),
-            has_witness,
-        );
-        let Some(ballot) = ballot.filter(is_alike) else {
-            return self.update(now);
+
+        let Some(ballot) = field.and_then(Ballot::parse) else {
+            peer.take_heartbeat(now + lease, Heartbeat::NoBallot, has_witness);
+            self.update(now);
+            return;
         };
-        let mine = ballot.entries[self.index];
+        if ballot.settings != self.terms.checksum || ballot.entries.len() != node_count {
+            peer.take_heartbeat(now + lease, Heartbeat::OtherSettings(ballot.flags), has_witness);
+            self.update(now);
+            return;
+        }
+        peer.take_heartbeat(now + lease, Heartbeat::SameSettings(ballot.flags), has_witness);
+
+        let own_entry = ballot.entries[self.index];
         // A fresh quote shows that the heartbeat is not a replay, and that the peer hears this node.
-        let is_fresh = mine.stamp.is_fresh(self.life, now, lease);
-        if is_fresh && mine.is_vote {
-            peer.take_vote(&ballot, &mine, lease);
+        let is_fresh = own_entry.stamp.is_fresh(self.life, now, lease);
+        if is_fresh && own_entry.is_vote {
+            peer.take_vote(&ballot, &own_entry, lease);
             // A peer that is leaving still votes. It stays marked until this node votes for it, so its goodbye stands.
-            if std::mem::take(&mut peer.is_confirmed) || ballot.flags.asks {
+            if peer.is_confirmed || ballot.flags.asks {
                 self.record.waiver = Waiver::None;
             }
-            if self.leaving == Leaving::No && std::mem::take(&mut self.is_marked) {
+            peer.is_confirmed = false;
+            if self.leaving == Leaving::No && self.is_marked {
+                self.is_marked = false;
                 // Until now, the peer may have been running under its waiver.
                 peer.promise(now + delay);
                 self.out.push(QuorumAction::Mark(false));
             }
         }
         if is_fresh && ballot.flags.says_goodbye && has_witness {
-            (self.record.waiver, peer.is_confirmed) = (Waiver::Goodbye, false);
+            self.record.waiver = Waiver::Goodbye;
+            peer.is_confirmed = false;
         }
-        let votes = is_fresh && ballot.flags.asks && peer.is_eligible && self.record.waiver == Waiver::None;
-        if votes {
+
+        let may_vote = peer.is_eligible && self.record.waiver == Waiver::None;
+        let gives_vote = is_fresh && ballot.flags.asks && may_vote;
+        if gives_vote {
             peer.promise(now + delay);
         }
-        self.must_send |= peer.take_request(now, &ballot, votes, retry(lease));
+        self.must_send |= peer.take_request(now, &ballot, gives_vote, retry_interval(lease));
         if is_fresh && ballot.flags.has_waiver && matches!(self.leaving, Leaving::Goodbye { .. }) {
             self.leaving.finish();
         }
@@ -401,7 +461,9 @@ impl Quorum {
         let Some(witness) = &mut self.witness else { return };
         witness.receive(now, self.life, packet);
         if self.record.waiver == Waiver::Manual && witness.peer_wish(now).is_some() {
-            self.peers.iter_mut().for_each(|peer| peer.is_confirmed = false);
+            for peer in &mut self.peers {
+                peer.is_confirmed = false;
+            }
             // This reply need not be a vote.
             if !self.is_self_fencing() {
                 self.record.until = now + self.settings().lease;
@@ -413,12 +475,18 @@ impl Quorum {
     /// The administrator confirms that a node is off, and will stay off until it can reach this node. Returns `None` if it
     /// is not a voter.
     pub fn confirm_off(&mut self, now: Instant, name: &str) -> Option<Result<(), String>> {
-        let i = (self.peers.iter()).position(|peer| peer.name.as_str().eq_ignore_ascii_case(name))?;
-        if let Some(who) = self.in_contact(now, &self.peers[i]) {
-            return Some(Err(format!("{who} is in contact with it")));
+        let position = self
+            .peers
+            .iter()
+            .position(|peer| peer.name.as_str().eq_ignore_ascii_case(name))?;
+        if let Some(voter) = self.in_contact(now, &self.peers[position]) {
+            return Some(Err(format!("{voter} is in contact with it")));
         }
-        (self.peers[i].is_confirmed, self.peers[i].is_unreliable) = (true, false);
-        if std::mem::take(&mut self.is_marked) {
+        let peer = &mut self.peers[position];
+        peer.is_confirmed = true;
+        peer.is_unreliable = false;
+        if self.is_marked {
+            self.is_marked = false;
             self.out.push(QuorumAction::Mark(false));
         }
         self.update(now);
@@ -432,7 +500,7 @@ impl Quorum {
         }
         let until = now + LEAVE_WITHIN;
         // A peer whose vote has not arrived yet may already have given up its waiver.
-        let is_alone = self.record.waiver != Waiver::None || self.peers.iter().all(|p| now >= p.heard_until);
+        let is_alone = self.record.waiver != Waiver::None || !self.hears_any_peer(now);
         self.leaving = if self.holdings.is_unmanaged && self.record.guard == Guard::Protected {
             Leaving::Abandoning { until }
         } else if self.holds() || is_alone {
@@ -449,7 +517,8 @@ impl Quorum {
     pub fn marked(&mut self, now: Instant) {
         if let Leaving::Marking { .. } = self.leaving {
             let until = now + LEAVE_WITHIN;
-            (self.leaving, self.must_send) = (Leaving::Goodbye { until }, true);
+            self.leaving = Leaving::Goodbye { until };
+            self.must_send = true;
         }
     }
 
@@ -484,31 +553,49 @@ impl Quorum {
         self.reason = reason;
     }
 
-    fn count_votes(&mut self, now: Instant) {
-        let bits =
-            |is_set: fn(&Peer) -> bool| (self.peers.iter()).fold(0, |bits, p| bits | u128::from(is_set(p)) << p.index);
-        (self.record.confirmed, self.record.unreliable) = (bits(|p| p.is_confirmed), bits(|p| p.is_unreliable));
+    /// Copies the state of the peers into the record.
+    fn record_peers(&mut self) {
+        self.record.confirmed = 0;
+        self.record.unreliable = 0;
+        for peer in &self.peers {
+            self.record.confirmed |= u128::from(peer.is_confirmed) << peer.index;
+            self.record.unreliable |= u128::from(peer.is_unreliable) << peer.index;
+        }
         if self.peers.iter().all(|peer| peer.is_confirmed) {
             self.record.waiver = Waiver::Manual;
         } else if self.record.waiver == Waiver::Manual {
             self.record.waiver = Waiver::None;
         }
-        if self.is_self_fencing() {
-            return;
-        }
-        let of_nodes = self.peers.iter().filter_map(|peer| Some(peer.vote(now)?.until));
-        let mut votes: Vec<Instant> = of_nodes.chain(self.witness.iter().map(|w| w.vote_until)).collect();
-        sorted::sort_by(&mut votes, |a, b| b.cmp(a));
-        let last = self.votes_needed().checked_sub(1).and_then(|i| votes.get(i));
-        self.record.until = self.record.until.max(last.copied().unwrap_or_default());
     }
 
-    /// Whether the peer would not take over from this node once that has said that its resources are unmanaged. A live peer
-    /// must have heard that, and a silent one must have known of the unmanaged resources.
+    /// Extends the lease to the last moment at which a majority of the votes is valid.
+    fn extend_lease(&mut self, now: Instant) {
+        let needed = self.votes_needed();
+        if self.is_self_fencing() || needed == 0 {
+            return;
+        }
+        let mut expiries: Vec<Instant> = self
+            .peers
+            .iter()
+            .filter_map(|peer| peer.vote(now))
+            .map(|vote| vote.until)
+            .collect();
+        if let Some(witness) = &self.witness {
+            expiries.push(witness.vote_until);
+        }
+        sorted::sort_by(&mut expiries, |a, b| b.cmp(a));
+        if let Some(&until) = expiries.get(needed - 1) {
+            self.record.until = self.record.until.max(until);
+        }
+    }
+
+    /// Whether the peer knows that it must not take over this node's unmanaged resources. A live peer must have voted in the
+    /// current round, and a silent peer at any time since the resources became unmanaged.
     fn is_released_by(&self, now: Instant, peer: &Peer) -> bool {
-        let needed = match now < peer.heard_until {
-            true => self.holdings.round,
-            false => self.holdings.unmanaged_since,
+        let needed = if peer.is_heard(now) {
+            self.holdings.round
+        } else {
+            self.holdings.unmanaged_since
         };
         peer.voted_round().is_some_and(|round| round >= needed) || self.is_absent(now, peer)
     }
@@ -519,28 +606,9 @@ impl Quorum {
 
     /// Counts the votes, and moves to the state that follows from them and from the holdings.
     fn update(&mut self, now: Instant) {
-        self.count_votes(now);
-        match (self.record.guard, self.holdings.fault.clone()) {
-            (Guard::SelfFencing, _) if self.holdings.runs => {
-                if now >= self.reset_at {
-                    self.reset_at = Instant::NEVER;
-                    self.out.push(QuorumAction::Reset);
-                }
-            }
-            (Guard::SelfFencing, _) => {
-                log::warn!(target: EVENT, "self-fencing is complete: all resources have stopped");
-                (self.record.guard, self.reset_at) = (Guard::Idle, Instant::NEVER);
-                self.out.push(QuorumAction::Explain(None));
-            }
-            _ if !self.holdings.runs => self.record.guard = Guard::Idle,
-            (_, Some(fault)) => {
-                self.record.until = now;
-                self.self_fence(fault);
-            }
-            (Guard::Protected, None) if !self.is_released(now) => self.check_clock(now),
-            _ if self.record.has_lease(now) && !self.holdings.is_unmanaged => self.record.guard = Guard::Protected,
-            _ => self.record.guard = Guard::Unprotected,
-        }
+        self.record_peers();
+        self.extend_lease(now);
+        self.update_guard(now);
         if matches!(self.leaving, Leaving::Abandoning { .. }) && self.record.guard != Guard::Protected {
             self.leaving.finish();
         }
@@ -550,10 +618,42 @@ impl Quorum {
         }
     }
 
+    fn update_guard(&mut self, now: Instant) {
+        if self.is_self_fencing() {
+            self.continue_self_fencing(now);
+        } else if !self.holdings.runs {
+            self.record.guard = Guard::Idle;
+        } else if let Some(fault) = self.holdings.fault.clone() {
+            self.record.until = now;
+            self.self_fence(fault);
+        } else if self.record.guard == Guard::Protected && !self.is_released(now) {
+            self.check_clock(now);
+        } else if self.record.has_lease(now) && !self.holdings.is_unmanaged {
+            self.record.guard = Guard::Protected;
+        } else {
+            self.record.guard = Guard::Unprotected;
+        }
+    }
+
+    fn continue_self_fencing(&mut self, now: Instant) {
+        if !self.holdings.runs {
+            log::warn!(target: EVENT, "self-fencing is complete: all resources have stopped");
+            self.record.guard = Guard::Idle;
+            self.reset_at = Instant::NEVER;
+            self.out.push(QuorumAction::Explain(None));
+        } else if now >= self.reset_at {
+            self.reset_at = Instant::NEVER;
+            self.out.push(QuorumAction::Reset);
+        }
+    }
+
     /// Whether the peers must answer before their next regular heartbeat, whatever the lease.
-    fn is_in_a_hurry(&self) -> bool {
-        matches!(self.leaving, Leaving::Goodbye { .. } | Leaving::Abandoning { .. })
-            || (self.asks() && (self.holdings.claims || self.peers.iter().any(|peer| peer.party_since.is_some())))
+    fn needs_prompt_reply(&self) -> bool {
+        if matches!(self.leaving, Leaving::Goodbye { .. } | Leaving::Abandoning { .. }) {
+            return true;
+        }
+        let is_changing = self.peers.iter().any(|peer| peer.party_since.is_some());
+        self.asks() && (self.holdings.claims || is_changing)
     }
 
     /// A node that would not use a vote does not ask for it, because the witness's promise would block the peer.
@@ -571,24 +671,21 @@ impl Quorum {
     }
 
     /// From this time on, the regular heartbeats do not suffice to keep the lease.
-    fn low_from(&self) -> Instant {
+    fn renewal_due(&self) -> Instant {
         let half = (self.settings().lease / 2).as_millis() as u64;
         Instant::from_millis(self.record.until.as_millis().saturating_sub(half))
     }
 
     fn flags(&self, now: Instant) -> Flags {
-        let is_behind = |peer: &Peer| {
-            let is_current = peer.vote(now).is_some_and(|v| v.report.round >= self.holdings.round);
-            now < peer.heard_until && !peer.is_different && !is_current
-        };
-        let needs_votes = now >= self.low_from() || self.peers.iter().any(is_behind);
+        let lacks_vote = self.peers.iter().any(|peer| peer.owes_vote(now, self.holdings.round));
+        let needs_votes = now >= self.renewal_due() || lacks_vote;
         let says_goodbye = self.leaving.says_goodbye();
         Flags {
             asks: self.asks(),
-            is_urgent: says_goodbye || self.is_in_a_hurry() || (self.asks() && needs_votes),
+            is_urgent: says_goodbye || self.needs_prompt_reply() || (self.asks() && needs_votes),
             holds: self.holds(),
             is_ready: self.standing(now).is_ready(),
-            confirms: self.confirms(),
+            would_self_fence: self.would_self_fence(),
             says_goodbye,
             has_waiver: self.record.waiver == Waiver::Goodbye,
             is_changing: false,
@@ -599,10 +696,12 @@ impl Quorum {
     pub(super) fn ballot(&mut self, now: Instant) -> String {
         let mut entries: Vec<Entry> = self.peers.iter().map(|peer| peer.entry(now)).collect();
         entries.insert(self.index, Entry::default());
-        (self.sent, self.must_send) = ((now, self.flags(now)), false);
+        self.sent_flags = self.flags(now);
+        self.sent_at = now;
+        self.must_send = false;
         let ballot = Ballot {
             settings: self.record.settings,
-            flags: self.sent.1,
+            flags: self.sent_flags,
             digest: self.holdings.digest,
             stamp: self.stamp(now),
             round: self.holdings.round,
@@ -617,17 +716,21 @@ impl Quorum {
 
     /// When an extra heartbeat is due.
     pub(super) fn ballot_due(&self, now: Instant) -> Instant {
-        let again = self.sent.0 + retry(self.settings().lease);
         if self.must_send {
+            return now;
+        }
+        if !self.hears_any_peer(now) {
+            return Instant::NEVER;
+        }
+        let has_changed = self.sent_flags.is_ready != self.standing(now).is_ready()
+            || self.sent_flags.would_self_fence != self.would_self_fence();
+        let retry_at = self.sent_at + retry_interval(self.settings().lease);
+        if has_changed {
             now
-        } else if self.peers.iter().all(|peer| now >= peer.heard_until) {
-            Instant::NEVER
-        } else if self.sent.1.is_ready != self.standing(now).is_ready() || self.sent.1.confirms != self.confirms() {
-            now
-        } else if self.is_in_a_hurry() {
-            again
+        } else if self.needs_prompt_reply() {
+            retry_at
         } else if self.asks() && now < self.record.until {
-            again.max(self.low_from())
+            retry_at.max(self.renewal_due())
         } else {
             Instant::NEVER
         }
@@ -639,39 +742,38 @@ impl Quorum {
         }
         self.update(now);
         let stamp = self.stamp(now);
-        if let Some(witness) = self.witness.as_mut().filter(|w| now >= w.ask_at) {
+        if let Some(witness) = &mut self.witness
+            && now >= witness.ask_at
+        {
             self.out.push(QuorumAction::ToWitness(witness.ask(stamp)));
         }
     }
 
     /// The next time at which something must be sent, or the standing changes without an event.
     pub(super) fn deadline(&self, now: Instant) -> Instant {
-        let of_peer = |peer: &Peer| {
-            [
-                peer.promised_until,
-                peer.heard_until,
-                peer.vote(now).map_or(now, |v| v.until),
-            ]
-        };
-        let of_witness = |w: &WitnessLink| [w.peer_expired_until, w.responds_until()];
-        let changes = self
-            .peers
+        let mut deadline = self.ballot_due(now).min(self.leaving.ends_at()).min(self.reset_at);
+        if let Some(witness) = &self.witness {
+            deadline = deadline.min(witness.ask_at);
+        }
+        self.expiries(now).filter(|at| *at > now).fold(deadline, Instant::min)
+    }
+
+    /// The times at which the lease, a promise or a vote expires, or a voter counts as silent. Some may have passed.
+    fn expiries(&self, now: Instant) -> impl Iterator<Item = Instant> {
+        let of_peers = self.peers.iter().flat_map(move |peer| {
+            let vote_until = peer.vote(now).map_or(now, |vote| vote.until);
+            [peer.promised_until, peer.heard_until, vote_until]
+        });
+        let of_witness = self
+            .witness
             .iter()
-            .flat_map(of_peer)
-            .chain(self.witness.iter().flat_map(of_witness));
-        let changes = changes
-            .chain([self.record.until, self.yields_until])
-            .filter(|at| *at > now);
-        let sends =
-            self.witness
-                .iter()
-                .map(|w| w.ask_at)
-                .chain([self.ballot_due(now), self.leaving.ends_at(), self.reset_at]);
-        changes.chain(sends).min().unwrap_or(Instant::NEVER)
+            .flat_map(|witness| [witness.peer_expired_until, witness.responds_until()]);
+        of_peers.chain(of_witness).chain([self.record.until, self.yields_until])
     }
 
     pub(super) fn take_actions(&mut self) -> Vec<QuorumAction> {
-        if std::mem::replace(&mut self.kept, self.record) != self.record {
+        if self.stored_record != self.record {
+            self.stored_record = self.record;
             self.out.insert(0, QuorumAction::Keep(self.record));
         }
         std::mem::take(&mut self.out)

@@ -60,10 +60,11 @@ impl Messaging {
     }
 
     fn install(&mut self, now: Instant, mut quorum: Quorum) {
-        let Voting { negotiation, .. } = &self.voting;
+        let negotiation = &self.voting.negotiation;
         let terms = quorum.terms().clone();
         quorum.set_watchdog(self.voting.watchdog.clone());
-        quorum.set_change(now, negotiation.agreement().and_then(|a| a.change.as_ref()));
+        let change = negotiation.agreement().and_then(|agreement| agreement.change.as_ref());
+        quorum.set_change(now, change);
         quorum.distrust(|node| negotiation.differs(now, node, &terms));
         self.voting.quorum = Some(quorum);
     }
@@ -82,12 +83,13 @@ impl Messaging {
         let old = self.voting.quorum.take();
         let Some(terms) = terms else {
             log::info!("quorum: the protocol is not in force");
-            return self.voting.out.push(QuorumAction::Keep(Record::default()));
+            self.voting.out.push(QuorumAction::Keep(Record::default()));
+            return;
         };
         log::info!("quorum: the settings in ha.cf are in force");
         let me = self.identity();
         let quorum = match old {
-            Some(old) => old.under(now, terms, &me),
+            Some(old) => old.with_terms(now, terms, &me),
             None => {
                 // Anything may be running until the resource manager has reported.
                 let mut inherited = Inherited::default();
@@ -144,7 +146,10 @@ impl Messaging {
 
     /// The timeout that the master gives the watchdog.
     fn watchdog_timeout(&self) -> Duration {
-        (self.voting.negotiation.agreement()).map_or_else(|| watchdog_timeout(self.cf.deadtime), Agreement::watchdog)
+        match self.voting.negotiation.agreement() {
+            Some(agreement) => agreement.watchdog(),
+            None => watchdog_timeout(self.cf.deadtime),
+        }
     }
 
     pub fn may_feed(&self, now: Instant) -> bool {
@@ -154,14 +159,18 @@ impl Messaging {
 
     /// Each heartbeat feeds the watchdog, and the keepalive in ha.cf may be too long for the settings in force.
     fn feeding_due(&self) -> Instant {
-        match self.watchdog_timeout() {
-            timeout if timeout < watchdog_timeout(self.cf.deadtime) => self.last_heartbeat + timeout / 4,
-            _ => Instant::NEVER,
+        let timeout = self.watchdog_timeout();
+        if timeout < watchdog_timeout(self.cf.deadtime) {
+            self.last_heartbeat + timeout / 4
+        } else {
+            Instant::NEVER
         }
     }
 
     pub(super) fn voting_due(&self) -> Instant {
-        let of_quorum = self.quorum().map_or(Instant::NEVER, |q| q.deadline(self.last_turn));
+        let of_quorum = self
+            .quorum()
+            .map_or(Instant::NEVER, |quorum| quorum.deadline(self.last_turn));
         of_quorum
             .min(self.voting.negotiation.deadline())
             .min(self.feeding_due())
@@ -169,12 +178,16 @@ impl Messaging {
 
     /// Also sends an extra heartbeat if the protocol needs one.
     pub fn take_quorum_actions(&mut self, now: Now) -> Vec<QuorumAction> {
-        let ballot_due = self.quorum().map_or(Instant::NEVER, |q| q.ballot_due(now.mono));
+        let ballot_due = self
+            .quorum()
+            .map_or(Instant::NEVER, |quorum| quorum.ballot_due(now.mono));
         if now.mono >= ballot_due.min(self.feeding_due()) || self.voting.sent != self.change_field() {
             self.heartbeat(now);
         }
         let mut actions = std::mem::take(&mut self.voting.out);
-        actions.extend(self.quorum_mut().map(Quorum::take_actions).unwrap_or_default());
+        if let Some(quorum) = self.quorum_mut() {
+            actions.extend(quorum.take_actions());
+        }
         actions
     }
 
@@ -190,19 +203,32 @@ impl Messaging {
             return Some(super::quorum::not_in_force(self.cf.quorum.as_ref()?, dissenters));
         };
         let is_outdated = negotiation.wanted.as_ref() != Some(quorum.terms());
-        let is_behind = |node: &&NodeName| {
-            !negotiation.wants_the_same(now, node) && (is_outdated || negotiation.is_alive(now, node))
-        };
-        let mut pending: Vec<&NodeName> = quorum.present(now).filter(is_behind).collect();
+        let mut pending = self.pending_nodes(now, quorum.present(now), is_outdated);
         if pending.is_empty() {
             // The new settings may lack a majority without the nodes that they add.
             let listed = self.cf.quorum.iter().flat_map(|settings| &settings.nodes);
-            pending.extend(listed.filter(|node| **node != self.me).filter(is_behind));
+            pending = self.pending_nodes(now, listed.filter(|node| **node != self.me), is_outdated);
         }
         Some(shown::Quorum {
             outdated: is_outdated,
-            pending: pending.iter().map(ToString::to_string).collect(),
+            pending,
             ..quorum.status(now)
         })
+    }
+
+    /// Those of `nodes` that are not known to have the same settings in ha.cf. A dead node matters only if this node's
+    /// settings have yet to come into force.
+    fn pending_nodes<'a>(
+        &self,
+        now: Instant,
+        nodes: impl Iterator<Item = &'a NodeName>,
+        is_outdated: bool,
+    ) -> Vec<String> {
+        let negotiation = &self.voting.negotiation;
+        nodes
+            .filter(|node| !negotiation.wants_the_same(now, node))
+            .filter(|node| is_outdated || negotiation.is_alive(now, node))
+            .map(ToString::to_string)
+            .collect()
     }
 }

@@ -56,13 +56,12 @@ impl Terms {
         }
     }
 
-    fn parse(text: &str) -> Option<Self> {
+    /// Returns `None` for invalid settings, and for settings in which `me` is not a node.
+    fn parse(text: &str, me: &NodeName) -> Option<Self> {
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
         let [lease, watchdog, stop_within, delay, host, port, key, nodes @ ..] = &words[..] else {
             return None;
         };
-        let time = |word: &str| word.parse::<u32>().ok().filter(|ms| *ms > 0);
-        let time = |word| Some(Duration::from_millis(time(word)?.into()));
         let witness = match *host {
             "-" => None,
             _ => Some(Witness {
@@ -73,11 +72,11 @@ impl Terms {
         };
         let settings = Settings {
             witness,
-            nodes: names(nodes.iter().copied())?,
-            lease: time(lease)?,
-            watchdog: time(watchdog)?,
-            stop_within: time(stop_within)?,
-            delay: time(delay)?,
+            nodes: parse_names(nodes.iter().copied())?,
+            lease: parse_millis(lease)?,
+            watchdog: parse_millis(watchdog)?,
+            stop_within: parse_millis(stop_within)?,
+            delay: parse_millis(delay)?,
         };
         let count = settings.nodes.len();
         let has_voters = if settings.witness.is_some() {
@@ -85,11 +84,32 @@ impl Terms {
         } else {
             (3..=128).contains(&count)
         };
-        (has_voters && settings.watchdog <= settings.stop_within).then(|| Self::of(&settings))
+        if !has_voters || settings.watchdog > settings.stop_within || !settings.nodes.contains(me) {
+            return None;
+        }
+        Some(Self::of(&settings))
     }
 }
 
-fn names<'a>(words: impl Iterator<Item = &'a str>) -> Option<Vec<NodeName>> {
+fn parse_millis(word: &str) -> Option<Duration> {
+    let millis: u32 = word.parse().ok()?;
+    if millis == 0 {
+        return None;
+    }
+    Some(Duration::from_millis(millis.into()))
+}
+
+/// The rest of the first line that begins with `prefix`.
+fn find_line<'a>(text: &'a str, prefix: &str) -> Option<&'a str> {
+    text.lines().find_map(|line| line.strip_prefix(prefix))
+}
+
+/// Puts a space before each name.
+fn format_names(nodes: &[NodeName]) -> String {
+    nodes.iter().map(|node| format!(" {node}")).collect()
+}
+
+fn parse_names<'a>(words: impl Iterator<Item = &'a str>) -> Option<Vec<NodeName>> {
     words.map(|word| word.parse().ok()).collect()
 }
 
@@ -101,24 +121,20 @@ impl fmt::Display for Terms {
         }
         match &settings.witness {
             Some(Witness { host, port, key }) => {
-                write!(
-                    f,
-                    "{host} {port} {}",
-                    key.as_ref().map(|key| key.to_text()).unwrap_or_default()
-                )?;
+                let key = key.as_ref().map(|key| key.to_text()).unwrap_or_default();
+                write!(f, "{host} {port} {key}")?;
             }
             None => f.write_str("- - -")?,
         }
-        settings.nodes.iter().try_for_each(|node| write!(f, " {node}"))
+        f.write_str(&format_names(&settings.nodes))
     }
 }
 
 impl Agreement {
     /// The terms that a node obeys. `recorded` is the checksum in its [`super::record::Record`].
     pub fn in_force(&self, recorded: u64) -> &Terms {
-        Some(self.goal())
-            .filter(|goal| goal.checksum == recorded)
-            .unwrap_or(&self.terms)
+        let goal = self.goal();
+        if goal.checksum == recorded { goal } else { &self.terms }
     }
 
     /// The terms that are in force when the change is complete.
@@ -133,32 +149,30 @@ impl Agreement {
 
     /// Returns `None` for any other text, and for settings in which `me` is not a node.
     pub fn parse(text: &str, me: &NodeName) -> Option<Self> {
-        let terms = |text| Terms::parse(text).filter(|terms| terms.settings.nodes.contains(me));
-        let line = |name: &str| text.lines().find_map(|line| line.strip_prefix(name));
-        let change = match line("next ") {
+        let change = match find_line(text, "next ") {
             Some(next) => Some(Change {
-                terms: terms(next)?,
-                parties: names(line("parties")?.split_ascii_whitespace())?,
+                terms: Terms::parse(next, me)?,
+                parties: parse_names(find_line(text, "parties")?.split_ascii_whitespace())?,
             }),
             None => None,
         };
+        let unreliable = find_line(text, "unreliable").unwrap_or_default();
         Some(Self {
-            terms: terms(line("settings ")?)?,
+            terms: Terms::parse(find_line(text, "settings ")?, me)?,
             change,
-            unreliable: names(line("unreliable").unwrap_or_default().split_ascii_whitespace())?,
+            unreliable: parse_names(unreliable.split_ascii_whitespace())?,
         })
     }
 }
 
 impl fmt::Display for Agreement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let list = |nodes: &[NodeName]| nodes.iter().map(|node| format!(" {node}")).collect::<String>();
         writeln!(f, "settings {}", self.terms)?;
         if let Some(change) = &self.change {
-            writeln!(f, "next {}\nparties{}", change.terms, list(&change.parties))?;
+            writeln!(f, "next {}\nparties{}", change.terms, format_names(&change.parties))?;
         }
         if !self.unreliable.is_empty() {
-            writeln!(f, "unreliable{}", list(&self.unreliable))?;
+            writeln!(f, "unreliable{}", format_names(&self.unreliable))?;
         }
         Ok(())
     }

@@ -15,8 +15,7 @@ pub struct Flags {
     pub is_urgent: bool,
     pub holds: bool,
     pub is_ready: bool,
-    /// The sender would self-fence.
-    pub confirms: bool,
+    pub would_self_fence: bool,
     /// The sender has stopped everything and stored its leave marker.
     pub says_goodbye: bool,
     pub has_waiver: bool,
@@ -24,7 +23,7 @@ pub struct Flags {
     pub is_changing: bool,
 }
 
-/// What the sender says about one node.
+/// What the sender reports about one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Entry {
     /// That node's latest stamp and round.
@@ -47,95 +46,102 @@ pub struct Ballot {
     pub entries: Vec<Entry>,
 }
 
-fn bits(flags: &[bool]) -> u64 {
-    flags.iter().rev().fold(0, |bits, flag| bits << 1 | u64::from(*flag))
+fn to_bits(flags: &[bool]) -> u64 {
+    flags.iter().rev().fold(0, |bits, flag| (bits << 1) | u64::from(*flag))
 }
 
-fn flags<const N: usize>(word: &str) -> Option<[bool; N]> {
-    let bits = number(word)?;
-    Some(std::array::from_fn(|i| bits >> i & 1 == 1))
+fn parse_flags<const N: usize>(word: &str) -> Option<[bool; N]> {
+    let bits = parse_number(word)?;
+    Some(std::array::from_fn(|i| (bits >> i) & 1 == 1))
 }
 
-fn number(word: &str) -> Option<u64> {
+fn parse_number(word: &str) -> Option<u64> {
     u64::from_str_radix(word, 16).ok()
 }
 
-fn stamp(word: &str) -> Option<(Stamp, u64)> {
-    let mut parts = word.split('.').map(number);
-    let (life, at) = (parts.next()??, Instant::from_millis(parts.next()??));
-    Some((Stamp { life, at }, parts.next()??))
+/// Returns the stamp and its round.
+fn parse_stamp(word: &str) -> Option<(Stamp, u64)> {
+    let mut parts = word.split('.');
+    let life = parse_number(parts.next()?)?;
+    let at = Instant::from_millis(parse_number(parts.next()?)?);
+    let round = parse_number(parts.next()?)?;
+    Some((Stamp { life, at }, round))
+}
+
+fn format_stamp(stamp: Stamp, round: u64) -> String {
+    format!("{:x}.{:x}.{round:x}", stamp.life, stamp.at.as_millis())
+}
+
+impl Entry {
+    fn parse(words: &[&str]) -> Option<Self> {
+        let [flags, stamp] = words else { return None };
+        let [is_vote, is_expired, is_heard] = parse_flags(flags)?;
+        let (stamp, round) = parse_stamp(stamp)?;
+        Some(Self {
+            stamp,
+            round,
+            is_vote,
+            is_expired,
+            is_heard,
+        })
+    }
 }
 
 impl Ballot {
     pub fn parse(text: &str) -> Option<Self> {
         let words: Vec<&str> = text.split(' ').collect();
-        let [settings, own_flags, digest, own_stamp, entries @ ..] = &words[..] else {
+        let [settings, flags, digest, stamp, entries @ ..] = &words[..] else {
             return None;
-        };
-        let entry = |words: &[&str]| {
-            let ([is_vote, is_expired, is_heard], (stamp, round)) = (flags(words[0])?, stamp(words.get(1)?)?);
-            Some(Entry {
-                stamp,
-                round,
-                is_vote,
-                is_expired,
-                is_heard,
-            })
         };
         let [
             asks,
             is_urgent,
             holds,
             is_ready,
-            confirms,
+            would_self_fence,
             says_goodbye,
             has_waiver,
             is_changing,
-        ] = flags(own_flags)?;
-        let (stamp, round) = stamp(own_stamp)?;
+        ] = parse_flags(flags)?;
+        let (stamp, round) = parse_stamp(stamp)?;
         Some(Self {
-            settings: number(settings)?,
+            settings: parse_number(settings)?,
             flags: Flags {
                 asks,
                 is_urgent,
                 holds,
                 is_ready,
-                confirms,
+                would_self_fence,
                 says_goodbye,
                 has_waiver,
                 is_changing,
             },
-            digest: number(digest)?,
+            digest: parse_number(digest)?,
             stamp,
             round,
-            entries: entries.chunks(2).map(entry).collect::<Option<_>>()?,
+            entries: entries.chunks(2).map(Entry::parse).collect::<Option<_>>()?,
         })
     }
 }
 
 impl fmt::Display for Ballot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let stamp = |stamp: Stamp, round: u64| format!("{:x}.{:x}.{round:x}", stamp.life, stamp.at.as_millis());
-        let own = self.flags;
-        let own = [
-            own.asks,
-            own.is_urgent,
-            own.holds,
-            own.is_ready,
-            own.confirms,
-            own.says_goodbye,
-            own.has_waiver,
-            own.is_changing,
-        ];
-        let own_stamp = stamp(self.stamp, self.round);
-        write!(f, "{:x} {:x} {:x} {own_stamp}", self.settings, bits(&own), self.digest)?;
+        let flags = to_bits(&[
+            self.flags.asks,
+            self.flags.is_urgent,
+            self.flags.holds,
+            self.flags.is_ready,
+            self.flags.would_self_fence,
+            self.flags.says_goodbye,
+            self.flags.has_waiver,
+            self.flags.is_changing,
+        ]);
+        let stamp = format_stamp(self.stamp, self.round);
+        write!(f, "{:x} {flags:x} {:x} {stamp}", self.settings, self.digest)?;
         for entry in &self.entries {
-            write!(
-                f,
-                " {:x} {}",
-                bits(&[entry.is_vote, entry.is_expired, entry.is_heard]),
-                stamp(entry.stamp, entry.round)
-            )?;
+            let flags = to_bits(&[entry.is_vote, entry.is_expired, entry.is_heard]);
+            let stamp = format_stamp(entry.stamp, entry.round);
+            write!(f, " {flags:x} {stamp}")?;
         }
         Ok(())
     }

@@ -31,15 +31,20 @@ pub struct Position {
     goal: u64,
 }
 
+/// Parses the word at `index` of a heartbeat field.
+fn parse_checksum(field: Option<&str>, index: usize) -> Option<u64> {
+    let word = field?.split(' ').nth(index)?;
+    u64::from_str_radix(word, 16).ok()
+}
+
 impl Position {
     /// Reads the two fields of a heartbeat.
     pub fn read(ballot: Option<&str>, change: Option<&str>) -> Self {
-        let word = |text: Option<&str>, i| u64::from_str_radix(text?.split(' ').nth(i)?, 16).ok();
-        let in_force = word(ballot, 0).unwrap_or(OFF);
+        let in_force = parse_checksum(ballot, 0).unwrap_or(OFF);
         Self {
             in_force,
-            wanted: word(change, 0).unwrap_or(in_force),
-            goal: word(change, 1).unwrap_or(in_force),
+            wanted: parse_checksum(change, 0).unwrap_or(in_force),
+            goal: parse_checksum(change, 1).unwrap_or(in_force),
         }
     }
 }
@@ -54,10 +59,15 @@ pub enum Step {
 impl Step {
     /// Stores the settings that `quorum` obeys.
     fn store(quorum: &Quorum, change: Option<Change>) -> Self {
+        let unreliable = if change.is_none() {
+            quorum.unreliable().cloned().collect()
+        } else {
+            Vec::new()
+        };
         Self::Store(Some(Box::new(Agreement {
             terms: quorum.terms().clone(),
-            unreliable: quorum.unreliable().filter(|_| change.is_none()).cloned().collect(),
             change,
+            unreliable,
         })))
     }
 }
@@ -67,7 +77,7 @@ pub struct Negotiation {
     /// The settings in ha.cf.
     pub wanted: Option<Terms>,
     agreement: Option<Agreement>,
-    /// What is on its way to the disk, and when it is sent again.
+    /// The agreement that is being written, and when the request is repeated.
     storing: Option<(Option<Box<Agreement>>, Instant)>,
     /// Each node's last position, and until when the node counts as alive.
     positions: Map<NodeName, (Position, Instant)>,
@@ -78,7 +88,10 @@ fn checksum(terms: Option<&Terms>) -> u64 {
 }
 
 fn update_unreliable(agreement: &Agreement, quorum: &Quorum) -> Option<Step> {
-    (agreement.change.is_none() && !quorum.unreliable().eq(&agreement.unreliable)).then(|| Step::store(quorum, None))
+    if agreement.change.is_some() || quorum.unreliable().eq(&agreement.unreliable) {
+        return None;
+    }
+    Some(Step::store(quorum, None))
 }
 
 impl Negotiation {
@@ -95,43 +108,57 @@ impl Negotiation {
 
     /// This node's [`FIELD`].
     pub fn field(&self, quorum: Option<&Quorum>) -> Option<String> {
-        let (in_force, wanted) = (checksum(quorum.map(Quorum::terms)), checksum(self.wanted.as_ref()));
-        let goal = self.agreement().map_or(in_force, |a| a.goal().checksum);
-        ([wanted, goal] != [in_force; 2]).then(|| format!("{wanted:x} {goal:x}"))
+        let in_force = checksum(quorum.map(Quorum::terms));
+        let wanted = checksum(self.wanted.as_ref());
+        let goal = self.agreement().map_or(in_force, |agreement| agreement.goal().checksum);
+        if wanted == in_force && goal == in_force {
+            return None;
+        }
+        Some(format!("{wanted:x} {goal:x}"))
     }
 
     pub fn hear(&mut self, node: &NodeName, position: Position, until: Instant) {
-        match self.positions.get_mut(node) {
-            Some(known) => *known = (position, until),
-            None => drop(self.positions.insert(node.clone(), (position, until))),
+        if let Some(known) = self.positions.get_mut(node) {
+            *known = (position, until);
+        } else {
+            self.positions.insert(node.clone(), (position, until));
         }
     }
 
     fn live(&self, now: Instant, node: &NodeName) -> Option<Position> {
         let (position, until) = self.positions.get(node)?;
-        (now < *until).then_some(*position)
+        if now < *until { Some(*position) } else { None }
     }
 
     pub fn is_alive(&self, now: Instant, node: &NodeName) -> bool {
         self.live(now, node).is_some()
     }
 
-    /// Whether the node is alive, and obeys something else than `terms`.
+    /// Whether the node is alive, and obeys settings other than `terms`.
     pub fn differs(&self, now: Instant, node: &NodeName, terms: &Terms) -> bool {
-        self.live(now, node).is_some_and(|p| p.in_force != terms.checksum)
+        self.live(now, node)
+            .is_some_and(|position| position.in_force != terms.checksum)
     }
 
     /// Whether the node is alive and has the same settings in ha.cf.
     pub fn wants_the_same(&self, now: Instant, node: &NodeName) -> bool {
-        (self.live(now, node)).is_some_and(|p| p.wanted == checksum(self.wanted.as_ref()))
+        self.live(now, node)
+            .is_some_and(|position| position.wanted == checksum(self.wanted.as_ref()))
     }
 
     /// The nodes that were last heard without the protocol, and without these settings in ha.cf.
     pub fn dissenters(&self) -> impl Iterator<Item = &NodeName> {
-        let dissents = |wanted: &Terms, node| {
-            (self.positions.get(node)).is_some_and(|(p, _)| p.in_force == OFF && p.wanted != wanted.checksum)
+        self.wanted
+            .iter()
+            .flat_map(|wanted| &wanted.settings.nodes)
+            .filter(move |node| self.dissents(node))
+    }
+
+    fn dissents(&self, node: &NodeName) -> bool {
+        let Some((position, _)) = self.positions.get(node) else {
+            return false;
         };
-        (self.wanted.iter()).flat_map(move |wanted| wanted.settings.nodes.iter().filter(move |n| dissents(wanted, n)))
+        position.in_force == OFF && position.wanted != checksum(self.wanted.as_ref())
     }
 
     /// Whether enough nodes are ready for a lease under `terms`, without a witness that has never been tried.
@@ -141,28 +168,47 @@ impl Negotiation {
         others.count() >= nodes.len() / 2
     }
 
-    /// What is to be done next. `quorum` obeys the settings that are in force.
+    /// Returns the next step, if there is one. `quorum` obeys the settings that are in force.
     pub fn step(&mut self, now: Instant, quorum: Option<&Quorum>) -> Option<Step> {
-        let step = match (&self.storing, &self.agreement, quorum) {
-            (Some((agreement, again)), ..) => (now >= *again).then(|| Step::Store(agreement.clone())),
-            (None, _, Some(quorum)) if quorum.is_self_fencing() => None,
-            (None, Some(agreement), Some(quorum)) => (self.finish(now, agreement, quorum))
-                .or_else(|| self.begin(now, agreement, quorum))
-                .or_else(|| update_unreliable(agreement, quorum)),
-            (None, ..) => self.follow_ha_cf(now, quorum),
-        };
-        if let Some(Step::Store(agreement)) = &step {
+        let step = self.next_step(now, quorum)?;
+        if let Step::Store(agreement) = &step {
             self.storing = Some((agreement.clone(), now + STORE_EVERY));
         }
-        step
+        Some(step)
+    }
+
+    fn next_step(&self, now: Instant, quorum: Option<&Quorum>) -> Option<Step> {
+        if let Some((agreement, retry_at)) = &self.storing {
+            if now < *retry_at {
+                return None;
+            }
+            return Some(Step::Store(agreement.clone()));
+        }
+        if quorum.is_some_and(Quorum::is_self_fencing) {
+            return None;
+        }
+        if let Some(agreement) = &self.agreement
+            && let Some(quorum) = quorum
+        {
+            self.finish(now, agreement, quorum)
+                .or_else(|| self.begin(now, agreement, quorum))
+                .or_else(|| update_unreliable(agreement, quorum))
+        } else {
+            self.follow_ha_cf(now, quorum)
+        }
     }
 
     fn follow_ha_cf(&self, now: Instant, quorum: Option<&Quorum>) -> Option<Step> {
-        let terms = self.wanted.as_ref().filter(|_| self.dissenters().next().is_none());
+        let has_dissenters = self.dissenters().next().is_some();
+        let terms = if has_dissenters { None } else { self.wanted.as_ref() };
         if terms != quorum.map(Quorum::terms) {
             return Some(Step::Obey(terms.cloned().map(Box::new)));
         }
-        Some(Step::store(quorum.filter(|quorum| quorum.has_lease(now))?, None))
+        let quorum = quorum?;
+        if !quorum.has_lease(now) {
+            return None;
+        }
+        Some(Step::store(quorum, None))
     }
 
     /// Rule 1.
@@ -174,36 +220,51 @@ impl Negotiation {
         let Some(terms) = wanted else {
             return Some(Step::Store(None));
         };
+        if !self.has_majority(now, terms, |position| position.wanted == terms.checksum) {
+            return None;
+        }
         // A party is present until it is known to start nothing, so an earlier change loses none of its parties.
         let change = Change {
             terms: terms.clone(),
             parties: quorum.present(now).cloned().collect(),
         };
-        (self.has_majority(now, terms, |p| p.wanted == terms.checksum)).then(|| Step::store(quorum, Some(change)))
+        Some(Step::store(quorum, Some(change)))
     }
 
     /// Rules 2 and 3.
     fn finish(&self, now: Instant, agreement: &Agreement, quorum: &Quorum) -> Option<Step> {
         let Change { terms, parties } = agreement.change.as_ref()?;
         if terms == quorum.terms() {
-            return quorum.parties_have_voted(now).then(|| Step::store(quorum, None));
+            if !quorum.parties_have_voted(now) {
+                return None;
+            }
+            return Some(Step::store(quorum, None));
         }
-        let has_stored = |p: Position| p.goal == terms.checksum;
-        let is_ready = |node| !parties.contains(node) || self.live(now, node).is_some_and(has_stored);
-        (quorum.present(now).all(is_ready) && self.has_majority(now, terms, has_stored))
-            .then(|| Step::Obey(Some(Box::new(terms.clone()))))
+        for node in quorum.present(now) {
+            let has_stored = self
+                .live(now, node)
+                .is_some_and(|position| position.goal == terms.checksum);
+            if parties.contains(node) && !has_stored {
+                return None;
+            }
+        }
+        if !self.has_majority(now, terms, |position| position.goal == terms.checksum) {
+            return None;
+        }
+        Some(Step::Obey(Some(Box::new(terms.clone()))))
     }
 
     /// Returns false unless this is the answer to the last [`Step::Store`].
     pub fn stored(&mut self, agreement: Option<Box<Agreement>>) -> bool {
-        let is_awaited = self.storing.take_if(|(asked, _)| *asked == agreement).is_some();
+        let is_awaited = self.storing.as_ref().is_some_and(|(pending, _)| *pending == agreement);
         if is_awaited {
+            self.storing = None;
             self.agreement = agreement.map(|agreement| *agreement);
         }
         is_awaited
     }
 
     pub fn deadline(&self) -> Instant {
-        self.storing.as_ref().map_or(Instant::NEVER, |(_, again)| *again)
+        self.storing.as_ref().map_or(Instant::NEVER, |(_, retry_at)| *retry_at)
     }
 }

@@ -6,12 +6,20 @@ use ha_base::quorum::Report;
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::witness::Stamp;
 
+/// What a peer's heartbeat shows about its settings.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Heartbeat {
+    NoBallot,
+    SameSettings(Flags),
+    OtherSettings(Flags),
+}
+
 /// A peer's vote for this node, and the statements that are valid for as long as it is.
 #[derive(Debug)]
 pub(super) struct Vote {
     pub until: Instant,
     pub report: Report,
-    /// What the peer says about each node.
+    /// What the peer reports about each node.
     pub entries: Vec<Entry>,
 }
 
@@ -80,24 +88,38 @@ impl Peer {
         now >= self.promised_until && !self.is_unreliable && self.party_since.is_none()
     }
 
-    /// `ballot` is the heartbeat's flags, and whether it has the settings of this node.
-    pub fn take_heartbeat(&mut self, heard_until: Instant, ballot: Option<(Flags, bool)>, has_witness: bool) {
+    pub fn is_heard(&self, now: Instant) -> bool {
+        now < self.heard_until
+    }
+
+    /// Whether the peer could vote in this round, but has no valid vote for it.
+    pub fn owes_vote(&self, now: Instant, round: u64) -> bool {
+        let has_voted = self.vote(now).is_some_and(|vote| vote.report.round >= round);
+        self.is_heard(now) && !self.is_different && !has_voted
+    }
+
+    /// Whether this node can rely on the peer to self-fence.
+    pub fn self_fences(&self) -> bool {
+        !self.is_unreliable && (self.party_since.is_none() || self.is_confirmed)
+    }
+
+    pub fn take_heartbeat(&mut self, heard_until: Instant, heartbeat: Heartbeat, has_witness: bool) {
         self.heard_until = heard_until;
-        self.is_different = !ballot.is_some_and(|(_, is_alike)| is_alike);
-        self.is_unreliable = match ballot {
-            None => true,
-            Some((flags, true)) => flags.is_changing || (flags.holds && !flags.confirms),
+        self.is_different = !matches!(heartbeat, Heartbeat::SameSettings(_));
+        self.is_unreliable = match heartbeat {
+            Heartbeat::NoBallot => true,
+            Heartbeat::SameSettings(flags) => flags.is_changing || (flags.holds && !flags.would_self_fence),
             // An empty node is outvoted by a majority of the nodes, but one of two could get a vote from its own witness.
-            Some((flags, false)) => has_witness || flags.holds || !flags.confirms,
+            Heartbeat::OtherSettings(flags) => has_witness || flags.holds || !flags.would_self_fence,
         };
     }
 
-    /// Takes the peer's vote for the stamp in `mine`.
-    pub fn take_vote(&mut self, ballot: &Ballot, mine: &Entry, lease: Duration) {
+    /// Takes the peer's vote for the stamp in `own_entry`.
+    pub fn take_vote(&mut self, ballot: &Ballot, own_entry: &Entry, lease: Duration) {
         self.vote = Some(Vote {
-            until: mine.stamp.at + lease,
+            until: own_entry.stamp.at + lease,
             report: Report {
-                round: mine.round,
+                round: own_entry.round,
                 holds: ballot.flags.holds,
                 digest: ballot.digest,
             },
@@ -106,16 +128,17 @@ impl Peer {
     }
 
     /// Notes the peer's stamp, and whether this node votes for it. Returns true if the answer is due immediately.
-    pub fn take_request(&mut self, now: Instant, ballot: &Ballot, votes: bool, pause: Duration) -> bool {
-        let before = (self.stamp.life, self.round, self.is_voted);
-        (self.stamp, self.round, self.is_voted) = (ballot.stamp, ballot.round, votes);
+    pub fn take_request(&mut self, now: Instant, ballot: &Ballot, gives_vote: bool, pause: Duration) -> bool {
+        let is_new = ballot.stamp.life != self.stamp.life || ballot.round != self.round || gives_vote != self.is_voted;
+        self.stamp = ballot.stamp;
+        self.round = ballot.round;
+        self.is_voted = gives_vote;
         self.flags = ballot.flags;
-        let is_new = before != (self.stamp.life, self.round, self.is_voted);
-        let answers = ballot.flags.is_urgent && (is_new || now >= self.answer_from);
-        if answers {
+        let must_answer = ballot.flags.is_urgent && (is_new || now >= self.answer_from);
+        if must_answer {
             self.answer_from = now + pause;
         }
-        answers
+        must_answer
     }
 
     pub fn entry(&self, now: Instant) -> Entry {
@@ -124,7 +147,7 @@ impl Peer {
             round: self.round,
             is_vote: self.is_voted && self.is_eligible,
             is_expired: self.has_expired(now),
-            is_heard: now < self.heard_until,
+            is_heard: self.is_heard(now),
         }
     }
 }

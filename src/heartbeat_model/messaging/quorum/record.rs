@@ -54,7 +54,8 @@ impl Record {
 
     /// Whether a new daemon must reset the machine, because opening the watchdog would postpone the reset.
     pub fn demands_reset(&self, now: Instant, settings: Option<u64>) -> bool {
-        self.needs_watchdog() && !(self.has_lease(now) && settings == Some(self.settings))
+        let is_leased = self.has_lease(now) && settings == Some(self.settings);
+        self.needs_watchdog() && !is_leased
     }
 
     pub fn to_text(&self) -> String {
@@ -73,27 +74,29 @@ impl Record {
         format!("{line:<0$}\n", Self::LENGTH - 1)
     }
 
-    /// Version 1 counts with another clock, which `from_boot_time` converts, and its last word is obsolete.
+    /// Version 1 uses another clock, which `from_boot_time` converts, and its last word is obsolete.
     pub fn parse(text: &str, from_boot_time: impl Fn(Instant) -> Instant) -> Option<Self> {
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
         let [version, settings, guard, until, waiver, rest @ ..] = &words[..] else {
             return None;
         };
-        let until = Instant::from_millis(until.parse().ok()?);
-        let nodes = |word| u128::from_str_radix(word, 16).ok();
-        let (until, confirmed, unreliable) = match (*version, rest) {
-            ("1", [_]) => (from_boot_time(until), 0, 0),
-            ("2", [confirmed, unreliable]) => (until, nodes(confirmed)?, nodes(unreliable)?),
-            _ => return None,
-        };
-        Some(Self {
+        let mut record = Self {
             settings: u64::from_str_radix(settings, 16).ok()?,
             guard: Guard::parse(guard)?,
-            until,
+            until: Instant::from_millis(until.parse().ok()?),
             waiver: Waiver::parse(waiver)?,
-            confirmed,
-            unreliable,
-        })
+            confirmed: 0,
+            unreliable: 0,
+        };
+        match (*version, rest) {
+            ("1", [_]) => record.until = from_boot_time(record.until),
+            ("2", [confirmed, unreliable]) => {
+                record.confirmed = u128::from_str_radix(confirmed, 16).ok()?;
+                record.unreliable = u128::from_str_radix(unreliable, 16).ok()?;
+            }
+            _ => return None,
+        }
+        Some(record)
     }
 }
 

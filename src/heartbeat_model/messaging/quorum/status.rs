@@ -26,79 +26,115 @@ impl Quorum {
     }
 
     pub fn status(&self, now: Instant) -> shown::Quorum {
-        let names = |which: &dyn Fn(&Peer) -> bool| -> Vec<String> {
-            self.peers
-                .iter()
-                .filter(|p| which(p))
-                .map(|p| p.name.to_string())
-                .collect()
+        let unconfirmed =
+            self.peer_names(|peer| peer.is_heard(now) && !peer.is_different && !peer.flags.would_self_fence);
+        let witness = self.witness_status(now);
+        let essential = self.essential_voters(now, witness.as_ref());
+        let self_fencing = if self.is_self_fencing() {
+            Some(self.reason.clone())
+        } else {
+            None
         };
-        let unconfirmed = names(&|p| now < p.heard_until && !p.is_different && !p.flags.confirms);
-        let link = self.witness.as_ref().filter(|_| self.witness_responds(now));
-        let conflict = link.map_or(Conflict::None, |link| link.conflict);
-        let witness = self.settings().witness.as_ref().map(|settings| shown::Witness {
-            host: settings.host.clone(),
-            responds: link.is_some(),
-            hears_peer: link.is_some_and(|link| link.peer_wish(now).is_some()),
-            shared: conflict != Conflict::None,
-            refuses: conflict == Conflict::Refused,
-        });
-        let mut voters = names(&|p| p.vote(now).is_some());
-        voters.extend(
-            witness
-                .iter()
-                .filter(|w| w.responds && !w.refuses)
-                .map(|w| w.host.clone()),
-        );
-        let waiver = self.record.waiver != Waiver::None;
-        let is_awaited = |p: &&Peer| self.asks() && p.vote(now).is_none() && !self.is_fenced(now, p);
-        let awaited = self.peers.iter().filter(is_awaited).map(|peer| shown::Awaited {
-            node: peer.name.to_string(),
-            fenced_in_ms: self.fenced_at(now, peer).map(|at| (at - now).as_millis() as u64),
-        });
-        let self_fences = |p: &Peer| !p.is_unreliable && (p.party_since.is_none() || p.is_confirmed);
         let peers = self.peers.iter().map(|peer| shown::Peer {
             node: peer.name.to_string(),
             in_contact: self.in_contact(now, peer),
-            self_fences: self_fences(peer),
+            self_fences: peer.self_fences(),
             confirmed_off: peer.is_confirmed,
         });
         let has_unmanaged = self.holdings.unmanaged_since > 0 && self.record.guard == Guard::Protected;
         shown::Quorum {
             enforced: true,
-            in_force: self.confirms() && unconfirmed.is_empty() && self.peers.iter().all(self_fences),
+            in_force: self.would_self_fence() && unconfirmed.is_empty() && self.peers.iter().all(Peer::self_fences),
             lease: self.record.has_lease(now),
-            self_fencing: self.is_self_fencing().then(|| self.reason.clone()),
+            self_fencing,
             stop_within_ms: self.settings().stop_within.as_millis() as u64,
             fencing_delay_ms: self.settings().delay.as_millis() as u64,
             witness,
             peers: peers.collect(),
-            different: names(&|p| p.is_different && (p.is_unreliable || now < p.heard_until)),
+            different: self.peer_names(|peer| peer.is_different && (peer.is_unreliable || peer.is_heard(now))),
             unconfirmed,
             watchdog: self.watchdog.as_ref().and_then(|watchdog| watchdog.device.clone()),
             watchdog_fault: self.watchdog_fault().cloned(),
             marked: self.is_marked,
-            waiver,
-            awaited: awaited.collect(),
-            essential: match voters.len() == self.votes_needed() && !waiver {
-                true => voters,
-                false => Vec::new(),
-            },
-            unaware: names(&|p| has_unmanaged && now >= p.heard_until && !self.is_released_by(now, p)),
+            waiver: self.record.waiver != Waiver::None,
+            awaited: self.awaited_peers(now),
+            essential,
+            unaware: self.peer_names(|peer| has_unmanaged && !peer.is_heard(now) && !self.is_released_by(now, peer)),
             last_reset: self.last_reset.clone(),
             ..shown::Quorum::default()
         }
     }
 
+    fn peer_names(&self, is_selected: impl Fn(&Peer) -> bool) -> Vec<String> {
+        self.peers
+            .iter()
+            .filter(|peer| is_selected(peer))
+            .map(|peer| peer.name.to_string())
+            .collect()
+    }
+
+    fn witness_status(&self, now: Instant) -> Option<shown::Witness> {
+        let settings = self.settings().witness.as_ref()?;
+        let responds = self.witness_responds(now);
+        let conflict = match &self.witness {
+            Some(link) if responds => link.conflict,
+            _ => Conflict::None,
+        };
+        Some(shown::Witness {
+            host: settings.host.clone(),
+            responds,
+            hears_peer: self.peer_wish(now).is_some(),
+            shared: conflict != Conflict::None,
+            refuses: conflict == Conflict::Refused,
+        })
+    }
+
+    /// The voters whose failure would end this node's lease.
+    fn essential_voters(&self, now: Instant, witness: Option<&shown::Witness>) -> Vec<String> {
+        let mut voters = self.peer_names(|peer| peer.vote(now).is_some());
+        if let Some(witness) = witness
+            && witness.responds
+            && !witness.refuses
+        {
+            voters.push(witness.host.clone());
+        }
+        if voters.len() == self.votes_needed() && self.record.waiver == Waiver::None {
+            voters
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// The peers that have neither voted nor been fenced.
+    fn awaited_peers(&self, now: Instant) -> Vec<shown::Awaited> {
+        if !self.asks() {
+            return Vec::new();
+        }
+        self.peers
+            .iter()
+            .filter(|peer| peer.vote(now).is_none() && !self.is_fenced(now, peer))
+            .map(|peer| shown::Awaited {
+                node: peer.name.to_string(),
+                fenced_in_ms: self.fenced_at(now, peer).map(|at| (at - now).as_millis() as u64),
+            })
+            .collect()
+    }
+
     /// When a peer will count as fenced if nothing changes.
     fn fenced_at(&self, now: Instant, peer: &Peer) -> Option<Instant> {
-        match &self.witness {
-            _ if !peer.has_expired(Instant::NEVER) => None,
-            Some(link) => {
-                let expires = now < link.responds_until() && link.peer_wish(now).is_none_or(|wish| wish == Wish::Probe);
-                expires.then_some(peer.promised_until.max(link.peer_expires))
+        if !peer.has_expired(Instant::NEVER) {
+            return None;
+        }
+        if let Some(link) = &self.witness {
+            let asks_for_votes = link.peer_wish(now).is_some_and(|wish| wish != Wish::Probe);
+            if asks_for_votes || !self.witness_responds(now) {
+                return None;
             }
-            None => (self.record.has_lease(now) && now < peer.promised_until).then_some(peer.promised_until),
+            Some(peer.promised_until.max(link.peer_expires))
+        } else if self.record.has_lease(now) && now < peer.promised_until {
+            Some(peer.promised_until)
+        } else {
+            None
         }
     }
 }

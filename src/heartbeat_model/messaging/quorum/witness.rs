@@ -45,16 +45,22 @@ impl WitnessLink {
     }
 
     pub fn set_wish(&mut self, now: Instant, wish: Wish) {
-        if std::mem::replace(&mut self.request.wish, wish) != wish {
+        if self.request.wish != wish {
+            self.request.wish = wish;
             self.ask_at = now;
         }
     }
 
-    /// An unanswered request is repeated quickly, unless the witness has been silent for long.
+    /// An unanswered request is repeated quickly, unless the witness has been silent for a long time.
     pub fn ask(&mut self, stamp: Stamp) -> [u8; SIZE] {
         let lease = self.request.lease;
         let is_recent = self.answered.is_some_and(|at| stamp.at - at < lease * 2);
-        self.ask_at = stamp.at + if is_recent { super::retry(lease) } else { lease / 4 };
+        let interval = if is_recent {
+            super::retry_interval(lease)
+        } else {
+            lease / 4
+        };
+        self.ask_at = stamp.at + interval;
         let stamp = Stamp {
             life: stamp.life & Asker::LIFE,
             ..stamp
@@ -63,27 +69,36 @@ impl WitnessLink {
     }
 
     pub fn receive(&mut self, now: Instant, life: u64, packet: &[u8]) {
-        let Request { lease, quote, .. } = self.request;
-        let is_new = |r: &Reply| r.quote.is_fresh(life & Asker::LIFE, now, lease) && Some(r.quote.at) >= self.answered;
-        let reply = Reply::open(packet, &self.key, self.request.asker);
-        let reply = reply.filter(|r| r.is_second == self.request.is_second);
-        let Some(reply) = reply.filter(is_new) else {
+        let Some(reply) = Reply::open(packet, &self.key, self.request.asker) else {
             return;
         };
+        let lease = self.request.lease;
+        let is_for_this_node = reply.is_second == self.request.is_second;
+        let is_fresh = reply.quote.is_fresh(life & Asker::LIFE, now, lease);
+        let is_overtaken = self.answered.is_some_and(|at| reply.quote.at < at);
+        if !is_for_this_node || !is_fresh || is_overtaken {
+            return;
+        }
+
+        let had_fresh_quote = self.request.quote.is_fresh(reply.stamp.life, reply.stamp.at, lease);
         self.answered = Some(reply.quote.at);
         self.request.quote = reply.stamp;
         self.peer_expires = now + reply.other_promise;
-        (self.peer_wish, self.conflict) = (reply.other_wish, reply.conflict);
+        self.peer_wish = reply.other_wish;
+        self.conflict = reply.conflict;
         let peer_has_expired = reply.other_promise == Duration::ZERO;
         if reply.is_vote {
             self.vote_until = reply.quote.at + lease;
             self.peer_expired_until = if peer_has_expired { self.vote_until } else { now };
         }
-        self.ask_at = match quote.is_fresh(reply.stamp.life, reply.stamp.at, lease) {
+        let renew_at = reply.quote.at + lease / 4;
+        self.ask_at = if !had_fresh_quote {
             // The request could not get a vote, but the next one can.
-            false => now,
-            true if peer_has_expired => reply.quote.at + lease / 4,
-            true => self.peer_expires.min(reply.quote.at + lease / 4),
+            now
+        } else if peer_has_expired {
+            renew_at
+        } else {
+            self.peer_expires.min(renew_at)
         };
     }
 
@@ -93,6 +108,10 @@ impl WitnessLink {
 
     /// What the peer is currently asking of the witness, if that is known.
     pub fn peer_wish(&self, now: Instant) -> Option<Wish> {
-        self.peer_wish.filter(|_| now < self.responds_until())
+        if now < self.responds_until() {
+            self.peer_wish
+        } else {
+            None
+        }
     }
 }
