@@ -189,7 +189,7 @@ fn is_ready_to_take(cluster: &mut Cluster, held: &[usize], to: &NodeName, due: I
     };
     let has_failed = |i: &usize| peer.failure(cluster.groups[*i].key()).is_some();
     let failed: Vec<usize> = held.iter().copied().filter(has_failed).collect();
-    if failed.is_empty() && (!peer.can(Ability::SendClaims) || peer.said_at >= due) {
+    if failed.is_empty() && (!peer.can(Ability::SendClaims) || peer.newest_at >= due) {
         return true;
     }
     if !peer.is_probed {

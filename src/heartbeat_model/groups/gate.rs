@@ -4,7 +4,7 @@
 //! The status shows that obstacle for a group that is down. A new safety rule is a function here and a row there. Rules
 //! have no side effects, and read only what events have recorded in [`Groups`].
 
-use super::cluster::Phase;
+use super::cluster::{Cluster, Phase};
 use super::contact::CutOff;
 use super::group::Group;
 use super::hb3::Ability;
@@ -13,6 +13,7 @@ use super::manager::Groups;
 use super::peer::{ClaimState, Peer};
 use super::{candidates, siblings, turns};
 use ha_base::ids::{NodeName, ResourceName};
+use ha_base::time::Instant;
 use std::fmt;
 
 /// Why something is to be started. The order is that of the columns of [`RULES`].
@@ -65,10 +66,14 @@ const RULES: [(Rule, [bool; 6]); 18] = [
 pub struct Permit(());
 
 pub(super) fn permit(groups: &Groups, group: &Group, intent: Intent) -> Result<Permit, Obstacle> {
-    let mut rules = RULES.iter().filter(|(_, applies)| applies[intent as usize]);
-    rules
-        .find_map(|(rule, _)| rule(groups, group))
-        .map_or(Ok(Permit(())), Err)
+    for (rule, applies) in &RULES {
+        if applies[intent as usize]
+            && let Some(obstacle) = rule(groups, group)
+        {
+            return Err(obstacle);
+        }
+    }
+    Ok(Permit(()))
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -139,18 +144,45 @@ impl fmt::Display for Obstacle {
 
 /// A dead node keeps its claims until it is fenced. A group that is being handed over belongs to its taker.
 fn other_owner(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    let reserved = |to: &NodeName| (*to != groups.cluster.me).then(|| Obstacle::ReservedFor(to.clone()));
-    let claimed = |peer: &Peer| match &peer.claims.get(group.key())?.state {
+    let cluster = &groups.cluster;
+    for peer in cluster.peers.values() {
+        if let Some(obstacle) = claimed_by(cluster, peer, group) {
+            return Some(obstacle);
+        }
+    }
+    if let Some(taker) = groups.moves.taker_of_set(cluster, group) {
+        return reserved_for(cluster, taker);
+    }
+    let (taker, _) = group.place.moving.as_ref()?;
+    reserved_for(cluster, taker)
+}
+
+fn claimed_by(cluster: &Cluster, peer: &Peer, group: &Group) -> Option<Obstacle> {
+    match &peer.claims.get(group.key())?.state {
         ClaimState::Failed => None,
-        // Its taker has since passed the group on to this node.
-        ClaimState::Moving(to) if groups.cluster.giver_of(group) == Some(to) => None,
-        ClaimState::Moving(to) => reserved(to).filter(|_| peer.alive),
-        _ if peer.alive => Some(Obstacle::HeldBy(peer.name.clone())),
-        _ => Some(Obstacle::Unfenced(peer.name.clone())),
-    };
-    let taker =
-        || (groups.moves.taker_of_set(&groups.cluster, group)).or(group.place.moving.as_ref().map(|(to, _)| to));
-    (groups.cluster.peers.values().find_map(claimed)).or_else(|| reserved(taker()?))
+        ClaimState::Moving(taker) => {
+            // The taker may since have passed the group on to this node.
+            let is_passed_on = cluster.giver_of(group) == Some(taker);
+            if is_passed_on || !peer.alive {
+                return None;
+            }
+            reserved_for(cluster, taker)
+        }
+        ClaimState::Starting | ClaimState::Running | ClaimState::Stopping | ClaimState::Blocked => {
+            if peer.alive {
+                Some(Obstacle::HeldBy(peer.name.clone()))
+            } else {
+                Some(Obstacle::Unfenced(peer.name.clone()))
+            }
+        }
+    }
+}
+
+fn reserved_for(cluster: &Cluster, taker: &NodeName) -> Option<Obstacle> {
+    if *taker == cluster.me {
+        return None;
+    }
+    Some(Obstacle::ReservedFor(taker.clone()))
 }
 
 fn not_serving(groups: &Groups, _: &Group) -> Option<Obstacle> {
@@ -164,7 +196,10 @@ fn not_serving(groups: &Groups, _: &Group) -> Option<Obstacle> {
 /// A group that this node already claims is started, and is then handed over.
 fn in_standby(groups: &Groups, group: &Group) -> Option<Obstacle> {
     let is_claimed = group.is_leftover() || group.place.is_reserved_for(&groups.cluster.me);
-    (groups.cluster.is_in_standby && !is_claimed).then_some(Obstacle::Standby)
+    if groups.cluster.is_in_standby && !is_claimed {
+        return Some(Obstacle::Standby);
+    }
+    None
 }
 
 fn withdrawn(groups: &Groups, _: &Group) -> Option<Obstacle> {
@@ -178,22 +213,25 @@ fn isolated(groups: &Groups, _: &Group) -> Option<Obstacle> {
 /// A live peer that has not reported could have any group.
 fn unreported_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
     let cluster = &groups.cluster;
-    await_report(groups, |p| cluster.expects_report(p) && !cluster.is_known(p))
+    await_report(groups, |peer| cluster.expects_report(peer) && !cluster.is_known(peer))
 }
 
 fn missed_message(groups: &Groups, _: &Group) -> Option<Obstacle> {
-    await_report(groups, |p| p.has_gap || p.incomplete)
+    await_report(groups, |peer| peer.has_gap || peer.incomplete)
 }
 
 /// Nodes that disagree about the standbys may choose different candidates.
 fn other_standbys(groups: &Groups, _: &Group) -> Option<Obstacle> {
-    await_report(groups, |p| groups.cluster.marks.standbys_differ_on(p))
+    await_report(groups, |peer| groups.cluster.marks.standbys_differ_on(peer))
 }
 
 fn await_report(groups: &Groups, is_awaited: impl Fn(&Peer) -> bool) -> Option<Obstacle> {
-    let mut peers = groups.cluster.peers.values();
-    let peer = peers.find(|p| p.alive && is_awaited(p) && !groups.cluster.has_self_fenced(&p.name))?;
-    Some(Obstacle::Unreported(peer.name.clone()))
+    for peer in groups.cluster.peers.values() {
+        if peer.alive && is_awaited(peer) && !groups.cluster.has_self_fenced(&peer.name) {
+            return Some(Obstacle::Unreported(peer.name.clone()));
+        }
+    }
+    None
 }
 
 fn unfenced_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
@@ -201,40 +239,62 @@ fn unfenced_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
 }
 
 fn contested(_: &Groups, group: &Group) -> Option<Obstacle> {
-    group.place.contested.then_some(Obstacle::Contested)
+    if group.place.contested {
+        return Some(Obstacle::Contested);
+    }
+    None
 }
 
 /// Under the quorum protocol, a group is claimed first, and started when the claim has been granted.
 fn no_grant(_: &Groups, group: &Group) -> Option<Obstacle> {
-    group.awaited_grant().map(|_| Obstacle::NoGrant)
+    if group.awaited_grant().is_some() {
+        return Some(Obstacle::NoGrant);
+    }
+    None
 }
 
 /// A line may rely on the earlier lines with the same preferred node.
 fn earlier_line(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    let earlier = (group.is_acquiring() && group.awaits_turn()).then(|| turns::awaited_start(groups, group))??;
+    if !group.is_acquiring() || !group.awaits_turn() {
+        return None;
+    }
+    let earlier = turns::awaited_start(groups, group)?;
     Some(Obstacle::EarlierLine(earlier.key().clone()))
 }
 
 /// While the files differ, a resource may be running in another group.
 fn other_files(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    match group.is_stopped() || group.is_leftover() {
-        true => group.held_back.clone(),
-        false => groups.files.obstacle(&groups.cluster, group, group.change().incoming()),
+    if group.is_stopped() || group.is_leftover() {
+        group.held_back.clone()
+    } else {
+        groups.files.obstacle(&groups.cluster, group, group.change().incoming())
     }
 }
 
 /// The giver ends its reservation when it learns of the failure.
 fn failed_here(_: &Groups, group: &Group) -> Option<Obstacle> {
-    group.has_failed().then_some(Obstacle::FailedHere)
+    if group.has_failed() {
+        return Some(Obstacle::FailedHere);
+    }
+    None
 }
 
 /// A peer may be starting the group, and its claim has not arrived yet.
 fn in_transit(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    let is_silent_since = |at| {
-        (groups.cluster.peers.values())
-            .any(|p| p.alive && p.active && !p.leaving && p.can(Ability::SendClaims) && p.said_at <= at)
-    };
-    (group.place.transit.is_pending(&groups.cluster.clock, is_silent_since)).then_some(Obstacle::InTransit)
+    let cluster = &groups.cluster;
+    let transit = &group.place.transit;
+    if transit.is_pending(&cluster.clock, |since| has_silent_peer(cluster, since)) {
+        return Some(Obstacle::InTransit);
+    }
+    None
+}
+
+/// Whether a peer that could start groups has sent no claims since the given time.
+fn has_silent_peer(cluster: &Cluster, since: Instant) -> bool {
+    cluster.peers.values().any(|peer| {
+        let is_serving = peer.alive && peer.active && !peer.leaving;
+        is_serving && peer.can(Ability::SendClaims) && peer.newest_at <= since
+    })
 }
 
 fn other_candidate(groups: &Groups, group: &Group) -> Option<Obstacle> {
@@ -249,7 +309,7 @@ fn siblings_away(groups: &Groups, group: &Group) -> Option<Obstacle> {
     siblings::obstacle(&groups.cluster, &groups.moves, group)
 }
 
-/// This rule comes last, because a probe is sent only when it is the one obstacle.
+/// This rule comes last, because a probe is sent only when it is the only obstacle.
 fn address_probe(groups: &Groups, group: &Group) -> Option<Obstacle> {
     groups
         .inquiries

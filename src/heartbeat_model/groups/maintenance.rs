@@ -6,12 +6,10 @@
 
 use super::cluster::Cluster;
 use super::group::DueCheck;
-use super::marks::{self, Marks};
+use super::marks::{self, Marks, Switch};
 use super::moves::{Progress, Request};
-use super::peer::Peer;
 use super::{by_name, split_brain};
 use crate::transitions::Kind;
-use ha_base::ids::NodeName;
 use ha_base::msg::{Message, fields};
 use ha_base::problem::Condition;
 use ha_base::words;
@@ -22,7 +20,7 @@ use ha_conf::AutoFailback;
 pub const COMMAND: &str = "hb_maintenance";
 pub const OBJECT: &str = "object";
 /// This keeps the marks within one message.
-const MOST_PAUSED: usize = 64;
+const MAX_PAUSED: usize = 64;
 
 words! {
     pub enum Verb {
@@ -34,11 +32,15 @@ words! {
     }
 }
 
-/// A live peer whose version would ignore the marks.
+/// The reason for a refusal if the version of a live peer would ignore the marks.
 fn older_peer(cluster: &Cluster) -> Option<String> {
-    let is_older = |p: &&Peer| p.alive && !p.leaving && p.has_reported && marks::digests_of(p).is_none();
-    let peer = cluster.peers.values().find(is_older)?;
-    Some(format!("node {} runs an older heartbeat; upgrade it first", peer.name))
+    for peer in cluster.peers.values() {
+        let is_member = peer.alive && !peer.leaving && peer.has_reported;
+        if is_member && marks::digests_of(peer).is_none() {
+            return Some(format!("node {} runs an older heartbeat; upgrade it first", peer.name));
+        }
+    }
+    None
 }
 
 /// Why no standby is in force. Another node would otherwise wait for the node in standby to start a group.
@@ -50,11 +52,14 @@ pub(super) fn why_no_standby(cluster: &Cluster) -> Option<String> {
 }
 
 pub(super) fn command(cluster: &mut Cluster, request: &Request, message: &Message) {
-    let verb = message.get(fields::INFO).and_then(Verb::parse);
+    let Some(verb) = message.get(fields::INFO).and_then(Verb::parse) else {
+        request.report(cluster, Progress::Refused, "unknown command", None, None);
+        return;
+    };
     let object = message.get(OBJECT).unwrap_or_default();
-    match verb.map_or(Err("unknown command".to_owned()), |verb| change(cluster, verb, object)) {
+    match change(cluster, verb, object) {
         Ok((name, marks)) => {
-            if verb == Some(Verb::Acknowledge) {
+            if verb == Verb::Acknowledge {
                 Condition::Events.clear("");
             }
             merge(cluster, marks);
@@ -64,30 +69,43 @@ pub(super) fn command(cluster: &mut Cluster, request: &Request, message: &Messag
     }
 }
 
+fn why_refused(cluster: &Cluster, verb: Verb) -> Option<String> {
+    match verb {
+        Verb::Acknowledge | Verb::Online | Verb::Resume => None,
+        Verb::Standby | Verb::Pause if cluster.has_crm => Some("the crm manages the resources".to_owned()),
+        Verb::Standby => why_no_standby(cluster),
+        Verb::Pause => {
+            let paused = cluster.marks.get().paused.iter().filter(|switch| switch.on).count();
+            if paused >= MAX_PAUSED {
+                return Some(format!("at most {MAX_PAUSED} groups can be paused; resume one first"));
+            }
+            older_peer(cluster)
+        }
+    }
+}
+
 /// The proper name of the object, and the marks that the command adds.
 fn change(cluster: &Cluster, verb: Verb, object: &str) -> Result<(String, Marks), String> {
-    let (old, mut new, now) = (cluster.marks.get(), Marks::default(), cluster.clock.wall());
-    let refusal = match verb {
-        Verb::Acknowledge | Verb::Online | Verb::Resume => None,
-        _ if cluster.has_crm => Some("the crm manages the resources".to_owned()),
-        Verb::Standby => why_no_standby(cluster),
-        Verb::Pause if old.paused.iter().filter(|s| s.on).count() >= MOST_PAUSED => {
-            Some(format!("at most {MOST_PAUSED} groups can be paused; resume one first"))
-        }
-        Verb::Pause => older_peer(cluster),
-    };
-    refusal.map_or(Ok(()), Err)?;
+    if let Some(reason) = why_refused(cluster, verb) {
+        return Err(reason);
+    }
+    let old = cluster.marks.get();
     let name = match verb {
         Verb::Acknowledge => String::new(),
         // The object may have been removed from the configuration.
-        Verb::Online if marks::since(&old.standby, object).is_some() => object.to_owned(),
-        Verb::Resume if marks::since(&old.paused, object).is_some() => object.to_owned(),
+        Verb::Online if is_on(&old.standby, object) => object.to_owned(),
+        Verb::Resume if is_on(&old.paused, object) => object.to_owned(),
         Verb::Standby | Verb::Online => {
-            let node = cluster.order.iter().find(|n| n.as_str().eq_ignore_ascii_case(object));
+            let node = cluster
+                .order
+                .iter()
+                .find(|node| node.as_str().eq_ignore_ascii_case(object));
             node.ok_or_else(|| format!("{object}: no such node"))?.to_string()
         }
         Verb::Pause | Verb::Resume => by_name::find_one(cluster, object)?.to_string(),
     };
+    let now = cluster.clock.wall();
+    let mut new = Marks::default();
     match verb {
         Verb::Standby | Verb::Online => {
             new.standby = vec![marks::turn(&old.standby, &name, verb == Verb::Standby, now)]
@@ -95,7 +113,9 @@ fn change(cluster: &Cluster, verb: Verb, object: &str) -> Result<(String, Marks)
         Verb::Pause | Verb::Resume => new.paused = vec![marks::turn(&old.paused, &name, verb == Verb::Pause, now)],
         Verb::Acknowledge => {
             new.split_brains.clone_from(&old.split_brains);
-            new.split_brains.iter_mut().for_each(|s| s.acknowledged = true);
+            for record in &mut new.split_brains {
+                record.acknowledged = true;
+            }
         }
     }
     Ok((name, new))
@@ -105,23 +125,29 @@ fn change(cluster: &Cluster, verb: Verb, object: &str) -> Result<(String, Marks)
 pub(super) fn merge(cluster: &mut Cluster, marks: Marks) {
     let Some(old) = cluster.marks.merge(marks) else { return };
     let new = cluster.marks.get().clone();
-    for (kind, old, new, [off, on]) in [
-        (
-            Kind::Node,
-            &old.standby,
-            &new.standby,
-            ["is online again", "is in standby"],
-        ),
-        (Kind::Group, &old.paused, &new.paused, ["was resumed", "was paused"]),
-    ] {
-        for switch in new.iter().filter(|s| s.on != marks::since(old, &s.name).is_some()) {
-            let text = if switch.on { on } else { off };
-            log::info!("{} {} {text} (hb_maintenance)", kind.as_str(), switch.name);
-            cluster.note(false, kind, &switch.name, text.to_owned());
-        }
+    for switch in changed_switches(&old.standby, &new.standby) {
+        let text = if switch.on { "is in standby" } else { "is online again" };
+        log_change(cluster, Kind::Node, switch, text);
+    }
+    for switch in changed_switches(&old.paused, &new.paused) {
+        let text = if switch.on { "was paused" } else { "was resumed" };
+        log_change(cluster, Kind::Group, switch, text);
     }
     split_brain::note_changes(cluster, &old.split_brains, &new.split_brains);
     apply(cluster);
+}
+
+fn is_on(switches: &[Switch], name: &str) -> bool {
+    marks::since(switches, name).is_some()
+}
+
+fn changed_switches<'a>(old: &'a [Switch], new: &'a [Switch]) -> impl Iterator<Item = &'a Switch> {
+    new.iter().filter(move |switch| switch.on != is_on(old, &switch.name))
+}
+
+fn log_change(cluster: &mut Cluster, kind: Kind, switch: &Switch, text: &str) {
+    log::info!("{} {} {text} (hb_maintenance)", kind.as_str(), switch.name);
+    cluster.note(false, kind, &switch.name, text.to_owned());
 }
 
 /// Derives the state of the nodes and the groups from the marks.
@@ -131,27 +157,32 @@ pub(super) fn apply(cluster: &mut Cluster) {
         return;
     }
     let is_in_force = why_no_standby(cluster).is_none();
-    let is_in_standby = |node: &NodeName| is_in_force && marks::since(&marks.standby, node.as_str()).is_some();
     for peer in cluster.peers.values_mut() {
-        peer.is_in_standby = is_in_standby(&peer.name);
+        peer.is_in_standby = is_in_force && is_on(&marks.standby, peer.name.as_str());
     }
-    let was_in_standby = std::mem::replace(&mut cluster.is_in_standby, is_in_standby(&cluster.me));
+    let was_in_standby = cluster.is_in_standby;
+    cluster.is_in_standby = is_in_force && is_on(&marks.standby, cluster.me.as_str());
     let is_back = was_in_standby && !cluster.is_in_standby;
     for group in &mut cluster.groups {
-        let is_paused = marks::since(&marks.paused, group.key().as_str()).is_some();
-        let is_resumed = std::mem::replace(&mut group.is_paused, is_paused) && !is_paused;
+        let is_paused = is_on(&marks.paused, group.key().as_str());
+        let is_resumed = group.is_paused && !is_paused;
+        group.is_paused = is_paused;
         if is_paused && group.is_running() {
             group.trouble = None;
         }
         if is_resumed {
             group.plan_check(DueCheck::Reclaim);
             // This schedules the check for a stray copy, which may have been started here manually.
-            group.place.server.take_if(|_| group.place.unserved.is_none());
+            if group.place.unserved.is_none() {
+                group.place.server = None;
+            }
         }
         if is_back {
             group.failures.end_pause(cluster.clock.now());
         }
-        group.place.wants_failback |=
-            (is_back || is_resumed) && group.spec.node == cluster.me && !group.is_wanted_here();
+        let is_away = group.spec.node == cluster.me && !group.is_wanted_here();
+        if is_away && (is_back || is_resumed) {
+            group.place.wants_failback = true;
+        }
     }
 }

@@ -18,8 +18,8 @@ use ha_base::{json_structs, sorted, text};
 /// standbys, and that of the whole.
 pub const MARKS: &str = "hb_marks";
 /// An ended standby or pause is kept so that the copy of a node that was down does not revive it.
-const MOST_ENDED: usize = 32;
-const MOST_SPLIT_BRAINS: usize = 16;
+const MAX_ENDED: usize = 32;
+const MAX_SPLIT_BRAINS: usize = 16;
 
 json_structs! {
     /// The format of the message and of the file.
@@ -39,48 +39,79 @@ json_structs! {
     }
 }
 
-/// Since when the switch with this name has been on.
+/// The time at which the named switch was turned on, or `None` if it is off.
 pub fn since(switches: &[Switch], name: &str) -> Option<u64> {
-    switches.iter().find(|s| s.on && s.name == name).map(|s| s.time)
+    let switch = switches.iter().find(|switch| switch.on && switch.name == name)?;
+    Some(switch.time)
 }
 
 /// The switch that supersedes the known one, even if the clock has been set back.
 pub(super) fn turn(switches: &[Switch], name: &str, on: bool, now: Wall) -> Switch {
-    let later = |s: &Switch| s.time.saturating_add(u64::from(s.name == name));
-    let (name, time) = (name.to_owned(), switches.iter().map(later).fold(now.0, u64::max));
-    Switch { name, on, time }
+    let mut time = now.0;
+    for known in switches {
+        let earliest = if known.name == name {
+            known.time.saturating_add(1)
+        } else {
+            known.time
+        };
+        time = time.max(earliest);
+    }
+    Switch {
+        name: name.to_owned(),
+        on,
+        time,
+    }
 }
 
+/// Keeps the latest switch of each name, newest first. At equal times, a switch that is on wins.
 fn merge_switches(ours: &mut Vec<Switch>, theirs: Vec<Switch>) {
     ours.extend(theirs);
     sorted::sort_by(ours, |a, b| (b.time, b.on, &b.name).cmp(&(a.time, a.on, &a.name)));
-    let (mut seen, mut ended) = (sorted::Set::new(), 0);
+    let mut seen = sorted::Set::new();
     ours.retain(|switch| seen.insert(switch.name.clone()));
+    let mut ended = 0;
     ours.retain(|switch| {
-        ended += usize::from(!switch.on);
-        switch.on || ended <= MOST_ENDED
+        if switch.on {
+            return true;
+        }
+        ended += 1;
+        ended <= MAX_ENDED
     });
+}
+
+/// Keeps the newest records. Of two copies of a record, the acknowledged one wins.
+fn merge_split_brains(ours: &mut Vec<SplitBrain>, theirs: Vec<SplitBrain>) {
+    ours.extend(theirs);
+    sorted::sort_by(ours, |a, b| {
+        (identity(b), b.acknowledged).cmp(&(identity(a), a.acknowledged))
+    });
+    ours.dedup_by(|a, b| identity(a) == identity(b));
+    ours.truncate(MAX_SPLIT_BRAINS);
+}
+
+fn identity(record: &SplitBrain) -> (u64, u64, &[String], &[String], u64) {
+    (
+        record.until,
+        record.since,
+        &record.nodes,
+        &record.groups,
+        record.omitted,
+    )
 }
 
 impl Marks {
     pub fn parse(text: &str) -> Option<Self> {
-        let json = Json::parse(text).ok().filter(|json| matches!(json, Json::Object(_)))?;
+        let json = Json::parse(text).ok()?;
+        if !matches!(json, Json::Object(_)) {
+            return None;
+        }
         Some(Self::from_json(&json))
     }
 
     fn merge(&mut self, other: Self) {
-        fn identity(s: &SplitBrain) -> (u64, u64, &[String], &[String], u64) {
-            (s.until, s.since, &s.nodes, &s.groups, s.omitted)
-        }
         merge_switches(&mut self.standby, other.standby);
         merge_switches(&mut self.paused, other.paused);
-        let all = &mut self.split_brains;
-        all.extend(other.split_brains);
-        sorted::sort_by(all, |a, b| {
-            (identity(b), b.acknowledged).cmp(&(identity(a), a.acknowledged))
-        });
-        all.dedup_by(|a, b| identity(a) == identity(b));
-        all.truncate(MOST_SPLIT_BRAINS);
+        merge_split_brains(&mut self.split_brains, other.split_brains);
     }
 }
 
@@ -98,18 +129,22 @@ impl Replica {
     pub fn of(stored: Marks) -> Self {
         let mut marks = Marks::default();
         marks.merge(stored);
-        let (mut text, mut digests) = (String::new(), String::new());
+        let mut text = String::new();
+        let mut digests = String::new();
         if marks != Marks::default() {
             text = marks.to_json().to_string();
-            let standby = (!marks.standby.is_empty()).then(|| text::digest(&marks.standby.to_json().to_string()));
-            digests = format!("{}/{}", standby.unwrap_or_default(), text::digest(&text));
+            let standby_digest = if marks.standby.is_empty() {
+                String::new()
+            } else {
+                text::digest(&marks.standby.to_json().to_string())
+            };
+            digests = format!("{standby_digest}/{}", text::digest(&text));
         }
-        let send_at = Instant::default();
         Self {
             marks,
             text,
             digests,
-            send_at,
+            send_at: Instant::default(),
         }
     }
 
@@ -128,7 +163,11 @@ impl Replica {
     /// Returns the previous marks if they have changed.
     pub fn merge(&mut self, mut other: Marks) -> Option<Marks> {
         other.merge(self.marks.clone());
-        (other != self.marks).then(|| std::mem::replace(self, Self::of(other)).marks)
+        if other == self.marks {
+            return None;
+        }
+        let previous = std::mem::replace(self, Self::of(other));
+        Some(previous.marks)
     }
 
     pub fn differs_on(&self, peer: &Peer) -> bool {
@@ -137,19 +176,25 @@ impl Replica {
 
     /// A peer that does not receive our messages would never agree.
     pub fn standbys_differ_on(&self, peer: &Peer) -> bool {
-        let differ = |theirs: &str| theirs.split('/').next() != self.digests.split('/').next();
-        peer.hears == Hears::Us && digests_of(peer).is_some_and(differ)
+        let Some(theirs) = digests_of(peer) else { return false };
+        peer.hears == Hears::Us && theirs.split('/').next() != self.digests.split('/').next()
     }
 }
 
 /// `None` if the peer is gone, or its version keeps no marks.
 pub(super) fn digests_of(peer: &Peer) -> Option<&str> {
-    (peer.marks.as_deref()).filter(|_| peer.alive && !peer.leaving && peer.can(Ability::ShareState))
+    if !peer.alive || peer.leaving || !peer.can(Ability::ShareState) {
+        return None;
+    }
+    peer.marks.as_deref()
 }
 
-/// Sends our copy if a peer has another.
+/// Sends our copy if a peer's copy differs.
 pub(super) fn share(cluster: &mut Cluster) {
-    let is_needed = !cluster.marks.text.is_empty() && cluster.peers.values().any(|p| cluster.marks.differs_on(p));
+    if cluster.marks.text.is_empty() {
+        return;
+    }
+    let is_needed = cluster.peers.values().any(|peer| cluster.marks.differs_on(peer));
     if is_needed && cluster.clock.has_passed(cluster.marks.send_at) {
         cluster.marks.send_at = cluster.clock.now() + TELL_EVERY;
         cluster.send(Message::new(MARKS).with(field::JSON, cluster.marks.text()));

@@ -104,7 +104,7 @@ pub(super) fn take_claims(
     peer.marks = message.get(MARKS).map(str::to_owned);
     message.get(SETTINGS).unwrap_or_default().clone_into(&mut peer.settings);
     peer.newest = number;
-    peer.said_at = cluster.clock.now();
+    peer.newest_at = cluster.clock.now();
     peer.its_time = message.hex(fields::TS).unwrap_or(0);
     peer.is_probed = false;
     let me = cluster.me.as_str();
@@ -118,7 +118,7 @@ pub(super) fn take_claims(
         cluster.tell_at = cluster.clock.now();
     }
     // Right after a partition or a stall, both nodes still report each other as silent.
-    let had_time = peer.said_at - peer.silent_since >= cluster.deadtime / 2;
+    let had_time = peer.newest_at - peer.silent_since >= cluster.deadtime / 2;
     peer.hears = match message.get(HEARS).filter(|_| had_time) {
         Some("") => Hears::NoNode,
         Some(names) if !names.split(' ').any(|n| n == me) => Hears::OthersOnly,

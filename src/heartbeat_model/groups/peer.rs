@@ -146,7 +146,7 @@ pub struct Peer {
     pub failback_due: bool,
     pub newest: (Generation, Seq),
     /// When `newest` was received.
-    pub said_at: Instant,
+    pub newest_at: Instant,
     /// The same moment on its own clock, which also dates its claims.
     pub its_time: u64,
     /// We have asked the node to repeat its claims as a sign of life, and it has not done so yet.
@@ -191,7 +191,7 @@ impl Peer {
             leaving: false,
             failback_due: false,
             newest: (Generation(0), Seq(0)),
-            said_at: Instant::default(),
+            newest_at: Instant::default(),
             its_time: 0,
             is_probed: false,
             claims: Claims::new(),

@@ -19,44 +19,71 @@ pub(super) struct QuorumState {
 
 /// A checksum of a set of groups, in any order.
 fn checksum<'a>(keys: impl Iterator<Item = &'a ResourceName>) -> u64 {
-    // FNV-1a, and a final mix so that sums of similar keys do not collide.
-    let hash = |key: &ResourceName| {
-        let step = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
-        let hash = key.as_str().bytes().fold(0xcbf2_9ce4_8422_2325, step);
-        (hash ^ hash >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29)
-    };
-    keys.map(hash).fold(0, u64::wrapping_add)
+    keys.map(hash_key).fold(0, u64::wrapping_add)
 }
 
-fn believed(peer: &Peer) -> u64 {
-    checksum(
-        peer.claims
-            .iter()
-            .filter(|(_, claim)| claim.holds())
-            .map(|(key, _)| key),
-    )
+/// FNV-1a, and a final mix so that sums of similar keys do not collide.
+fn hash_key(key: &ResourceName) -> u64 {
+    let mut hash: u64 = 0xcbf2_9ce4_8422_2325;
+    for byte in key.as_str().bytes() {
+        hash = (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
+    }
+    (hash ^ (hash >> 32))
+        .wrapping_mul(0x9e37_79b9_7f4a_7c15)
+        .rotate_left(29)
+}
+
+/// The checksum of the groups that the peer holds according to its claims.
+fn claims_checksum(peer: &Peer) -> u64 {
+    let held = peer.claims.iter().filter(|(_, claim)| claim.holds());
+    checksum(held.map(|(key, _)| key))
+}
+
+/// Whether the report of node `name` shows that it does not hold the group. Each peer comes with its [`claims_checksum`].
+fn is_free_on(peers: &[(&Peer, u64)], name: &str, report: &Report, key: &ResourceName) -> bool {
+    if !report.holds {
+        return true;
+    }
+    peers
+        .iter()
+        .any(|(peer, checksum)| peer.name == *name && *checksum == report.digest && !peer.holds(key))
+}
+
+fn held_groups(cluster: &Cluster) -> impl Iterator<Item = &Group> {
+    cluster
+        .groups
+        .iter()
+        .filter(|group| group.claim().is_some_and(|claim| claim.holds()))
+}
+
+fn would_start(cluster: &Cluster, group: &Group) -> bool {
+    group.held_back.is_none() && (!group.has_failed() || group.failures.is_retry_due(&cluster.clock))
 }
 
 impl QuorumState {
     pub(super) fn obey(&mut self, cluster: &mut Cluster) {
         self.resets.decide(cluster);
         if cluster.is_self_fencing() {
-            return self_fence(cluster);
-        }
-        if !cluster.groups.iter().any(|g| g.awaited_grant().is_some()) {
+            self_fence(cluster);
             return;
         }
-        let peers: Vec<(&Peer, u64)> = cluster.peers.values().map(|peer| (peer, believed(peer))).collect();
+        if !cluster.groups.iter().any(|group| group.awaited_grant().is_some()) {
+            return;
+        }
+        let peers: Vec<(&Peer, u64)> = cluster
+            .peers
+            .values()
+            .map(|peer| (peer, claims_checksum(peer)))
+            .collect();
         for group in &mut cluster.groups {
             let Some((round, since)) = group.awaited_grant() else {
                 continue;
             };
-            let agrees = |name: &str, report: &Report| {
-                let is_free =
-                    |(p, sum): &(&Peer, u64)| p.name == *name && *sum == report.digest && !p.holds(group.key());
-                !report.holds || peers.iter().any(is_free)
+            let is_granted = match &cluster.standing {
+                Some(standing) => standing.grants(round, |name, report| is_free_on(&peers, name, report, group.key())),
+                None => true,
             };
-            if cluster.standing.as_ref().is_none_or(|s| s.grants(round, agrees)) {
+            if is_granted {
                 group.grant();
             } else if cluster.clock.has_passed(since + cluster.deadtime) {
                 // Two nodes that cannot reach each other would otherwise block each other with their claims.
@@ -73,19 +100,13 @@ impl QuorumState {
         if cluster.standing.is_none() {
             return;
         }
-        let held = || cluster.groups.iter().filter(|g| g.claim().is_some_and(|c| c.holds()));
-        let runs = held().any(Group::may_be_running);
-        let would_start =
-            |g: &Group| g.held_back.is_none() && (!g.has_failed() || g.failures.is_retry_due(&cluster.clock));
+        let is_available = cluster.phase == Phase::Serving && !is_isolated && !cluster.is_in_standby;
         self.holdings = Some(Holdings {
-            runs,
-            claims: held().any(|g| !g.may_be_running() || g.awaited_grant().is_some()),
-            digest: checksum(held().map(Group::key)),
+            runs: held_groups(cluster).any(Group::may_be_running),
+            claims: held_groups(cluster).any(|group| !group.may_be_running() || group.awaited_grant().is_some()),
+            digest: checksum(held_groups(cluster).map(Group::key)),
             round: cluster.scripts.round,
-            is_eager: cluster.phase == Phase::Serving
-                && !is_isolated
-                && !cluster.is_in_standby
-                && cluster.groups.iter().any(would_start),
+            is_eager: is_available && cluster.groups.iter().any(|group| would_start(cluster, group)),
             is_unreachable: is_unplugged,
             fault: self.resets.fault(),
             ..Holdings::default()
@@ -94,7 +115,7 @@ impl QuorumState {
 }
 
 fn self_fence(cluster: &mut Cluster) {
-    for group in cluster.groups.iter_mut().filter(|g| !g.is_stopped()) {
+    for group in cluster.groups.iter_mut().filter(|group| !group.is_stopped()) {
         group.abort_start(&mut cluster.scripts);
         group.release(&mut cluster.scripts, SELF_FENCING);
         group.place.wants_failback = group.spec.node == cluster.me;
