@@ -24,7 +24,12 @@ struct Node {
 
 impl Node {
     fn wish(&self, now: Instant, lease: Duration) -> Option<Wish> {
-        self.wish.filter(|(_, at)| now - *at < lease).map(|(wish, _)| wish)
+        let (wish, at) = self.wish?;
+        if now - at < lease { Some(wish) } else { None }
+    }
+
+    fn has_promise(&self, now: Instant) -> bool {
+        now < self.promised_until
     }
 }
 
@@ -65,18 +70,19 @@ impl Witness {
     pub fn admit(&mut self, now: Instant, keys: impl IntoIterator<Item = (String, Key)>) {
         let mut known = std::mem::take(&mut self.clusters);
         for (name, key) in keys {
-            self.clusters.entry(key.id()).or_insert_with(|| {
-                let (admitted, nodes) = known
-                    .remove(&key.id())
-                    .map_or((now, Default::default()), |c| (c.admitted, c.nodes));
-                Cluster {
-                    name,
-                    key,
-                    admitted,
-                    nodes,
-                    refused: None,
-                }
-            });
+            let id = key.id();
+            let mut cluster = Cluster {
+                name,
+                key,
+                admitted: now,
+                nodes: Default::default(),
+                refused: None,
+            };
+            if let Some(previous) = known.remove(&id) {
+                cluster.admitted = previous.admitted;
+                cluster.nodes = previous.nodes;
+            }
+            self.clusters.entry(id).or_insert(cluster);
         }
     }
 
@@ -89,24 +95,30 @@ impl Witness {
 }
 
 impl Cluster {
+    /// Whether the key is in use by machines that the sender does not belong with.
     fn excludes(&self, now: Instant, request: &Request) -> bool {
         let Some(asker) = request.asker else { return false };
-        let is_promised = |node: &Node| now < node.promised_until;
-        let excludes = |(place, node): (usize, &Node)| {
-            let is_rival = |owner: Asker| {
-                owner.machine != asker.machine
-                    && (place == usize::from(request.is_second) || owner.nodes != asker.nodes)
-            };
-            node.asker.is_some_and(is_rival) && (is_promised(node) || node.wish(now, request.lease).is_some())
-        };
-        let own = &self.nodes[usize::from(request.is_second)];
-        let is_served = is_promised(own) && own.asker.is_some_and(|owner| owner.machine == asker.machine);
-        !is_served && self.nodes.iter().any(is_promised) && self.nodes.iter().enumerate().any(excludes)
+        let own_place = usize::from(request.is_second);
+        let own = &self.nodes[own_place];
+        let is_served = own.has_promise(now) && own.asker.is_some_and(|owner| owner.machine == asker.machine);
+        let is_in_use = self.nodes.iter().any(|node| node.has_promise(now));
+        if is_served || !is_in_use {
+            return false;
+        }
+        for (place, node) in self.nodes.iter().enumerate() {
+            let Some(owner) = node.asker else { continue };
+            let is_rival = owner.machine != asker.machine && (place == own_place || owner.nodes != asker.nodes);
+            let is_active = node.has_promise(now) || node.wish(now, request.lease).is_some();
+            if is_rival && is_active {
+                return true;
+            }
+        }
+        false
     }
 
     fn vote(&mut self, life: u64, now: Instant, request: &Request) -> Reply {
-        let me = usize::from(request.is_second);
-        let other = self.nodes[1 - me];
+        let place = usize::from(request.is_second);
+        let other = self.nodes[1 - place];
         let other_promise = other.promised_until.max(self.admitted + request.delay) - now;
         // A fresh quote shows that the request is not a replay, and that replies reach the node.
         let is_fresh = request.quote.is_fresh(life, now, request.lease);
@@ -122,18 +134,19 @@ impl Cluster {
             }
             self.refused = Some(now);
         }
-        let is_fresh = is_fresh && !is_refused;
+        let is_accepted = is_fresh && !is_refused;
         let is_vote = match request.wish {
             Wish::Probe => false,
-            Wish::VoteIfFree => is_fresh && other_promise == Duration::ZERO,
-            Wish::Vote => is_fresh,
+            Wish::VoteIfFree => is_accepted && other_promise == Duration::ZERO,
+            Wish::Vote => is_accepted,
         };
-        let node = &mut self.nodes[me];
-        if is_fresh {
-            (node.asker, node.wish) = (request.asker, Some((request.wish, now)));
+        let node = &mut self.nodes[place];
+        if is_accepted {
+            node.asker = request.asker;
+            node.wish = Some((request.wish, now));
         }
         if is_vote {
-            if node.promised_until <= now {
+            if !node.has_promise(now) {
                 let which = if request.is_second { "second" } else { "first" };
                 log::info!(
                     "cluster {}: voting for the {which} node in alphabetical order",
@@ -142,19 +155,27 @@ impl Cluster {
             }
             node.promised_until = node.promised_until.max(now + request.delay);
         }
+        let conflict = if is_refused {
+            Conflict::Refused
+        } else if is_shared {
+            Conflict::Served
+        } else {
+            Conflict::None
+        };
+        let other_wish = if is_refused {
+            None
+        } else {
+            other.wish(now, request.lease)
+        };
         Reply {
             asker: request.asker,
             is_second: request.is_second,
             is_vote,
-            conflict: match (is_refused, is_shared) {
-                (true, _) => Conflict::Refused,
-                (false, true) => Conflict::Served,
-                (false, false) => Conflict::None,
-            },
+            conflict,
             quote: request.stamp,
             stamp: Stamp { life, at: now },
             other_promise,
-            other_wish: other.wish(now, request.lease).filter(|_| !is_refused),
+            other_wish,
         }
     }
 }

@@ -130,10 +130,11 @@ impl Asker {
     }
 
     fn join(asker: Option<Self>, stamp: Stamp) -> Stamp {
-        asker.map_or(stamp, |asker| Stamp {
-            life: u64::from(asker.machine) << 32 | stamp.life & Self::LIFE,
-            at: Instant::from_millis(u64::from(asker.nodes) << 48 | stamp.at.as_millis() & Self::TIME),
-        })
+        let Some(asker) = asker else { return stamp };
+        Stamp {
+            life: (u64::from(asker.machine) << 32) | (stamp.life & Self::LIFE),
+            at: Instant::from_millis((u64::from(asker.nodes) << 48) | (stamp.at.as_millis() & Self::TIME)),
+        }
     }
 
     fn split(stamp: Stamp, has_asker: bool) -> (Option<Self>, Stamp) {
@@ -163,7 +164,7 @@ pub enum Conflict {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Request {
-    /// Nodes of version 0.2.0 do not say.
+    /// Nodes of version 0.2.0 do not send this.
     pub asker: Option<Asker>,
     /// Whether the sender is the second of the two nodes in alphabetical order.
     pub is_second: bool,
@@ -196,8 +197,8 @@ struct Body {
     flag: u8,
     /// Version 0.2.0 sends 0, and ignores it.
     extra: u8,
-    of_node: Stamp,
-    of_witness: Stamp,
+    node_stamp: Stamp,
+    witness_stamp: Stamp,
     numbers: [u32; 2],
 }
 
@@ -209,15 +210,33 @@ fn millis(time: Duration) -> u32 {
     u32::try_from(time.as_nanos().div_ceil(1_000_000)).unwrap_or(u32::MAX)
 }
 
-fn wish(number: u32) -> Option<Wish> {
-    [Wish::Probe, Wish::VoteIfFree, Wish::Vote]
-        .get(usize::try_from(number).ok()?)
-        .copied()
+fn parse_wish(number: u32) -> Option<Wish> {
+    match number {
+        0 => Some(Wish::Probe),
+        1 => Some(Wish::VoteIfFree),
+        2 => Some(Wish::Vote),
+        _ => None,
+    }
+}
+
+fn read_stamp(packet: &[u8], offset: usize) -> Stamp {
+    Stamp {
+        life: u64::from_be_bytes(field(packet, offset)),
+        at: Instant::from_millis(u64::from_be_bytes(field(packet, offset + 8))),
+    }
+}
+
+fn write_stamp(packet: &mut [u8], offset: usize, stamp: Stamp) {
+    packet[offset..offset + 8].copy_from_slice(&stamp.life.to_be_bytes());
+    packet[offset + 8..offset + 16].copy_from_slice(&stamp.at.as_millis().to_be_bytes());
 }
 
 /// The cluster that a packet claims to belong to. The claim has not been verified.
 pub fn cluster_of(packet: &[u8]) -> Option<ClusterId> {
-    (packet.len() == SIZE && packet.starts_with(MAGIC)).then(|| field(packet, 8))
+    if packet.len() != SIZE || !packet.starts_with(MAGIC) {
+        return None;
+    }
+    Some(field(packet, 8))
 }
 
 impl Body {
@@ -226,10 +245,8 @@ impl Body {
         packet[..4].copy_from_slice(MAGIC);
         packet[4..8].copy_from_slice(&[kind, self.is_second.into(), self.flag, self.extra]);
         packet[8..24].copy_from_slice(&key.id);
-        for (at, stamp) in [(24, self.of_node), (40, self.of_witness)] {
-            packet[at..at + 8].copy_from_slice(&stamp.life.to_be_bytes());
-            packet[at + 8..at + 16].copy_from_slice(&stamp.at.as_millis().to_be_bytes());
-        }
+        write_stamp(&mut packet, 24, self.node_stamp);
+        write_stamp(&mut packet, 40, self.witness_stamp);
         packet[56..60].copy_from_slice(&self.numbers[0].to_be_bytes());
         packet[60..SIGNED].copy_from_slice(&self.numbers[1].to_be_bytes());
         let signature = key.mac.clone().chain_update(&packet[..SIGNED]).finalize();
@@ -243,16 +260,12 @@ impl Body {
         }
         let (signed, signature) = packet.split_at(SIGNED);
         key.mac.clone().chain_update(signed).verify_slice(signature).ok()?;
-        let stamp = |at| Stamp {
-            life: u64::from_be_bytes(field(packet, at)),
-            at: Instant::from_millis(u64::from_be_bytes(field(packet, at + 8))),
-        };
         Some(Self {
             is_second: packet[5] == 1,
             flag: packet[6],
             extra: packet[7],
-            of_node: stamp(24),
-            of_witness: stamp(40),
+            node_stamp: read_stamp(packet, 24),
+            witness_stamp: read_stamp(packet, 40),
             numbers: [56, 60].map(|at| u32::from_be_bytes(field(packet, at))),
         })
     }
@@ -264,8 +277,8 @@ impl Request {
             is_second: self.is_second,
             flag: self.wish as u8,
             extra: self.asker.is_some().into(),
-            of_node: Asker::join(self.asker, self.stamp),
-            of_witness: self.quote,
+            node_stamp: Asker::join(self.asker, self.stamp),
+            witness_stamp: self.quote,
             numbers: [self.lease, self.delay].map(millis),
         };
         body.seal(REQUEST, key)
@@ -273,14 +286,18 @@ impl Request {
 
     pub fn open(packet: &[u8], key: &Key) -> Option<Self> {
         let body = Body::open(packet, REQUEST, key)?;
-        let [lease, delay] = body.numbers.map(|ms| Duration::from_millis(ms.into()));
-        let (asker, stamp) = Asker::split(body.of_node, body.extra == 1);
-        (lease * 2 < delay && delay <= MAX_DELAY).then_some(Self {
+        let lease = Duration::from_millis(body.numbers[0].into());
+        let delay = Duration::from_millis(body.numbers[1].into());
+        if delay <= lease * 2 || delay > MAX_DELAY {
+            return None;
+        }
+        let (asker, stamp) = Asker::split(body.node_stamp, body.extra == 1);
+        Some(Self {
             asker,
             is_second: body.is_second,
-            wish: wish(body.flag.into())?,
+            wish: parse_wish(body.flag.into())?,
             stamp,
-            quote: body.of_witness,
+            quote: body.witness_stamp,
             lease,
             delay,
         })
@@ -293,11 +310,11 @@ impl Reply {
             is_second: self.is_second,
             flag: self.is_vote.into(),
             extra: self.conflict as u8,
-            of_node: Asker::join(self.asker, self.quote),
-            of_witness: self.stamp,
+            node_stamp: Asker::join(self.asker, self.quote),
+            witness_stamp: self.stamp,
             numbers: [
                 millis(self.other_promise),
-                self.other_wish.map_or(u32::MAX, |w| w as u32),
+                self.other_wish.map_or(u32::MAX, |wish| wish as u32),
             ],
         };
         body.seal(REPLY, key)
@@ -306,8 +323,11 @@ impl Reply {
     /// Accepts only a reply to a request of this `asker`.
     pub fn open(packet: &[u8], key: &Key, asker: Option<Asker>) -> Option<Self> {
         let body = Body::open(packet, REPLY, key)?;
-        let (quoted, quote) = Asker::split(body.of_node, asker.is_some());
-        (quoted == asker).then_some(Self {
+        let (quoted, quote) = Asker::split(body.node_stamp, asker.is_some());
+        if quoted != asker {
+            return None;
+        }
+        Some(Self {
             asker,
             conflict: match body.extra {
                 1 => Conflict::Served,
@@ -317,9 +337,9 @@ impl Reply {
             is_second: body.is_second,
             is_vote: body.flag == 1,
             quote,
-            stamp: body.of_witness,
+            stamp: body.witness_stamp,
             other_promise: Duration::from_millis(body.numbers[0].into()),
-            other_wish: wish(body.numbers[1]),
+            other_wish: parse_wish(body.numbers[1]),
         })
     }
 }
