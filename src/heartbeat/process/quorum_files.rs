@@ -14,8 +14,8 @@ pub fn open() -> io::Result<File> {
         .read(true)
         .write(true)
         .mode(0o600)
-        .open(&path);
-    let file = file.map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", path.display())))?;
+        .open(&path)
+        .map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", path.display())))?;
     if file.metadata()?.len() == 0 {
         // This allocates the block, so that later writes succeed on a full file system.
         let _ = write(&file, &Record::default());
@@ -28,17 +28,22 @@ pub fn write(file: &File, record: &Record) -> io::Result<()> {
 }
 
 pub fn read(file: &File) -> Record {
-    let mut bytes = [0; Record::LENGTH];
-    let mut read = || {
-        let length = file.read_at(&mut bytes, 0).ok()?;
-        Record::parse(std::str::from_utf8(&bytes[..length]).ok()?, ha_sys::from_boot_time)
-    };
     // A read that overlaps a write may see parts of two records.
-    read().or_else(&mut read).unwrap_or_default()
+    try_read(file).or_else(|| try_read(file)).unwrap_or_default()
+}
+
+fn try_read(file: &File) -> Option<Record> {
+    let mut bytes = [0; Record::LENGTH];
+    let length = file.read_at(&mut bytes, 0).ok()?;
+    let text = std::str::from_utf8(&bytes[..length]).ok()?;
+    Record::parse(text, ha_sys::from_boot_time)
 }
 
 pub fn record() -> Record {
-    File::open(paths::quorum_lease()).map_or_else(|_| Record::default(), |file| read(&file))
+    match File::open(paths::quorum_lease()) {
+        Ok(file) => read(&file),
+        Err(_) => Record::default(),
+    }
 }
 
 pub fn remove() {

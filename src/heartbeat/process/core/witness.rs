@@ -16,7 +16,7 @@ const PACKETS_PER_TURN: usize = 64;
 #[derive(Debug, Default)]
 pub(super) struct WitnessSocket {
     /// The host and port of the settings in force.
-    named: Option<(String, u16)>,
+    endpoint: Option<(String, u16)>,
     address: Option<IpAddr>,
     socket: Option<UdpSocket>,
     look_up_at: Instant,
@@ -24,18 +24,20 @@ pub(super) struct WitnessSocket {
 
 impl WitnessSocket {
     pub fn follow(&mut self, witness: Option<&Witness>) {
-        if witness.map(|w| (&w.host, w.port)) != self.named.as_ref().map(|(host, port)| (host, *port)) {
+        let wanted = witness.map(|witness| (&witness.host, witness.port));
+        let current = self.endpoint.as_ref().map(|(host, port)| (host, *port));
+        if wanted != current {
             *self = Self {
-                address: witness.and_then(|w| w.host.parse().ok()),
-                named: witness.map(|w| (w.host.clone(), w.port)),
+                address: witness.and_then(|witness| witness.host.parse().ok()),
+                endpoint: witness.map(|witness| (witness.host.clone(), witness.port)),
                 ..Self::default()
             };
         }
     }
 
     pub fn take_due_look_up(&mut self, now: Instant) -> bool {
-        let is_name = |(host, _): &(String, u16)| host.parse::<IpAddr>().is_err();
-        let is_due = now >= self.look_up_at && self.named.as_ref().is_some_and(is_name);
+        let Some((host, _)) = &self.endpoint else { return false };
+        let is_due = now >= self.look_up_at && host.parse::<IpAddr>().is_err();
         if is_due {
             self.look_up_at = now + LOOK_UP_EVERY;
         }
@@ -43,16 +45,16 @@ impl WitnessSocket {
     }
 
     pub fn resolved(&mut self, host: &str, address: IpAddr) {
-        if self.named.as_ref().is_some_and(|(name, _)| name == host) && self.address != Some(address) {
-            (self.address, self.socket) = (Some(address), None);
+        if self.endpoint.as_ref().is_some_and(|(name, _)| name == host) && self.address != Some(address) {
+            self.address = Some(address);
+            self.socket = None;
         }
     }
 
     /// Errors are ignored: the request is repeated, and the status shows a witness that does not reply.
     pub fn send(&mut self, packet: &[u8]) {
-        let (Some(address), Some((_, port))) = (self.address, &self.named) else {
-            return;
-        };
+        let Some(address) = self.address else { return };
+        let Some((_, port)) = &self.endpoint else { return };
         if self.socket.is_none() {
             self.socket = udp::udp_socket(address.is_ipv6()).ok().map(UdpSocket::from);
         }
@@ -68,8 +70,11 @@ impl WitnessSocket {
     pub fn receive(&mut self, now: Instant) -> Vec<Vec<u8>> {
         let Some(socket) = &self.socket else { return Vec::new() };
         let mut buffer = [0; SIZE + 1];
-        let next = || socket.recv(&mut buffer).ok().map(|length| buffer[..length].to_vec());
-        let packets: Vec<Vec<u8>> = std::iter::from_fn(next).take(PACKETS_PER_TURN).collect();
+        let mut packets = Vec::new();
+        for _ in 0..PACKETS_PER_TURN {
+            let Ok(length) = socket.recv(&mut buffer) else { break };
+            packets.push(buffer[..length].to_vec());
+        }
         if !packets.is_empty() {
             self.look_up_at = now + LOOK_UP_EVERY;
         }

@@ -23,13 +23,13 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 const RESOLVER_STACK: usize = 256 * 1024;
-const LARGEST_AGREEMENT: u64 = 128 * 1024;
+const MAX_AGREEMENT_SIZE: u64 = 128 * 1024;
 
 #[derive(Debug)]
 pub(super) struct QuorumFiles {
     lease: std::fs::File,
     is_marked: bool,
-    /// What is on disk.
+    /// The agreement that is on disk.
     agreement: Arc<Mutex<Option<Agreement>>>,
     /// The name and address of the witness, and the core that last asked for them.
     resolved: Arc<Mutex<Option<(String, IpAddr)>>>,
@@ -40,7 +40,7 @@ pub(super) struct QuorumFiles {
 
 impl QuorumFiles {
     pub fn open(me: &NodeName, cf: &HaCf, state_writer: Arc<StateWriter>, faults: Arc<FileFaults>) -> io::Result<Self> {
-        let text = files::read_plain(&paths::agreed_settings(), LARGEST_AGREEMENT).unwrap_or_default();
+        let text = files::read_plain(&paths::agreed_settings(), MAX_AGREEMENT_SIZE).unwrap_or_default();
         let agreement = Agreement::parse(&text, me);
         let is_marked = match (&agreement, &cf.quorum) {
             (None, None) => {
@@ -86,8 +86,10 @@ impl QuorumFiles {
     /// The settings that the core obeys, or would obey.
     fn in_force(&self, cf: &HaCf) -> Option<Terms> {
         let recorded = quorum_files::read(&self.lease).settings;
-        let agreed = lock(&self.agreement).as_ref().map(|a| a.in_force(recorded).clone());
-        agreed.or_else(|| cf.quorum.as_ref().map(Terms::of))
+        if let Some(agreement) = lock(&self.agreement).as_ref() {
+            return Some(agreement.in_force(recorded).clone());
+        }
+        cf.quorum.as_ref().map(Terms::of)
     }
 
     /// The timeout that the agreement requires, if there is one.
@@ -102,7 +104,9 @@ impl QuorumFiles {
     /// Returns true if the agreement is on disk. Otherwise the core asks again.
     pub fn store(&mut self, agreement: Option<Agreement>) -> bool {
         if *lock(&self.agreement) != agreement {
-            let (file, stored, new) = (paths::agreed_settings(), self.agreement.clone(), agreement.clone());
+            let file = paths::agreed_settings();
+            let stored = self.agreement.clone();
+            let new = agreement.clone();
             self.state_writer.write("agreed settings", file.clone(), move || {
                 put_or_remove(&file, new.as_ref().map(ToString::to_string), 0o600)?;
                 *lock(&stored) = new;
@@ -131,7 +135,7 @@ impl QuorumFiles {
         Self::reset();
     }
 
-    /// The core is exposed to the network, so its word alone does not reset the machine.
+    /// The core is exposed to the network, so its request alone does not reset the machine.
     pub fn reset_if_self_fencing(&self) {
         if quorum_files::read(&self.lease).guard == Guard::SelfFencing {
             log::error!(
@@ -153,16 +157,23 @@ impl QuorumFiles {
         std::process::exit(1);
     }
 
-    /// `core` is told when the marker is on disk.
+    /// `core` is notified when the marker is on disk.
     pub fn mark(&mut self, is_marked: bool, core: Option<End>) {
         self.is_marked = is_marked;
-        let content = is_marked.then(|| "This node has shut down cleanly. See hb_quorum(7).\n".to_owned());
-        let (file, faults) = (paths::leave_marker(), self.faults.clone());
-        let link = core.filter(|_| is_marked);
+        let content = if is_marked {
+            Some("This node has shut down cleanly. See hb_quorum(7).\n".to_owned())
+        } else {
+            None
+        };
+        let file = paths::leave_marker();
+        let faults = self.faults.clone();
+        let link = if is_marked { core } else { None };
         self.state_writer.ask("leave marker", move || {
             let result = put_or_remove(&file, content, 0o644);
             faults.note(&file, &result);
-            if let Some(mut link) = link.filter(|_| result.is_ok()) {
+            if let Some(mut link) = link
+                && result.is_ok()
+            {
                 link.send(ToCore::Marked.encode(), None);
             }
         });
@@ -180,10 +191,12 @@ impl QuorumFiles {
     /// Gives a new core the last address. A core that asks again has had no reply, and gets the next address of the name.
     pub fn look_up_witness(&mut self, cf: &HaCf, core: Option<u32>, link: Option<End>) {
         let witness = self.in_force(cf).and_then(|terms| terms.settings.witness);
-        let (Some(Witness { host, port, .. }), Some(mut link)) = (witness, link) else {
+        let Some(Witness { host, port, .. }) = witness else {
             return;
         };
-        let is_new_core = std::mem::replace(&mut self.resolved_for, core) != core;
+        let Some(mut link) = link else { return };
+        let is_new_core = self.resolved_for != core;
+        self.resolved_for = core;
         let resolved = self.resolved.clone();
         let resolver = std::thread::Builder::new().stack_size(RESOLVER_STACK);
         // After any failure, the core asks again.
@@ -192,17 +205,27 @@ impl QuorumFiles {
                 .clone()
                 .filter(|(name, _)| *name == host)
                 .map(|(_, address)| address);
-            let next = || {
-                let all: Vec<IpAddr> = (host.as_str(), port).to_socket_addrs().ok()?.map(|a| a.ip()).collect();
-                let after = all.iter().position(|address| Some(*address) == last);
-                all.get(after.map_or(0, |i| (i + 1) % all.len())).copied()
+            let address = if is_new_core && last.is_some() {
+                last
+            } else {
+                next_address(&host, port, last)
             };
-            if let Some(address) = last.filter(|_| is_new_core).or_else(next) {
+            if let Some(address) = address {
                 *lock(&resolved) = Some((host.clone(), address));
                 link.send(ToCore::WitnessAt { host, address }.encode(), None);
             }
         });
     }
+}
+
+/// Resolves `host`, and returns the address that follows `last`, or else the first address.
+fn next_address(host: &str, port: u16, last: Option<IpAddr>) -> Option<IpAddr> {
+    let addresses: Vec<IpAddr> = (host, port).to_socket_addrs().ok()?.map(|socket| socket.ip()).collect();
+    let next = match addresses.iter().position(|address| Some(*address) == last) {
+        Some(position) => (position + 1) % addresses.len(),
+        None => 0,
+    };
+    addresses.get(next).copied()
 }
 
 fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -212,10 +235,10 @@ fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 pub(super) fn put_or_remove(file: &std::path::Path, content: Option<String>, mode: u32) -> io::Result<()> {
     match content {
         Some(text) => files::put(file, text.as_bytes(), mode, true),
-        None => std::fs::remove_file(file).or_else(|e| match e.kind() {
-            io::ErrorKind::NotFound => Ok(()),
-            _ => Err(e),
-        }),
+        None => match std::fs::remove_file(file) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            result => result,
+        },
     }
 }
 
