@@ -12,7 +12,7 @@ use crate::membership::{Event, View};
 use crate::policy::plan::UNFENCE;
 use crate::policy::{history, migration_log, resets, unpack};
 use crate::protection::{
-    Activity, CANNOT_START, Mode, Permit, Protection, SURVIVORS, Survivors, has_failed_to_stop, may_be_running,
+    Activity, CANNOT_START, Mode, Permit, Protection, SURVIVORS, has_failed_to_stop, may_be_running,
 };
 use crate::protocol::Attribute;
 use crate::transition::history::{Node, attributes_of};
@@ -29,7 +29,7 @@ const GRANT_WITHIN: Duration = Duration::from_secs(5);
 #[derive(Debug, Default)]
 pub(super) struct Quorum {
     pub protection: Protection,
-    /// The mode that the DC and the membership have been told.
+    /// The mode that was last passed to the DC and the membership.
     mode: Option<Mode>,
     /// The values of [`CANNOT_START`] and [`SURVIVORS`] that have been published in this view.
     published: Option<[Option<&'static str>; 2]>,
@@ -86,23 +86,33 @@ impl Controller {
         let cib = self.membership.cib();
         let mut input = unpack::unpack(cib, self.now.wall);
         history::read(cib, &mut input);
-        let me = input.node(self.me.as_str()).map(|n| &input.nodes[n]);
-        let is_device = |r| input.primitive(r).is_some_and(|p| p.class == "stonith");
-        let is_in_maintenance = input.settings.maintenance || me.is_some_and(|n| n.maintenance);
-        let service = |r| {
-            let rsc = &input.resources[r];
-            let is_kept = rsc.orphan && !input.settings.stop_orphans;
-            (rsc.plain.clone(), rsc.managed && !is_kept && !is_in_maintenance)
-        };
-        let is_service = |r: &_| input.primitive(*r).is_some() && !is_device(*r);
-        let services = || input.resources.indices().filter(is_service);
-        let migratable = services().filter(|r| input.may_migrate(*r));
+        let me = input.node(self.me.as_str()).map(|index| &input.nodes[index]);
+        let is_in_maintenance = input.settings.maintenance || me.is_some_and(|node| node.maintenance);
+        let mut services = BTreeMap::new();
+        let mut migratable = BTreeSet::new();
+        let mut has_device = false;
+        for index in input.resources.indices() {
+            let Some(primitive) = input.primitive(index) else {
+                continue;
+            };
+            if primitive.class == "stonith" {
+                has_device = true;
+                continue;
+            }
+            let resource = &input.resources[index];
+            let is_kept_orphan = resource.orphan && !input.settings.stop_orphans;
+            let is_managed = resource.managed && !is_kept_orphan && !is_in_maintenance;
+            services.insert(resource.plain.clone(), is_managed);
+            if input.may_migrate(index) {
+                migratable.insert(resource.plain.clone());
+            }
+        }
         Configured {
-            services: services().map(service).collect(),
-            migratable: migratable.map(|r| input.resources[r].plain.clone()).collect(),
+            services,
+            migratable,
             is_in_maintenance,
-            is_standby: me.is_some_and(|n| n.standby),
-            has_device: input.settings.stonith && input.resources.indices().any(is_device),
+            is_standby: me.is_some_and(|node| node.standby),
+            has_device: input.settings.stonith && has_device,
         }
     }
 
@@ -128,29 +138,43 @@ impl Controller {
     /// the attributes.
     pub(super) fn publish_standing(&mut self) {
         let protection = &self.quorum.protection;
-        let mut own = self
-            .cib()
-            .status()
-            .children
-            .iter()
-            .filter(|state| state.id() == self.uuid);
-        let survivors = (protection.survivors()).filter(|_| own.any(has_failed_to_stop));
-        let values = [protection.lack(), survivors.map(Survivors::as_str)];
+        let cannot_start = protection.lack();
+        let survivors = match protection.survivors() {
+            Some(survivors) if self.has_failed_stop() => Some(survivors.as_str()),
+            _ => None,
+        };
+        let values = [cannot_start, survivors];
         if !self.is_active() || self.quorum.published == Some(values) {
             return;
         }
-        let before = self.quorum.published.replace(values).unwrap_or_default();
-        let (uuid, me) = (self.uuid.clone(), self.me.to_string());
-        for ((name, value), before) in [CANNOT_START, SURVIVORS].into_iter().zip(values).zip(before) {
-            let is_written = attributes_of(self.cib(), Node { id: &uuid, uname: &me }).contains_key(name);
-            if value.is_some() || before.is_some() || is_written {
-                let attribute = Attribute {
-                    name: name.to_owned(),
-                    value: value.map(str::to_owned),
-                    ..Attribute::default()
-                };
-                self.write_attribute(&me, &attribute, Submitter::Internal);
-            }
+        let [old_cannot_start, old_survivors] = self.quorum.published.unwrap_or_default();
+        self.quorum.published = Some(values);
+        self.publish_quorum_attribute(CANNOT_START, cannot_start, old_cannot_start);
+        self.publish_quorum_attribute(SURVIVORS, survivors, old_survivors);
+    }
+
+    /// Whether this node's history contains a failed stop.
+    fn has_failed_stop(&self) -> bool {
+        let states = &self.cib().status().children;
+        states
+            .iter()
+            .any(|state| state.id() == self.uuid && has_failed_to_stop(state))
+    }
+
+    fn publish_quorum_attribute(&mut self, name: &str, value: Option<&str>, previous: Option<&str>) {
+        let me = self.me.to_string();
+        let node = Node {
+            id: &self.uuid,
+            uname: &me,
+        };
+        let is_written = attributes_of(self.cib(), node).contains_key(name);
+        if value.is_some() || previous.is_some() || is_written {
+            let attribute = Attribute {
+                name: name.to_owned(),
+                value: value.map(str::to_owned),
+                ..Attribute::default()
+            };
+            self.write_attribute(&me, &attribute, Submitter::Internal);
         }
     }
 
@@ -158,19 +182,28 @@ impl Controller {
     pub(super) fn obey_fencing_order(&mut self) {
         let cib = self.membership.cib();
         let mut input = unpack::unpack(cib, self.now.wall);
-        let (state, me) = (history::read(cib, &mut input), input.node(self.me.as_str()));
-        let stuck = state.stuck.iter().filter(|(_, n)| Some(*n) == me);
-        let ids: Vec<&str> = stuck.map(|(r, _)| &*input.resources[*r].plain).collect();
-        let (Some(me), [first, ..]) = (me, &ids[..]) else {
-            return (self.quorum.protection).condemn("the resource manager has ordered its fencing".to_owned());
+        let state = history::read(cib, &mut input);
+        let me = input.node(self.me.as_str());
+        let mut first_stuck = None;
+        let mut edits = Vec::new();
+        for &(resource, node) in &state.stuck {
+            if Some(node) != me {
+                continue;
+            }
+            let id = input.resources[resource].plain.as_str();
+            first_stuck = first_stuck.or(Some(id));
+            if !resets::culprits(&input, node).any(|known| known == id) {
+                edits.push(resets::record(&input, node, id));
+            }
+        }
+        let reason = match first_stuck {
+            Some(id) => format!("{id} cannot be stopped"),
+            None => "the resource manager has ordered its fencing".to_owned(),
         };
-        let new = ids
-            .iter()
-            .filter(|id| !resets::culprits(&input, me).any(|known| known == **id));
-        let reason = format!("{first} cannot be stopped");
-        match new.map(|id| resets::record(&input, me, id)).collect::<Vec<_>>() {
-            edits if edits.is_empty() => self.quorum.protection.condemn(reason),
-            edits => self.submit(edits, Submitter::Culprits { reason }),
+        if edits.is_empty() {
+            self.quorum.protection.condemn(reason);
+        } else {
+            self.submit(edits, Submitter::Culprits { reason });
         }
     }
 
@@ -190,29 +223,34 @@ impl Controller {
         let now = self.now.mono;
         self.cancel_waiting(|_, until| now >= until);
         if self.quorum.protection.standing().is_some() && self.local.has_met_lrmd() {
-            self.tell_holdings();
+            self.report_holdings();
         }
     }
 
     fn follow_configuration(&mut self) -> Configured {
         let configured = self.configured();
-        let unmanaged = configured.services.iter().filter(|(_, is_managed)| !**is_managed);
-        let before = std::mem::replace(
-            &mut self.quorum.unmanaged,
-            unmanaged.map(|(id, _)| id.clone()).collect(),
-        );
-        if !self.quorum.unmanaged.is_subset(&before) {
+        let unmanaged: BTreeSet<String> = configured
+            .services
+            .iter()
+            .filter(|(_, is_managed)| !**is_managed)
+            .map(|(id, _)| id.clone())
+            .collect();
+        if !unmanaged.is_subset(&self.quorum.unmanaged) {
             self.quorum.protection.resource_became_unmanaged(self.now.mono);
         }
+        self.quorum.unmanaged = unmanaged;
         configured
     }
 
     /// Call this before a history is cleared, or its last result would be missed.
     pub(super) fn note_active(&mut self) {
-        let (active, mut stopped) = (&mut self.quorum.active, Vec::new());
+        let active = &mut self.quorum.active;
+        let mut stopped = Vec::new();
         for history in self.local.histories() {
             match may_be_running(history) {
-                Some(true) if !active.contains(history.id()) => drop(active.insert(history.id().to_owned())),
+                Some(true) if !active.contains(history.id()) => {
+                    active.insert(history.id().to_owned());
+                }
                 Some(false) => stopped.extend(active.take(history.id())),
                 Some(true) | None => {}
             }
@@ -220,13 +258,24 @@ impl Controller {
         self.local.assume_stopped(&stopped);
     }
 
-    fn tell_holdings(&mut self) {
-        let configured = self
-            .quorum
-            .configured
-            .take()
-            .unwrap_or_else(|| self.follow_configuration());
+    fn report_holdings(&mut self) {
+        let configured = match self.quorum.configured.take() {
+            Some(configured) => configured,
+            None => self.follow_configuration(),
+        };
         self.note_active();
+        self.note_incoming();
+        let activity = self.local_activity(&configured);
+        let is_eager = !configured.is_standby && self.shutdown == Shutdown::No;
+        let has_claims = !self.quorum.waiting.is_empty();
+        self.quorum.configured = Some(configured);
+        let protection = &mut self.quorum.protection;
+        if let Some(holdings) = protection.update(self.now.mono, activity, has_claims, is_eager) {
+            self.out.push(Action::Holdings(holdings.clone()));
+        }
+    }
+
+    fn note_incoming(&mut self) {
         let quorum = &mut self.quorum;
         if quorum.protection.mode() == Some(Mode::Full) {
             quorum.assumed_incoming.clear();
@@ -237,39 +286,48 @@ impl Controller {
         } else {
             quorum.incoming.clone_from(&quorum.assumed_incoming);
         }
-        (quorum.incoming).extend(migration_log::incoming(self.membership.cib(), self.me.as_str()).map(str::to_owned));
-        // Between the stop and the start of a restart, the node must not appear empty.
-        let is_restarting = quorum.protection.runs()
-            && self.planning.dc.as_ref().is_some_and(|dc| !dc.is_idle())
-            && self.shutdown == Shutdown::No
-            && !quorum.protection.is_self_fencing();
+        let recorded = migration_log::incoming(self.membership.cib(), self.me.as_str());
+        quorum.incoming.extend(recorded.map(str::to_owned));
+    }
+
+    fn local_activity(&self, configured: &Configured) -> Activity {
         // Whatever is active is held, because the other nodes may not know that it has become unmanaged.
-        let managed = || {
-            quorum
-                .active
-                .union(&quorum.incoming)
-                .filter_map(|id| configured.services.get(plain(id)))
-        };
-        let leaves_them = configured.is_in_maintenance || self.shutdown != Shutdown::No;
-        let has_managed = self.local.is_starting() || managed().any(|is_managed| *is_managed);
-        let activity = match managed().any(|is_managed| !*is_managed) {
-            true if leaves_them && !has_managed => Activity::Unmanaged,
-            true => Activity::PartlyUnmanaged,
-            false if has_managed || is_restarting => Activity::Resources,
-            false => Activity::Nothing,
-        };
-        let is_eager = !configured.is_standby && self.shutdown == Shutdown::No;
-        quorum.configured = Some(configured);
-        let holdings = quorum
-            .protection
-            .update(self.now.mono, activity, !quorum.waiting.is_empty(), is_eager);
-        self.out.extend(holdings.cloned().map(Action::Holdings));
+        let mut has_managed = self.local.is_starting();
+        let mut has_unmanaged = false;
+        for id in self.quorum.active.union(&self.quorum.incoming) {
+            if let Some(&is_managed) = configured.services.get(plain(id)) {
+                has_managed |= is_managed;
+                has_unmanaged |= !is_managed;
+            }
+        }
+
+        let protection = &self.quorum.protection;
+        let is_shutting_down = self.shutdown != Shutdown::No;
+        let is_stopping = is_shutting_down || protection.is_self_fencing();
+        let is_in_transition = self.planning.dc.as_ref().is_some_and(|dc| !dc.is_idle());
+        // Between the stop and the start of a restart, the node must not appear empty.
+        let is_restarting = protection.runs() && is_in_transition && !is_stopping;
+        let leaves_unmanaged = configured.is_in_maintenance || is_shutting_down;
+
+        if has_unmanaged && leaves_unmanaged && !has_managed {
+            Activity::Unmanaged
+        } else if has_unmanaged {
+            Activity::PartlyUnmanaged
+        } else if has_managed || is_restarting {
+            Activity::Resources
+        } else {
+            Activity::Nothing
+        }
     }
 
     /// Rejects the selected starts that are waiting for a grant.
     fn cancel_waiting(&mut self, is_selected: impl Fn(&Operation, Instant) -> bool) {
-        let selected = self.quorum.waiting.extract_if(.., |(o, until)| is_selected(o, *until));
-        for (operation, _) in selected.collect::<Vec<_>>() {
+        let selected: Vec<_> = self
+            .quorum
+            .waiting
+            .extract_if(.., |(operation, until)| is_selected(operation, *until))
+            .collect();
+        for (operation, _) in selected {
             let reply = self.local.reject(&operation);
             self.executor_result(Out::Reply(reply));
         }
@@ -280,13 +338,15 @@ impl Controller {
         if operation.name == "stop" || operation.name == "demote" {
             self.cancel_waiting(|earlier, _| earlier.rsc == operation.rsc);
         }
+        let cib = self.membership.cib();
+        // Otherwise a probe would hide a failure that the DC has yet to learn of.
+        if self.changes.is_writing_history() && self.local.was_planned_blind(cib, &operation) {
+            let reply = self.local.reject(&operation);
+            self.enqueue(vec![Out::ReplyAfterHistory(reply)]);
+            return;
+        }
         let needs_permit = operation.may_start() && operation.class != "stonith";
-        let (wall, cib) = (self.now.wall, self.membership.cib());
         let outs = match self.quorum.protection.permit() {
-            // Otherwise a probe would hide a failure that the DC has yet to learn of.
-            _ if self.changes.is_writing_history() && self.local.was_planned_blind(cib, &operation) => {
-                vec![Out::ReplyAfterHistory(self.local.reject(&operation))]
-            }
             Permit::Wait if needs_permit => {
                 if !self.quorum.waiting.iter().any(|(other, _)| other.key == operation.key) {
                     self.quorum.waiting.push((operation, self.now.mono + GRANT_WITHIN));
@@ -294,7 +354,7 @@ impl Controller {
                 Vec::new()
             }
             Permit::Cancel if needs_permit => vec![Out::Reply(self.local.reject(&operation))],
-            _ => self.local.run(wall, cib, operation),
+            _ => self.local.run(self.now.wall, cib, operation),
         };
         self.enqueue(outs);
     }
@@ -326,23 +386,24 @@ impl Controller {
             .quorum
             .protection
             .standing()
-            .is_some_and(|s| s.is_fenced(node.as_str()));
+            .is_some_and(|standing| standing.is_fenced(node.as_str()));
         self.quorum.fencing.insert((number, id), order.node.clone());
-        match has_expired && self.configured().has_device {
-            true => self.feed_fencer(fencing::Event::Request(requester, order)),
-            false => self.fencing_over(number, id, false),
+        if has_expired && self.configured().has_device {
+            self.feed_fencer(fencing::Event::Request(requester, order));
+        } else {
+            self.fencing_over(number, id, false);
         }
     }
 
     /// A node that is fenced by the quorum protocol counts as fenced even if no device has succeeded.
-    pub(super) fn fencing_over(&mut self, number: u64, id: usize, good: bool) {
+    pub(super) fn fencing_over(&mut self, number: u64, id: usize, succeeded: bool) {
         match self.quorum.fencing.remove(&(number, id)) {
-            Some(node) if !good && self.quorum.protection.mode() == Some(Mode::Full) => {
+            Some(node) if !succeeded && self.quorum.protection.mode() == Some(Mode::Full) => {
                 log::info!("node {node}: fenced by the quorum protocol");
                 let edits = edits::fenced(self.membership.cib(), &node);
                 self.submit(edits, Submitter::SelfFenced { number, id, node });
             }
-            Some(_) | None => self.action_over(number, id, good),
+            Some(_) | None => self.action_over(number, id, succeeded),
         }
     }
 }

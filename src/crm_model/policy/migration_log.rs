@@ -5,7 +5,7 @@
 //! a plan has completed the migration or stopped the resource on the target, the resource may be running there.
 
 use super::graph::{Act, Graph, Kind};
-use super::history::State;
+use super::history::{OnNode, State};
 use super::input::{Input, NodeIndex, ResourceIndex, Role, Verb};
 use super::migration::Move;
 use super::plan::{Action, Task, What};
@@ -37,18 +37,24 @@ enum Stage {
     Over,
 }
 
+/// A migration whose stage has yet to be determined.
+#[derive(Clone, Copy, Debug)]
+struct Departure {
+    source: NodeIndex,
+    is_recorded: bool,
+}
+
 /// The edit that records a migration from `source`, or removes the record.
-pub fn edit(input: &Input, r: ResourceIndex, target: NodeIndex, source: Option<NodeIndex>) -> Edit {
-    let (rsc, target) = (&input.resources[r].plain, &input.nodes[target].uname);
-    let (section, xml) = (
-        "status".to_owned(),
-        Element::new(RECORD).with("id", format!("{rsc}-to-{target}")),
-    );
+pub fn edit(input: &Input, resource: ResourceIndex, target: NodeIndex, source: Option<NodeIndex>) -> Edit {
+    let name = &input.resources[resource].plain;
+    let target = &input.nodes[target].uname;
+    let section = "status".to_owned();
+    let xml = Element::new(RECORD).with("id", format!("{name}-to-{target}"));
     match source {
         Some(source) => Edit::Modify {
             section,
             xml: xml
-                .with("rsc", rsc)
+                .with("rsc", name)
                 .with("source", &input.nodes[source].uname)
                 .with("target", target),
             or_create: true,
@@ -59,119 +65,170 @@ pub fn edit(input: &Input, r: ResourceIndex, target: NodeIndex, source: Option<N
 
 /// The resources with a recorded migration to this node.
 pub fn incoming<'a>(cib: &'a Cib, node: &'a str) -> impl Iterator<Item = &'a str> {
-    let is_target = |record: &&Element| record.get("target").is_some_and(|name| name.eq_ignore_ascii_case(node));
-    // No plan removes the record of a deleted node.
-    let has_source = |record: &&Element| {
-        let mut nodes = cib.section("nodes").into_iter().flat_map(|nodes| &nodes.children);
-        nodes.any(|node| node.get("uname") == record.get("source"))
+    cib.status()
+        .children_named(RECORD)
+        .filter(move |record| record.get("target").is_some_and(|name| name.eq_ignore_ascii_case(node)))
+        // No plan removes the record of a deleted node.
+        .filter(move |record| source_exists(cib, record))
+        .filter_map(|record| record.get("rsc"))
+}
+
+fn source_exists(cib: &Cib, record: &Element) -> bool {
+    let Some(nodes) = cib.section("nodes") else {
+        return false;
     };
-    (cib.status().children_named(RECORD).filter(is_target).filter(has_source)).filter_map(|record| record.get("rsc"))
+    nodes
+        .children
+        .iter()
+        .any(|node| node.get("uname") == record.get("source"))
 }
 
 /// Reconciles the source's and the target's history of each migration.
 pub(super) fn settle(cib: &Cib, input: &Input, state: &mut State) {
-    let mut found = BTreeMap::new();
-    for ((r, source), here) in &mut state.on {
-        let Some(sent) = &here.sent else { continue };
-        match input.node(&sent.target).filter(|target| target != source) {
-            Some(target) => drop(found.insert((*r, target), (*source, false))),
+    let mut departures = BTreeMap::new();
+    for (&(resource, source), on_source) in &mut state.on {
+        let Some(sent) = &on_source.sent else { continue };
+        if let Some(target) = input.node(&sent.target)
+            && target != source
+        {
+            let departure = Departure {
+                source,
+                is_recorded: false,
+            };
+            departures.insert((resource, target), departure);
+        } else if on_source.role != Role::Stopped {
             // The target is unknown, so the only recovery is a restart.
-            None => here.failed |= here.role != Role::Stopped,
+            on_source.failed = true;
         }
     }
-    let read = |record: &Element| {
-        let (source, target) = (input.node(record.get("source")?)?, input.node(record.get("target")?)?);
-        Some(((input.resource(record.get("rsc")?)?, target), (source, true)))
-    };
-    found.extend(cib.status().children_named(RECORD).filter_map(read));
-    for ((r, target), (source, is_recorded)) in found {
-        let stage = reconcile(input, state, r, (source, target), is_recorded);
-        state.migrations.insert(
-            (r, target),
-            Migration {
+    for record in cib.status().children_named(RECORD) {
+        if let Some(resource) = record.get("rsc").and_then(|id| input.resource(id))
+            && let Some(source) = record.get("source").and_then(|name| input.node(name))
+            && let Some(target) = record.get("target").and_then(|name| input.node(name))
+        {
+            let departure = Departure {
                 source,
-                is_recorded,
-                stage,
-            },
-        );
+                is_recorded: true,
+            };
+            departures.insert((resource, target), departure);
+        }
+    }
+    for ((resource, target), departure) in departures {
+        let migration = Migration {
+            source: departure.source,
+            is_recorded: departure.is_recorded,
+            stage: reconcile(input, state, resource, target, departure),
+        };
+        state.migrations.insert((resource, target), migration);
     }
 }
 
+fn is_reachable(input: &Input, node: NodeIndex) -> bool {
+    input.nodes[node].online && !input.nodes[node].unclean
+}
+
+fn has_healthy_copy(input: &Input, state: &State, resource: ResourceIndex) -> bool {
+    state.running_on(resource).into_iter().any(|node| {
+        let has_failed = state.on.get(&(resource, node)).is_some_and(|on_node| on_node.failed);
+        is_reachable(input, node) && !has_failed
+    })
+}
+
+/// Whether the target's history makes the source's `migrate_to` obsolete.
+fn target_supersedes(on_source: &OnNode, on_target: &OnNode) -> bool {
+    let Some(sent) = &on_source.sent else { return false };
+    if on_source.role == Role::Stopped {
+        on_target.newest >= sent.at || !on_target.known
+    } else {
+        on_target.since > sent.at
+    }
+}
+
+/// Determines the stage of a migration, and corrects the state of the resource on both nodes.
 fn reconcile(
     input: &Input,
     state: &mut State,
-    r: ResourceIndex,
-    route: (NodeIndex, NodeIndex),
-    is_recorded: bool,
+    resource: ResourceIndex,
+    target: NodeIndex,
+    departure: Departure,
 ) -> Stage {
-    let (source, target) = route;
-    let on = |n| state.on.get(&(r, n)).cloned().unwrap_or_default();
-    let (mut here, mut there) = (on(source), on(target));
-    let is_reachable = |n: NodeIndex| input.nodes[n].online && !input.nodes[n].unclean;
-    let is_healthy = |n: NodeIndex| is_reachable(n) && !on(n).failed;
-    let is_here = here.role != Role::Stopped;
-    let is_sending = is_here && here.pending.as_deref() == Some("migrate_to");
-    let is_sent = is_here && here.sent.is_some() && !is_sending && !here.failed;
+    let Departure { source, is_recorded } = departure;
+    let mut on_source = state.on.get(&(resource, source)).cloned().unwrap_or_default();
+    let mut on_target = state.on.get(&(resource, target)).cloned().unwrap_or_default();
+    let is_on_source = on_source.role != Role::Stopped;
+    let is_healthy_on_source = is_on_source && !on_source.failed;
+    let is_sending = on_source.pending.as_deref() == Some("migrate_to");
+    let is_sent = is_healthy_on_source && on_source.sent.is_some() && !is_sending;
     // The clocks of two nodes may differ, so times count only where there is no record.
-    let is_superseded = here.sent.as_ref().is_some_and(|sent| match is_here {
-        true => !is_recorded && there.since > sent.at,
-        false => !is_recorded && (there.newest >= sent.at || !there.known),
-    });
-    let stage = if is_sending && is_reachable(source) && !here.failed {
+    let is_superseded = !is_recorded && target_supersedes(&on_source, &on_target);
+
+    let stage = if is_healthy_on_source && is_sending && is_reachable(input, source) {
         Stage::Sending
-    } else if there.role != Role::Stopped {
-        if is_sent && !there.failed {
-            (here.role, here.left_over) = (Role::Stopped, true);
+    } else if on_target.role != Role::Stopped {
+        if is_sent && !on_target.failed {
+            on_source.role = Role::Stopped;
+            on_source.left_over = true;
         }
         Stage::Over
-    } else if is_here && here.sent.is_none() && !here.failed && is_reachable(source) {
+    } else if is_healthy_on_source && on_source.sent.is_none() && is_reachable(input, source) {
         // The migration has not begun.
         Stage::Over
-    } else if !is_here && state.running_on(r).into_iter().any(is_healthy) {
+    } else if !is_on_source && has_healthy_copy(input, state, resource) {
         // An administrator, or a DC of an earlier version, has dealt with it.
         Stage::Over
     } else if input.nodes[target].unclean && !is_superseded {
-        (there.role, there.known, here.failed) = (Role::Started, true, is_here);
+        on_target.role = Role::Started;
+        on_target.known = true;
+        on_source.failed = is_on_source;
         Stage::TargetLost
-    } else if !is_reachable(target) || is_superseded {
-        here.failed |= is_here;
+    } else if !is_reachable(input, target) || is_superseded {
+        on_source.failed |= is_on_source;
         Stage::Over
     } else {
-        // Such a target would never be allowed to complete the migration.
-        let is_sent = is_sent && !input.nodes[target].transient.contains_key(CANNOT_START);
-        (there.role, there.failed) = (Role::Started, !is_sent && (is_here || is_recorded));
-        there.known = true;
-        state.moving.extend(is_sent.then_some((r, route)));
+        // A target that cannot start resources would never be allowed to complete the migration.
+        let can_complete = is_sent && !input.nodes[target].transient.contains_key(CANNOT_START);
+        on_target.role = Role::Started;
+        on_target.known = true;
+        on_target.failed = !can_complete && (is_on_source || is_recorded);
+        if can_complete {
+            state.moving.insert(resource, (source, target));
+        }
         Stage::InDoubt
     };
-    for (n, now) in [(source, here), (target, there)] {
-        if now != Default::default() {
-            state.on.insert((r, n), now);
-        }
+
+    if on_source != OnNode::default() {
+        state.on.insert((resource, source), on_source);
+    }
+    if on_target != OnNode::default() {
+        state.on.insert((resource, target), on_target);
     }
     stage
 }
 
-pub(super) fn is_in_doubt(state: &State, r: ResourceIndex, target: NodeIndex) -> bool {
+pub(super) fn is_in_doubt(state: &State, resource: ResourceIndex, target: NodeIndex) -> bool {
     state
         .migrations
-        .get(&(r, target))
-        .is_some_and(|m| m.stage == Stage::InDoubt)
+        .get(&(resource, target))
+        .is_some_and(|migration| migration.stage == Stage::InDoubt)
 }
 
+/// The resource, source and target of each running `migrate_to`.
 fn sending(state: &State) -> impl Iterator<Item = (ResourceIndex, NodeIndex, NodeIndex)> {
-    let all = state.migrations.iter().filter(|(_, m)| m.stage == Stage::Sending);
-    all.map(|(&(r, target), m)| (r, m.source, target))
+    state
+        .migrations
+        .iter()
+        .filter(|(_, migration)| migration.stage == Stage::Sending)
+        .map(|(&(resource, target), migration)| (resource, migration.source, target))
 }
 
 /// The state to plan with, in which each running `migrate_to` has succeeded. See [`withhold`].
 pub(super) fn anticipate(state: &State) -> Cow<'_, State> {
     let mut next = Cow::Borrowed(state);
-    for (r, source, target) in sending(state) {
+    for (resource, source, target) in sending(state) {
         let next = next.to_mut();
-        next.on.entry((r, source)).or_default().pending = None;
-        next.on.entry((r, target)).or_default().role = Role::Started;
-        next.moving.insert(r, (source, target));
+        next.on.entry((resource, source)).or_default().pending = None;
+        next.on.entry((resource, target)).or_default().role = Role::Started;
+        next.moving.insert(resource, (source, target));
     }
     next
 }
@@ -179,103 +236,153 @@ pub(super) fn anticipate(state: &State) -> Cow<'_, State> {
 /// Removes the actions that must wait for a later plan. A resource waits for the result of a running `migrate_to`, and
 /// does not migrate back to a node before the stop that concludes its departure from there.
 pub(super) fn withhold(state: &State, moves: &[Move], actions: &mut Vec<Action>) {
-    let is_return = |m: &&Move| state.on.get(&(m.rsc, m.target)).is_some_and(|there| there.left_over);
-    let returns: BTreeSet<_> = moves.iter().filter(is_return).map(|m| (m.rsc, m.target)).collect();
-    let awaited: BTreeSet<_> = sending(state)
-        .map(|(r, ..)| r)
-        .chain(returns.iter().map(|(r, _)| *r))
-        .collect();
-    // The new index of each action.
-    let mut kept: Vec<Option<usize>> = Vec::new();
+    let mut awaited: BTreeSet<ResourceIndex> = sending(state).map(|(resource, ..)| resource).collect();
+    let mut returns = BTreeSet::new();
+    for planned in moves {
+        let destination = (planned.rsc, planned.target);
+        if state.on.get(&destination).is_some_and(|on_target| on_target.left_over) {
+            returns.insert(destination);
+            awaited.insert(planned.rsc);
+        }
+    }
+
+    // The new index of each action, or `None` if it is withheld.
+    let mut new_indices: Vec<Option<usize>> = Vec::new();
     for Action { what, after } in std::mem::take(actions) {
-        let after = match &what {
+        let after: Option<Vec<usize>> = match &what {
             What::Run {
                 rsc,
                 node,
                 task: Task::Stop,
             } if returns.contains(&(*rsc, *node)) => Some(Vec::new()),
             What::Run { rsc, task, .. } if awaited.contains(rsc) && *task != Task::Probe => None,
-            _ => after.iter().map(|a| kept[*a]).collect(),
+            // An action that depends on a withheld action is withheld too.
+            _ => after.iter().map(|earlier| new_indices[*earlier]).collect(),
         };
-        kept.push(after.is_some().then_some(actions.len()));
-        actions.extend(after.map(|after| Action { what, after }));
+        if let Some(after) = after {
+            new_indices.push(Some(actions.len()));
+            actions.push(Action { what, after });
+        } else {
+            new_indices.push(None);
+        }
     }
 }
 
 /// Adds the acts that write and remove the records. The graph must be settled, and contain the steps of `moves`.
 pub(super) fn add(input: &Input, state: &State, graph: &mut Graph, moves: &[Move]) {
-    let change =
-        |graph: &mut Graph, r, target, source| graph.add(Act::required(Kind::Migration(source), Some(r), Some(target)));
-    let done = |graph: &Graph, r, kind, n| graph.find(r, kind, n).filter(|act| graph.acts[*act].is_done());
     // For each resource, the acts that must precede anything that starts it.
     let mut removals: Vec<(ResourceIndex, usize)> = Vec::new();
-    for (
-        &(r, target),
-        &Migration {
-            source,
-            is_recorded,
-            stage,
-        },
-    ) in &state.migrations
-    {
-        let stops = [source, target].map(|n| done(graph, r, Kind::Do(Verb::Stop), n));
-        if !is_recorded && stage != Stage::Over {
-            let record = change(graph, r, target, Some(source));
-            let arrival = done(graph, r, Kind::MigrateFrom(source), target);
-            let fence = graph.on_node(Kind::Fence, source);
-            stops
-                .into_iter()
-                .chain([arrival, fence])
-                .flatten()
-                .for_each(|step| graph.edge(record, step, 0));
+    for (&(resource, target), migration) in &state.migrations {
+        if !migration.is_recorded && migration.stage != Stage::Over {
+            add_missing_record(graph, resource, migration.source, target);
         }
-        match (stage, stops) {
-            // A new migration to the same target takes over the record.
-            _ if moves.iter().any(|m| (m.rsc, m.target) == (r, target)) => {}
-            (Stage::Over, _) if is_recorded => removals.push((r, change(graph, r, target, None))),
-            (Stage::TargetLost, _) => {
-                if let Some(fence) = graph.on_node(Kind::Fence, target) {
-                    let removal = change(graph, r, target, None);
-                    graph.edge(fence, removal, 0);
-                    removals.push((r, removal));
-                }
-            }
-            (Stage::InDoubt, [on_source, Some(on_target)]) => {
-                // The resource can arrive until the source has stopped sending it.
-                let fence = graph.on_node(Kind::Fence, source);
-                on_source
-                    .into_iter()
-                    .chain(fence)
-                    .for_each(|end| graph.edge(end, on_target, 0));
-                let is_quiet =
-                    !input.nodes[source].unclean && (on_source.is_some() || state.role(r, source) == Role::Stopped);
-                if is_quiet || fence.is_some() {
-                    let removal = change(graph, r, target, None);
-                    graph.edge(on_target, removal, 0);
-                    removals.push((r, removal));
-                }
-            }
-            (Stage::Over | Stage::InDoubt | Stage::Sending, _) => {}
+        // A new migration to the same target takes over the record.
+        if moves
+            .iter()
+            .any(|planned| planned.rsc == resource && planned.target == target)
+        {
+            continue;
+        }
+        let removal = match migration.stage {
+            Stage::Over if migration.is_recorded => Some(add_removal(graph, resource, target)),
+            Stage::TargetLost => remove_after_fencing(graph, resource, target),
+            Stage::InDoubt => remove_after_stop(input, state, graph, resource, migration.source, target),
+            Stage::Over | Stage::Sending => None,
+        };
+        if let Some(removal) = removal {
+            removals.push((resource, removal));
         }
     }
-    for &(r, removal) in &removals {
-        graph
-            .of(r, Verb::Start)
-            .into_iter()
-            .for_each(|start| graph.edge(removal, start, 0));
+    for &(resource, removal) in &removals {
+        for start in graph.of(resource, Verb::Start) {
+            graph.edge(removal, start, 0);
+        }
     }
-    for m in moves {
-        if let Some(departure) = done(graph, m.rsc, Kind::MigrateTo(m.target), m.source) {
-            let record = change(graph, m.rsc, m.target, Some(m.source));
-            removals
-                .iter()
-                .filter(|(r, _)| *r == m.rsc)
-                .for_each(|(_, removal)| graph.edge(*removal, record, 0));
-            graph.edge(record, departure, 0);
+    for planned in moves {
+        record_move(graph, planned, &removals);
+    }
+}
+
+/// Finds an act that the plan will carry out.
+fn find_planned(graph: &Graph, resource: ResourceIndex, kind: Kind, node: NodeIndex) -> Option<usize> {
+    graph
+        .find(resource, kind, node)
+        .filter(|act| graph.acts[*act].is_done())
+}
+
+fn add_record(graph: &mut Graph, resource: ResourceIndex, source: NodeIndex, target: NodeIndex) -> usize {
+    let kind = Kind::Migration(Some(source));
+    graph.add(Act::required(kind, Some(resource), Some(target)))
+}
+
+fn add_removal(graph: &mut Graph, resource: ResourceIndex, target: NodeIndex) -> usize {
+    graph.add(Act::required(Kind::Migration(None), Some(resource), Some(target)))
+}
+
+/// Records a migration that only the source's history shows, before any act that changes the histories.
+fn add_missing_record(graph: &mut Graph, resource: ResourceIndex, source: NodeIndex, target: NodeIndex) {
+    let record = add_record(graph, resource, source, target);
+    let later_acts = [
+        find_planned(graph, resource, Kind::Do(Verb::Stop), source),
+        find_planned(graph, resource, Kind::Do(Verb::Stop), target),
+        find_planned(graph, resource, Kind::MigrateFrom(source), target),
+        graph.on_node(Kind::Fence, source),
+    ];
+    for act in later_acts.into_iter().flatten() {
+        graph.edge(record, act, 0);
+    }
+}
+
+/// Removes the record after the target has been fenced. Returns the removal, if the plan allows one.
+fn remove_after_fencing(graph: &mut Graph, resource: ResourceIndex, target: NodeIndex) -> Option<usize> {
+    let fence = graph.on_node(Kind::Fence, target)?;
+    let removal = add_removal(graph, resource, target);
+    graph.edge(fence, removal, 0);
+    Some(removal)
+}
+
+/// Removes the record after the resource has been stopped on the target. Returns the removal, if the plan allows one.
+fn remove_after_stop(
+    input: &Input,
+    state: &State,
+    graph: &mut Graph,
+    resource: ResourceIndex,
+    source: NodeIndex,
+    target: NodeIndex,
+) -> Option<usize> {
+    let target_stop = find_planned(graph, resource, Kind::Do(Verb::Stop), target)?;
+    let source_stop = find_planned(graph, resource, Kind::Do(Verb::Stop), source);
+    let source_fence = graph.on_node(Kind::Fence, source);
+    // The resource can arrive until the source has stopped sending it.
+    if let Some(stop) = source_stop {
+        graph.edge(stop, target_stop, 0);
+    }
+    if let Some(fence) = source_fence {
+        graph.edge(fence, target_stop, 0);
+    }
+    let stays_on_source = source_stop.is_none() && state.role(resource, source) != Role::Stopped;
+    let may_still_send = input.nodes[source].unclean || stays_on_source;
+    if may_still_send && source_fence.is_none() {
+        return None;
+    }
+    let removal = add_removal(graph, resource, target);
+    graph.edge(target_stop, removal, 0);
+    Some(removal)
+}
+
+/// Writes the record of a planned migration before `migrate_to`, and removes it after `migrate_from`.
+fn record_move(graph: &mut Graph, planned: &Move, removals: &[(ResourceIndex, usize)]) {
+    if let Some(departure) = find_planned(graph, planned.rsc, Kind::MigrateTo(planned.target), planned.source) {
+        let record = add_record(graph, planned.rsc, planned.source, planned.target);
+        for &(resource, removal) in removals {
+            if resource == planned.rsc {
+                graph.edge(removal, record, 0);
+            }
         }
-        if let Some(arrival) = done(graph, m.rsc, Kind::MigrateFrom(m.source), m.target) {
-            let removal = change(graph, m.rsc, m.target, None);
-            graph.edge(arrival, removal, 0);
-        }
+        graph.edge(record, departure, 0);
+    }
+    if let Some(arrival) = find_planned(graph, planned.rsc, Kind::MigrateFrom(planned.source), planned.target) {
+        let removal = add_removal(graph, planned.rsc, planned.target);
+        graph.edge(arrival, removal, 0);
     }
 }
