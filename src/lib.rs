@@ -57,40 +57,55 @@
 //! | `gui::configure::groups` | yes | both of these for haresources |
 //! | `gui::plan` | yes | the predicted effect of a command |
 //!
-//! What can grow, and how far; each bound is tested where it is:
+//! Every queue and table has a size limit, which is tested in the module that enforces it.
 //!
-//! | what | at most | beyond it |
-//! |---|---|---|
-//! | what waits for a process of ours that does not read (`sys::pair`) | 1 MiB, 4096 messages, 128 descriptors | superseded messages have given way before; the reader counts as hung: the master ends it and starts another one; core and lookout end themselves when it is the master |
-//! | log lines | a pipe, 1 MiB | lost, counted |
-//! | the journal; what waits for it; rows of the log in the list of problems | 2 MiB; 128 KiB; 16 | the older half is forgotten; lost, counted; the oldest is forgotten |
-//! | state files to be written, where to log to | one of each | the newest takes the place |
-//! | what waits for a medium (`heartbeat::media`) | 16 KiB | the oldest is dropped |
-//! | messages kept for repetition (`heartbeat_model::messaging`) | 500, 4 MiB | the oldest is forgotten |
-//! | numbers missing of a peer | 500 | given up |
-//! | messages of clients that a peer has not acknowledged | 250, 512 KiB | clients wait |
-//! | nodes, deleted nodes | 100 each | refused |
-//! | clients, of them not root's, of one user (`ipc`) | 256, 192, 32 | refused |
-//! | what waits for a client, for all clients | 512 KiB, 8 MiB | the client is dropped |
-//! | joins and leaves that wait for what is missing before them | 500 | told out of order |
-//! | messages for scripts of rc.d | 64 | dropped, said |
-//! | output of a script kept for the log and the status (`scripts`) | 4 KiB; 50 lines a second | dropped, said |
-//! | resources of lrmd; of each: orders that wait, operations that recur (`crm_model::agents`) | 10,000; 64; 16 | refused |
-//! | agents that run at once; of them recurring | 128; 32 | the others wait |
-//! | meta-data of an agent | 128 KiB | refused |
-//! | orders that wait for lrmd (`crm::lrmd`) | 4 MiB | lrmd counts as gone |
-//! | what a tool asks of crmd and waits for (`crm_model::controller`) | 64 | refused |
-//! | what crmd is to write to a disk that hangs | one CIB, one input of the policy, 4 CIBs to keep aside | the newest takes the place |
-//! | instances of a clone (`crm_model::policy`) | 1000 | not made |
-//! | ha.cf, haresources, authkeys together (`heartbeat::check`) | 96 KiB | refused |
-//! | corosync.conf, for the checks of `crm_model::storage` | 1 MiB, 256 nodes, 8 levels | reported |
-//! | connections remembered of a node | 512 | not tickled |
-//! | what waits for the scripts of hb_vrrp; mails that wait (`vrrp::run`) | 1000; 64 | the oldest is lost |
-//! | addresses known during a flood | 32 | addresses are not looked at |
-//! | marks: paused groups; ended standbys and pauses; records of split brains | 64; 32 each; 16 | refused; the oldest is forgotten |
-//! | changes kept for `cl_status` | 64 | the oldest is forgotten |
-//! | connections of hb_gui (`gui`); header and body of a request | 32; 32 KiB, 64 KiB (with the token 1 MiB) | refused |
-//! | commands that hb_gui remembers; what each of them has said | 200; 16 KiB | the oldest is forgotten; lost |
+//! | item | module | limit | when the limit is exceeded |
+//! |---|---|---|---|
+//! | Send queue between two processes, without superseded messages | `sys::pair` | 1 MiB, 4096 messages or 128 descriptors | The reader is considered hung, and the master replaces it. If the reader is the master, the core and the lookout process exit. |
+//! | Log pipe | `ipc::log_pipe` | 1 MiB | New lines are dropped and counted. |
+//! | Journal | `heartbeat::journal` | 2 MiB | The older half is deleted. |
+//! | Write queue of the journal | `heartbeat::journal` | 128 KiB | New lines are dropped and counted. |
+//! | Log messages in the list of problems | `base::raised` | 16 | The entry that would expire first is removed. |
+//! | Pending writes of a state file | `heartbeat::process` | 1 | The newest replaces it. |
+//! | Pending changes of the log destination | `ipc::log_pipe` | 1 | The newest replaces it. |
+//! | Total size of ha.cf, haresources and authkeys | `heartbeat::check` | 96 KiB | The configuration is rejected. |
+//! | Send queue of a medium | `heartbeat::media` | 16 KiB | The oldest message is dropped. |
+//! | Messages kept for retransmission | `heartbeat_model::messaging` | 500 or 4 MiB | The oldest is dropped. |
+//! | Missing sequence numbers per peer | `heartbeat_model::messaging` | 500 | The oldest is no longer requested. |
+//! | Client messages that a peer has not acknowledged | `heartbeat_model::messaging` | 250 or 512 KiB | The clients wait. |
+//! | Nodes | `heartbeat_model::messaging` | 100 | New nodes are refused. |
+//! | Deleted nodes | `heartbeat_model::messaging` | 100 | The oldest entry is removed. |
+//! | Source addresses in the flood filter | `heartbeat_model::messaging` | 32 | Packets are not filtered by source address. |
+//! | Join and leave events that wait for a missing message | `heartbeat_model::api` | 500 | Events are delivered out of order. |
+//! | Recorded TCP connections per node | `heartbeat_model::groups` | 512 | The other connections get no tickle ACK. |
+//! | Paused groups | `heartbeat_model::groups` | 64 | The pause is refused. |
+//! | Marks of ended standbys and of ended pauses | `heartbeat_model::groups` | 32 each | The oldest is removed. |
+//! | Split-brain records | `heartbeat_model::groups` | 16 | The oldest is removed. |
+//! | State changes kept for `cl_status` | `heartbeat_model::transitions` | 64 | The oldest is removed. |
+//! | Clients | `ipc::server` | 256, of which the last 64 are reserved for root | New clients are refused. |
+//! | Clients per user other than root | `ipc::server` | 32 | New clients are refused. |
+//! | Send queue of a client | `ipc::server` | 512 KiB | The client is disconnected. |
+//! | Send queues of all clients | `ipc::server` | 8 MiB | Clients with a backlog above 64 KiB are disconnected. |
+//! | Messages queued for rc.d scripts | `scripts::rc` | 64 | New messages are dropped, with a warning. |
+//! | Script output kept for the status | `scripts::output` | 4 KiB | The oldest output is dropped. |
+//! | Script output in the log | `scripts::output` | 50 lines per second | Further lines are dropped, and their number is logged. |
+//! | Resources in lrmd | `crm_model::agents` | 10,000 | The request is refused. |
+//! | Queued operations per resource | `crm_model::agents` | 64 | The request is refused. |
+//! | Recurring operations per resource | `crm_model::agents` | 16 | The request is refused. |
+//! | Concurrent agents | `crm_model::agents` | 128, of which 32 may be recurring | Further operations wait. |
+//! | Metadata of an agent | `crm_model::agents` | 128 KiB | The metadata is rejected. |
+//! | Requests queued for lrmd | `crm::lrmd` | 4 MiB | The connection to lrmd is considered lost. |
+//! | Pending requests from one tool to crmd | `crm_model::controller` | 64 | The request is refused. |
+//! | Write queue of crmd | `crm::crmd` | 1 CIB, 1 policy input and 4 copies of replaced CIBs | The oldest of its kind is dropped. |
+//! | Instances of a clone | `crm_model::policy` | 1000 | No further instances are created. |
+//! | corosync.conf | `crm::storage`, `crm_model::storage` | 1 MiB, 256 nodes and 8 levels of nesting | The storage checks report the problem. |
+//! | Requests queued for the scripts of hb_vrrp | `vrrp::run` | 1000 | The oldest is dropped. |
+//! | Mail queue of hb_vrrp | `vrrp::run` | 64 | The oldest message is dropped. |
+//! | Connections to hb_gui | `gui` | 32 | New connections are refused. |
+//! | Header of an HTTP request | `gui` | 32 KiB | The request is refused. |
+//! | Body of an HTTP request | `gui` | 64 KiB, or 1 MiB with the token | The request is refused. |
+//! | Command history of hb_gui | `gui` | 200 | The oldest command is removed. |
+//! | Output of each command | `gui` | 16 KiB | The rest is discarded. |
 
 #![forbid(unsafe_code)]
 
