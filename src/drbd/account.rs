@@ -188,11 +188,11 @@ impl Volume {
         let number = |name: &str| get(name).and_then(|v| v.parse::<u64>().ok());
         let mut row = Row::unconfigured(resource.as_str(), get("volume")?.parse().ok()?, None);
         row.minor = get("minor").and_then(|m| m.parse().ok());
-        row.connection = Connection::of(get("cs")?)?;
+        row.connection = Connection::parse_any_version(get("cs")?)?;
         let (role, peer_role) = get("ro")?.split_once('/')?;
         let (disk, peer_disk) = get("ds")?.split_once('/')?;
-        (row.role, row.peer_role) = (Role::of(role)?, Role::of(peer_role)?);
-        (row.disk, row.peer_disk) = (Disk::of(disk)?, Disk::of(peer_disk)?);
+        (row.role, row.peer_role) = (Role::parse(role)?, Role::parse(peer_role)?);
+        (row.disk, row.peer_disk) = (Disk::parse(disk)?, Disk::parse(peer_disk)?);
         row.out_of_sync_kib = number("oos");
         let done = number("done")
             .and_then(|d| u32::try_from(d).ok())

@@ -47,8 +47,8 @@ pub fn rows(text: &str) -> Option<Vec<Row>> {
             parsed(device, "volume").unwrap_or(0),
             parsed(device, "minor"),
         );
-        row.role = Role::of(field(resource, "role")).filter(|r| matches!(r, Role::Primary | Role::Secondary))?;
-        row.disk = Disk::of(field(device, "disk")).unwrap_or(Disk::Diskless);
+        row.role = Role::parse(field(resource, "role")).filter(|r| matches!(r, Role::Primary | Role::Secondary))?;
+        row.disk = Disk::parse(field(device, "disk")).unwrap_or(Disk::Diskless);
         (row.suspended, row.suspended_by) = match field(resource, "suspended") {
             "" | "no" => (false, String::new()),
             "yes" => (true, String::new()),
@@ -98,14 +98,14 @@ fn by_size(left: Option<u64>, size: Option<u64>) -> Option<Progress> {
 
 fn towards(mut row: Row, connection: &Fields<'_>, device: Option<&Fields<'_>>) -> Row {
     row.peer = field(connection, "conn-name").to_owned();
-    row.peer_role = Role::of(field(connection, "role")).unwrap_or(Role::Unknown);
+    row.peer_role = Role::parse(field(connection, "role")).unwrap_or(Role::Unknown);
     // Treat an unknown state as disconnected.
-    row.connection = Connection::of(field(connection, "connection")).unwrap_or(Connection::StandAlone);
+    row.connection = Connection::parse_any_version(field(connection, "connection")).unwrap_or(Connection::StandAlone);
     let Some(device) = device else { return row };
-    row.peer_disk = Disk::of(field(device, "peer-disk")).unwrap_or(Disk::DUnknown);
+    row.peer_disk = Disk::parse(field(device, "peer-disk")).unwrap_or(Disk::DUnknown);
     row.peer_client = field(device, "peer-client") == "yes";
     if row.connection == Connection::Connected
-        && let Some(replication) = Connection::of(field(device, "replication"))
+        && let Some(replication) = Connection::parse_any_version(field(device, "replication"))
     {
         row.connection = replication;
     }

@@ -38,7 +38,7 @@ fn device(line: &str) -> Option<Row> {
     let (minor, rest) = line.trim_start().split_once(": ")?;
     let minor: u32 = minor.parse().ok()?;
     let mut words = rest.split_whitespace();
-    let connection = Connection::of(words.next()?.strip_prefix("cs:")?)?;
+    let connection = Connection::parse_any_version(words.next()?.strip_prefix("cs:")?)?;
     let mut row = Row::unconfigured("", 0, Some(minor));
     row.connection = connection;
     if connection == Connection::Unconfigured {
@@ -50,8 +50,8 @@ fn device(line: &str) -> Option<Row> {
     };
     let (role, peer_role) = pair(words.next(), "ro:")?;
     let (disk, peer_disk) = pair(words.next(), "ds:")?;
-    (row.role, row.peer_role) = (Role::of(&role)?, Role::of(&peer_role)?);
-    (row.disk, row.peer_disk) = (Disk::of(&disk)?, Disk::of(&peer_disk)?);
+    (row.role, row.peer_role) = (Role::parse(&role)?, Role::parse(&peer_role)?);
+    (row.disk, row.peer_disk) = (Disk::parse(&disk)?, Disk::parse(&peer_disk)?);
     for word in words {
         let mut letters = word.chars();
         match (letters.next(), letters.next()) {

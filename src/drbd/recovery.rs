@@ -210,7 +210,7 @@ mod tests {
     const OLD: &str = "78AB9E8AD5AA2C9C:0000000000000000:0000000000000000:0000000000000000";
 
     fn account(node: &str, cs: &str, role: Role, gi: &str) -> Account {
-        let cs = Connection::of(cs).unwrap();
+        let cs = Connection::parse_any_version(cs).unwrap();
         Account {
             node: node.parse().unwrap(),
             resource: "r0".parse().unwrap(),

@@ -1,85 +1,62 @@
 //! Roles, connection states and disk states. Where DRBD 8.4 and 9 differ, the 8.4 names are displayed, because its
 //! commands and most documentation use them.
 
-use std::fmt;
-
-/// Defines an enum with conversions to and from DRBD's names. Parsing an unknown name returns `None`.
-macro_rules! words {
-    ($(#[$about:meta])* $name:ident { $($(#[$doc:meta])* $variant:ident $(= $other:literal)?),+ $(,)? }) => {
-        $(#[$about])*
-        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-        pub enum $name {
-            $($(#[$doc])* $variant),+
-        }
-
-        impl $name {
-            pub const ALL: &'static [Self] = &[$(Self::$variant),+];
-
-            pub fn of(word: &str) -> Option<Self> {
-                $($(if word == $other { return Some(Self::$variant); })?)+
-                Self::ALL.iter().copied().find(|v| v.as_str() == word)
-            }
-
-            pub fn as_str(self) -> &'static str {
-                match self {
-                    $(Self::$variant => stringify!($variant)),+
-                }
-            }
-        }
-
-        impl fmt::Display for $name {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.pad(self.as_str())
-            }
-        }
-    };
-}
+use ha_base::words;
 
 words! {
     /// A node's role, which determines whether it can open the device.
-    Role {
-        Primary,
-        Secondary,
+    pub enum Role {
         /// The role of a disconnected peer.
-        Unknown,
+        Unknown = "Unknown",
+        Primary = "Primary",
+        Secondary = "Secondary",
         /// The device exists, but is not configured.
-        Unconfigured,
+        Unconfigured = "Unconfigured",
     }
 }
 
 words! {
-    /// The connection state, in the kernel's order. The alternative names are those of DRBD 9.
-    Connection {
+    /// The connection state, in the kernel's order.
+    pub enum Connection {
         /// The resource has no minor in the kernel, or only an empty one.
-        Unconfigured,
-        StandAlone,
-        Disconnecting,
-        Unconnected,
-        Timeout,
-        BrokenPipe,
-        NetworkFailure,
-        ProtocolError,
-        TearDown,
-        WFConnection = "Connecting",
-        WFReportParams,
-        Connected = "Established",
-        StartingSyncS,
-        StartingSyncT,
-        WFBitMapS,
-        WFBitMapT,
-        WFSyncUUID,
-        SyncSource,
-        SyncTarget,
-        VerifyS,
-        VerifyT,
-        PausedSyncS,
-        PausedSyncT,
-        Ahead,
-        Behind,
+        Unconfigured = "Unconfigured",
+        StandAlone = "StandAlone",
+        Disconnecting = "Disconnecting",
+        Unconnected = "Unconnected",
+        Timeout = "Timeout",
+        BrokenPipe = "BrokenPipe",
+        NetworkFailure = "NetworkFailure",
+        ProtocolError = "ProtocolError",
+        TearDown = "TearDown",
+        WFConnection = "WFConnection",
+        WFReportParams = "WFReportParams",
+        Connected = "Connected",
+        StartingSyncS = "StartingSyncS",
+        StartingSyncT = "StartingSyncT",
+        WFBitMapS = "WFBitMapS",
+        WFBitMapT = "WFBitMapT",
+        WFSyncUUID = "WFSyncUUID",
+        SyncSource = "SyncSource",
+        SyncTarget = "SyncTarget",
+        VerifyS = "VerifyS",
+        VerifyT = "VerifyT",
+        PausedSyncS = "PausedSyncS",
+        PausedSyncT = "PausedSyncT",
+        Ahead = "Ahead",
+        Behind = "Behind",
     }
 }
 
 impl Connection {
+    /// Unlike [`Self::parse`], this also accepts the names of DRBD 9.
+    pub fn parse_any_version(word: &str) -> Option<Self> {
+        match word {
+            "Connecting" => Some(Self::WFConnection),
+            "Established" => Some(Self::Connected),
+            _ => Self::parse(word),
+        }
+    }
+
     /// Whether the connection is established.
     pub fn is_up(self) -> bool {
         self >= Self::Connected
@@ -93,18 +70,18 @@ impl Connection {
 
 words! {
     /// The disk state, ordered from no data to up-to-date data.
-    Disk {
-        Diskless,
-        Attaching,
-        Detaching,
-        Failed,
-        Negotiating,
-        Inconsistent,
-        Outdated,
+    pub enum Disk {
+        Diskless = "Diskless",
+        Attaching = "Attaching",
+        Detaching = "Detaching",
+        Failed = "Failed",
+        Negotiating = "Negotiating",
+        Inconsistent = "Inconsistent",
+        Outdated = "Outdated",
         /// The disk state of a disconnected peer.
-        DUnknown,
-        Consistent,
-        UpToDate,
+        DUnknown = "DUnknown",
+        Consistent = "Consistent",
+        UpToDate = "UpToDate",
     }
 }
 
@@ -114,14 +91,23 @@ mod tests {
 
     #[test]
     fn words_of_both_versions_and_no_others() {
-        assert_eq!(Connection::of("Connecting"), Some(Connection::WFConnection));
-        assert_eq!(Connection::of("WFConnection"), Some(Connection::WFConnection));
-        assert_eq!(Connection::of("Established"), Some(Connection::Connected));
-        assert_eq!(Connection::of("connected"), None);
-        assert_eq!(Disk::of("UpToDate"), Some(Disk::UpToDate));
-        assert_eq!(Role::of(""), None);
+        assert_eq!(
+            Connection::parse_any_version("Connecting"),
+            Some(Connection::WFConnection)
+        );
+        assert_eq!(
+            Connection::parse_any_version("WFConnection"),
+            Some(Connection::WFConnection)
+        );
+        assert_eq!(
+            Connection::parse_any_version("Established"),
+            Some(Connection::Connected)
+        );
+        assert_eq!(Connection::parse_any_version("connected"), None);
+        assert_eq!(Disk::parse("UpToDate"), Some(Disk::UpToDate));
+        assert_eq!(Role::parse(""), None);
         for c in Connection::ALL {
-            assert_eq!(Connection::of(c.as_str()), Some(*c));
+            assert_eq!(Connection::parse_any_version(c.as_str()), Some(*c));
         }
     }
 
