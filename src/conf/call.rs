@@ -1,6 +1,7 @@
 //! Parses the agent name and parameters that follow `OCF::`.
 
-use super::limits::{Action, Limits, attribute, without_comments};
+use super::limits::{Action, Limits};
+use super::metadata::{elements, without_comments};
 use ha_base::time::{self, Duration};
 
 /// The provider searched first if none is given. It is the provider of Debian's resource-agents package.
@@ -161,26 +162,25 @@ pub struct Declared {
     pub is_needed: bool,
 }
 
-/// Extracts the parameters from an agent's metadata, which is often not well-formed XML.
+/// Extracts the parameters from an agent's metadata.
 pub fn declared_parameters(meta_data: &str) -> Vec<Declared> {
-    fn tags<'a>(text: &'a str, start: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let elements = text
-            .split(start)
-            .skip(1)
-            .filter(|rest| rest.starts_with(char::is_whitespace));
-        elements.filter_map(|rest| rest.split_once('>'))
+    let text = without_comments(meta_data);
+    let mut declared = Vec::new();
+    for element in elements(&text, "parameter") {
+        let Some(name) = element.attribute("name") else {
+            continue;
+        };
+        let is_required = matches!(element.attribute("required"), Some("1" | "true"));
+        let has_default = elements(element.body, "content")
+            .iter()
+            .filter_map(|content| content.attribute("default"))
+            .any(|value| !value.is_empty());
+        declared.push(Declared {
+            name: name.to_owned(),
+            is_needed: is_required && !has_default,
+        });
     }
-    let read = |(tag, body): (&str, &str)| {
-        let has_default =
-            tags(body, "<content").any(|(tag, _)| attribute(tag, "default").is_some_and(|d| !d.is_empty()));
-        Some(Declared {
-            name: attribute(tag, "name")?.to_owned(),
-            is_needed: matches!(attribute(tag, "required"), Some("1" | "true")) && !has_default,
-        })
-    };
-    tags(&without_comments(meta_data), "<parameter")
-        .filter_map(read)
-        .collect()
+    declared
 }
 
 #[cfg(test)]

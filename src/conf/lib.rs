@@ -3,7 +3,7 @@
 //! * `ha_cf`, [`haresources`], [`authkeys`], [`monitors`]: one parser per file; `complaints`: shared parser code;
 //! * [`network_check`]: the network checks that monitors and keepalived.conf can describe;
 //! * [`hostcache`], [`lives`]: stored information about other nodes;
-//! * [`call`], [`limits`]: `OCF::` arguments and agent timeouts;
+//! * [`call`], [`limits`]: `OCF::` arguments and agent timeouts; `metadata`: their reader of agent metadata;
 //! * [`saved`]: encodings and line endings from other systems;
 //! * [`access`]: client authorization.
 //!
@@ -22,6 +22,7 @@ pub mod hostcache;
 pub mod lease;
 pub mod limits;
 pub mod lives;
+mod metadata;
 pub mod monitors;
 pub mod network_check;
 pub mod saved;

@@ -1,6 +1,7 @@
 //! Agent timeouts. They come from the agent's metadata, and are cached in a small file so that the agent is queried
 //! once.
 
+use super::metadata::{elements, without_comments};
 use ha_base::time::Duration;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -86,51 +87,21 @@ impl Limits {
 }
 
 /// Extracts the `timeout` of each `<action>` from an agent's metadata. If there are several monitor actions, the
-/// longest timeout is used. This avoids an XML parser, because agents often produce malformed XML and only two
-/// attributes are needed.
+/// longest timeout is used.
 pub fn of_meta_data(text: &str) -> Limits {
     let mut limits = Limits::default();
     let text = without_comments(text);
-    for element in text.split("<action").skip(1) {
-        if !element.starts_with(|c: char| c.is_ascii_whitespace()) {
-            continue; // <actions>
-        }
-        let element = element.split('>').next().unwrap_or("");
-        let action = attribute(element, "name").and_then(|name| match name {
+    for element in elements(&text, "action") {
+        let action = element.attribute("name").and_then(|name| match name {
             "status" => None,
             name => Action::from_word(name),
         });
-        let limit = attribute(element, "timeout").and_then(duration);
+        let limit = element.attribute("timeout").and_then(duration);
         if let (Some(action), Some(limit)) = (action, limit) {
             limits.set(action, limits.get(action).unwrap_or(Duration::ZERO).max(limit));
         }
     }
     limits
-}
-
-pub(crate) fn without_comments(text: &str) -> String {
-    let mut out = String::new();
-    let mut rest = text;
-    while let Some((before, comment)) = rest.split_once("<!--") {
-        out.push_str(before);
-        rest = comment.split_once("-->").map_or("", |(_, after)| after);
-    }
-    out + rest
-}
-
-/// Returns the value of the attribute `name="…"`.
-pub(crate) fn attribute<'a>(element: &'a str, name: &str) -> Option<&'a str> {
-    let mut rest = element;
-    while let Some((before, after)) = rest.split_once('=') {
-        let value = after.trim_start();
-        let quote = value.chars().next().filter(|c| *c == '"' || *c == '\'')?;
-        let (value, remainder) = value[1..].split_once(quote)?;
-        if before.trim_end().rsplit(|c: char| c.is_ascii_whitespace()).next() == Some(name) {
-            return Some(value);
-        }
-        rest = remainder;
-    }
-    None
 }
 
 /// Parses an agent duration such as `20`, `20s`, `20000ms`, `2min` or `1h`. Returns `None` for zero or more than a day.
