@@ -1,8 +1,10 @@
 //! A map, a set and sort functions that generate little code.
 //!
-//! The daemon's code is locked in memory. Each instantiation of std's `BTreeMap` or `sort` adds 5 to 10 kB to it, and the
-//! daemon needs dozens. [`Map`] and [`Set`] are sorted vectors, so insertion and removal take linear time. Use
-//! `BTreeMap` for a large collection that changes often, and in programs that are not locked.
+//! The code of heartbeat and hb_vrrp is locked in memory. Each instantiation of std's `BTreeMap` or `sort` adds 5 to 10 kB
+//! to it, and they need dozens. Code that runs in neither daemon uses the standard library instead.
+//!
+//! [`Map`] and [`Set`] are sorted vectors, so insertion and removal take linear time. Use `BTreeMap` for a large
+//! collection that changes often.
 
 use litemap::LiteMap;
 use std::borrow::Borrow;

@@ -11,7 +11,6 @@ mod requests;
 pub use messages::Order;
 
 use super::cib::Element;
-use ha_base::sorted;
 use ha_base::time::Wall;
 
 /// The client in the history entry of a node that the quorum protocol has fenced.
@@ -140,7 +139,7 @@ pub fn note(all: &mut Vec<Fenced>, new: Fenced, most: usize) {
         Some(_) => {}
         None => all.push(new),
     }
-    sorted::sort_by_key(all, |f| f.number);
+    all.sort_by_key(|f| f.number);
     let surplus = all.len().saturating_sub(most);
     all.drain(..surplus);
 }

@@ -3,8 +3,8 @@
 use ha_base::auth::Keyring;
 use ha_base::ids::NodeName;
 use ha_base::json::{Json, Typed, object};
-use ha_base::sorted::{Map, Set};
 use ha_conf::{HaCf, Haresources, authkeys, ha_cf, haresources, saved};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// No other file is ever read or written.
@@ -22,7 +22,7 @@ pub struct File {
 }
 
 #[derive(Clone, PartialEq, Eq, Default)]
-pub struct Files(Map<&'static str, File>);
+pub struct Files(BTreeMap<&'static str, File>);
 
 impl Files {
     pub fn get(&self, name: &'static str) -> Option<&File> {
@@ -77,7 +77,7 @@ impl Files {
     pub fn difference(&self, new: &Self, name: &'static str) -> String {
         let (before, after) = (self.text(name), new.text(name));
         let only_in = |sign: char, text: &str, other: &str| -> String {
-            let common: Set<&str> = other.lines().collect();
+            let common: BTreeSet<&str> = other.lines().collect();
             let lines = text.lines().filter(|line| !common.contains(line));
             lines
                 .map(|line| format!("  {sign} {}\n", without_password(line)))

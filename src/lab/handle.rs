@@ -8,7 +8,6 @@ use super::site::Site;
 use super::watch::Watcher;
 use super::{CLIENT, control, hb3, keeper, vrrp, witness};
 use ha_base::paths;
-use ha_base::sorted;
 use ha_sys::namespace;
 use std::fs;
 use std::io::{self, BufRead, BufReader};
@@ -341,7 +340,7 @@ impl Lab {
             return String::new();
         };
         let mut paths: Vec<PathBuf> = entries.flatten().map(|e| e.path()).filter(|p| p.is_file()).collect();
-        sorted::sort(&mut paths);
+        paths.sort();
         let text = |p: &PathBuf| String::from_utf8_lossy(&fs::read(p).unwrap_or_default()).into_owned();
         paths.iter().map(text).collect()
     }

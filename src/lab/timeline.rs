@@ -4,7 +4,6 @@
 //! or the owner changed between two probes. Multiple owners are recorded only if they answered the same probe. A late
 //! reply therefore causes neither.
 
-use ha_base::sorted;
 use std::collections::VecDeque;
 use std::fmt::Write;
 
@@ -49,7 +48,7 @@ pub struct Timeline {
 impl Timeline {
     /// Records a probe result, and returns whether the owners changed. Results must be added in the order of sending.
     pub fn push(&mut self, at: Micros, mut owners: Vec<String>) -> bool {
-        sorted::sort(&mut owners);
+        owners.sort();
         owners.dedup();
         match self.spans.last_mut() {
             Some(last) if last.owners == owners => {

@@ -42,6 +42,7 @@ use ha_sys::poll::{Ready, Want, wait};
 use leases::Leases;
 use links::Links;
 use reported_problems::ToldProblems;
+use std::collections::BTreeSet;
 use store::Store;
 use tool_server::ToolServer;
 
@@ -63,7 +64,7 @@ struct Crmd {
     /// The other voters in the last standing.
     voters: Option<Vec<String>>,
     /// The nodes and ping nodes that heartbeat has mentioned.
-    known: ha_base::sorted::Set<NodeName>,
+    known: BTreeSet<NodeName>,
     /// The connection to heartbeat, or the error that ended it.
     client: Result<Client, ClientError>,
     lrm: Lrm,

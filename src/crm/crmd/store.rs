@@ -7,7 +7,6 @@
 //! The new content and its digest are written to temporary files, and then renamed one after the other. If that is
 //! interrupted between the two renames, [`Store::load`] completes it.
 
-use ha_base::sorted;
 use ha_crm_model::cib::{Cib, Element, document};
 use ha_crm_model::membership::Mark;
 use ha_sys::files;
@@ -260,7 +259,7 @@ impl Store {
             std::cmp::Reverse(about.and_then(|m| m.modified()).unwrap_or(SystemTime::UNIX_EPOCH))
         };
         let mut there = there;
-        sorted::sort_by_key(&mut there, age);
+        there.sort_by_key(age);
         there
     }
 
@@ -456,7 +455,7 @@ impl Store {
             })
             .filter_map(|e| Some((e.metadata().ok()?.modified().ok()?, e.path())))
             .collect();
-        sorted::sort(&mut kept);
+        kept.sort();
         let too_many = kept.len().saturating_sub(ASIDE);
         for (_, old) in kept.into_iter().take(too_many).filter(|(_, old)| *old != path) {
             let _ = fs::remove_file(old);

@@ -4,7 +4,6 @@ use super::configure::told;
 use super::session::{Call, Done, Failure, Session};
 use crate::tools::client::AccessError;
 use crate::tools::file::{copy as path, is_copy_name};
-use ha_base::sorted;
 use ha_crm_model::cib::{Cib, Edit};
 use ha_crm_model::language::draft::{Draft, Mode};
 use ha_sys::files;
@@ -62,7 +61,7 @@ impl Session {
                 let mut names: Vec<String> = entries
                     .filter_map(|e| e.file_name().to_str()?.strip_prefix("shadow.").map(str::to_owned))
                     .collect();
-                sorted::sort(&mut names);
+                names.sort();
                 self.out(&names.iter().map(|n| format!("{n}\n")).collect::<String>());
                 Ok(())
             }

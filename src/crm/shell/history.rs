@@ -4,7 +4,6 @@
 use super::configure::told;
 use super::session::{Call, Done, Failure, Session};
 use ha_base::paths;
-use ha_base::sorted;
 use ha_crm_model::cib::Cib;
 use ha_crm_model::language::draft::Draft;
 use std::process::{Command, Stdio};
@@ -89,7 +88,7 @@ fn numbers() -> Vec<u32> {
     };
     // Sort by modification time, because the numbers wrap around.
     let mut all: Vec<_> = entries.filter_map(number).collect();
-    sorted::sort(&mut all);
+    all.sort();
     all.into_iter().map(|(_, number)| number).collect()
 }
 

@@ -1,6 +1,5 @@
 //! CIB patches in Pacemaker's format, created by crm_diff and applied by cibadmin --patch.
 
-use ha_base::sorted;
 use ha_crm_model::cib::{Element, version, xpath};
 
 /// The only supported format version.
@@ -15,7 +14,7 @@ pub fn between(old: &Element, new: &Element, versions: bool) -> Option<Element> 
     }
     let mut changes = Vec::new();
     compare(old, &new, &xpath::text(&[old]), &mut changes);
-    sorted::sort_by_key(&mut changes, |c| c.get("operation") != Some("delete"));
+    changes.sort_by_key(|c| c.get("operation") != Some("delete"));
     let version = |name, of: &Element| {
         version::ATTRIBUTES
             .iter()
@@ -123,9 +122,7 @@ pub fn apply(root: &mut Element, difference: &Element) -> Result<(), String> {
     }
     // Insert front to back, so that each element's predecessors are in place, and top down, so that a moved element is
     // back before anything is inserted into it.
-    sorted::sort_by_key(&mut placed, |(position, path, _)| {
-        (path.matches('/').count(), *position)
-    });
+    placed.sort_by_key(|(position, path, _)| (path.matches('/').count(), *position));
     for (position, path, element) in placed {
         let parent = at(root, path).ok_or_else(|| format!("{path}: not found"))?;
         let same = |e: &Element| e.name == element.name && e.get("id").is_some() && e.get("id") == element.get("id");

@@ -2,7 +2,6 @@
 
 use super::client::AccessError;
 use ha_base::paths;
-use ha_base::sorted;
 use ha_crm_model::cib::edit::Origin;
 use ha_crm_model::cib::{Cib, Edit, Element, Refusal, Version, document, schema, xml};
 use ha_crm_model::protocol::{Cluster, code};
@@ -126,7 +125,7 @@ pub(super) fn cluster_of(cib: &Cib) -> Cluster {
         .filter(there)
         .map(|s| s.get("uname").unwrap_or(s.id()).to_owned())
         .collect();
-    sorted::sort(&mut members);
+    members.sort();
     Cluster {
         uuid: uuid.unwrap_or_default(),
         node,

@@ -1,7 +1,6 @@
 //! The agents installed on this host, and their meta-data.
 
 use ha_base::paths;
-use ha_base::sorted;
 use ha_base::time::Duration;
 use ha_crm_model::agents::{MetaData, metadata};
 use ha_scripts::agent::{Agent, Class, Roots, SUBSTITUTE};
@@ -65,7 +64,7 @@ impl Local {
     pub fn providers(&self) -> Vec<String> {
         let mut directories = names(&self.roots.ocf.join("resource.d"), |p| p.is_dir());
         directories.push(SUBSTITUTE.0.to_owned());
-        sorted::sort(&mut directories);
+        directories.sort();
         directories.dedup();
         directories
             .into_iter()
@@ -101,7 +100,7 @@ impl Local {
             all.push(substitute.to_owned());
         }
         all.retain(|n| !n.ends_with(".sh") && !n.starts_with("ocf-"));
-        sorted::sort(&mut all);
+        all.sort();
         all.dedup();
         all
     }
@@ -197,7 +196,7 @@ fn names(directory: &Path, wanted: impl Fn(&Path) -> bool) -> Vec<String> {
         .filter_map(|e| e.file_name().into_string().ok())
         .filter(|n| !n.starts_with('.'))
         .collect();
-    sorted::sort(&mut all);
+    all.sort();
     all
 }
 

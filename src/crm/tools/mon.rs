@@ -4,7 +4,6 @@ use super::client::{Access, AccessError};
 use super::mon_agent::ExternalAgent;
 use super::output::{self, Format, Output, html, write_file};
 use super::tool::{self, Failure, Outcome, date, flag, long_flag, long_value, one, optional, several, value, verbose};
-use ha_base::sorted;
 use ha_base::time::{Duration, Instant};
 use ha_crm_model::status::choice::Choice;
 
@@ -184,7 +183,7 @@ fn choice(m: &ArgMatches, mut usual: Choice) -> Result<Choice, Failure> {
         let given = m.indices_of(name).into_iter().flatten().zip(tool::all(m, name));
         changes.extend(given.map(|(at, list)| (at, list, name == "include")));
     }
-    sorted::sort(&mut changes);
+    changes.sort();
     for (_, list, include) in changes {
         usual.change(list, include).map_err(Failure::usage)?;
     }

@@ -1,7 +1,6 @@
 //! `crm_resource -a` and `-A`: the location constraints and colocations of a resource.
 
 use super::output::Output;
-use ha_base::sorted;
 use ha_crm_model::cib::{Element, Score};
 use ha_crm_model::policy::input::{Colocation, ResourceIndex, Role, Shape};
 use ha_crm_model::policy::show::nested;
@@ -83,7 +82,7 @@ impl Walk<'_> {
         let name = |r: ResourceIndex| &input.resources[r].plain;
         let ends = |c: &Colocation| if followers { (c.with, c.rsc) } else { (c.rsc, c.with) };
         let mut all: Vec<&Colocation> = input.colocations.iter().filter(|c| ends(c).0 == r).collect();
-        sorted::sort_by_key(&mut all, |c| {
+        all.sort_by_key(|c| {
             let other = &input.resources[ends(c).1];
             let kind = match other.shape {
                 Shape::Clone(_) => 0,

@@ -3,7 +3,6 @@
 use super::changes::attributes;
 use super::output::{Output, with_text};
 use super::tool::date;
-use ha_base::sorted;
 use ha_crm_model::cib::Element;
 use ha_crm_model::policy::history::Entry;
 use ha_crm_model::policy::input::{NodeIndex, ResourceIndex, Role, Shape, Target};
@@ -148,7 +147,7 @@ fn operations_of(view: &View<'_>, r: ResourceIndex, node: &str, history: &Elemen
         .children_named("lrm_rsc_op")
         .map(|e| (Entry::read(e), e))
         .collect();
-    sorted::sort_by_key(&mut entries, |(e, _)| e.call);
+    entries.sort_by_key(|(e, _)| e.call);
     let state = show::primitive(&view.input, &view.state, r, true);
     let head = state.split_once("):\t ").map_or(&*state, |(head, _)| head);
     let running = view.state.running_on(r);

@@ -1,7 +1,6 @@
 //! An element's attributes, packed into a single string. A CIB has about ten per element, and allocating each name and
 //! value separately costs more than parsing them.
 
-use ha_base::sorted;
 use std::fmt;
 
 /// Names and values in document order. Names are unique.
@@ -119,7 +118,7 @@ impl Attributes {
     /// Sorts by name.
     pub fn sort(&mut self) {
         let mut all: Vec<(&str, &str)> = self.iter().collect();
-        sorted::sort(&mut all);
+        all.sort();
         *self = all.into_iter().collect();
     }
 

@@ -2,7 +2,6 @@
 
 use super::version::Version;
 use super::xml::{Element, Unreadable};
-use ha_base::sorted;
 use ha_base::text;
 use md5::{Digest, Md5};
 use std::collections::BTreeMap;
@@ -222,9 +221,7 @@ impl Cib {
     /// The value of a cluster property, from the set with the highest score. Dashes and underscores are equivalent.
     pub fn property(&self, name: &str) -> Option<&str> {
         let mut sets: Vec<_> = self.section("crm_config")?.children.iter().collect();
-        sorted::sort_by_key(&mut sets, |s| {
-            std::cmp::Reverse(s.get("score").and_then(super::Score::parse).unwrap_or_default())
-        });
+        sets.sort_by_key(|s| std::cmp::Reverse(s.get("score").and_then(super::Score::parse).unwrap_or_default()));
         let same = |a: &str| a.len() == name.len() && a.replace('_', "-") == name.replace('_', "-");
         let mut pairs = sets.iter().flat_map(|s| s.children_named("nvpair"));
         pairs.find(|p| p.get("name").is_some_and(same))?.get("value")
@@ -245,7 +242,7 @@ fn complete(root: &mut Element) {
         configuration.child_or_new(name);
     }
     let place = |e: &Element| SECTIONS.iter().position(|s| *s == e.name).unwrap_or(SECTIONS.len());
-    sorted::sort_by_key(&mut configuration.children, place);
+    configuration.children.sort_by_key(place);
     root.child_or_new("status");
 }
 

@@ -5,7 +5,6 @@ use crate::cib::{Cib, Element, words};
 use crate::policy::input::{Input, Primitive, Resource, Shape};
 use crate::policy::nodes::provides_unfencing;
 use crate::policy::pattern;
-use ha_base::sorted;
 use ha_base::time::Duration;
 use ha_scripts::agent::Agent;
 use ha_scripts::fence::contract::{Parameters, by_host};
@@ -107,7 +106,7 @@ pub fn of(cib: &Cib, input: &Input, node: &str, how: How, complaints: &mut Vec<S
     }
     let (configured, is_named) = configured(cib, input, node);
     if configured.is_empty() {
-        sorted::sort_by_key(&mut devices, |d| Reverse(d.number("priority")));
+        devices.sort_by_key(|d| Reverse(d.number("priority")));
         return devices.into_iter().map(|d| level(vec![d], node, how, false)).collect();
     }
     let mut levels = Levels::new();

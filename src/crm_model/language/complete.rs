@@ -1,7 +1,6 @@
 //! Command-line completion.
 
 use super::levels::{self, Arg, Found, Level};
-use ha_base::sorted;
 
 /// Names that must be obtained from the cluster or the host.
 pub trait Known {
@@ -90,7 +89,7 @@ pub fn candidates(line: &str, levels: &[Level], known: &dyn Known) -> (usize, Ve
         }
     };
     all.retain(|c| c.starts_with(word));
-    sorted::sort(&mut all);
+    all.sort();
     all.dedup();
     (start, all)
 }

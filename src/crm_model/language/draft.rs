@@ -20,7 +20,6 @@ use super::parse::{self, Object, Statement};
 use super::print;
 use super::words::Complaint;
 use crate::cib::{Cib, Edit, Element};
-use ha_base::sorted;
 use listed::{any_with_id, find, find_mut, free_id, group_of, in_order, listed, name_of, section_mut};
 use put::{apply, put, take_member};
 use std::collections::{BTreeMap, BTreeSet};
@@ -138,7 +137,7 @@ impl Draft {
         let is_container =
             |id: &&str| find(&next, id).is_some_and(|e| ["group", "clone", "master", "bundle"].contains(&&*e.name));
         let (mut order, others): (Vec<&str>, Vec<&str>) = ids.iter().copied().partition(is_container);
-        sorted::sort_by_key(&mut order, |id| find(&next, id).is_some_and(|e| e.name == "group"));
+        order.sort_by_key(|id| find(&next, id).is_some_and(|e| e.name == "group"));
         order.extend(others);
         for id in order {
             references::delete(&mut next, id, ids, &mut notes);

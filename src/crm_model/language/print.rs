@@ -8,7 +8,6 @@ use super::words::quoted;
 use crate::cib::words::truth;
 use crate::cib::{Element, Score};
 use ha_base::secret::{self, is_secret};
-use ha_base::sorted;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
@@ -198,7 +197,7 @@ pub fn meaning(element: &Element) -> Element {
     e.attributes.sort();
     e.children = e.children.iter().map(meaning).collect();
     if !["resource_set", "rule", "rsc_location", "tag", "fencing-topology"].contains(&&*e.name) {
-        sorted::sort_by_key(&mut e.children, kind_rank);
+        e.children.sort_by_key(kind_rank);
     }
     e
 }

@@ -14,7 +14,6 @@ use super::state_fields::{Row, features, read_features, read_set, rows};
 use super::types::{Configured, Settings};
 use ha_base::ids::NodeName;
 use ha_base::msg::{Message, Value};
-use ha_base::sorted;
 use ha_base::time::{Duration, Instant};
 use std::cmp::Reverse;
 
@@ -538,7 +537,7 @@ impl Nodes {
         left.retain(|n| Some(self.peers[*n].features) == oldest);
         let born = left.iter().map(|n| self.peers[*n].born).min().unwrap_or_default();
         left.retain(|n| self.peers[*n].born - born <= SAME_AGE);
-        sorted::sort_by_key(&mut left, |n| Reverse(&self.peers[*n].name));
+        left.sort_by_key(|n| Reverse(&self.peers[*n].name));
         left[0]
     }
 

@@ -4,7 +4,6 @@ use super::input::{NodeIndex, Placement, ResourceIndex, Shape};
 use super::managed::current;
 use super::place::Placer;
 use crate::cib::Score;
-use ha_base::sorted;
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
@@ -121,9 +120,7 @@ impl Placer<'_> {
         let input = self.input;
         let mut nodes: Vec<NodeIndex> = input.nodes.indices().collect();
         let unusable = |n: &NodeIndex| !input.nodes[*n].is_usable();
-        sorted::sort_by(&mut nodes, |a, b| {
-            unusable(a).cmp(&unusable(b)).then_with(|| self.freer(*a, *b))
-        });
+        nodes.sort_by(|a, b| unusable(a).cmp(&unusable(b)).then_with(|| self.freer(*a, *b)));
         order.sort_by_cached_key(|r| {
             let scores = self.scores_with_primaries(*r);
             let score = |n: NodeIndex| Reverse(scores[n].unwrap_or(Score::BANNED));

@@ -6,7 +6,6 @@ use super::masters::{add_promotion_scores, best_said, head, promote};
 use super::place::{Placer, Scores};
 use super::wishes::{Wishes, factor};
 use crate::cib::Score;
-use ha_base::sorted;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -247,7 +246,7 @@ pub(super) fn go_with(placer: &mut Placer<'_>, r: ResourceIndex, c: &Colocation)
             .indices()
             .filter(|n| placer.scores[r][*n].is_some())
             .collect();
-        sorted::sort_by_key(&mut nodes, |n| (Reverse(score(*n)), placer.load[*n], *n));
+        nodes.sort_by_key(|n| (Reverse(score(*n)), placer.load[*n], *n));
         let on = |n: NodeIndex| {
             placer.turns[c.with]
                 .iter()

@@ -6,7 +6,6 @@ use super::history::State;
 use super::input::{Input, NodeIndex, Requires, ResourceIndex, Verb};
 use super::nodes::provides_unfencing;
 use super::plan::UNFENCED;
-use ha_base::sorted;
 
 /// A transient node attribute: the definitions of the devices that last unfenced the node.
 pub(super) const DEVICE_DIGESTS: &str = "#digests-all";
@@ -18,7 +17,7 @@ pub(super) fn order(input: &Input, state: &State, graph: &mut Graph) {
         all.collect()
     };
     let (mut fences, shutdowns) = (of_nodes(graph, Kind::Fence), of_nodes(graph, Kind::Shutdown));
-    sorted::sort_by_key(&mut fences, |(n, _)| input.nodes[*n].dc);
+    fences.sort_by_key(|(n, _)| input.nodes[*n].dc);
     if !input.settings.concurrent_fencing {
         for pair in fences.windows(2) {
             graph.edge(pair[0].1, pair[1].1, 0);

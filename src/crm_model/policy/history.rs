@@ -13,7 +13,6 @@ use super::replay::{Verdict, replay};
 use super::tickets;
 use super::{containers, locks, managed, resets};
 use crate::cib::{Cib, Element, Score};
-use ha_base::sorted;
 use ha_base::time::{Duration, Wall};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -185,7 +184,7 @@ impl Reader {
     fn resource(&mut self, input: &mut Input, node: NodeIndex, rsc: &Element) {
         let mut entries: Vec<Entry> = rsc.children_named("lrm_rsc_op").map(Entry::read).collect();
         // A pending operation is the most recent one. A recurring monitor keeps its call id.
-        sorted::sort_by_key(&mut entries, |e| (e.status == PENDING, e.call, e.at));
+        entries.sort_by_key(|e| (e.status == PENDING, e.call, e.at));
         let id = rsc.id();
         let Some(pattern) = input
             .resource(id)

@@ -8,7 +8,6 @@ use super::place::{Placer, Scores};
 use super::tickets;
 use super::wishes::{Wishes, factor};
 use crate::cib::Score;
-use ha_base::sorted;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -112,9 +111,7 @@ pub(super) fn promote(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Cl
     // Between equal ranks, a healthy instance precedes one that has failed or is not running yet.
     let is_weak =
         |i: ResourceIndex| clones::current(placer, i).map_or((true, false), |n| (false, clones::failed(placer, i, n)));
-    sorted::sort_by_key(&mut order, |i| {
-        (Reverse(rank(*i)), Reverse(was(*i)), Reverse(own[i]), is_weak(*i), *i)
-    });
+    order.sort_by_key(|i| (Reverse(rank(*i)), Reverse(was(*i)), Reverse(own[i]), is_weak(*i), *i));
     placer.turns[clone] = order.iter().chain(&others).copied().collect();
     let mut promoted: BTreeMap<NodeIndex, usize> = BTreeMap::new();
     let state = placer.state;

@@ -15,7 +15,6 @@ use super::rules::truth;
 use super::wishes::{Wishes, factor};
 use crate::cib::Score;
 use crate::protection::CANNOT_START;
-use ha_base::sorted;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -68,7 +67,7 @@ pub(super) fn place_with(input: &Input, state: &State, bans: &[links::Ban]) -> P
     placer.note_all(&Bar::Failure);
     placer.stickiness();
     let mut order = input.tops.clone();
-    sorted::sort_by_key(&mut order, |r| Reverse(input.resources[*r].priority));
+    order.sort_by_key(|r| Reverse(input.resources[*r].priority));
     if placer.counts_capacity() {
         placer.in_order_of_need(&mut order);
     }
@@ -195,10 +194,10 @@ impl<'a> Placer<'a> {
             )
         };
         for list in &mut self.this_with {
-            sorted::sort_by_key(list, |i| key(self.colocations[*i].with));
+            list.sort_by_key(|i| key(self.colocations[*i].with));
         }
         for list in &mut self.with_this {
-            sorted::sort_by_key(list, |i| key(self.colocations[*i].rsc));
+            list.sort_by_key(|i| key(self.colocations[*i].rsc));
         }
     }
 

@@ -3,7 +3,6 @@
 use super::input::Node;
 use crate::cib::calendar::{Form, Moment, Span};
 use crate::cib::{Element, Score, words};
-use ha_base::sorted;
 use ha_base::time::{Duration, Wall};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -259,9 +258,7 @@ pub fn pairs<'a>(sets: impl Iterator<Item = &'a Element>, place: RuleContext<'_>
         .collect();
     // Among equal scores, the later set wins.
     sets.reverse();
-    sorted::sort_by_key(&mut sets, |s| {
-        std::cmp::Reverse(s.get("score").and_then(Score::parse).unwrap_or_default())
-    });
+    sets.sort_by_key(|s| std::cmp::Reverse(s.get("score").and_then(Score::parse).unwrap_or_default()));
     let mut out = BTreeMap::new();
     for pair in sets.iter().flat_map(|s| s.children_named("nvpair")) {
         if let (Some(name), Some(value)) = (pair.get("name"), pair.get("value").filter(|v| *v != "#default")) {

@@ -3,7 +3,6 @@
 use super::history::{OnNode, State};
 use super::input::{Input, Node, NodeIndex, ResourceIndex, Role, Shape, Target};
 use crate::cib::words::plain;
-use ha_base::sorted;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
@@ -212,7 +211,7 @@ fn brief(input: &Input, state: &State, all: &[ResourceIndex], with_total: bool, 
             String::new()
         };
         let mut on: Vec<NodeIndex> = alike.iter().flat_map(|r| state.running_on(*r)).collect();
-        sorted::sort(&mut on);
+        on.sort();
         for same in on.chunk_by(NodeIndex::eq) {
             let _ = writeln!(
                 out,
@@ -326,7 +325,7 @@ fn set(input: &Input, state: &State, shown: &Shown, r: ResourceIndex, level: usi
     }
     let promotable = input.is_promotable(r);
     let names = |nodes: &mut Vec<NodeIndex>| {
-        sorted::sort(nodes);
+        nodes.sort();
         let names: Vec<&str> = nodes.iter().map(|n| &*input.nodes[*n].uname).collect();
         names.join(" ")
     };

@@ -13,7 +13,6 @@ use super::references;
 use super::rules::{About, RuleContext, pairs, truth};
 use super::unsupported;
 use crate::cib::{Cib, Element, Score, words};
-use ha_base::sorted;
 use ha_base::time::Wall;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +31,7 @@ pub fn unpack(cib: &Cib, now: Wall) -> Input {
         .map_or(now, Wall);
     let settings = settings(cib, now);
     let mut nodes = nodes(cib, &settings);
-    sorted::sort_by(&mut nodes, |a, b| a.uname.cmp(&b.uname));
+    nodes.sort_by(|a, b| a.uname.cmp(&b.uname));
     let mut input = Input {
         settings,
         nodes: nodes.into_iter().collect(),

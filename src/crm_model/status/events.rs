@@ -4,7 +4,6 @@ use super::summary::lrm_resources;
 use super::words;
 use crate::cib::Cib;
 use crate::policy::history::{Entry, PENDING};
-use ha_base::sorted;
 use ha_scripts::status::NOT_RUNNING;
 use std::collections::BTreeSet;
 
@@ -35,7 +34,7 @@ impl Events {
             }
         }
         self.seen = Some(now);
-        sorted::sort_by_key(&mut events, |(order, _)| *order);
+        events.sort_by_key(|(order, _)| *order);
         events.into_iter().map(|(_, event)| event).collect()
     }
 }

@@ -8,7 +8,6 @@ use crate::policy::history::{Entry, Failure, PENDING};
 use crate::policy::input::{Node, NodeIndex, ResourceIndex, Shape, Target};
 use ha_base::json::{Json, list, object};
 use ha_base::secret;
-use ha_base::sorted;
 use ha_base::time::{Duration, Wall};
 
 pub fn status(cib: &Cib, now: Wall) -> Json {
@@ -143,7 +142,7 @@ fn operations(view: &View<'_>) -> Vec<Json> {
             }
         }
     }
-    sorted::sort_by_key(&mut all, |(at, call, _)| (*at, *call));
+    all.sort_by_key(|(at, call, _)| (*at, *call));
     all.into_iter().map(|(.., json)| json).collect()
 }
 

@@ -6,7 +6,6 @@ use crate::cib::Cib;
 use crate::cib::words::plain;
 use crate::policy::history::OnNode;
 use crate::policy::input::{NodeIndex, ResourceIndex, Role, Shape};
-use ha_base::sorted;
 use ha_base::time::Wall;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -323,7 +322,7 @@ fn set(
         }
     }
     let names = |nodes: &mut Vec<NodeIndex>| {
-        sorted::sort(nodes);
+        nodes.sort();
         nodes
             .iter()
             .map(|n| &*view.input.nodes[*n].uname)

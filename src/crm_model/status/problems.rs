@@ -9,7 +9,6 @@ use crate::policy::failures::fail_count;
 use crate::policy::history::Failure;
 use crate::policy::input::{Node, ResourceIndex, Role, Shape, Target};
 use crate::policy::resets;
-use ha_base::sorted;
 use ha_base::status::{ProblemKind as Kind, Reported};
 use ha_base::time::Wall;
 
@@ -64,7 +63,7 @@ pub fn problems(view: &View<'_>, unreachable: &[String]) -> Vec<Reported> {
     }
     let unheeded = misspelt(view.cib).chain(view.input.complaints.iter().cloned());
     found.extend(unheeded.map(|text| problem(false, Kind::Configuration, text, None)));
-    sorted::sort_by_key(&mut found, |p| !p.bad);
+    found.sort_by_key(|p| !p.bad);
     found
 }
 

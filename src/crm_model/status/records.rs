@@ -12,7 +12,6 @@ use crate::fencing::{Fenced, State};
 use crate::policy::history::{Entry, Failure, PENDING, fail_count};
 use crate::policy::input::NodeIndex;
 use crate::policy::rules::iso_text;
-use ha_base::sorted;
 use ha_base::time::Wall;
 use ha_scripts::status::{NOT_INSTALLED, NOT_RUNNING};
 use std::collections::BTreeSet;
@@ -64,7 +63,7 @@ fn history(view: &View<'_>, choice: &Choice, dates: Dates<'_>, n: NodeIndex, lin
         .map(|line| (Entry::read(line), line.get("queue-time")))
         .collect();
     entries.retain(|(e, _)| choice.has("operations") && e.status != PENDING && !(e.is_probe() && e.rc == NOT_RUNNING));
-    sorted::sort_by_key(&mut entries, |(e, _)| e.call);
+    entries.sort_by_key(|(e, _)| e.call);
     // The latest failure appears twice in the history.
     entries.dedup_by_key(|(e, _)| (e.call, e.rc));
     let operation = |(e, queued): &(Entry, Option<&str>)| {

@@ -11,7 +11,6 @@ use crate::fencing::Fenced;
 use crate::policy::history::OnNode;
 use crate::policy::input::{Node, NodeIndex, ResourceIndex, Shape, Target};
 use crate::policy::show::Shown;
-use ha_base::sorted;
 use ha_base::time::Wall;
 
 pub fn status(view: &View<'_>, choice: &Choice, fenced: &[Fenced], now: Wall, dates: Dates<'_>) -> Element {
@@ -103,7 +102,7 @@ fn summary(view: &View<'_>, choice: &Choice, now: Wall, dates: Dates<'_>) -> Ele
         ("counts", resources),
         ("options", options(view)),
     ];
-    sorted::sort_by_key(&mut parts, |(section, _)| choice.classic && *section != "times");
+    parts.sort_by_key(|(section, _)| choice.classic && *section != "times");
     Element::new("summary").holding_all(
         parts
             .into_iter()

@@ -6,7 +6,6 @@ use super::words;
 use crate::cib::Element;
 use crate::policy::history::{Entry, Failure, PENDING, fail_count};
 use crate::policy::input::{Input, NodeIndex, ResourceIndex};
-use ha_base::sorted;
 use ha_base::time::Wall;
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -118,7 +117,7 @@ fn one_history(
         return;
     }
     let mut entries: Vec<Entry> = rsc.children_named("lrm_rsc_op").map(Entry::read).collect();
-    sorted::sort_by_key(&mut entries, |e| e.call);
+    entries.sort_by_key(|e| e.call);
     // The latest failure appears twice in the history.
     entries.dedup_by(|a, b| (a.call, &a.operation, a.rc) == (b.call, &b.operation, b.rc));
     for e in &entries {

@@ -4,7 +4,6 @@ use crate::policy::history::State;
 use crate::policy::index::NodeIndex;
 use crate::policy::input::{Input, ResourceIndex, Role, Shape};
 use crate::policy::plan::{Plan, Task, What};
-use ha_base::sorted;
 use std::collections::BTreeMap;
 
 /// For each clone, the variable names (without `CRM_meta_`) and their values.
@@ -34,7 +33,7 @@ fn lists(input: &Input, state: &State, plan: &Plan, clone: ResourceIndex) -> BTr
     let mut out = BTreeMap::new();
     let instances = input.primitives(clone);
     let mut pairs = |word: &str, mut of: Vec<(ResourceIndex, Option<NodeIndex>)>| {
-        sorted::sort(&mut of);
+        of.sort();
         let resources = joined(of.iter().map(|(r, _)| &*input.resources[*r].id));
         out.insert(format!("notify_{word}_resource"), resources);
         let nodes = of.iter().filter_map(|(_, n)| n.map(|n| &*input.nodes[n].uname));

@@ -13,11 +13,11 @@ use crate::terminal::{self, say};
 use crate::{Failure, Mode};
 use ha_base::ids::NodeName;
 use ha_base::json::Json;
-use ha_base::sorted::Set;
 use ha_base::status::Status;
 use ha_conf::Autojoin;
 use ha_heartbeat::check::{self, edits};
 use rollout::Target;
+use std::collections::BTreeSet;
 
 /// Copies the files with these `names`, or all of them, to every node that is not `skipped`.
 pub fn run(names: &[String], skipped: &[String], mode: Mode) -> Result<(), Failure> {
@@ -158,7 +158,7 @@ fn addresses_in_use(targets: &mut [Target]) -> Result<Vec<String>, String> {
             .filter_map(|resource| resource.address())
     };
     let running = targets.iter().filter(|t| t.is_running());
-    let known: Set<_> = running.flat_map(|t| addresses(&t.session.before.in_effect)).collect();
+    let known: BTreeSet<_> = running.flat_map(|t| addresses(&t.session.before.in_effect)).collect();
     let mut found = Vec::new();
     if let Some(Target { session, files }) = targets.iter_mut().find(|t| t.is_running()) {
         for ip in addresses(files).filter(|ip| !known.contains(ip)).take(MOST) {

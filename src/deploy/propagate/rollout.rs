@@ -8,7 +8,6 @@ use crate::protocol::{Finding, Verb};
 use crate::session::Session;
 use crate::terminal::say;
 use ha_base::json::Typed;
-use ha_base::sorted;
 use ha_base::status::Status;
 use ha_base::time::Duration;
 use ha_sys::interrupt::Interrupts;
@@ -66,9 +65,7 @@ pub fn order(targets: &mut [Target]) {
             .filter(|node| node.eq_ignore_ascii_case(&status.node))
             .count()
     };
-    sorted::sort_by_key(targets, |t| {
-        (t.session.before.status.as_ref().map(load), t.session.is_local())
-    });
+    targets.sort_by_key(|t| (t.session.before.status.as_ref().map(load), t.session.is_local()));
 }
 
 pub fn hazards(targets: &[Target]) -> Vec<String> {

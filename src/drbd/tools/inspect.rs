@@ -11,7 +11,6 @@ use crate::generations::Generations;
 use crate::promotion::last_reason;
 use crate::{Row, events, proc_file};
 use ha_base::ids::NodeName;
-use ha_base::sorted;
 use ha_base::time::{Duration, Wall};
 use ha_sys::files;
 use std::fs;
@@ -166,7 +165,7 @@ pub fn all() -> Result<Vec<Row>, Fault> {
             );
         }
     }
-    sorted::sort_by_key(&mut rows, |r| (r.minor, r.peer.clone()));
+    rows.sort_by_key(|r| (r.minor, r.peer.clone()));
     Ok(rows)
 }
 

@@ -20,7 +20,6 @@ use ha_base::ids::ResourceName;
 use ha_base::msg::request::{self, field};
 use ha_base::msg::{Message, fields};
 use ha_base::problem::Condition;
-use ha_base::sorted::Map;
 use ha_base::status::GroupState;
 use ha_base::time::{Duration, Instant};
 use ha_base::{paths, secret};
@@ -29,6 +28,7 @@ use ha_ipc::client::{Client, ClientError, Filter};
 use ha_ipc::relay;
 use ha_sys::interrupt::Interrupts;
 use ha_sys::poll::{Want, wait};
+use std::collections::BTreeMap;
 use std::time::SystemTime;
 
 /// Its client name.
@@ -45,7 +45,7 @@ struct Monitor {
     checks: Checks,
     probes: Probes,
     /// The groups that are running here according to the daemon's last report, and the text of that report.
-    runs: Map<ResourceName, bool>,
+    runs: BTreeMap<ResourceName, bool>,
     claims: String,
     /// The keys of the paused groups as the status shows them, and the digest of the marks at that time.
     paused: Vec<String>,
@@ -64,7 +64,7 @@ pub fn run() -> Result<(), ClientError> {
         client,
         checks: Checks::new(&Default::default(), 0),
         probes: Probes::default(),
-        runs: Map::new(),
+        runs: BTreeMap::new(),
         claims: String::new(),
         paused: Vec::new(),
         marks: String::new(),
@@ -191,7 +191,7 @@ impl Monitor {
         text.clone_into(&mut self.claims);
         let claims = read_claims(&self.claims).unwrap_or_default();
         // A group that is no longer claimed is not running.
-        let mut runs: Map<ResourceName, bool> = self.runs.keys().map(|key| (key.clone(), false)).collect();
+        let mut runs: BTreeMap<ResourceName, bool> = self.runs.keys().map(|key| (key.clone(), false)).collect();
         runs.extend(
             claims
                 .into_iter()

@@ -5,6 +5,7 @@ use ha_base::status::crm::{Crm, Resource, Role};
 use ha_base::status::quorum::Quorum;
 use ha_base::status::{Group, GroupState, Link, LinkState, Node, NodeState, Severity, Status, vrrp};
 use ha_heartbeat_model::report::counted::COUNTED;
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 type Labels<'a> = Vec<(&'static str, &'a str)>;
@@ -69,7 +70,7 @@ fn seconds(ms: u64) -> String {
 
 /// Appends `#2`, `#3` and so on to repeated names, because a duplicate series makes the whole scrape fail.
 fn make_distinct<'a>(names: impl Iterator<Item = &'a mut String>) {
-    let mut counts = ha_base::sorted::Map::new();
+    let mut counts = BTreeMap::new();
     for name in names {
         let count = counts.entry(name.clone()).or_insert(0_u32);
         *count += 1;
@@ -212,7 +213,7 @@ fn links(page: &mut Page, status: &Status) {
 
 /// Several `ucast` lines for one interface share a series.
 fn media(page: &mut Page, status: &Status) {
-    let mut working = ha_base::sorted::Map::new();
+    let mut working = BTreeMap::new();
     for medium in &status.media {
         *working.entry((&*medium.link, &*medium.kind)).or_insert(true) &= medium.broken.is_none();
     }
@@ -423,7 +424,7 @@ fn router(page: &mut Page, instances: &[vrrp::Instance], daemon: &vrrp::Daemon) 
         "Changes of master that a fault has caused; each is counted on one router.",
         each(|i| i.failovers),
     );
-    let mut servers = ha_base::sorted::Map::new();
+    let mut servers = BTreeMap::new();
     for server in &daemon.real_servers {
         *servers
             .entry((&*server.virtual_server, &*server.address))
@@ -443,7 +444,7 @@ fn router(page: &mut Page, instances: &[vrrp::Instance], daemon: &vrrp::Daemon) 
 mod tests {
     use super::*;
     use crate::sample::sample;
-    use std::collections::{BTreeMap, BTreeSet};
+    use std::collections::BTreeSet;
 
     /// Parses the format strictly: `# HELP`, `# TYPE`, then only the samples of that metric. Returns the type of each
     /// metric and the value of each sample.

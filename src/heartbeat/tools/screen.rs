@@ -6,7 +6,6 @@
 mod sections;
 
 use super::table::{Line, Row, Style, cut, lines};
-use ha_base::sorted;
 use ha_base::status::{Problem, Severity, Status, crm, vrrp};
 
 /// The display options.
@@ -209,7 +208,7 @@ fn fit(sections: Vec<Section>, height: usize) -> Vec<Section> {
         }
         // The transitions stay in chronological order.
         if !section.is_last() {
-            sorted::sort_by_key(&mut section.rows, |r| !r.is_bad());
+            section.rows.sort_by_key(|r| !r.is_bad());
         }
         section.rows.truncate(quota.saturating_sub(1));
         section.cut = all - section.rows.len();

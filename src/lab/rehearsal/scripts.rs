@@ -3,7 +3,7 @@
 use super::{Note, Rehearsal};
 use crate::files::{HOST_INIT_D, NodeFiles};
 use crate::site::push_new;
-use ha_base::{secret, sorted};
+use ha_base::secret;
 use ha_conf::{GroupSpec, ResourceSpec};
 use ha_sys::files;
 use std::os::unix::fs::MetadataExt;
@@ -33,7 +33,7 @@ fn executables(directory: &Path) -> Vec<String> {
             .metadata()
             .is_ok_and(|file| file.is_file() && file.mode() & 0o111 != 0)
     });
-    sorted::sort(&mut names);
+    names.sort();
     names
 }
 

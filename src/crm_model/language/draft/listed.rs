@@ -3,7 +3,6 @@
 use crate::cib::Element;
 use crate::cib::document::share_ids;
 use crate::language::print;
-use ha_base::sorted;
 use std::collections::BTreeSet;
 
 /// One object of the configuration.
@@ -140,7 +139,7 @@ pub(super) fn in_order(configuration: &Element) -> Vec<Listed<'_>> {
     };
     let mut all = objects(configuration);
     // Sets of settings keep their order, because the first set that defines a name wins.
-    sorted::sort_by(&mut all, |a, b| {
+    all.sort_by(|a, b| {
         let by_name = if place(a) < 8 {
             a.name().cmp(b.name())
         } else {
@@ -162,7 +161,7 @@ pub(super) fn listed<'a>(configuration: &'a Element, name: &str) -> Option<Liste
         .into_iter()
         .filter(|o| o.is_called(name))
         .collect();
-    sorted::sort_by_key(&mut named, of_node);
+    named.sort_by_key(of_node);
     named.first().copied()
 }
 

@@ -8,7 +8,6 @@ use crate::cib::Element;
 use crate::language::parse::{self, Object, Statement};
 use crate::language::words::Complaint;
 use crate::language::{lines, print};
-use ha_base::sorted;
 use std::collections::BTreeSet;
 
 /// An empty file is usually the result of a full disk or a failed program.
@@ -98,7 +97,7 @@ impl Draft {
                 }
             }
         }
-        sorted::sort_by_key(&mut statements, |(_, s)| rank(s));
+        statements.sort_by_key(|(_, s)| rank(s));
         // Members may move between containers, so first release them from their old group or clone.
         for (_, statement) in &statements {
             if let Statement::Object(Object { element, members }) = statement

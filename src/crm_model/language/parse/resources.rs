@@ -7,7 +7,6 @@ use super::{Member, Object};
 use crate::cib::Element;
 use crate::cib::words::interval;
 use crate::language::words::{Complaint, Word};
-use ha_base::sorted;
 
 /// The attributes of an `op` itself. All other pairs are passed to the agent.
 pub const OP_ATTRIBUTES: [&str; 9] = [
@@ -109,7 +108,7 @@ fn in_order(resource: &mut Element) {
         "utilization" => 2,
         _ => 3,
     };
-    sorted::sort_by_key(&mut resource.children, place);
+    resource.children.sort_by_key(place);
 }
 
 pub(super) fn is_plain_pair(word: &Word) -> bool {

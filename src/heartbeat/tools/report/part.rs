@@ -7,7 +7,6 @@ use crate::tools::cl_status;
 use ha_base::json::Json;
 use ha_base::paths;
 use ha_base::secret;
-use ha_base::sorted;
 use ha_sys::{clock, files};
 use std::io;
 use std::path::Path;
@@ -188,7 +187,7 @@ impl Gathered {
             .flatten()
             .filter_map(within)
             .collect();
-        sorted::sort(&mut plans);
+        plans.sort();
         for (_, name) in plans.iter().rev().take(MOST_PLANS) {
             self.add(name, stored_cib(&paths::pengine().join(name)));
         }

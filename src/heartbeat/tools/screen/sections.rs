@@ -2,7 +2,6 @@
 
 use super::{Face, LAST, Section, span};
 use crate::tools::table::{Row, Style};
-use ha_base::sorted;
 use ha_base::status::crm::{Crm, Role};
 use ha_base::status::vrrp::{RealServer, State};
 use ha_base::status::{FencingState, Group, GroupState, LinkState, NodeKind, NodeState, ProgramState, Status};
@@ -320,7 +319,7 @@ fn transitions(status: &Status, face: &Face) -> Section {
     let of_vrrp = status.vrrp_daemon.iter().flat_map(|daemon| &daemon.transitions);
     let mut all: Vec<_> = status.transitions.iter().chain(of_vrrp).collect();
     if status.vrrp_daemon.is_some() {
-        sorted::sort_by_key(&mut all, |t| t.time);
+        all.sort_by_key(|t| t.time);
     }
     let rows = all.into_iter().rev().take(face.transitions).map(|t| {
         let (style, mark) = if t.bad {
