@@ -1,6 +1,6 @@
 //! Standbys, pauses, and what the status remembers.
 
-use crate::model::plan::Config;
+use crate::model::plan::{Config, Victim};
 use crate::model::{Fault, Sim};
 use crate::retries::expect;
 use crate::unheard::{loss, run, settled};
@@ -21,7 +21,7 @@ fn config(nodes: usize) -> Config {
     }
 }
 
-fn command(sim: &mut Sim, node: usize, verb: &str, object: &str) {
+pub fn command(sim: &mut Sim, node: usize, verb: &str, object: &str) {
     let message = Message::new("hb_maintenance")
         .with(fields::INFO, verb)
         .with("object", object);
@@ -337,5 +337,37 @@ fn only_moves_that_a_fault_has_caused_count_as_failovers() {
             count,
             "{fault:?}"
         );
+    }
+}
+
+/// Until its first claims arrive, a restarted peer could be running 3.0.6.
+#[test]
+fn a_peer_that_is_cut_off_while_it_restarts_is_no_split_brain() {
+    let mut sim = settled(1, config(2));
+    sim.fault(Fault::PowerOff(1));
+    sim.fault(Fault::Start(1));
+    run(&mut sim, 0);
+    partition(&mut sim);
+    run(&mut sim, 12_000);
+    sim.heal();
+    expect(&mut sim, 30, "web", &[0]);
+    assert_eq!(sim.counter(0, "deaths"), 1);
+}
+
+/// A master that dies before it has saved the end of a release leaves its successor to repeat the stops.
+#[test]
+fn a_release_that_is_repeated_after_a_handover_is_no_split_brain() {
+    for steps in 1..20 {
+        let config = Config {
+            auto_failback: "off",
+            script: (Duration::from_secs(1), Duration::from_secs(2)),
+            ..config(2)
+        };
+        let mut sim = settled(1, config);
+        let victim = Victim::Master;
+        sim.fault(Fault::Kill { node: 0, victim, steps });
+        sim.fault(Fault::Standby(0, Set::ALL));
+        run(&mut sim, 30_000);
+        assert_eq!(sim.serving("web").len(), 1);
     }
 }

@@ -58,6 +58,9 @@ impl Groups {
                 };
                 let active = *status == NodeStatus::Active;
                 let fresh = !peer.alive;
+                if fresh && peer.died_at.is_some() {
+                    peer.returned_at = Some(now.mono);
+                }
                 if !peer.alive || peer.active != active {
                     peer.silent_since = now.mono;
                 }

@@ -104,6 +104,7 @@ pub(super) fn take_claims(
     peer.marks = message.get(MARKS).map(str::to_owned);
     message.get(SETTINGS).unwrap_or_default().clone_into(&mut peer.settings);
     peer.newest = number;
+    peer.claimed_in = Some(number.0);
     peer.newest_at = cluster.clock.now();
     peer.its_time = message.hex(fields::TS).unwrap_or(0);
     peer.is_probed = false;

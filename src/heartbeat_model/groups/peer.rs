@@ -147,6 +147,10 @@ pub struct Peer {
     pub newest: (Generation, Seq),
     /// When `newest` was received.
     pub newest_at: Instant,
+    /// When it last responded after it had been declared dead.
+    pub returned_at: Option<Instant>,
+    /// The generation of its last daemon that sent claims.
+    pub claimed_in: Option<Generation>,
     /// The same moment on its own clock, which also dates its claims.
     pub its_time: u64,
     /// We have asked the node to repeat its claims as a sign of life, and it has not done so yet.
@@ -176,6 +180,8 @@ impl Peer {
             active: false,
             has_reported: false,
             silent_since: Instant::default(),
+            returned_at: None,
+            claimed_in: None,
             dialect: Dialect::default(),
             may_fence_us: false,
             is_barred: false,

@@ -20,6 +20,11 @@ const SAME_END: u64 = 2;
 /// its addresses, and dates its claims from its return.
 pub(super) fn overlap(cluster: &Cluster, group: &Group, peer: &Peer, is_withdrawn: bool) -> Option<SplitBrain> {
     let theirs = peer.claims.get(group.key());
+    // This node claimed the group after it had seen the peer release it. A successor there is repeating the stops.
+    let has_had_contact = !is_withdrawn && peer.returned_at < group.place.claimed_at;
+    if has_had_contact && peer.can(Ability::SendClaims) && theirs?.state == ClaimState::Stopping {
+        return None;
+    }
     let (now, until) = (cluster.clock.now(), cluster.clock.wall().0);
     let ours = (group.place.claimed_at).map(|at| until.saturating_sub((now - at).as_secs()));
     let since = match peer.can(Ability::SendClaims) {
@@ -49,6 +54,10 @@ pub(super) fn peer_returned(cluster: &mut Cluster, node: &NodeName, is_withdrawn
     else {
         return;
     };
+    // It has restarted since it sent claims, and has not reported yet. Its next claims will show any overlap.
+    if peer.claimed_in == Some(peer.newest.0) {
+        return;
+    }
     let held = cluster.groups.iter().filter(|group| group.is_running());
     let overlaps = held
         .filter_map(|group| overlap(cluster, group, peer, is_withdrawn))
