@@ -273,6 +273,8 @@ pub struct HaCf {
     pub accounts: Accounts,
     /// The `stonith` and `stonith_host` lines that apply to this node.
     pub fencing: Vec<FenceDevice>,
+    /// Some node has a fencing device.
+    pub has_fencing: bool,
     /// A `stonith_host` line of some node has a `delay` parameter.
     pub fencing_has_delay: bool,
     /// `env NAME=VALUE`

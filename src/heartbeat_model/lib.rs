@@ -328,8 +328,10 @@ impl Daemon {
             }
         }
         self.take_quorum_actions(now);
-        self.out
-            .extend(self.messaging.take_packets().into_iter().map(Action::from));
+        let packets = self.messaging.take_packets();
+        if !self.groups.awaits_fencing() {
+            self.out.extend(packets.into_iter().map(Action::from));
+        }
         if let Some(above) = self.messaging.take_outdated_generation() {
             self.out.push(Action::NeedGeneration { above });
         }

@@ -154,6 +154,7 @@ fn cf() -> HaCf {
             .to_vec(),
         accounts: Accounts::read("user hacluster 103\n"),
         fencing: Vec::new(),
+        has_fencing: false,
         fencing_has_delay: false,
         env: Vec::new(),
         parameters: vec![("deadtime".to_owned(), "5".to_owned())],

@@ -13,6 +13,11 @@ fn with_device(test: &str, line: &str, scripts: &[(&str, String)]) -> Option<Clu
         ..Setup::default()
     };
     let c = setup.make(test)?;
+    start_with_scripts(&c, scripts);
+    Some(c)
+}
+
+fn start_with_scripts(c: &Cluster, scripts: &[(&str, String)]) {
     for node in ["hello", "web"] {
         std::fs::create_dir_all(c.lab.files(node).root.join("stonith")).expect("a directory");
         for (name, text) in scripts {
@@ -25,7 +30,6 @@ fn with_device(test: &str, line: &str, scripts: &[(&str, String)]) -> Option<Clu
     }
     c.all_active(&["hello", "web"]);
     c.stable(&["hello", "web"]);
-    Some(c)
 }
 
 /// A cluster-glue plugin. It records each reset, which succeeds once the test signals that the power is off.
@@ -148,6 +152,31 @@ fn only_after_success(test: &str, line: &str, script: (&str, String), call: &str
     assert_eq!(c.counter("web", "fencings_ok"), 1);
     assert!(c.counter("web", "fencings_failed") >= 2);
     no_secret_is_shown(&c);
+}
+
+#[test]
+fn a_service_is_taken_from_a_hung_master_only_after_fencing() {
+    let setup = Setup {
+        more: format!("stonith_host web external/tester hello {SECRET}\n"),
+        haresources: format!("hello {VIP} db\n"),
+        deadtime: "3",
+        ..Setup::default()
+    };
+    let Some(c) = setup.make("fence-hung") else { return };
+    c.recorder("db");
+    start_with_scripts(&c, &[("tester", plugin())]);
+    let watcher = c.watch(VIP);
+    c.wait_owner(&watcher, "hello", 0);
+    let since = Watcher::now();
+    let master = c.processes("hello", "master control process")[0].to_string();
+    c.run("hello", &["kill", "-STOP", &master]).good("kill -STOP");
+    c.wait("the device is at work", || {
+        not_taken_over(&c);
+        !fence_calls(&c, "web").is_empty()
+    });
+    c.lab.power_off("hello").expect("off");
+    put(&c, "web", "fence-off");
+    c.wait_owner(&watcher, "web", since);
 }
 
 #[test]

@@ -71,6 +71,7 @@ impl Draft {
             apiauth: Vec::new(),
             accounts: Accounts::default(),
             fencing: Vec::new(),
+            has_fencing: false,
             fencing_has_delay: false,
             env: Vec::new(),
             parameters: Vec::new(),

@@ -33,6 +33,7 @@ pub(super) fn finish(mut draft: Draft, me: &NodeName, bad: &mut Complaints) -> H
         cf.clients.extend(crm(line.copied().unwrap_or(0)));
     }
     cf.apiauth = access::with_defaults(std::mem::take(&mut cf.apiauth));
+    cf.has_fencing = !draft.fencing.is_empty();
     cf.fencing_has_delay = fencing::has_delay(&draft.fencing);
     cf.fencing = fencing::devices(draft.fencing, me, bad);
     cf.parameters = draft.parameters.into_iter().collect();

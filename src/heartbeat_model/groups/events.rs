@@ -200,10 +200,22 @@ impl Groups {
         }
     }
 
-    /// Abandons the groups if the master's reply is overdue, unless the quorum protocol is in force. Returns true if
-    /// it is overdue. Call this after reading the master's messages.
+    /// Whether this node must send no packets; see [`super::lease`].
+    pub fn awaits_fencing(&self) -> bool {
+        self.leases.awaits_fencing
+    }
+
+    /// Acts on an overdue reply of the master. Returns true if this node has given up its resources. Call this after
+    /// reading the master's messages.
     pub fn check_leases(&mut self, now: Now) -> bool {
         self.cluster.set_time(now);
+        if self.fencing.has_devices
+            && self.cluster.standing.is_none()
+            && self.cluster.groups.iter().any(Group::may_run_service)
+        {
+            self.leases.await_fencing_if_overdue(now, self.cluster.deadtime);
+            return false;
+        }
         let Some(until) = self.leases.give_up_if_overdue(now, self.cluster.deadtime) else {
             return false;
         };

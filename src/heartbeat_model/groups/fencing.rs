@@ -141,6 +141,8 @@ pub struct Fencing {
     nodes: Map<NodeName, Node>,
     /// A delay decides which node survives a partition. It has an effect only if the owner fences an idle peer too.
     fences_idle: bool,
+    /// This node or another one has a device.
+    pub(super) has_devices: bool,
     /// The quorum protocol is enforced. It acts as a device for every node, and real devices are tried only after it.
     is_self_fencing: bool,
     done: u64,
@@ -198,6 +200,7 @@ impl Fencing {
     pub(super) fn configure(&mut self, cluster: &Cluster, cf: &HaCf) {
         let (now, specs) = (cluster.clock.now(), &cf.fencing);
         self.fences_idle = cf.fencing_has_delay;
+        self.has_devices = cf.has_fencing;
         for name in cf.normal_nodes().filter(|name| **name != cluster.me) {
             self.nodes.entry(name.clone()).or_insert_with(Node::new);
         }

@@ -394,6 +394,10 @@ impl Group {
         resources.take_while(move |_| is_renewed).filter_map(leased_address)
     }
 
+    pub fn may_run_service(&self) -> bool {
+        !self.is_stopped() && self.resources().any(|resource| leased_address(resource).is_none())
+    }
+
     pub fn has_failed(&self) -> bool {
         self.failures.current().is_some()
     }

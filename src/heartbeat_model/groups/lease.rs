@@ -5,9 +5,11 @@
 //! address. A missing address is treated as lost, as if the lookout process had reported it (see `lookout`).
 //!
 //! Like a peer, the master may be silent for a deadtime. That is safe, because this node still claims its groups. After
-//! that it counts as hung, and unable to renew or stop anything. This node then withdraws its claims, and the peers may
-//! take the groups as soon as the leases must have expired. Under the quorum protocol it self-fences instead, so a node
-//! with resources asks for renewals even if it has no address.
+//! that it counts as hung, and unable to renew or stop anything:
+//!
+//! * Under the quorum protocol, the node self-fences, so a node with resources asks for renewals even without an address.
+//! * With a fencing device, a node that has a service sends nothing until the master replies, so its peers fence it.
+//! * Otherwise it withdraws its claims, and the peers may take the groups as soon as the leases must have expired.
 
 use super::cluster::{Cluster, GroupOrder};
 use super::group::{ADDRESS_SCRIPTS, Group};
@@ -93,6 +95,8 @@ pub(super) struct Leases {
     found: Map<Leased, Found>,
     /// The groups that have been logged as unable to have a lease.
     without: Vec<ResourceName>,
+    /// The master is hung, and this node is silent in order to be fenced.
+    pub awaits_fencing: bool,
 }
 
 /// Whether the group has an OCF agent that manages an address. Such agents do not support leases.
@@ -201,6 +205,7 @@ impl Leases {
     /// Handles the master's reply to a renewal. Returns the addresses that the groups have lost.
     pub fn answered(&mut self, cluster: &mut Cluster, number: u64, found: Vec<(Leased, Found)>) -> Vec<String> {
         let mut lost = Vec::new();
+        self.awaits_fencing = false;
         if found
             .iter()
             .any(|(address, found)| *found == Found::Gone || self.found.get(address) != Some(found))
@@ -260,6 +265,22 @@ impl Leases {
             );
         }
         Some(last.unwrap_or(now.mono) + length + KERNEL_LATE)
+    }
+
+    /// If the master's reply is overdue, this node awaits fencing until any reply arrives.
+    pub fn await_fencing_if_overdue(&mut self, now: Now, deadtime: Duration) {
+        if now.mono < self.answer_due() {
+            return;
+        }
+        self.unanswered.clear();
+        if !self.awaits_fencing {
+            log::error!(
+                "CRIT: the master process has not responded for {} ms, so no service can be stopped; suspending \
+                 heartbeats until it responds or another node fences this one",
+                reply_limit(deadtime).as_millis()
+            );
+        }
+        self.awaits_fencing = true;
     }
 
     /// Ignores the replies to all earlier renewals.
