@@ -21,7 +21,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 RECORDS = ROOT / "target/traces"
-# The random schedules and edits of tests/run; see tests/sim/traces.rs.
+# Random schedules and edits; see tests/sim/traces.rs.
 DEFAULT_COUNT = 1300
 CASES_PER_PROCESS = 65
 # The number of differing cases that are shown, and the number of events before each difference.

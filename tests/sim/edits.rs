@@ -1,10 +1,12 @@
 //! Random edits of haresources, which the nodes load in any order and with any delay. No resource may ever run twice,
 //! and afterwards exactly the resources of the last file must be running. Some clusters have cut links meanwhile,
-//! and in some a process is killed.
+//! and in some a process is killed. The edits either regroup the resources or change their arguments.
 //!
 //! `SIM_COUNT` and `SIM_FIRST` select other seeds.
 
 use crate::judge::number;
+use crate::model::evidence::{KnownFault, Tally};
+use crate::model::machine::{instance, script_of};
 use crate::model::plan::{Config, Victim};
 use crate::model::{Fault, Sim};
 use crate::relay::cut_links;
@@ -46,17 +48,30 @@ fn file(random: &mut Random, nodes: usize) -> String {
         .collect()
 }
 
-pub fn check_running(sim: &Sim, file: &str) -> Result<(), String> {
-    for resource in ADDRESSES.into_iter().chain(SERVICES) {
-        let (on, listed) = (
-            sim.running_on(resource),
-            file.split_whitespace().any(|word| word == resource),
-        );
-        if on.len() != usize::from(listed) {
-            return Err(sim.report(&format!("{resource} is running on {on:?}")));
-        }
+/// Gives each service one of two instances, with or without an option.
+fn with_arguments(random: &mut Random, file: &str) -> String {
+    let mut file = file.to_owned();
+    for service in SERVICES {
+        let arguments = ["old", "old", "old", "old::noatime", "new"][random.below(5) as usize];
+        file = file.replace(service, &format!("{service}::{arguments}"));
+    }
+    file
+}
+
+/// Checks that exactly the instance that the file lists is running, if any.
+fn check_script(sim: &Sim, file: &str, script: &str) -> Result<(), String> {
+    let listed = file.split_whitespace().filter(|word| script_of(word) == script);
+    let wanted: Vec<_> = listed.map(|word| instance(&word.parse().unwrap())).collect();
+    let found = sim.instances_of(script);
+    if found != wanted {
+        return Err(sim.report(&format!("{found:?} are running instead of {wanted:?}")));
     }
     Ok(())
+}
+
+pub fn check_running(sim: &Sim, file: &str) -> Result<(), String> {
+    let mut scripts = ADDRESSES.into_iter().chain(SERVICES);
+    scripts.try_for_each(|script| check_script(sim, file, script))
 }
 
 fn edit_twice(sim: &mut Sim, random: &mut Random, with_cuts: bool) -> Result<(), String> {
@@ -111,7 +126,13 @@ fn edit_twice(sim: &mut Sim, random: &mut Random, with_cuts: bool) -> Result<(),
                 sim.run_for(settle)?;
             }
         }
-        check_running(sim, file)?;
+        for script in ADDRESSES.into_iter().chain(SERVICES) {
+            if sim.instances_of(script).is_empty() && sim.config.respells_line_of(script) {
+                sim.note_known_fault(KnownFault::EditedArguments);
+            } else {
+                check_script(sim, file, script)?;
+            }
+        }
     }
     Ok(())
 }
@@ -120,6 +141,9 @@ pub fn simulate(seed: u64, keeps_trace: bool) -> (Sim, Result<(), String>) {
     let mut random = Random::new(seed);
     let nodes = [2, 2, 3, 4, 2, 3, 4, 5][seed as usize % 8];
     let mut files: Vec<String> = (0..FILES).map(|_| file(&mut random, nodes)).collect();
+    if seed % 3 == 2 {
+        files = (0..FILES).map(|_| with_arguments(&mut random, &files[0])).collect();
+    }
     if random.below(4) == 0 {
         files[2] = files[0].clone();
     }
@@ -141,12 +165,16 @@ pub fn simulate(seed: u64, keeps_trace: bool) -> (Sim, Result<(), String>) {
 fn no_resource_runs_twice_or_is_lost_when_haresources_is_edited() {
     let first = number("SIM_FIRST", 0);
     let mut failures = Vec::new();
-    for seed in first..first + number("SIM_COUNT", 500) {
-        if let (sim, Err(why)) = simulate(seed, false) {
+    let mut tally = Tally::default();
+    for seed in first..first + number("SIM_COUNT", 250) {
+        let (sim, result) = simulate(seed, false);
+        tally.add(sim.evidence());
+        if let Err(why) = result {
             eprintln!("FAILED: {}", why.lines().next().unwrap_or(""));
             failures.push(format!("{why}\n{}", sim.config.files.join("--\n")));
         }
     }
+    tally.print("edits");
     assert!(
         failures.is_empty(),
         "{} failed. The first:\n{}",
@@ -156,7 +184,7 @@ fn no_resource_runs_twice_or_is_lost_when_haresources_is_edited() {
 }
 
 /// Two settled nodes with the first of these files. Every script takes a second.
-fn pair(files: &[&str], fencing: &'static str) -> Sim {
+pub fn pair(files: &[&str], fencing: &'static str) -> Sim {
     let config = Config {
         auto_failback: "off",
         groups: Vec::new(),

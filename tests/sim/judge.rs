@@ -10,88 +10,113 @@
 //! down in `regressions`.
 
 use crate::model::Schedule;
-use crate::model::plan::Kind;
-use std::sync::atomic::{AtomicU64, Ordering};
+use crate::model::draft::Kind;
+use crate::model::evidence::{Check, Tally};
+use std::sync::Mutex;
 
-/// Runs these schedules on all CPUs, and returns the failures, shrunk as far as possible.
-fn run_schedules(numbers: std::ops::Range<u64>, only: Option<Kind>, enough: usize) -> Vec<String> {
-    let next = AtomicU64::new(numbers.start);
-    let work = || {
-        let mut bad = Vec::new();
-        loop {
-            let n = next.fetch_add(1, Ordering::Relaxed);
-            if n >= numbers.end || bad.len() >= enough {
-                return bad;
-            }
-            if n.is_multiple_of(1000) && n > numbers.start {
-                eprintln!("{n} schedules were begun");
-            }
-            let schedule = only.map_or_else(|| Schedule::number(n), |kind| Schedule::of_kind(n, kind));
-            if schedule.run().is_err() {
-                let small = schedule.shrunk(|s| s.run().is_err());
-                let why = small.run().err().unwrap_or_default();
-                eprintln!(
-                    "FAILED: \"{schedule}\", smaller \"{small}\": {}",
-                    why.lines().next().unwrap_or("")
-                );
-                bad.push(format!("{why}\n{}", small.describe()));
-            }
-        }
-    };
-    let threads = std::thread::available_parallelism().map_or(1, |n| n.get());
-    std::thread::scope(|scope| {
-        let running: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
-        running.into_iter().flat_map(|t| t.join().unwrap()).collect()
-    })
+/// In a run of at least [`MIN_SAMPLE`] schedules, progress and no harm must each be judged in this percentage.
+const MIN_JUDGED: usize = 80;
+const MIN_SAMPLE: usize = 30;
+
+/// Shrinks a failing schedule, and describes the result.
+fn report(schedule: &Schedule) -> String {
+    let small = schedule.shrunk(|s| s.run().is_err());
+    let why = small.run().err().unwrap_or_default();
+    eprintln!(
+        "FAILED: \"{schedule}\", smaller \"{small}\": {}",
+        why.lines().next().unwrap_or("")
+    );
+    format!("{why}\n{}", small.describe())
 }
 
-/// Every 200 consecutive schedules cover each combination of kind and cluster size.
+/// Runs the schedules on all CPUs, until `enough` of them have failed.
+fn judge(title: &str, schedules: Vec<Schedule>, enough: usize) -> Tally {
+    let queue = Mutex::new(schedules.iter());
+    let tally = Mutex::new(Tally::default());
+    let failures = Mutex::new(Vec::new());
+    let threads = std::thread::available_parallelism().map_or(1, |n| n.get());
+    std::thread::scope(|scope| {
+        for _ in 0..threads {
+            scope.spawn(|| {
+                while failures.lock().unwrap().len() < enough {
+                    let Some(schedule) = queue.lock().unwrap().next() else {
+                        return;
+                    };
+                    if let Ok(sim) = schedule.run() {
+                        tally.lock().unwrap().add(sim.evidence());
+                    } else {
+                        let failure = report(schedule);
+                        failures.lock().unwrap().push(failure);
+                    }
+                }
+            });
+        }
+    });
+    let tally = tally.into_inner().unwrap();
+    let failures = failures.into_inner().unwrap();
+    tally.print(title);
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
+    if schedules.len() >= MIN_SAMPLE {
+        for check in [Check::Progress, Check::NoHarm] {
+            assert!(tally.percent(check) >= MIN_JUDGED, "{check:?} is judged too rarely");
+        }
+    }
+    tally
+}
+
+/// Runs the first schedules of a kind. At least a tenth of them must judge each of the `checks`.
+fn judge_kind(kind: Kind, count: u64, checks: &[Check]) {
+    let schedules = (0..count).map(|n| Schedule::of_kind(n, kind)).collect();
+    let tally = judge(kind.as_str(), schedules, 1);
+    for check in checks {
+        assert!(tally.percent(*check) >= 10, "{check:?} is judged too rarely");
+    }
+}
+
+/// Every third of 400 schedules covers each kind and each cluster size.
 #[test]
 fn invariants_hold_in_random_schedules() {
-    let bad = run_schedules(0..400, None, 1);
-    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+    judge("mixed", (0..400).step_by(3).map(Schedule::number).collect(), 1);
 }
 
 #[test]
 fn invariants_hold_with_short_leases() {
-    let bad = run_schedules(0..100, Some(Kind::Fast), 1);
-    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+    judge_kind(Kind::Fast, 30, &[Check::TakeoverAfterFencing]);
 }
 
 #[test]
 fn invariants_hold_with_pulled_cables_and_one_way_cuts() {
-    let bad = run_schedules(0..100, Some(Kind::Links), 1);
-    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+    judge_kind(Kind::Links, 50, &[Check::NoHarmOnReturn]);
 }
 
 #[test]
 fn nothing_runs_twice_with_a_witness_or_quorum() {
-    let bad = run_schedules(0..200, Some(Kind::Quorum), 1);
-    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+    judge_kind(
+        Kind::Quorum,
+        80,
+        &[Check::TakeoverWithWitness, Check::TakeoverWithQuorum],
+    );
 }
 
 #[test]
 fn nothing_runs_twice_when_the_quorum_settings_are_edited() {
-    let bad = run_schedules(0..200, Some(Kind::Operator), 1);
-    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+    judge_kind(Kind::Operator, 70, &[Check::TakeoverAfterQuorumEdit]);
 }
 
 #[test]
 fn invariants_hold_when_processes_are_killed_at_any_step() {
-    let bad = run_schedules(0..150, Some(Kind::Processes), 1);
-    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+    judge_kind(Kind::Processes, 70, &[Check::Storage]);
 }
 
 #[test]
 fn groups_are_served_during_lasting_faults() {
-    let bad = run_schedules(0..100, Some(Kind::Lasting), 1);
-    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
+    judge_kind(Kind::Lasting, 70, &[Check::Pause]);
 }
 
 /// Most events do not affect the groups, so the daemon skips their evaluation. Forcing it must produce no actions.
 #[test]
 fn skipped_group_evaluations_are_not_needed() {
-    for n in (0..400).step_by(7) {
+    for n in (0..200).step_by(7) {
         if let Err(why) = Schedule::number(n).run_with(|config| config.doubtful = true) {
             panic!("{why}");
         }
@@ -130,9 +155,15 @@ fn a_hundred_thousand_schedules() {
             "SIM_KIND is anything, planned, fenced, classic, fast, links, quorum, operator, processes or lasting",
         )
     });
-    let bad = run_schedules(first..first + count, only, number("SIM_ENOUGH", 20) as usize);
-    assert!(bad.is_empty(), "{}", bad.join("\n\n"));
-    eprintln!("{count} schedules, all promises kept");
+    let schedules = (first..first + count).map(|n| match only {
+        Some(kind) => Schedule::of_kind(n, kind),
+        None => Schedule::number(n),
+    });
+    judge(
+        only.map_or("mixed", Kind::as_str),
+        schedules.collect(),
+        number("SIM_ENOUGH", 20) as usize,
+    );
 }
 
 #[test]

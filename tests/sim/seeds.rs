@@ -1,6 +1,6 @@
 //! Long runs, and the determinism of the simulator.
 
-use crate::model::plan::Kind;
+use crate::model::draft::Kind;
 use crate::model::{Fault, Plan, Sim};
 use ha_base::time::{Duration, Instant};
 

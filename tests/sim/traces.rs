@@ -3,7 +3,7 @@
 
 use crate::edits;
 use crate::judge::number;
-use crate::model::plan::Kind;
+use crate::model::draft::Kind;
 use crate::model::trace::Trace;
 use crate::model::{Schedule, Sim};
 use ha_base::ids::MediumId;
@@ -14,7 +14,7 @@ use ha_heartbeat_model::groups::lease::Leased;
 use ha_heartbeat_model::groups::lookout::AddressRequest;
 use std::collections::BTreeSet;
 
-/// Runs case `n`, and returns its name. The first 1,300 cases are the random schedules and edits of `tests/run`.
+/// Runs case `n`, and returns its name.
 fn run_case(n: u64, keeps_trace: bool) -> (String, Sim, Result<(), String>) {
     let (round, place) = (n / 13, n % 13);
     let schedule = match place {

@@ -8,6 +8,7 @@ mod master;
 mod questions;
 mod quorum;
 mod scripts;
+pub(super) mod stall;
 
 use self::quorum::{drifted, undrifted};
 use super::machine::Machine;
@@ -154,7 +155,7 @@ pub struct Sim {
     /// The number of reloads. Each changes a comment, because a master ignores files that have not changed.
     reloads: u64,
     pub trace: Trace,
-    watch: Watch,
+    pub(super) watch: Watch,
     broken: Option<String>,
     recording: Option<Vec<(MediumId, Arc<[u8]>)>>,
     steps: u64,
@@ -314,7 +315,7 @@ impl Sim {
     /// Delivers an event from a local program or from the network to a node.
     pub fn event(&mut self, node: usize, event: Event) {
         if let Event::Local { message } = &event {
-            self.watch.harm.command(self.now);
+            self.watch.command(self.now);
             if message.get("hb_accepts").is_some() {
                 self.watch.progress.force();
             }
@@ -498,8 +499,7 @@ impl Sim {
             self.trace.action(self.now, node, &action);
             match action {
                 Action::Send { medium, bytes } => self.send(node, medium, bytes),
-                Action::Do(_) if self.machines[node].master.is_none() => {}
-                Action::Do(task) => answers.extend(self.carry_out(node, task)),
+                Action::Do(task) => answers.extend(self.send_task(node, task)),
                 Action::Quorum(action) => answers.extend(self.perform_for_quorum(node, action)),
                 Action::Stopped => {
                     let is_leaving = self.machines[node].is_leaving;
@@ -534,7 +534,7 @@ impl Sim {
             Task::Abort { job } => self.abort_script(node, job),
             Task::Fence { job, command } => self.fence(node, job, &command),
             Task::Remember { groups } => return self.tell_master(node, FromCore::Remember(groups)),
-            Task::Renew { number, addresses, .. } => return vec![self.renew(node, number, addresses)],
+            Task::Renew { number, at, addresses } => return vec![self.renew(node, number, at, addresses)],
             Task::Keep { .. } => unreachable!("no client of the simulator has addresses"),
             Task::Drop { addresses } => self.drop_now(node, &addresses),
             Task::Lookout { ask } => self.lookout(node, ask),
@@ -575,7 +575,7 @@ impl Sim {
     }
 
     /// Shows the invariants the true state of the cluster.
-    fn observe<T>(&mut self, look: impl FnOnce(&mut Watch, &World) -> T) -> T {
+    pub(super) fn observe<T>(&mut self, look: impl FnOnce(&mut Watch, &World) -> T) -> T {
         let (now, config, machines, net) = (self.now, &self.config, &self.machines[..], &self.net);
         look(
             &mut self.watch,
@@ -592,16 +592,18 @@ impl Sim {
         match what {
             What::FenceHits { node } => {
                 self.trace.add(self.now, Some(node), Line::Fenced);
+                if self.machines[node].powered {
+                    self.watch.progress.restart();
+                }
                 self.machines[node].power_off();
                 self.watch.changed();
-                self.watch.progress.restart();
                 let life = self.machines[node].life;
                 let boot = Duration::from_millis(10_000 + self.random.below(60_000));
                 self.push(self.now + boot, What::Boots { node, life });
             }
             What::Boots { node, life } => {
-                if self.machines[node].life == life && self.machines[node].daemon.is_none() {
-                    self.start(node);
+                if self.machines[node].life == life {
+                    self.suffer(Fault::Start(node));
                 }
             }
             What::FenceEnds {
@@ -611,7 +613,7 @@ impl Sim {
                 outcome,
             } => {
                 if self.machines[node].life == life {
-                    self.handle(node, Event::JobEnded { job, outcome });
+                    self.send_result(node, Event::JobEnded { job, outcome });
                 }
             }
             What::Packet { to, medium, bytes } => {
@@ -644,7 +646,9 @@ impl Sim {
                 is_request,
                 packet,
             } => self.deliver(node, is_request, &packet),
-            What::Reset { node, life } if self.machines[node].life == life => self.judge_and_reset(node),
+            What::Reset { node, life } if self.machines[node].life == life && self.machines[node].stall.is_none() => {
+                self.judge_and_reset(node)
+            }
             What::Reset { .. } => {}
             What::Watchdog { node } => self.check_watchdog(node),
             What::LeaseEnds { node, resource } => self.lease_ends(node, &resource),

@@ -16,7 +16,7 @@ enum Cause {
     Failback,
     /// Another node has the group too, or had it when its daemon stalled.
     Conflict,
-    /// A resource of the group is down, or has been removed from haresources.
+    /// A resource of the group is down or fails its check, or has been removed from haresources.
     Unhealthy,
     /// The start of a sibling has failed soon after that of the group, a sibling has lost its address, or a sibling is
     /// down and the preferred node could have them all.
@@ -27,9 +27,11 @@ enum Cause {
     Ping,
     /// The node is not sure of a majority, or has been unable to stop a resource.
     Quorum,
+    /// The master has been stalled for a deadtime.
+    HungMaster,
 }
 
-const CAUSES: [Cause; 8] = [
+const CAUSES: [Cause; 9] = [
     Cause::Command,
     Cause::Failback,
     Cause::Conflict,
@@ -38,6 +40,7 @@ const CAUSES: [Cause; 8] = [
     Cause::Link,
     Cause::Ping,
     Cause::Quorum,
+    Cause::HungMaster,
 ];
 
 #[derive(Debug)]
@@ -45,7 +48,8 @@ pub struct Harm {
     groups: Vec<Vec<ResourceName>>,
     /// Per group and node: whether a cause applied at the last check, and when one last did.
     causes: Vec<Vec<(bool, Instant)>>,
-    commanded_at: Option<Instant>,
+    /// Per group and node: the last command that may stop it there.
+    commanded_at: Vec<Vec<Option<Instant>>>,
     /// Per group and node: when its first resource was last started, and when that of a sibling then failed.
     started_at: Vec<Vec<Instant>>,
     failed_with: Vec<Vec<Option<Instant>>>,
@@ -56,20 +60,30 @@ impl Harm {
         Self {
             groups: world::groups(config).collect(),
             causes: vec![vec![(true, Instant::default()); config.nodes]; config.groups.len()],
-            commanded_at: None,
+            commanded_at: vec![vec![None; config.nodes]; config.groups.len()],
             started_at: vec![vec![Instant::default(); config.nodes]; config.groups.len()],
             failed_with: vec![vec![None; config.nodes]; config.groups.len()],
         }
     }
 
-    pub fn command(&mut self, now: Instant) {
-        self.commanded_at = Some(now);
+    /// Notes a command. `concerns` takes a group and a node.
+    pub fn command(&mut self, now: Instant, concerns: impl Fn(usize, usize) -> bool) {
+        for (group, nodes) in self.commanded_at.iter_mut().enumerate() {
+            for (node, at) in nodes.iter_mut().enumerate() {
+                if concerns(group, node) {
+                    *at = Some(now);
+                }
+            }
+        }
     }
 
-    pub fn fault(&mut self, now: Instant, fault: &Fault) {
-        use Fault::{Move, Sick, Standby, Stop, Takeover};
-        if matches!(fault, Standby(..) | Takeover(..) | Move { .. } | Stop(_) | Sick { .. }) {
-            self.command(now);
+    pub fn fault(&mut self, world: &World, fault: &Fault) {
+        let now = world.now;
+        match *fault {
+            Fault::Standby(giver, _) => self.command(now, |_, node| node == giver),
+            Fault::Takeover(taker, _) => self.command(now, |_, node| node != taker),
+            Fault::Move { group, .. } | Fault::Sick { group, .. } => self.command(now, |g, _| g == group),
+            _ => {}
         }
     }
 
@@ -92,14 +106,12 @@ impl Harm {
     fn applies(&self, world: &World, cause: Cause, g: usize, node: usize) -> bool {
         let (config, m, resources) = (world.config, &world.machines[node], &self.groups[g]);
         let mut others = world.nodes().filter(|i| *i != node).map(|i| &world.machines[i]);
+        let (_, deadtime, _) = config.timers(m.settings);
         match cause {
             Cause::Command => {
                 m.is_stopping()
-                    || m.marks
-                        .standby
-                        .iter()
-                        .any(|s| s.on && s.name == format!("n{}", node + 1))
-                    || self.commanded_at.is_some_and(|at| world.now < at + COMMAND_WITHIN)
+                    || world.is_in_standby(node)
+                    || self.commanded_at[g][node].is_some_and(|at| world.now < at + COMMAND_WITHIN)
             }
             Cause::Failback => {
                 let preferred = config.groups[g].0;
@@ -113,10 +125,15 @@ impl Harm {
                 let is_up = resources.iter().any(|r| other.occupies(r));
                 // The group may be waiting for its turn there.
                 let is_at_work = config.family(g).any(|g| other.is_at_work_on(&self.groups[g]));
-                is_up || is_at_work || (is_remembered && !other.listens())
+                let is_claimed = is_remembered || other.hb3;
+                is_up || (is_claimed && is_at_work) || (is_remembered && !other.listens()) || other.stall.is_some()
             }),
             Cause::Unhealthy => {
-                !resources.iter().all(|r| m.runs(r)) || (g + 1 == self.groups.len() && m.variant % 3 == 1)
+                let is_paused = m.has_paused(&resources[0]);
+                let is_intact = resources
+                    .iter()
+                    .all(|r| m.passes_check(r) || (is_paused && m.is_stopped_manually(r)));
+                !is_intact || (g + 1 == self.groups.len() && m.variant % 3 == 1)
             }
             Cause::Sibling => {
                 let has_lost_address = |line: &Vec<ResourceName>| !m.runs(&line[0]) && line.iter().any(|r| m.runs(r));
@@ -131,14 +148,25 @@ impl Harm {
                 let is_dark = config
                     .family(g)
                     .any(|g| world.dark_addresses(node, &self.groups[g]).0 > 0);
-                is_dark && world.now - m.dark_since >= config.deadtime / 2
+                is_dark && world.now - m.dark_since >= deadtime / 2
             }
             // The node's clock may be fast.
-            Cause::Ping => config.ping && world.now - m.echoed_at >= config.deadtime * 98 / 100,
+            Cause::Ping => config.ping && world.now - m.echoed_at >= deadtime * 98 / 100,
             Cause::Quorum => {
-                let is_member = m.listens() && !world.net.is_mute(node) && world.has_clear_majority();
-                config.quorum && (!is_member || m.excused_at.is_some_and(|at| world.now < at + COMMAND_WITHIN))
+                if !config.quorum {
+                    return false;
+                }
+                let is_member = m.listens()
+                    && m.active
+                    && world.is_voter(node)
+                    && !world.net.is_mute(node)
+                    && world.has_clear_majority();
+                !is_member || m.excused_at.is_some_and(|at| world.now < at + COMMAND_WITHIN)
             }
+            Cause::HungMaster => m
+                .stall
+                .as_ref()
+                .is_some_and(|stall| world.now - stall.since >= deadtime * 98 / 100),
         }
     }
 
@@ -147,6 +175,10 @@ impl Harm {
         for g in 0..self.groups.len() {
             for node in world.nodes() {
                 let applies = CAUSES.iter().any(|cause| self.applies(world, *cause, g, node));
+                // A stop that has been decided waits until scripts can be run.
+                let is_delayed = !world.machines[node].can_run_scripts()
+                    && (self.causes[g][node].0 || world.now <= self.excused_until(world, g, node));
+                let applies = applies || is_delayed;
                 let (applied, at) = &mut self.causes[g][node];
                 if std::mem::replace(applied, applies) || applies {
                     *at = world.now;
@@ -155,15 +187,28 @@ impl Harm {
         }
     }
 
-    /// Checks a stop script that is about to begin.
-    pub fn stop(&mut self, world: &World, node: usize, resource: &ResourceName) -> Option<String> {
-        let g = self.groups.iter().position(|group| group.contains(resource))?;
-        self.note_causes(world);
+    /// The end of the time in which the known causes allow a stop.
+    fn excused_until(&self, world: &World, group: usize, node: usize) -> Instant {
         let config = world.config;
         // A node may act on old news, and its current script may hang. A move to 3.0.6 waits, and takes whole sets.
-        let delay = config.deadtime * 2 + config.resource_timeout + config.hb3_restarts_within();
-        let mut related = (0..self.groups.len()).filter(|other| *other == g || !config.hb3.is_empty());
-        let has_cause = related.any(|g| world.now <= self.causes[g][node].1 + delay);
-        (!has_cause && !world.machines[node].hb3).then(|| format!("n{} stops {resource} without a cause", node + 1))
+        let delay = world.deadtime() * 2 + config.resource_timeout + config.hb3_restarts_within();
+        let related = (0..self.groups.len()).filter(|other| {
+            *other == group || (!config.hb3.is_empty() && config.groups[*other].0 == config.groups[group].0)
+        });
+        related.map(|g| self.causes[g][node].1).max().unwrap_or_default() + delay
+    }
+
+    pub fn is_excused(&self, world: &World, node: usize, resource: &ResourceName) -> bool {
+        let group = self.groups.iter().position(|group| group.contains(resource));
+        group.is_none_or(|group| world.now <= self.excused_until(world, group, node))
+    }
+
+    /// Whether our daemon has been serving some group since this time, without any excuse for stopping it.
+    pub fn is_judged_since(&mut self, world: &World, since: Instant) -> bool {
+        self.note_causes(world);
+        let mut ours = world
+            .nodes()
+            .filter(|node| !world.machines[*node].hb3 && world.machines[*node].listens());
+        ours.any(|node| (0..self.groups.len()).any(|group| self.excused_until(world, group, node) < since))
     }
 }

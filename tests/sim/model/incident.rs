@@ -1,6 +1,7 @@
 //! An incident is a fault or an administrator action, together with its end. Failing plans are shrunk by incident.
 
-use super::plan::{ALL_KILLED, Config, Fault, Kind, QuorumEdit, Victim};
+use super::draft::Kind;
+use super::plan::{ALL_KILLED, Config, Fault, QuorumEdit, Victim};
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat_model::groups::Set;
 use ha_heartbeat_model::messaging::random::Random;
@@ -137,6 +138,40 @@ impl Incident {
         it.begin.iter_mut().for_each(|(after, _)| *after += delay);
         it.begin.splice(..0, edits);
         it.lasting += delay;
+        it
+    }
+
+    /// Maintenance, or a fault of an overloaded machine.
+    pub fn of_routine(r: &mut Random, config: &Config, kind: Kind, at: Instant, lasting: Duration) -> Self {
+        let node = r.below(config.nodes as u64) as usize;
+        let by = r.below(config.nodes as u64) as usize;
+        let group = [0, 2][r.below(2) as usize];
+        let mut it = Self {
+            at,
+            lasting,
+            begin: Vec::new(),
+            end: Vec::new(),
+        };
+        // 3.0.6 has no marks, and its master and failing scripts are not modelled.
+        if config.hb3.contains(&node) {
+            return it;
+        }
+        let choice = match kind {
+            Kind::Planned => r.below(2),
+            _ if !config.hb3.is_empty() => 2 + r.below(3),
+            _ => r.below(5),
+        };
+        match choice {
+            0 => it.until(Fault::EnterStandby { by, node }, Fault::LeaveStandby { by, node }),
+            1 => {
+                it.lasting += Duration::from_secs(20);
+                it.until(Fault::Pause { by, group }, Fault::Resume { by, group });
+                it.begin.push((Duration::from_secs(3), Fault::ManualStop { group }));
+            }
+            2 => it.until(Fault::MasterStalls(node), Fault::MasterResumes(node)),
+            3 => it.until(Fault::StatusFails(node), Fault::StatusRecovers(node)),
+            _ => it.until(Fault::ForksFail(node), Fault::ForksRecover(node)),
+        }
         it
     }
 

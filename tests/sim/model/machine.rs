@@ -1,13 +1,14 @@
 //! One machine: its daemon, its running scripts and its resources.
 
 use super::cluster::clients::Clients;
+use super::cluster::stall::Stall;
 use super::plan::QuorumEdit;
-use super::plan::{Config, Victim};
+use super::plan::{Config, Victim, is_address};
 use super::program::Program;
 use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat_model::groups::inheritance::HeldGroup;
-use ha_heartbeat_model::groups::marks::Marks;
+use ha_heartbeat_model::groups::marks::{self, Marks};
 use ha_heartbeat_model::messaging::Table;
 use ha_heartbeat_model::messaging::quorum::Inherited;
 use ha_heartbeat_model::messaging::random::Random;
@@ -20,6 +21,20 @@ use std::sync::Arc;
 /// The number of packets that a socket buffers for a program that is not reading. Further packets are lost.
 const SOCKET_BUFFER: usize = 200;
 
+/// What a script acts on. Its first argument names the instance, like a device or a data directory, and any others are
+/// options. So `disk::a::noatime` finds and stops what `disk::a` has started, and `disk::b` does not.
+pub fn instance(resource: &ResourceName) -> ResourceName {
+    match resource.as_str().match_indices("::").nth(1) {
+        Some((end, _)) => resource.as_str()[..end].parse().expect("a resource of ours"),
+        None => resource.clone(),
+    }
+}
+
+/// The name without its arguments. All instances of a script write to the same data.
+pub fn script_of(resource: &str) -> &str {
+    resource.split_once("::").map_or(resource, |(script, _)| script)
+}
+
 /// The state of one resource on one machine.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Resource {
@@ -27,6 +42,8 @@ pub struct Resource {
     pub occupied: bool,
     /// The result of `status`.
     pub runs: bool,
+    /// The administrator has stopped it during a pause, and no script has started or stopped it since.
+    pub is_stopped_manually: bool,
     /// When the lease expires, for addresses with `vip_lease`.
     pub lease: Option<Instant>,
     /// When the kernel checks the lease.
@@ -72,6 +89,11 @@ pub struct Machine {
     pub doomed: Option<(Victim, u64)>,
     /// The core's state machine.
     pub daemon: Option<Program>,
+    /// When a core last started.
+    pub started_at: Instant,
+    pub stall: Option<Stall>,
+    pub status_fails: bool,
+    pub forks_fail: bool,
     pub clients: Clients,
     /// When the daemon's timer is due.
     pub wake: Instant,
@@ -84,6 +106,7 @@ pub struct Machine {
     pub packets: VecDeque<(MediumId, Arc<[u8]>)>,
     /// Events other than packets that a frozen daemon has not seen yet.
     pub waiting: Vec<Event>,
+    /// The resources by their [`instance`].
     pub resources: BTreeMap<ResourceName, Resource>,
     pub scripts: BTreeMap<u64, Script>,
     /// When a script last ended, which may have given an address a new lease.
@@ -123,7 +146,7 @@ pub struct Machine {
     pub marks: Marks,
     /// The quorum settings in ha.cf.
     pub settings: QuorumEdit,
-    /// The administrator has confirmed that it is off, and starts it only when everything has been repaired.
+    /// It has broken down, or the administrator has confirmed that it is off.
     pub is_kept_off: bool,
     /// Its watchdog accepts everything and never fires.
     pub has_dead_watchdog: bool,
@@ -145,6 +168,10 @@ impl Machine {
             heir: None,
             doomed: None,
             daemon: None,
+            started_at: Instant::default(),
+            stall: None,
+            status_fails: false,
+            forks_fail: false,
             clients: Clients::default(),
             wake: Instant::NEVER,
             life: 0,
@@ -208,6 +235,23 @@ impl Machine {
         self.resources.get(resource).is_some_and(|r| r.occupied && r.runs)
     }
 
+    /// The result of hb_monitor's `status` check.
+    pub fn passes_check(&self, resource: &ResourceName) -> bool {
+        self.runs(resource) && (!self.status_fails || is_address(resource.as_str()))
+    }
+
+    pub fn has_paused(&self, key: &ResourceName) -> bool {
+        marks::since(&self.marks.paused, key.as_str()).is_some()
+    }
+
+    pub fn is_stopped_manually(&self, resource: &ResourceName) -> bool {
+        self.resources.get(resource).is_some_and(|r| r.is_stopped_manually)
+    }
+
+    pub fn can_run_scripts(&self) -> bool {
+        self.stall.is_none() && !self.forks_fail
+    }
+
     pub fn cannot_start(&self, resource: &ResourceName) -> bool {
         self.unstartable.contains(resource)
     }
@@ -255,6 +299,7 @@ impl Machine {
         self.silent = at.map(|at| self.silent.filter(|_| self.frozen).unwrap_or(at));
         self.excused_at = at;
         self.is_leaving = false;
+        self.stall = None;
         (self.daemon, self.clients) = (None, Clients::default());
         self.active = false;
         self.frozen = false;
@@ -280,7 +325,7 @@ impl Machine {
         config: &Config,
         random: &mut Random,
     ) -> Instant {
-        let resource = self.resources.entry(command.resource.name.clone()).or_default();
+        let resource = self.resources.entry(instance(&command.resource.name)).or_default();
         let fails = match command.verb {
             // Heartbeat 3.0.6 ignores script failures, so they are not modelled. See `hb3`.
             _ if self.hb3 => 0,
@@ -288,7 +333,6 @@ impl Machine {
             Verb::Start => config.start_fails,
             Verb::Stop => config.stop_fails,
         };
-        resource.occupied |= command.verb == Verb::Start;
         let span = (config.script.1 - config.script.0).as_millis() as u64;
         let mut took = config.script.0 + Duration::from_millis(random.below(span + 1));
         let mut exit = Exit::Code(0);
@@ -300,6 +344,21 @@ impl Machine {
                 }
                 _ => Exit::Code(1),
             };
+        }
+        // The master handles addresses itself.
+        let needs_process = !is_address(command.resource.name.as_str());
+        if needs_process && self.forks_fail {
+            took = Duration::from_millis(1);
+            exit = Exit::NotStarted("no more processes".to_owned());
+        } else if command.verb != Verb::Status {
+            resource.occupied |= command.verb == Verb::Start;
+            resource.is_stopped_manually = false;
+        } else if needs_process && self.status_fails {
+            exit = Exit::Code(4);
+            if random.below(4) == 0 {
+                took = command.limit;
+                exit = Exit::TimedOut;
+            }
         }
         if command.verb == Verb::Stop && (exit != Exit::Code(0) || self.unstoppable.is_some()) {
             self.excused_at = Some(now);
@@ -317,7 +376,9 @@ impl Machine {
     /// Makes a running script time out. Returns its number.
     pub fn abort(&mut self, job: JobId) -> Option<u64> {
         let (number, script) = self.scripts.iter_mut().find(|(_, script)| script.job == Some(job))?;
-        script.exit = Exit::TimedOut;
+        if !matches!(script.exit, Exit::NotStarted(_)) {
+            script.exit = Exit::TimedOut;
+        }
         Some(*number)
     }
 
@@ -334,13 +395,14 @@ impl Machine {
         if refuses {
             script.exit = Exit::Code(1);
         }
-        let resource = self.resources.entry(script.command.resource.name.clone()).or_default();
+        let resource = self.resources.entry(instance(name)).or_default();
         let mut output = String::new();
         match (script.command.verb, &script.exit) {
             _ if refuses => {}
-            (Verb::Status, _) => {
+            (Verb::Status, Exit::Code(0)) => {
                 output = if resource.runs { "running" } else { "stopped" }.to_owned();
             }
+            (Verb::Status, _) | (_, Exit::NotStarted(_)) => {}
             (Verb::Start, Exit::Code(0)) => (resource.runs, resource.occupied) = (true, true),
             (Verb::Stop, Exit::Code(0)) => resource.vanish(),
             // A failed script may or may not have taken effect.

@@ -5,13 +5,14 @@
 //! configuration before it is deployed.
 //!
 //! * `plan`: the configuration, the failure probabilities, and the faults with their times
-//! * `incident`: the kinds of incident in a random plan, each with its end
-//! * `schedule`: numbered random plans, and the shrinking of failing ones
+//! * `draft`, `incident`: the sites of random plans, and their kinds of incident, each with its end
+//! * `schedule`: numbered random plans, and the shrinking of failing ones; `ending`: their quiet periods
 //! * `net`: connectivity, with loss, delay, reordering, duplication and cuts
 //! * `machine`: one machine with its daemon, scripts and resources
 //! * `program`, `hb3`: the daemon on a machine, either ours or a model of heartbeat 3.0.6
 //! * `cluster`: the clock and the event queue, with submodules for faults, scripts, clients, devices, leases, quorum and queries
-//! * `watch`, `progress`, `harm`: the invariants, whose violation stops the run; `world`: the facts that they share
+//! * `watch`, `progress`, `harm`, `storage`, `pause`: the invariants; `world`: the facts that they share
+//! * `evidence`: which checks could have failed, and which known faults occurred
 //! * `trace`: what happened, and its hash
 
 #![allow(
@@ -21,15 +22,20 @@
 )]
 
 pub mod cluster;
+pub mod draft;
+mod ending;
+pub mod evidence;
 mod harm;
 mod hb3;
 pub mod incident;
-mod machine;
+pub mod machine;
 mod net;
+mod pause;
 pub mod plan;
 mod program;
 mod progress;
 pub mod schedule;
+mod storage;
 pub mod trace;
 mod watch;
 mod world;

@@ -1,9 +1,10 @@
 //! The input of a simulation: the configuration, the failure rates of scripts, and the faults with their times.
 
-use super::incident::{self, CALM, Incident};
+use super::incident::CALM;
+use super::machine::script_of;
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat_model::groups::Set;
-use ha_heartbeat_model::messaging::random::Random;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 /// The preferred node and the resources of a group.
@@ -97,6 +98,10 @@ pub fn is_on_side_link(address: &str) -> bool {
     address.starts_with("10.9.")
 }
 
+pub fn is_address(resource: &str) -> bool {
+    resource.starts_with("10.")
+}
+
 impl Config {
     /// A keepalive of 100 ms, for short scenarios.
     pub fn quick(nodes: usize) -> Self {
@@ -182,18 +187,6 @@ impl Config {
         }
     }
 
-    /// Adds some of these: hb_monitor, a side link, a ping node, and ipfail.
-    fn add_options(&mut self, r: &mut Random) {
-        if r.below(2) == 0 {
-            self.monitors = MONITORS;
-        }
-        if r.below(2) == 0 {
-            self.groups[0].1 = &["10.0.0.1", "10.9.0.1", "web"];
-        }
-        self.ping |= r.below(2) == 0;
-        self.ipfail = self.ping && self.nodes == 2 && self.auto_failback != "legacy" && r.below(3) > 0;
-    }
-
     /// The groups that move together with this one, including itself.
     pub fn family(&self, group: usize) -> impl Iterator<Item = usize> {
         let is_sibling = move |other: usize| !self.is_independent && self.groups[other].0 == self.groups[group].0;
@@ -209,12 +202,25 @@ impl Config {
         self.edited_ha_cf(node, variant, QuorumEdit::Original)
     }
 
-    pub fn edited_ha_cf(&self, node: usize, variant: usize, edit: QuorumEdit) -> String {
-        let (keepalive, deadtime, initdead) = match edit {
+    /// The values of keepalive, deadtime and initdead.
+    pub fn timers(&self, edit: QuorumEdit) -> (Duration, Duration, Duration) {
+        match edit {
             QuorumEdit::HalfDeadtime => (self.keepalive / 2, self.deadtime / 2, self.initdead),
             QuorumEdit::SlowTimers => (self.deadtime * 7 / 5, self.deadtime * 3, self.initdead * 3),
             _ => (self.keepalive, self.deadtime, self.initdead),
-        };
+        }
+    }
+
+    pub fn omitted_node(&self, edit: QuorumEdit) -> Option<usize> {
+        match edit {
+            QuorumEdit::WithoutLastNode => Some(self.nodes - 1),
+            QuorumEdit::LastNodeAsReplacement => Some(self.nodes - 2),
+            _ => None,
+        }
+    }
+
+    pub fn edited_ha_cf(&self, node: usize, variant: usize, edit: QuorumEdit) -> String {
+        let (keepalive, deadtime, initdead) = self.timers(edit);
         let mut text = format!(
             "keepalive {}ms\ndeadtime {}ms\ninitdead {}ms\nresource_timeout {}ms\nauto_failback {}\nmsgfmt netstring\nbcast",
             (keepalive / (1 + variant as u32 % 2)).as_millis(),
@@ -227,12 +233,7 @@ impl Config {
             let _ = write!(text, " eth{n}");
         }
         let members = self.members.get(variant).copied().filter(|members| node < *members);
-        let omitted = match edit {
-            QuorumEdit::WithoutLastNode => Some(self.nodes - 1),
-            QuorumEdit::LastNodeAsReplacement => Some(self.nodes - 2),
-            _ => None,
-        };
-        let omitted = omitted.filter(|omitted| *omitted != node);
+        let omitted = self.omitted_node(edit).filter(|omitted| *omitted != node);
         for i in (0..members.unwrap_or(self.nodes)).filter(|i| Some(*i) != omitted) {
             let _ = write!(text, "\nnode {}", Self::node_name(i));
         }
@@ -264,6 +265,14 @@ impl Config {
             text += "apiauth ipfail uid=0\napiauth hb_monitor uid=0\n";
         }
         text
+    }
+
+    /// Whether an edit among the `files` leaves no resource on the line of this script spelt as before.
+    pub fn respells_line_of(&self, script: &str) -> bool {
+        let lines = self.files.iter().flat_map(|file| file.lines());
+        let mut lines: Vec<BTreeSet<&str>> = lines.map(|line| line.split(' ').skip(1).collect()).collect();
+        lines.retain(|line| line.iter().any(|resource| script_of(resource) == script));
+        lines.iter().any(|one| lines.iter().any(|other| one.is_disjoint(other)))
     }
 
     /// The contents of haresources. The variants for reloads are: unchanged, without the last group, and with an
@@ -352,6 +361,41 @@ pub enum Fault {
     Thaw(usize),
     /// The machine loses power, which stops everything on it.
     PowerOff(usize),
+    /// The same, and neither a reset nor `Start` revives it before `Return` or `Repair`.
+    Breakdown(usize),
+    /// Starts a node, even after a `Breakdown` or an `Override`.
+    Return(usize),
+    /// The master neither renews addresses nor runs scripts, while the core keeps sending heartbeats.
+    MasterStalls(usize),
+    MasterResumes(usize),
+    /// The `status` action of every service hangs or reports an unknown state.
+    StatusFails(usize),
+    StatusRecovers(usize),
+    /// No script of a service can be run, for lack of processes.
+    ForksFail(usize),
+    ForksRecover(usize),
+    /// `hb_maintenance standby --force`, run on the node `by`.
+    EnterStandby {
+        by: usize,
+        node: usize,
+    },
+    LeaveStandby {
+        by: usize,
+        node: usize,
+    },
+    /// `hb_maintenance pause`.
+    Pause {
+        by: usize,
+        group: usize,
+    },
+    Resume {
+        by: usize,
+        group: usize,
+    },
+    /// The administrator stops the last resource of a group, if that is running and paused.
+    ManualStop {
+        group: usize,
+    },
     /// The core dies and leaves its resources running. Its replacement takes the given time to load.
     DaemonDies {
         node: usize,
@@ -456,67 +500,6 @@ pub struct Plan {
     pub faults: Vec<(Instant, Fault)>,
 }
 
-/// The kinds of fault in a random plan.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
-    /// Any fault.
-    Anything,
-    /// Only administrator actions. A group must never run twice.
-    Planned,
-    /// Any fault, with STONITH devices that sometimes fail. A group must never run twice.
-    Fenced,
-    /// Two nodes, one of which runs heartbeat 3.0.6.
-    Hb3,
-    /// Any fault, with [`Config::fast`]. Every second seed has fencing.
-    Fast,
-    /// Any fault, plus pulled cables, arbitrary one-way cuts and daemons that are killed and restarted. Some seeds have
-    /// a ping node, fencing, short leases or a heartbeat 3.0.6 peer.
-    Links,
-    /// All of that with a witness or `quorum on`, clock drift, and faults of the witness. Nothing ever runs twice.
-    Quorum,
-    /// Any fault, and moves of named groups. Half of them kill one process at a random step. Two seeds in
-    /// three have fencing or quorum.
-    Processes,
-    /// As `Quorum`, and the administrator edits the quorum settings and overrides the protocol at any time.
-    Operator,
-    /// Few and long faults of services, links and machines, so that the cluster has to cope with each of them.
-    Lasting,
-}
-
-impl Kind {
-    const ALL: [Self; 10] = [
-        Self::Anything,
-        Self::Planned,
-        Self::Fenced,
-        Self::Hb3,
-        Self::Fast,
-        Self::Links,
-        Self::Quorum,
-        Self::Processes,
-        Self::Operator,
-        Self::Lasting,
-    ];
-
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Anything => "anything",
-            Self::Planned => "planned",
-            Self::Fenced => "fenced",
-            Self::Hb3 => "classic",
-            Self::Fast => "fast",
-            Self::Links => "links",
-            Self::Quorum => "quorum",
-            Self::Processes => "processes",
-            Self::Operator => "operator",
-            Self::Lasting => "lasting",
-        }
-    }
-
-    pub fn parse(word: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|k| k.as_str() == word)
-    }
-}
-
 impl Plan {
     pub fn new(config: Config, faults: Vec<(Instant, Fault)>) -> Self {
         Self { config, faults }
@@ -533,127 +516,5 @@ impl Plan {
         }
         self.faults.insert(0, (Instant::from_millis(0), weather));
         self
-    }
-
-    /// Generates a fault about once per `every`, and undoes each after a while. At `until`, everything is repaired.
-    pub fn random(seed: u64, nodes: usize, kind: Kind, every: Duration, until: Instant) -> Self {
-        Draft::random(seed, nodes, kind, every, until, incident::OLD_KINDS).plan()
-    }
-}
-
-/// A plan from which individual incidents can still be removed.
-#[derive(Clone, Debug)]
-pub struct Draft {
-    pub config: Config,
-    pub begin: Vec<(Instant, Fault)>,
-    pub incidents: Vec<Incident>,
-    pub until: Instant,
-}
-
-impl Draft {
-    pub fn plan(&self) -> Plan {
-        let mut faults = self.begin.clone();
-        faults.extend(self.incidents.iter().flat_map(Incident::faults));
-        faults.push((self.until, Fault::Repair));
-        faults.sort_by_key(|(at, _)| *at);
-        Plan::new(self.config.clone(), faults)
-    }
-
-    /// Uses only the first `kinds` kinds of incident.
-    pub fn random(seed: u64, nodes: usize, kind: Kind, every: Duration, until: Instant, kinds: u64) -> Self {
-        let mut r = Random::new(seed ^ 0x5e_ed0f_91a5_u64);
-        let variety = (kind == Kind::Links).then(|| r.below(8));
-        let mut config = if kind == Kind::Fast || variety == Some(0) {
-            Config::fast(nodes)
-        } else {
-            Config::slow(nodes)
-        };
-        config.auto_failback = ["on", "off", "on", "off", "legacy"][r.below(5) as usize];
-        config.nets = 1 + r.below(2) as usize;
-        if kind == Kind::Operator {
-            // haresources must not name a node that may be removed, and the invariant on leases knows only one deadtime.
-            (config.groups[1].0, config.has_leases) = (0, false);
-        } else if nodes >= 3 {
-            config.groups.push((2, &["10.0.0.4", "files"]));
-        }
-        if nodes >= 5 && kind != Kind::Operator {
-            config.groups.push((4, &["10.0.0.5"]));
-        }
-        config.script.1 = Duration::from_millis([50, 400, 3000][r.below(3) as usize]);
-        let mut begin = Vec::new();
-        for i in 0..nodes {
-            begin.push((Instant::from_millis(r.below(4) * 1000), Fault::Start(i)));
-        }
-        if kind == Kind::Operator {
-            // A change may be waiting for a node that was still shutting down when it was to be started.
-            begin.extend((0..nodes).map(|i| (until + config.resource_timeout * 3, Fault::Start(i))));
-        }
-        if kind == Kind::Planned {
-            config.strict = true;
-            config.deadtime = Duration::from_secs(20);
-        }
-        let is_fenced = match kind {
-            Kind::Fast => seed % 2 == 1,
-            Kind::Processes => seed % 3 == 1,
-            Kind::Lasting => seed % 7 == 1,
-            _ => kind == Kind::Fenced || matches!(variety, Some(1 | 2)),
-        };
-        if is_fenced {
-            config.strict = true;
-            config.fencing = "external/sim";
-            config.fence_fails = [0, 300][r.below(2) as usize];
-        }
-        if matches!(kind, Kind::Quorum | Kind::Operator)
-            || (kind == Kind::Processes && seed % 3 == 2)
-            || (kind == Kind::Lasting && seed % 7 == 2)
-        {
-            (config.quorum, config.strict) = (true, true);
-            config.drift = (0..=nodes).map(|_| [-10, 0, 10][r.below(3) as usize]).collect();
-            config.fencing = ["external/sim", "", "", ""][r.below(4) as usize];
-            config.fence_fails = 300;
-        }
-        config.ping = matches!(variety, Some(2..=4));
-        if kind == Kind::Hb3 || (nodes == 2 && matches!(variety, Some(4..=6))) {
-            config.hb3 = [&[0], &[1]][r.below(2) as usize];
-            if config.auto_failback == "legacy" {
-                // In legacy mode 3.0.6 does not announce what it holds, so split brain could last indefinitely.
-                config.auto_failback = "on";
-            }
-        }
-        if r.below(3) == 0 {
-            config.start_fails = 20;
-            config.stop_fails = 10;
-        }
-        if kinds == incident::ALL_KINDS && (kind == Kind::Lasting || r.below(2) == 0) {
-            config.add_options(&mut r);
-            config.is_independent = seed / 10 % 3 == 1;
-        }
-        let mut incidents = Vec::new();
-        let mut t = Instant::from_millis(20_000);
-        loop {
-            t += Duration::from_millis(1 + r.below(2 * every.as_millis() as u64));
-            if t >= until {
-                break;
-            }
-            let long = config.deadtime.as_millis() as u64;
-            let lasting = Duration::from_millis(
-                [
-                    r.below(2000),
-                    r.below(long),
-                    long - 500 + r.below(1000),
-                    r.below(4 * long),
-                    r.below(20 * long),
-                ][r.below(5) as usize],
-            );
-            let lasting = lasting * if kind == Kind::Lasting { 8 } else { 1 };
-            let incident = Incident::random(&mut r, &config, kind, kinds, t, lasting);
-            incidents.push(incident.beside(config.hb3));
-        }
-        Self {
-            config,
-            begin,
-            incidents,
-            until,
-        }
     }
 }

@@ -5,27 +5,33 @@
 //! scripts fail. It must be served within that time and the duration of the scripts. After a script has failed, the longest
 //! pause between retries is added, unless a node has been lost since.
 //!
+//! The clock stands still while a fencing device is at work, while a script hangs, and while a node is joining.
+//!
 //! Safety forbids a start on an isolated node, without a majority under the quorum protocol, and while a stop has failed.
 
 use super::plan::{Config, Fault};
 use super::world::{self, World};
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat_model::groups::marks;
-use ha_scripts::job::{Command, Exit, Outcome, Verb};
+use ha_scripts::job::{Command, Verb};
+use std::collections::BTreeMap;
 
 /// The longest pause between the attempts of one node, according to heartbeat(8).
 const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 /// The time that hb_monitor needs to notice a failure and to use up its restarts, with [`super::plan::MONITORS`].
 const REPAIRED_WITHIN: Duration = Duration::from_secs(30);
 
+/// The pause after a failed request to a fencing device.
+const DEVICE_RETRY: Duration = Duration::from_secs(5);
+
 #[derive(Debug)]
 struct Group {
     resources: Vec<ResourceName>,
     /// The resources of the groups that move with it, and its own.
     family: Vec<ResourceName>,
-    unowned_since: Option<Instant>,
-    unserved_since: Option<Instant>,
+    /// The time that has counted towards each limit, while that applies.
+    unowned_for: Option<Duration>,
+    unserved_for: Option<Duration>,
     /// One of the group's scripts has failed since it was last up.
     has_failed: bool,
     /// It has failed on some node, or a command may have forced it to where it is.
@@ -43,6 +49,13 @@ pub struct Progress {
     groups: Vec<Group>,
     /// Set with the quorum protocol.
     pub fencing_delay: Option<Duration>,
+    checked_at: Instant,
+    /// The clock stands still until this time.
+    waits_until: Instant,
+    /// When each node last fenced each other node successfully.
+    fenced_at: BTreeMap<(usize, usize), Instant>,
+    /// How often a group has been served while its time limit was running.
+    pub recoveries: u64,
 }
 
 impl Progress {
@@ -51,8 +64,8 @@ impl Progress {
         let group = |g: usize| Group {
             resources: all[g].clone(),
             family: config.family(g).flat_map(|sibling| all[sibling].clone()).collect(),
-            unowned_since: None,
-            unserved_since: None,
+            unowned_for: None,
+            unserved_for: None,
             has_failed: false,
             may_stay_degraded: false,
             may_pause: false,
@@ -62,14 +75,59 @@ impl Progress {
         Self {
             groups: (0..all.len()).map(group).collect(),
             fencing_delay: None,
+            checked_at: Instant::default(),
+            waits_until: Instant::default(),
+            fenced_at: BTreeMap::new(),
+            recoveries: 0,
         }
     }
 
     /// Restarts the time limits.
     pub fn restart(&mut self) {
         for group in &mut self.groups {
-            (group.unowned_since, group.unserved_since) = (None, None);
+            (group.unowned_for, group.unserved_for) = (None, None);
         }
+    }
+
+    /// Whether some time limit is running.
+    pub fn is_pending(&self) -> bool {
+        self.groups
+            .iter()
+            .any(|group| group.unowned_for.is_some() || group.unserved_for.is_some())
+    }
+
+    fn advance(&mut self, now: Instant) {
+        let elapsed = now - self.checked_at.max(self.waits_until).min(now);
+        self.checked_at = now;
+        for group in &mut self.groups {
+            for time in [&mut group.unowned_for, &mut group.unserved_for].into_iter().flatten() {
+                *time += elapsed;
+            }
+        }
+    }
+
+    pub fn wait_until(&mut self, now: Instant, end: Instant) {
+        self.advance(now);
+        self.waits_until = self.waits_until.max(end);
+    }
+
+    /// Allows the time that the device takes, unless this daemon has already fenced the target.
+    pub fn device_request(&mut self, world: &World, by: usize, target: Option<usize>, end: Instant, fails: bool) {
+        if let Some(target) = target {
+            let last_start = world.machines[by].started_at.max(world.machines[target].started_at);
+            let fenced_at = self.fenced_at.get(&(by, target));
+            if fenced_at.is_some_and(|at| last_start < *at && *at <= world.now) && world.machines[target].is_kept_off {
+                return;
+            }
+            if !fails {
+                self.fenced_at.insert((by, target), end);
+            }
+        }
+        self.wait_until(world.now, if fails { end + DEVICE_RETRY } else { end });
+    }
+
+    pub fn has_fenced_since(&self, since: Instant) -> bool {
+        self.fenced_at.values().any(|at| *at >= since)
     }
 
     pub fn force(&mut self) {
@@ -78,13 +136,25 @@ impl Progress {
 
     /// Call this before the fault takes effect.
     pub fn fault(&mut self, world: &World, fault: &Fault) {
-        self.restart();
+        let is_harmless = match *fault {
+            Fault::ClockStep { .. } | Fault::Device { .. } | Fault::Edit(..) => true,
+            Fault::Start(node) | Fault::Return(node) => world.machines[node].daemon.is_some(),
+            _ => false,
+        };
+        if !is_harmless {
+            self.restart();
+        }
+        if let Fault::StatusFails(_) | Fault::MasterStalls(_) = fault {
+            for group in 0..self.groups.len() {
+                self.note_failure(&self.groups[group].resources[0].clone());
+            }
+        }
         if let Fault::Sick { group, .. } | Fault::Crash { group, .. } = *fault {
             let key = self.groups[group].resources[0].clone();
             self.note_failure(&key);
         }
         // The survivors of a loss make an immediate attempt, if they notice it.
-        if let Fault::PowerOff(lost) | Fault::Stop(lost) = *fault
+        if let Fault::PowerOff(lost) | Fault::Breakdown(lost) | Fault::Stop(lost) = *fault
             && world
                 .nodes()
                 .all(|i| world.is_able(i) && (i == lost || world.net.best_loss(i, lost) == Some(0)))
@@ -95,8 +165,8 @@ impl Progress {
         }
     }
 
-    pub fn script_ended(&mut self, node: usize, command: &Command, outcome: &Outcome) {
-        if outcome.exit == Exit::Code(0) || command.verb == Verb::Status {
+    pub fn script_failed(&mut self, node: usize, command: &Command) {
+        if command.verb == Verb::Status {
             return;
         }
         let name = &command.resource.name;
@@ -110,14 +180,15 @@ impl Progress {
             group.stuck_on.extend((command.verb == Verb::Stop).then_some(node));
             let key = group.resources[0].clone();
             self.note_failure(&key);
-            // The siblings wait for a stop that is being retried.
-            if command.verb == Verb::Stop {
-                for sibling in self
-                    .groups
-                    .iter_mut()
-                    .filter(|g| g.family.contains(&key) && g.resources[0] != key)
-                {
-                    (sibling.unowned_since, sibling.unserved_since) = (None, None);
+            // The siblings wait for their turn, and for a stop that is being retried.
+            for sibling in self
+                .groups
+                .iter_mut()
+                .filter(|g| g.family.contains(&key) && g.resources[0] != key)
+            {
+                sibling.unowned_for = None;
+                if command.verb == Verb::Stop {
+                    sibling.unserved_for = None;
                 }
             }
         }
@@ -132,60 +203,85 @@ impl Progress {
         }
     }
 
-    /// Allows for a dead node, a start that waits for a joining node, and a cancelled handover.
-    fn patience(&self, config: &Config) -> Duration {
-        let usual = config.deadtime * 2 + config.initdead + Duration::from_secs(15) + config.hb3_restarts_within();
-        let agreed = (self.fencing_delay).map_or(usual, |delay| delay + config.deadtime * 2);
-        // Devices take up to a minute and can fail. Two nodes may also have fenced each other and be rebooting.
-        let fenced = Duration::from_secs(if config.fencing.is_empty() { 0 } else { 900 });
-        agreed + config.script.1 * 3 + fenced
+    /// Allows for a dead node and a cancelled handover.
+    fn patience(&self, world: &World) -> Duration {
+        let config = world.config;
+        let wait = self
+            .fencing_delay
+            .unwrap_or(Duration::from_secs(15) + config.hb3_restarts_within());
+        wait + world.deadtime() * 2 + config.script.1 * 3
     }
 
     /// Returns the time of the next check, or the violation.
     pub fn check(&mut self, world: &World) -> Result<Instant, String> {
-        let (config, mut due) = (world.config, Instant::NEVER);
-        let patience = self.patience(config);
-        let marks: Vec<_> = world.machines.iter().map(|m| &m.marks).collect();
-        let is_online =
-            |i: usize| marks[i].standby.is_empty() || marks::since(&marks[i].standby, &format!("n{}", i + 1)).is_none();
-        let is_allowed =
-            (!config.quorum || world.has_clear_majority()) && world.nodes().any(|i| world.is_able(i) && is_online(i));
+        let config = world.config;
+        self.advance(world.now);
+        for machine in world.machines.iter().filter(|m| m.listens() && !m.active) {
+            let (_, _, initdead) = config.timers(machine.settings);
+            self.wait_until(world.now, machine.started_at + initdead);
+        }
+        if let Some(settings) = world.stored_settings()
+            && let Some(earlier) = self.fencing_delay.replace(settings.delay)
+        {
+            // The votes that were given under a longer delay still count.
+            self.wait_until(world.now, world.now + earlier.saturating_sub(settings.delay));
+        }
+        let patience = self.patience(world);
+        let scripts = config.script.1 * 12 * config.nodes as u32 + REPAIRED_WITHIN;
+        let is_allowed = (!config.quorum || world.has_clear_majority())
+            && world.nodes().any(|node| can_take(world, node))
+            && world.machines.iter().all(|m| !m.powered || m.can_run_scripts());
+        let mut due = Instant::NEVER;
         for (g, group) in self.groups.iter_mut().enumerate() {
             let key = group.resources[0].clone();
             let is_removed = g + 1 == config.groups.len() && world.machines.iter().any(|m| m.variant % 3 == 1);
             // Our daemon trusts the claim of a 3.0.6 node.
             let is_untrue = world.machines.iter().any(|m| m.is_stuck_with(&key));
-            let is_paused = marks.iter().any(|m| marks::since(&m.paused, key.as_str()).is_some());
-            let is_wanted = is_allowed && !is_paused && !is_removed && !is_untrue;
-            let (unowned, unserved) = (group.lacks_owner(world), group.lacks_service(world));
+            let is_wanted = is_allowed && !is_removed && !is_untrue && !group.is_left_alone(world);
+            let is_unowned = group.lacks_owner(world);
+            let is_unserved = group.lacks_service(world);
             let is_up = world.machines.iter().any(|m| group.resources.iter().all(|r| m.runs(r)));
+            if is_up && !is_unserved && group.unserved_for.is_some() {
+                self.recoveries += 1;
+            }
             let may_pause = group.may_pause || (is_up && group.move_may_pause);
             let pause = if may_pause { LONGEST_PAUSE } else { Duration::ZERO };
-            let scripts = config.script.1 * 12 * config.nodes as u32 + REPAIRED_WITHIN;
-            for (since, applies, limit, what) in [
-                (&mut group.unowned_since, unowned, patience, "has had no owner"),
+            for (time, applies, limit, what) in [
+                (&mut group.unowned_for, is_unowned, patience, "has had no owner"),
                 (
-                    &mut group.unserved_since,
-                    unserved,
+                    &mut group.unserved_for,
+                    is_unserved,
                     patience + scripts + pause,
                     "has not been served",
                 ),
             ] {
-                *since = since.or(Some(world.now)).filter(|_| is_wanted && applies);
-                match *since {
-                    Some(since) if world.now >= since + limit => {
-                        return Err(format!("group {key} {what} since {} ms", since.as_millis()));
-                    }
-                    Some(since) => due = due.min(since + limit),
-                    None => {}
+                if !is_wanted || !applies {
+                    *time = None;
+                    continue;
                 }
+                let time = *time.get_or_insert_default();
+                if time >= limit {
+                    return Err(format!("group {key} {what} for {} ms", time.as_millis()));
+                }
+                due = due.min(world.now.max(self.waits_until) + (limit - time));
             }
         }
         Ok(due)
     }
 }
 
+fn can_take(world: &World, node: usize) -> bool {
+    world.is_able(node) && !world.is_in_standby(node)
+}
+
 impl Group {
+    /// A paused group is not repaired or retried, but it fails over.
+    fn is_left_alone(&self, world: &World) -> bool {
+        let key = &self.resources[0];
+        let is_paused = world.machines.iter().any(|m| m.has_paused(key));
+        is_paused && (self.has_failed || world.machines.iter().any(|m| m.occupies(key)))
+    }
+
     fn lacks_owner(&mut self, world: &World) -> bool {
         let is_owned = world.machines.iter().any(|m| m.occupies(&self.resources[0]));
         // A node on the other side of a partition may still be pausing between its attempts.
@@ -193,7 +289,7 @@ impl Group {
             |i| (world.nodes()).all(|j| j == i || !world.machines[j].listens() || world.net.best_loss(i, j).is_some());
         let is_up = |i: usize| self.resources.iter().all(|r| world.machines[i].runs(r)) && is_seen_by_all(i);
         self.has_failed &= !world.nodes().any(is_up) || world.machines.iter().any(|m| m.is_at_work_on(&self.resources));
-        !is_owned && !self.has_failed && world.nodes().any(|i| world.is_able(i))
+        !is_owned && !self.has_failed
     }
 
     fn lacks_service(&mut self, world: &World) -> bool {
@@ -202,7 +298,8 @@ impl Group {
         self.stuck_on.retain(|i| may_have(*i));
         // Without hb_monitor, a failed restart is not noticed again. Beside 3.0.6, that also holds for the peer.
         let is_limping = (config.monitors.is_empty() || !config.hb3.is_empty()) && world.nodes().any(may_have);
-        let can_start = |i: &usize| world.is_able(*i) && !resources.iter().any(|r| world.machines[*i].cannot_start(r));
+        let can_start =
+            |i: &usize| can_take(world, *i) && !resources.iter().any(|r| world.machines[*i].cannot_start(r));
         let mut candidates = world.nodes().filter(can_start).filter(|_| config.start_fails <= 20);
         let servers = || (world.nodes()).filter(|i| resources.iter().all(|r| world.machines[*i].runs(r)));
         let is_needed = |i| match servers().next() {

@@ -2,8 +2,9 @@
 //! invariant is shrunk as long as it still fails, and is then printed as one line from which it can be rerun.
 
 use super::cluster::Sim;
-use super::incident;
-use super::plan::{Config, Draft, Kind};
+use super::draft::{Draft, Kind};
+use super::plan::{Config, Plan};
+use super::{ending, incident};
 use ha_base::time::{Duration, Instant};
 use std::fmt;
 use std::str::FromStr;
@@ -92,17 +93,17 @@ impl Schedule {
         draft
     }
 
-    /// Lists the faults, one per line.
+    /// Lists the faults of the incidents, one per line. [`ending`] postpones the last ones, and adds its own.
     pub fn describe(&self) -> String {
         let draft = self.kept_draft();
         let mut lines = format!("{self}\n{:?}\n", draft.config);
-        for (at, fault) in draft.plan().faults {
+        for (at, fault) in draft.faults() {
             lines += &format!("{:>12.3} {fault:?}\n", at.as_millis() as f64 / 1000.0);
         }
         lines
     }
 
-    /// Runs the whole schedule: the faults, the repair, and the time within which the cluster must settle.
+    /// Runs the whole schedule: the incidents and the [`ending`].
     pub fn run(&self) -> Result<Sim, String> {
         self.run_with(|_| ())
     }
@@ -115,13 +116,15 @@ impl Schedule {
 
     /// The same, but returns the cluster even if an invariant was violated.
     pub fn simulate(&self, change: impl FnOnce(&mut Config)) -> (Sim, Result<(), String>) {
-        let mut plan = self.kept_draft().plan();
-        change(&mut plan.config);
-        // A stopped node may be scheduled to return after everything else has been repaired.
-        let last = plan.faults.last().map_or(UNTIL, |(at, _)| *at);
-        let end = last + plan.config.settles_within();
-        let mut sim = Sim::new(self.seed, plan);
-        let result = sim.run_until(end).and_then(|()| sim.check_settled());
+        let mut draft = self.kept_draft();
+        change(&mut draft.config);
+        let mut faults = draft.faults();
+        let late = faults.split_off(faults.partition_point(|(at, _)| *at < draft.until));
+        let postponed = late.into_iter().map(|(_, fault)| fault).collect();
+        let mut sim = Sim::new(self.seed, Plan::new(draft.config, faults));
+        let result = sim
+            .run_until(draft.until)
+            .and_then(|()| ending::run(&mut sim, self.seed, self.kind, postponed));
         (sim, result.map_err(|why| format!("schedule \"{self}\": {why}")))
     }
 
@@ -244,17 +247,6 @@ mod tests {
         ] {
             assert!(bad.parse::<Schedule>().is_err(), "{bad}");
         }
-    }
-
-    #[test]
-    fn the_cluster_has_time_to_settle_after_a_fault_that_outlasts_the_repair() {
-        let last_fault = |s: &Schedule| s.draft().plan().faults.last().unwrap().0;
-        let is_late = |s: &Schedule| last_fault(s) > UNTIL + s.draft().config.settles_within();
-        let schedule = (0..)
-            .map(|n| Schedule::of_kind(n, Kind::Planned))
-            .find(is_late)
-            .unwrap();
-        assert!(schedule.run().unwrap().now() > last_fault(&schedule));
     }
 
     #[test]

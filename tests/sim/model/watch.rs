@@ -13,16 +13,20 @@
 //! 6. In a `strict` plan no resource is up on two nodes, even for a moment, and no split brain is reported.
 //! 7. With the quorum protocol, a connected majority runs every group within the fencing delay and two deadtimes.
 //! 8. In a chained plan, a machine never has a group without the earlier groups that prefer the same node.
+//! 9. A service has its disk ([`super::storage`]), and a paused group is left alone ([`super::pause`]).
 
+use super::evidence::{Check, Evidence, KnownFault};
 use super::harm::Harm;
-use super::machine::Machine;
+use super::machine::{Machine, script_of};
 use super::net::Net;
+use super::pause::{self, Pause};
 use super::plan::{Config, Fault};
 use super::progress::Progress;
+use super::storage::Storage;
 use super::world::{self, World};
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
-use ha_scripts::job::Command;
+use ha_scripts::job::{Command, Exit, Outcome, Verb};
 
 /// Nodes announce their groups at least this often (`heartbeat_model::groups::cluster::TELL_EVERY`).
 const TELL_EVERY: Duration = Duration::from_secs(2);
@@ -76,6 +80,9 @@ pub struct Watch {
     window_ends: Instant,
     pub progress: Progress,
     pub harm: Harm,
+    storage: Storage,
+    pause: Pause,
+    pub evidence: Evidence,
 }
 
 impl Watch {
@@ -99,6 +106,9 @@ impl Watch {
             window_ends: Instant::default(),
             progress: Progress::new(config),
             harm: Harm::new(config),
+            storage: Storage::default(),
+            pause: Pause::default(),
+            evidence: Evidence::default(),
         }
     }
 
@@ -112,15 +122,64 @@ impl Watch {
         self.changed();
         self.progress.fault(world, fault);
         self.harm.note_causes(world);
-        self.harm.fault(world.now, fault);
+        self.harm.fault(world, fault);
+        self.storage.fault(fault);
+        self.pause.allow_retry();
+    }
+
+    /// A test has sent a command of its own.
+    pub fn command(&mut self, now: Instant) {
+        self.harm.command(now, |_, _| true);
+        self.storage.allow_separation();
+        self.pause.allow_retry();
+    }
+
+    pub fn script_begins(&mut self, world: &World, node: usize, command: &Command) -> Result<(), String> {
+        let machine = &world.machines[node];
+        let resource = &command.resource.name;
+        if machine.hb3 {
+            return Ok(());
+        }
+        if let Some(why) = self.concurrent_script(node, machine, command) {
+            return Err(why);
+        }
+        self.storage.script_begins(world, node, command, &mut self.evidence)?;
+        if !world.config.files.is_empty() {
+            return Ok(());
+        }
+        self.harm.note_causes(world);
+        match command.verb {
+            Verb::Stop if !self.harm.is_excused(world, node, resource) => {
+                Err(format!("n{} stops {resource} without a cause", node + 1))
+            }
+            Verb::Start => self
+                .pause
+                .start_begins(world, &self.harm, node, resource, &mut self.evidence),
+            Verb::Stop | Verb::Status => Ok(()),
+        }
+    }
+
+    pub fn script_ended(&mut self, world: &World, node: usize, command: &Command, outcome: &Outcome) {
+        let resource = &command.resource.name;
+        let has_failed = outcome.exit != Exit::Code(0);
+        self.changed();
+        if has_failed {
+            self.storage.allow_separation();
+            self.progress.script_failed(node, command);
+        }
+        if command.verb == Verb::Start && world.config.files.is_empty() {
+            self.harm.start_ended(world, node, resource, has_failed);
+            if has_failed {
+                self.pause.start_failed(world, node, resource);
+            }
+        }
     }
 
     fn group_of(&self, resource: &ResourceName) -> Option<usize> {
         self.groups.iter().position(|g| g.resources.contains(resource))
     }
 
-    /// Checks a script that is about to start.
-    pub fn script(&mut self, node: usize, machine: &Machine, command: &Command) -> Option<String> {
+    fn concurrent_script(&self, node: usize, machine: &Machine, command: &Command) -> Option<String> {
         let g = self.group_of(&command.resource.name)?;
         let busy = machine
             .scripts
@@ -166,8 +225,11 @@ impl Watch {
         {
             return Some(format!("a false alarm: {record}"));
         }
+        if config.strict || !config.files.is_empty() {
+            self.evidence.judged.insert(Check::NeverTwice);
+        }
         if !config.files.is_empty() {
-            return resource_twice(machines);
+            return resource_twice(config, machines, &mut self.evidence);
         }
         if let Some(why) = (0..self.groups.len()).find_map(|g| self.two_owners(g, now, config, machines, net)) {
             return Some(why);
@@ -179,6 +241,9 @@ impl Watch {
             net,
         };
         self.harm.note_causes(&world);
+        if pause::is_judged(&world, &self.harm) {
+            self.evidence.judged.insert(Check::Pause);
+        }
         self.progress
             .check(&world)
             .map(|due| self.due = self.due.min(due))
@@ -209,7 +274,8 @@ impl Watch {
         machines: &[Machine],
         net: &Net,
     ) -> Option<String> {
-        let at_work = |m: &Machine| config.family(g).any(|g| m.is_at_work_on(&self.groups[g].resources));
+        let at_work =
+            |m: &Machine| !m.can_run_scripts() || config.family(g).any(|g| m.is_at_work_on(&self.groups[g].resources));
         let is_at_work: Vec<bool> = machines.iter().map(at_work).collect();
         let group = &mut self.groups[g];
         let key = &group.resources[0];
@@ -263,11 +329,16 @@ fn out_of_order(config: &Config, machines: &[Machine]) -> Option<String> {
     machines.iter().enumerate().find_map(check)
 }
 
-fn resource_twice(machines: &[Machine]) -> Option<String> {
+fn resource_twice(config: &Config, machines: &[Machine], evidence: &mut Evidence) -> Option<String> {
     let mut seen = std::collections::BTreeMap::new();
     for (i, machine) in machines.iter().enumerate() {
         for name in machine.occupied() {
-            if let Some(other) = seen.insert(name, i) {
+            let Some(other) = seen.insert(script_of(name.as_str()), i) else {
+                continue;
+            };
+            if config.respells_line_of(script_of(name.as_str())) {
+                evidence.known_faults.insert(KnownFault::EditedArguments);
+            } else {
                 return Some(format!("{name} is running on n{} and n{} at once", other + 1, i + 1));
             }
         }

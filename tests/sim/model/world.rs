@@ -2,9 +2,11 @@
 
 use super::machine::Machine;
 use super::net::Net;
-use super::plan::{Config, QuorumEdit, is_on_side_link};
+use super::plan::{Config, QuorumEdit, is_address, is_on_side_link};
 use ha_base::ids::ResourceName;
-use ha_base::time::Instant;
+use ha_base::time::{Duration, Instant};
+use ha_conf::ha_cf::Quorum;
+use ha_heartbeat_model::groups::marks;
 
 #[derive(Clone, Copy, Debug)]
 pub struct World<'a> {
@@ -24,12 +26,12 @@ impl World<'_> {
         let (m, net) = (&self.machines[node], self.net);
         let is_cut_off =
             net.unplugged[node] || (self.config.ping && (net.is_broken(0, node) || net.ping_loss[node] > 0));
-        m.listens() && m.active && !is_cut_off
+        m.listens() && m.active && !is_cut_off && self.is_voter(node)
     }
 
     /// How many of the addresses among these resources have no link on the node, and how many addresses there are.
     pub fn dark_addresses(&self, node: usize, resources: &[ResourceName]) -> (usize, usize) {
-        let addresses = || resources.iter().filter(|r| r.as_str().starts_with("10."));
+        let addresses = || resources.iter().filter(|r| is_address(r.as_str()));
         let is_dark = |address: &&ResourceName| match is_on_side_link(address.as_str()) {
             true => self.net.side_unplugged[node],
             false => self.net.unplugged[node],
@@ -37,34 +39,77 @@ impl World<'_> {
         (addresses().filter(is_dark).count(), addresses().count())
     }
 
-    /// Whether a majority of the voters is fully connected without loss, and no other node can get a vote.
-    pub fn has_clear_majority(&self) -> bool {
-        let (machines, net) = (self.machines, self.net);
-        let heard: Vec<usize> = (self.nodes())
-            .filter(|i| machines[*i].listens() && !net.is_mute(*i))
-            .collect();
-        let is_connected = |a: &usize| heard.iter().all(|b| a == b || net.best_loss(*a, *b) == Some(0));
-        let has_votes = match heard[..] {
-            [only] if machines.len() == 2 => net.witness_loss(only) == Some(0) && !machines[only].quorum.is_marked,
-            _ => heard.len() * 2 > machines.len(),
-        };
-        // The time limits are those of the original settings.
-        let is_original = |m: &Machine| {
-            let first = &machines[0].quorum.agreement;
-            m.settings == QuorumEdit::Original
-                && m.quorum.agreement.as_ref().is_none_or(|agreement| {
-                    let settings = &agreement.terms.settings;
-                    agreement.change.is_none()
-                        && first.as_ref().is_none_or(|first| first == agreement)
-                        && (settings.lease, settings.stop_within, settings.nodes.len())
-                            == (self.config.deadtime, settings.watchdog, machines.len())
-                })
-        };
-        has_votes
-            && machines.iter().all(is_original)
-            && heard
+    /// Whether the node's file of marks has it in standby.
+    pub fn is_in_standby(&self, node: usize) -> bool {
+        let standbys = &self.machines[node].marks.standby;
+        !standbys.is_empty() && marks::since(standbys, &Config::node_name(node)).is_some()
+    }
+
+    /// Whether the node's file of marks has a pause for the group with this resource.
+    pub fn is_paused(&self, node: usize, resource: &ResourceName) -> bool {
+        let pauses = &self.machines[node].marks.paused;
+        let mut lines = self.config.groups.iter().map(|(_, line)| line);
+        lines.any(|line| line.contains(&resource.as_str()) && marks::since(pauses, line[0]).is_some())
+    }
+
+    /// The quorum settings that the first node has stored. No edit removes that node.
+    pub fn stored_settings(&self) -> Option<&Quorum> {
+        let agreement = self.machines[0].quorum.agreement.as_ref()?;
+        Some(&agreement.terms.settings)
+    }
+
+    /// The longest deadtime in any node's ha.cf or in the stored settings.
+    pub fn deadtime(&self) -> Duration {
+        let configured = self.machines.iter().map(|m| self.config.timers(m.settings).1);
+        let stored = self.stored_settings().map(|settings| settings.lease);
+        configured.chain(stored).max().unwrap_or_default()
+    }
+
+    pub fn is_voter(&self, node: usize) -> bool {
+        match self.stored_settings() {
+            Some(settings) if settings.nodes.len() < self.machines.len() => settings
+                .nodes
                 .iter()
-                .all(|i| is_connected(i) && machines[*i].active && !net.unplugged[*i])
+                .any(|name| name.as_str() == Config::node_name(node)),
+            Some(_) | None => true,
+        }
+    }
+
+    /// Whether all voters have the same quorum settings in ha.cf, and have stored the same completed change.
+    fn is_agreed(&self) -> bool {
+        let first = &self.machines[0];
+        let removed = self.config.omitted_node(first.settings);
+        if self.nodes().any(|node| self.is_voter(node) == (removed == Some(node))) {
+            return false;
+        }
+        self.nodes().filter(|node| self.is_voter(*node)).all(|node| {
+            let machine = &self.machines[node];
+            let is_complete = match (&machine.quorum.agreement, &first.quorum.agreement) {
+                (Some(ours), Some(theirs)) => ours == theirs && ours.change.is_none(),
+                (Some(only), None) | (None, Some(only)) => only.change.is_none(),
+                (None, None) => true,
+            };
+            is_complete && machine.settings == first.settings && machine.settings != QuorumEdit::Off
+        })
+    }
+
+    /// Whether a majority of the voters is active and fully connected without loss, and no other node can get a vote.
+    /// A node that is joining this majority does not count for or against it.
+    pub fn has_clear_majority(&self) -> bool {
+        let net = self.net;
+        let voters: Vec<usize> = self.nodes().filter(|node| self.is_voter(*node)).collect();
+        let mut heard = voters.clone();
+        heard.retain(|node| self.machines[*node].listens() && !net.is_mute(*node));
+        let mut active = heard.clone();
+        active.retain(|node| self.machines[*node].active);
+        let has_votes = match active[..] {
+            [only] if voters.len() == 2 => net.witness_loss(only) == Some(0) && !self.machines[only].quorum.is_marked,
+            _ => active.len() * 2 > voters.len(),
+        };
+        let is_connected = heard
+            .iter()
+            .all(|a| !net.unplugged[*a] && heard.iter().all(|b| a == b || net.best_loss(*a, *b) == Some(0)));
+        has_votes && is_connected && self.is_agreed()
     }
 }
 

@@ -165,7 +165,11 @@ impl Sim {
                 let CheckKind::Status(resource) = &checks.spec(check).kind else {
                     unreachable!("the simulator has only status checks");
                 };
-                let result = m.runs(&resource.name).then_some(()).ok_or("stopped".to_owned());
+                let result = if m.passes_check(&resource.name) {
+                    Ok(())
+                } else {
+                    Err("stopped".to_owned())
+                };
                 self.tell_checks(node, checks::Event::Ended { check, run, result });
             }
         }

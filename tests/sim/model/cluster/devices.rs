@@ -48,6 +48,8 @@ impl Sim {
             let hit = Duration::from_millis(self.random.below(took.as_millis() as u64 + 1));
             self.push(self.now + hit, What::FenceHits { node });
         }
+        let end = self.now + took;
+        self.observe(|watch, world| watch.progress.device_request(world, by, target, end, fails));
         let exit = match fails {
             false => Exit::Code(0),
             true if self.random.below(2) == 0 => Exit::TimedOut,

@@ -1,7 +1,8 @@
 //! Machine faults, network faults and administrator actions.
 
 use super::{SICK_FOR, Sim};
-use crate::model::plan::{ALL_KILLED, Fault, QuorumEdit};
+use crate::model::plan::{ALL_KILLED, Config, Fault, QuorumEdit};
+use crate::model::storage;
 use ha_base::ids::{MediumId, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::status::GroupState;
@@ -9,6 +10,7 @@ use ha_base::time::Duration;
 use ha_conf::Repair;
 use ha_heartbeat_model::Event;
 use ha_heartbeat_model::groups::lookout::AddressEvent;
+use ha_heartbeat_model::groups::maintenance::{self, Verb};
 use ha_heartbeat_model::groups::{Set, by_name, repair};
 use ha_heartbeat_model::supervisor::Input;
 
@@ -85,6 +87,25 @@ impl Sim {
             }
             Fault::Thaw(node) => self.thaw(node),
             Fault::PowerOff(node) => self.machines[node].power_off(),
+            Fault::Breakdown(node) => {
+                self.machines[node].power_off();
+                self.machines[node].is_kept_off = true;
+            }
+            Fault::Return(node) => {
+                self.machines[node].is_kept_off = false;
+                self.suffer(Fault::Start(node));
+            }
+            Fault::MasterStalls(node) => self.stall_master(node),
+            Fault::MasterResumes(node) => self.resume_master(node),
+            Fault::StatusFails(node) => self.machines[node].status_fails = true,
+            Fault::StatusRecovers(node) => self.machines[node].status_fails = false,
+            Fault::ForksFail(node) => self.machines[node].forks_fail = true,
+            Fault::ForksRecover(node) => self.machines[node].forks_fail = false,
+            Fault::EnterStandby { by, node } => self.maintain(by, Verb::Standby, &Config::node_name(node)),
+            Fault::LeaveStandby { by, node } => self.maintain(by, Verb::Online, &Config::node_name(node)),
+            Fault::Pause { by, group } => self.maintain(by, Verb::Pause, self.config.groups[group].1[0]),
+            Fault::Resume { by, group } => self.maintain(by, Verb::Resume, self.config.groups[group].1[0]),
+            Fault::ManualStop { group } => self.stop_manually(group),
             Fault::DaemonDies { node, back_after } if back_after >= ALL_KILLED => self.kill_all(node),
             Fault::DaemonDies { node, back_after } => self.kill_core(node, back_after),
             Fault::Kill { node, victim, steps } => self.doom(node, victim, steps),
@@ -148,6 +169,32 @@ impl Sim {
             Fault::DiskFails(node) => self.machines[node].disk_fails = true,
             Fault::DiskRecovers(node) => self.machines[node].disk_fails = false,
             Fault::Repair => self.repair(),
+        }
+    }
+
+    fn maintain(&mut self, node: usize, verb: Verb, object: &str) {
+        let message = Message::new(maintenance::COMMAND)
+            .with(fields::INFO, verb.as_str())
+            .with(maintenance::OBJECT, object);
+        self.handle(node, Event::Local { message });
+    }
+
+    fn stop_manually(&mut self, group: usize) {
+        let key = self.config.groups[group].1[0].parse().expect("a resource of ours");
+        let name = self.last_resource(group);
+        // A careful administrator does not unmount a disk that another line uses.
+        if storage::is_storage(name.as_str()) {
+            return;
+        }
+        for machine in &mut self.machines {
+            if machine.has_paused(&key)
+                && machine.runs(&name)
+                && machine.scripts.is_empty()
+                && let Some(resource) = machine.resources.get_mut(&name)
+            {
+                resource.vanish();
+                resource.is_stopped_manually = true;
+            }
         }
     }
 
@@ -217,6 +264,9 @@ impl Sim {
         self.config.fence_fails = 0;
         for node in 0..self.machines.len() {
             (self.machines[node].disk_fails, self.machines[node].doomed) = (false, None);
+            self.machines[node].status_fails = false;
+            self.machines[node].forks_fail = false;
+            self.resume_master(node);
             self.thaw(node);
             self.machines[node].is_kept_off = false;
             if std::mem::replace(&mut self.machines[node].settings, QuorumEdit::Original) != QuorumEdit::Original {

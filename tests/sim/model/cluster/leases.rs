@@ -83,7 +83,8 @@ impl Sim {
     }
 
     /// The master renews the leases. Without a lease filter, renewal fails if less than a second is left.
-    pub(super) fn renew(&mut self, node: usize, number: u64, addresses: Vec<Leased>) -> Event {
+    pub(super) fn renew(&mut self, node: usize, number: u64, at: Instant, addresses: Vec<Leased>) -> Event {
+        let age = self.clock(node).mono - at;
         let mut found = Vec::new();
         for address in addresses {
             let name: ResourceName = address
@@ -98,7 +99,7 @@ impl Sim {
                 .filter(|r| (r.occupied || r.lease.is_some()) && (r.runs || may_appear));
             let state = match resource.map(|r| r.lease) {
                 Some(Some(until)) if until > self.now + Duration::from_secs(1) || self.lease_filter(node).is_some() => {
-                    self.set_lease(node, &name);
+                    self.set_lease(node, &name, age);
                     Found::Renewed
                 }
                 Some(None) => Found::Permanent,
@@ -130,8 +131,8 @@ impl Sim {
             .and_then(|lease| Some(lease.lifetime - lease.lease_filter?))
     }
 
-    /// Starts a new lease for an address, if its node uses leases.
-    pub(super) fn set_lease(&mut self, node: usize, resource: &ResourceName) {
+    /// Starts a new lease for an address, counted from `age` ago, if its node uses leases.
+    pub(super) fn set_lease(&mut self, node: usize, resource: &ResourceName, age: Duration) {
         let is_address = resource.as_str().parse::<IpAddr>().is_ok();
         let (Some(lease), true) = (self.lease(node), is_address) else {
             return;
@@ -139,7 +140,7 @@ impl Sim {
         let Some(there) = self.machines[node].resources.get_mut(resource) else {
             return;
         };
-        let until = self.now + lease.served();
+        let until = self.now + lease.served().saturating_sub(age);
         there.lease = Some(until);
         if !std::mem::replace(&mut there.occupied, true) {
             self.watch.changed();

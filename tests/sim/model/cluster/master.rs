@@ -202,6 +202,7 @@ impl Sim {
         let m = &mut self.machines[node];
         let silent = m.silent.take().map_or(Duration::ZERO, |at| self.now - at);
         m.life += 1;
+        m.started_at = self.now;
         let circumstances = Circumstances {
             is_replacement,
             seed: self.random.draw(),

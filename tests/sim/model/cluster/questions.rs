@@ -1,12 +1,22 @@
 //! Queries for tests and reports: owners, counters, and whether the cluster has settled.
 
 use super::Sim;
+use crate::model::evidence::{Evidence, KnownFault};
+use crate::model::machine::script_of;
 use crate::model::program::Program;
 use ha_base::ids::ResourceName;
 use ha_base::status::Status;
 use ha_heartbeat_model::Daemon;
 
 impl Sim {
+    pub fn evidence(&self) -> &Evidence {
+        &self.watch.evidence
+    }
+
+    pub fn note_known_fault(&mut self, fault: KnownFault) {
+        self.watch.evidence.known_faults.insert(fault);
+    }
+
     /// How often the nodes have written their state files.
     pub fn saves(&self) -> u64 {
         self.saves
@@ -113,6 +123,12 @@ impl Sim {
         (0..self.machines.len())
             .filter(|i| self.machines[*i].occupies(&key))
             .collect()
+    }
+
+    /// The instances of a script that are, or may be, running on any node.
+    pub fn instances_of(&self, script: &str) -> Vec<ResourceName> {
+        let all = self.machines.iter().flat_map(|machine| machine.occupied());
+        all.filter(|name| script_of(name.as_str()) == script).cloned().collect()
     }
 
     /// The nodes on which a client would find a resource working.

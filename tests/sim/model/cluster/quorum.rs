@@ -179,7 +179,7 @@ impl Sim {
             .is_some_and(|at| self.now <= at + quorum.delay + self.config.resource_timeout);
         // Allow for an aborted script, and a stop for each resource of the longest group.
         let stops_in_time = self.config.script.1 * 5 + self.config.keepalive < quorum.stop_within;
-        if self.machines[node].listens() && stops_in_time && !is_excused {
+        if self.machines[node].listens() && self.machines[node].stall.is_none() && stops_in_time && !is_excused {
             self.broken(format!("{} is reset although it stops in time", self.names[node]));
         }
         self.reset(node);

@@ -18,15 +18,7 @@ impl Sim {
     }
 
     pub(super) fn begin_script(&mut self, node: usize, job: JobId, command: Command) {
-        if let Some(why) = self.watch.script(node, &self.machines[node], &command)
-            && !self.machines[node].hb3
-        {
-            self.broken(why);
-        }
-        if command.verb == Verb::Stop
-            && self.config.files.is_empty()
-            && let Some(why) = self.observe(|watch, world| watch.harm.stop(world, node, &command.resource.name))
-        {
+        if let Err(why) = self.observe(|watch, world| watch.script_begins(world, node, &command)) {
             self.broken(why);
         }
         self.starts += u64::from(command.verb == Verb::Start);
@@ -36,8 +28,11 @@ impl Sim {
         let m = &mut self.machines[node];
         let started = (command.verb == Verb::Start).then(|| command.resource.name.clone());
         let end = m.begin(number, job, command, self.now, &self.config, &mut self.random);
+        if end > self.now + self.config.script.1 {
+            self.watch.progress.wait_until(self.now, end);
+        }
         if let Some(name) = started {
-            self.set_lease(node, &name);
+            self.set_lease(node, &name, Duration::ZERO);
         }
         self.push(end, What::ScriptEnds { node, number });
         self.watch.changed();
@@ -51,15 +46,11 @@ impl Sim {
         let line = Line::Ended(name.clone(), verb, outcome.exit.clone());
         self.trace.add(self.now, Some(node), line);
         if verb == Verb::Start && outcome.exit == Exit::Code(0) {
-            self.set_lease(node, name);
+            self.set_lease(node, name, Duration::ZERO);
         }
-        if verb == Verb::Start && self.config.files.is_empty() {
-            self.observe(|watch, world| watch.harm.start_ended(world, node, name, outcome.exit != Exit::Code(0)));
-        }
-        self.watch.progress.script_ended(node, &script.command, &outcome);
-        self.watch.changed();
+        self.observe(|watch, world| watch.script_ended(world, node, &script.command, &outcome));
         match script.job {
-            Some(job) => self.handle(node, Event::JobEnded { job, outcome }),
+            Some(job) => self.send_result(node, Event::JobEnded { job, outcome }),
             None => self.report_disowned(node),
         }
     }

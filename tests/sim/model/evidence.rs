@@ -1,0 +1,97 @@
+//! What a run has shown besides passing: which checks could have failed, and which known faults occurred.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Check {
+    /// No overlap at all was allowed.
+    NeverTwice,
+    /// A group had to be started in a quiet period, which would have lasted until its time limit.
+    Progress,
+    /// The same, after the loss of its node.
+    Takeover,
+    TakeoverAfterFencing,
+    TakeoverWithWitness,
+    TakeoverWithQuorum,
+    TakeoverAfterQuorumEdit,
+    /// A group was served from a fault to the end of the quiet period, and nothing would have excused a stop.
+    NoHarm,
+    /// The same, from the return of a node.
+    NoHarmOnReturn,
+    /// A service that needs a disk was started after the first incident.
+    Storage,
+    /// A service was stopped manually during a pause, and nothing would have excused a start.
+    Pause,
+}
+
+impl Check {
+    const NAMES: [(Self, &str); 11] = [
+        (Self::NeverTwice, "never twice"),
+        (Self::Progress, "progress"),
+        (Self::Takeover, "takeover"),
+        (Self::TakeoverAfterFencing, "takeover after fencing"),
+        (Self::TakeoverWithWitness, "takeover with a witness"),
+        (Self::TakeoverWithQuorum, "takeover with quorum"),
+        (Self::TakeoverAfterQuorumEdit, "takeover with edited quorum settings"),
+        (Self::NoHarm, "no harm"),
+        (Self::NoHarmOnReturn, "no harm when a peer returns"),
+        (Self::Storage, "storage before service"),
+        (Self::Pause, "pause"),
+    ];
+}
+
+/// A violation that is counted instead of failing the run. Each has a test in `known_faults.rs` that names its issue.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum KnownFault {
+    /// After a fault, a service runs without the storage on an earlier line.
+    SeparatedLines,
+    /// An edit starts or stops storage beneath a running service.
+    EditedStorage,
+    /// After an edit of the arguments of all its resources, a line starts before its old version has stopped.
+    EditedArguments,
+    /// A paused group that has failed to start is retried.
+    RetryDuringPause,
+}
+
+#[derive(Debug, Default)]
+pub struct Evidence {
+    pub judged: BTreeSet<Check>,
+    pub known_faults: BTreeSet<KnownFault>,
+}
+
+/// The evidence of many schedules.
+#[derive(Debug, Default)]
+pub struct Tally {
+    schedules: usize,
+    judged: BTreeMap<Check, usize>,
+    known_faults: BTreeMap<KnownFault, usize>,
+}
+
+impl Tally {
+    pub fn add(&mut self, evidence: &Evidence) {
+        self.schedules += 1;
+        for check in &evidence.judged {
+            *self.judged.entry(*check).or_default() += 1;
+        }
+        for fault in &evidence.known_faults {
+            *self.known_faults.entry(*fault).or_default() += 1;
+        }
+    }
+
+    pub fn percent(&self, check: Check) -> usize {
+        self.judged.get(&check).map_or(0, |count| count * 100 / self.schedules)
+    }
+
+    /// Omits the checks that do not apply to any of these schedules. tests/run repeats the lines in its summary.
+    pub fn print(&self, title: &str) {
+        let total = self.schedules;
+        for (check, name) in Check::NAMES {
+            if let Some(count) = self.judged.get(&check) {
+                println!("JUDGED: {title}: {name}: {count} of {total} schedules");
+            }
+        }
+        for (fault, count) in &self.known_faults {
+            println!("JUDGED: {title}: known fault {fault:?}: {count} of {total} schedules");
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! The *pause* invariant: a paused group is not repaired in place, and is not retried after a failed start.
+
+use super::evidence::{Evidence, KnownFault};
+use super::harm::Harm;
+use super::world::World;
+use ha_base::ids::ResourceName;
+
+#[derive(Debug, Default)]
+pub struct Pause {
+    /// The nodes and paused resources whose start has failed since the last fault or command.
+    failed: Vec<(usize, ResourceName)>,
+}
+
+impl Pause {
+    /// A move or a failover starts even a paused group.
+    pub fn allow_retry(&mut self) {
+        self.failed.clear();
+    }
+
+    pub fn start_failed(&mut self, world: &World, node: usize, resource: &ResourceName) {
+        if world.is_paused(node, resource) {
+            self.failed.push((node, resource.clone()));
+        }
+    }
+
+    pub fn start_begins(
+        &self,
+        world: &World,
+        harm: &Harm,
+        node: usize,
+        resource: &ResourceName,
+        evidence: &mut Evidence,
+    ) -> Result<(), String> {
+        if !world.is_paused(node, resource) {
+            return Ok(());
+        }
+        if world.machines[node].is_stopped_manually(resource) && !harm.is_excused(world, node, resource) {
+            return Err(format!("n{} starts {resource} although it is paused", node + 1));
+        }
+        if self.failed.contains(&(node, resource.clone())) {
+            evidence.known_faults.insert(KnownFault::RetryDuringPause);
+        }
+        Ok(())
+    }
+}
+
+/// Whether some start would violate the invariant now.
+pub fn is_judged(world: &World, harm: &Harm) -> bool {
+    world.nodes().any(|node| {
+        let mut resources = world.machines[node].resources.iter();
+        resources.any(|(name, state)| {
+            state.is_stopped_manually && world.is_paused(node, name) && !harm.is_excused(world, node, name)
+        })
+    })
+}
