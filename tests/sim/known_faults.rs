@@ -85,3 +85,15 @@ fn issue_82_a_new_address_ends_a_pause() {
     sim.fault(Fault::Reload(1));
     expect(&mut sim, 30, "db", &[0]);
 }
+
+#[test]
+fn issue_82_a_service_stays_down_if_its_status_cannot_be_run_when_its_pause_ends() {
+    let mut sim = settled(1, config(&[(0, &["10.0.0.1", "db"])]));
+    sim.fault(Fault::Pause { by: 0, group: 0 });
+    sim.fault(Fault::ManualStop { group: 0 });
+    sim.fault(Fault::ForksFail(0));
+    sim.fault(Fault::Resume { by: 0, group: 0 });
+    sim.at(sim.now() + Duration::from_secs(5), Fault::ForksRecover(0));
+    expect_fault(&mut sim, KnownFault::ResumeWithoutStatus);
+    assert_eq!(sim.serving("db"), []);
+}

@@ -51,6 +51,8 @@ pub enum KnownFault {
     EditedArguments,
     /// A paused group that has failed to start is retried.
     RetryDuringPause,
+    /// The end of a pause does not start a service whose `status` hangs or cannot be run at that moment.
+    ResumeWithoutStatus,
 }
 
 #[derive(Debug, Default)]

@@ -1,6 +1,7 @@
 //! The *no harm* invariant: a resource of a healthy group is stopped only for a [`Cause`].
 
 use super::plan::{Config, Fault};
+use super::program::Program;
 use super::world::{self, World};
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
@@ -29,9 +30,11 @@ enum Cause {
     Quorum,
     /// The master has been stalled for a deadtime.
     HungMaster,
+    /// A replacement process cannot run the scripts that verify the groups it has inherited.
+    Shortage,
 }
 
-const CAUSES: [Cause; 9] = [
+const CAUSES: [Cause; 10] = [
     Cause::Command,
     Cause::Failback,
     Cause::Conflict,
@@ -41,6 +44,7 @@ const CAUSES: [Cause; 9] = [
     Cause::Ping,
     Cause::Quorum,
     Cause::HungMaster,
+    Cause::Shortage,
 ];
 
 #[derive(Debug)]
@@ -103,9 +107,36 @@ impl Harm {
         self.note_causes(world);
     }
 
+    /// Whether the node `rival` may be claiming a group that `owner` has.
+    fn may_claim(&self, world: &World, rival: usize, group: usize, owner: usize) -> bool {
+        let machine = &world.machines[rival];
+        let resources = &self.groups[group];
+        if resources.iter().any(|r| machine.occupies(r)) {
+            return true;
+        }
+        // Without a working master, a claim leaves no trace on the machine.
+        let has_just_died = machine.daemon.is_none() && machine.silent == Some(world.now);
+        if machine.stall.is_some() || (has_just_died && world.net.best_loss(rival, owner) != Some(0)) {
+            return true;
+        }
+        let is_remembered = machine
+            .held
+            .iter()
+            .any(|held| held.resources.first() == resources.first());
+        // The group may be waiting for its turn.
+        let is_at_work = world
+            .config
+            .family(group)
+            .any(|g| machine.is_at_work_on(&self.groups[g]));
+        if is_remembered {
+            return is_at_work || !machine.listens();
+        }
+        let hb3 = machine.daemon.as_ref().and_then(Program::hb3);
+        hb3.is_some_and(|hb3| is_at_work || hb3.claims(&resources[0]) == Some(true))
+    }
+
     fn applies(&self, world: &World, cause: Cause, g: usize, node: usize) -> bool {
         let (config, m, resources) = (world.config, &world.machines[node], &self.groups[g]);
-        let mut others = world.nodes().filter(|i| *i != node).map(|i| &world.machines[i]);
         let (_, deadtime, _) = config.timers(m.settings);
         match cause {
             Cause::Command => {
@@ -117,23 +148,15 @@ impl Harm {
                 let preferred = config.groups[g].0;
                 config.auto_failback != "off" && preferred != node && world.machines[preferred].daemon.is_some()
             }
-            Cause::Conflict => others.any(|other| {
-                let is_remembered = other
-                    .held
-                    .iter()
-                    .any(|held| held.resources.first() == resources.first());
-                let is_up = resources.iter().any(|r| other.occupies(r));
-                // The group may be waiting for its turn there.
-                let is_at_work = config.family(g).any(|g| other.is_at_work_on(&self.groups[g]));
-                let is_claimed = is_remembered || other.hb3;
-                is_up || (is_claimed && is_at_work) || (is_remembered && !other.listens()) || other.stall.is_some()
-            }),
+            Cause::Conflict => world
+                .nodes()
+                .any(|other| other != node && self.may_claim(world, other, g, node)),
             Cause::Unhealthy => {
                 let is_paused = m.has_paused(&resources[0]);
                 let is_intact = resources
                     .iter()
                     .all(|r| m.passes_check(r) || (is_paused && m.is_stopped_manually(r)));
-                !is_intact || (g + 1 == self.groups.len() && m.variant % 3 == 1)
+                !is_intact || world.has_removed(node, g)
             }
             Cause::Sibling => {
                 let has_lost_address = |line: &Vec<ResourceName>| !m.runs(&line[0]) && line.iter().any(|r| m.runs(r));
@@ -163,6 +186,7 @@ impl Harm {
                     && world.has_clear_majority();
                 !is_member || m.excused_at.is_some_and(|at| world.now < at + COMMAND_WITHIN)
             }
+            Cause::Shortage => m.forks_fail && world.now <= m.started_at + config.initdead,
             Cause::HungMaster => m
                 .stall
                 .as_ref()

@@ -15,6 +15,7 @@ use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
 use ha_scripts::job::{Command, Verb};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// The longest pause between the attempts of one node, according to heartbeat(8).
 const LONGEST_PAUSE: Duration = Duration::from_secs(300);
@@ -53,8 +54,8 @@ pub struct Progress {
     /// The clock stands still until this time.
     waits_until: Instant,
     /// When each node last fenced each other node successfully.
-    fenced_at: BTreeMap<(usize, usize), Instant>,
-    /// How often a group has been served while its time limit was running.
+    fenced_at: BTreeMap<(usize, usize), Range<Instant>>,
+    /// How often a running time limit has been met.
     pub recoveries: u64,
 }
 
@@ -116,18 +117,20 @@ impl Progress {
         if let Some(target) = target {
             let last_start = world.machines[by].started_at.max(world.machines[target].started_at);
             let fenced_at = self.fenced_at.get(&(by, target));
-            if fenced_at.is_some_and(|at| last_start < *at && *at <= world.now) && world.machines[target].is_kept_off {
+            if fenced_at.is_some_and(|at| last_start < at.start && at.end <= world.now)
+                && world.machines[target].is_kept_off
+            {
                 return;
             }
             if !fails {
-                self.fenced_at.insert((by, target), end);
+                self.fenced_at.insert((by, target), world.now..end);
             }
         }
         self.wait_until(world.now, if fails { end + DEVICE_RETRY } else { end });
     }
 
     pub fn has_fenced_since(&self, since: Instant) -> bool {
-        self.fenced_at.values().any(|at| *at >= since)
+        self.fenced_at.values().any(|at| at.start >= since)
     }
 
     pub fn force(&mut self) {
@@ -166,9 +169,6 @@ impl Progress {
     }
 
     pub fn script_failed(&mut self, node: usize, command: &Command) {
-        if command.verb == Verb::Status {
-            return;
-        }
         let name = &command.resource.name;
         // A reload adds this resource to the last group.
         let group = match name.as_str() {
@@ -234,14 +234,16 @@ impl Progress {
         let mut due = Instant::NEVER;
         for (g, group) in self.groups.iter_mut().enumerate() {
             let key = group.resources[0].clone();
-            let is_removed = g + 1 == config.groups.len() && world.machines.iter().any(|m| m.variant % 3 == 1);
+            let is_removed = world.nodes().any(|node| world.has_removed(node, g));
             // Our daemon trusts the claim of a 3.0.6 node.
             let is_untrue = world.machines.iter().any(|m| m.is_stuck_with(&key));
             let is_wanted = is_allowed && !is_removed && !is_untrue && !group.is_left_alone(world);
             let is_unowned = group.lacks_owner(world);
             let is_unserved = group.lacks_service(world);
             let is_up = world.machines.iter().any(|m| group.resources.iter().all(|r| m.runs(r)));
-            if is_up && !is_unserved && group.unserved_for.is_some() {
+            let has_found_owner = group.unowned_for.is_some() && world.machines.iter().any(|m| m.occupies(&key));
+            let is_served_again = group.unserved_for.is_some() && is_up && !is_unserved;
+            if has_found_owner || is_served_again {
                 self.recoveries += 1;
             }
             let may_pause = group.may_pause || (is_up && group.move_may_pause);
@@ -271,7 +273,9 @@ impl Progress {
 }
 
 fn can_take(world: &World, node: usize) -> bool {
-    world.is_able(node) && !world.is_in_standby(node)
+    // 3.0.6 can take indefinitely to shut down.
+    let is_leaving = world.machines[node].hb3 && world.machines[node].is_stopping();
+    world.is_able(node) && !world.is_in_standby(node) && !is_leaving
 }
 
 impl Group {
@@ -303,7 +307,7 @@ impl Group {
         let mut candidates = world.nodes().filter(can_start).filter(|_| config.start_fails <= 20);
         let servers = || (world.nodes()).filter(|i| resources.iter().all(|r| world.machines[*i].runs(r)));
         let is_needed = |i| match servers().next() {
-            None => !(is_limping && self.may_pause),
+            None => !(is_limping && (self.may_pause || self.has_failed)),
             Some(_) => servers().all(|server| self.is_better(world, i, server)),
         };
         self.stuck_on.is_empty() && candidates.any(is_needed)

@@ -165,9 +165,18 @@ impl Watch {
         self.changed();
         if has_failed {
             self.storage.allow_separation();
+        }
+        // A start begins with `status`, and fails if that cannot be run.
+        let is_given_up = matches!(outcome.exit, Exit::NotStarted(_));
+        let is_unanswered = command.verb == Verb::Status && !matches!(outcome.exit, Exit::Code(_));
+        let awaits_resume = world.machines[node].is_stopped_manually(resource) && !world.is_paused(node, resource);
+        if is_unanswered && awaits_resume {
+            self.evidence.known_faults.insert(KnownFault::ResumeWithoutStatus);
+        }
+        if has_failed && (command.verb != Verb::Status || is_given_up) {
             self.progress.script_failed(node, command);
         }
-        if command.verb == Verb::Start && world.config.files.is_empty() {
+        if (command.verb == Verb::Start || is_given_up) && world.config.files.is_empty() {
             self.harm.start_ended(world, node, resource, has_failed);
             if has_failed {
                 self.pause.start_failed(world, node, resource);

@@ -52,6 +52,20 @@ impl World<'_> {
         lines.any(|line| line.contains(&resource.as_str()) && marks::since(pauses, line[0]).is_some())
     }
 
+    /// Whether the node's haresources omits the group. A master that dies during a reload keeps the previous file.
+    pub fn has_removed(&self, node: usize, group: usize) -> bool {
+        if group + 1 < self.config.groups.len() {
+            return false;
+        }
+        let machine = &self.machines[node];
+        let key = self.config.groups[group].1[0];
+        let loaded = machine
+            .master
+            .as_ref()
+            .map(|master| &master.supervisor.checkpoint().configuration);
+        machine.variant % 3 == 1 || loaded.is_some_and(|files| !files.texts.haresources.contains(key))
+    }
+
     /// The quorum settings that the first node has stored. No edit removes that node.
     pub fn stored_settings(&self) -> Option<&Quorum> {
         let agreement = self.machines[0].quorum.agreement.as_ref()?;
