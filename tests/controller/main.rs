@@ -13,6 +13,8 @@ mod judge;
 mod network;
 #[path = "../membership/random.rs"]
 mod random;
+#[rustfmt::skip]
+mod regressions;
 mod scenarios;
 mod schedule;
 mod site;
@@ -86,18 +88,8 @@ fn shrink(site: &Site, seed: u64, mut schedule: Schedule) -> Schedule {
     schedule
 }
 
-/// Every crmd and the source's lrmd die during a migration, and the agent completes it. crmd(8) states this limit.
+/// The limit of migrations that crmd(8) states. It is written down in [`regressions`].
 const BEYOND_THE_LIMIT: u64 = 3938;
-
-#[test]
-fn a_migration_that_every_process_has_forgotten_is_a_known_fault() {
-    let (site, schedule) = generate(BEYOND_THE_LIMIT);
-    let result = judge::run(&site, BEYOND_THE_LIMIT, &schedule);
-    assert!(
-        result.is_err_and(|why| why.starts_with("vm1 runs twice")),
-        "remove the limit"
-    );
-}
 
 #[test]
 fn random_schedules_keep_resources_unique_and_running() {
@@ -107,46 +99,6 @@ fn random_schedules_keep_resources_unique_and_running() {
 #[test]
 fn the_quorum_protocol_holds_whatever_the_operator_does() {
     check(generate_protected, seeds(40));
-}
-
-#[test]
-fn rare_races_under_the_quorum_protocol() {
-    check(
-        generate_protected,
-        [
-            101,   // With stonith-enabled=false, the history of a lost node is ignored.
-            766,   // A start is granted after the DC has given up on it.
-            808,   // A frozen partition moves a resource to a node that gets no grant.
-            1286,  // A frozen partition restarts a resource that a lost node has not probed.
-            2439,  // A start on a node without a watchdog is recorded as a failure.
-            4665,  // A deleted resource still counts as active.
-            4960,  // A failure expires again and again while the resource is left alone.
-            5480,  // The peers of an isolated node in maintenance restart.
-            5926,  // A frozen partition counts on an instance that is on a lost node.
-            7437,  // The record of a failure keeps a cancelled monitor active.
-            8677,  // A failure expires while its recovery is blocked.
-            1457,  // A target that has completed its migration stops without a reset.
-            11063, // The target of a migration returns without a watchdog.
-            11873, // With startup-fencing=false, a lost node that has just joined counts as clean.
-            12194, // Only a recurring monitor has detected an unmanaged resource.
-            12619, // lrmd dies before it has stopped a deleted resource.
-            14318, // A shutdown lock ties a resource to a node that its rival has taken.
-        ],
-    );
-}
-
-#[test]
-fn schedules_with_rare_races() {
-    check(
-        generate,
-        [
-            1747, // A probe is ordered before a failure has been reported.
-            2974, // A node in maintenance hides the failure of another instance.
-            3322, // A master is restarted although it cannot be demoted.
-            6588, // A no-op is applied again after a later change.
-            7630, // The CIB of a rebooted node is chosen during a migration.
-        ],
-    );
 }
 
 fn generate(seed: u64) -> (Site, Schedule) {

@@ -13,6 +13,22 @@ pub enum Rule {
     Banned(&'static str, usize),
 }
 
+/// Constraints and containers for the resources that they name.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Part {
+    /// The group `g` of `fs`, `ip` and `app`.
+    Group,
+    GroupAvoidsNode0,
+    /// The clone `disks` of `disk`, which `vm1` needs.
+    Disks,
+    /// The promotable clone `dbs` of `db`, whose master `web` needs.
+    Database,
+    /// `vm1` and `vm2` run on different nodes.
+    MachinesApart,
+    /// `vm2` starts after `vm1`.
+    MachinesInOrder,
+}
+
 #[derive(Clone, Debug, Default)]
 pub struct Site {
     pub nodes: usize,
@@ -129,6 +145,69 @@ impl Site {
         ));
     }
 
+    fn add_part(&mut self, part: Part) {
+        let (lines, rules): (&[&str], &[Rule]) = match part {
+            Part::Group => (
+                &["group g fs ip app"],
+                &[Rule::Needs("ip", "fs"), Rule::Needs("app", "ip")],
+            ),
+            Part::GroupAvoidsNode0 => (&["location never g -inf: node0"], &[Rule::Banned("fs", 0)]),
+            Part::Disks => (
+                &[
+                    "clone disks disk meta interleave=true",
+                    "order disk-first Mandatory: disks vm1",
+                    "colocation on-disk inf: vm1 disks",
+                ],
+                &[Rule::Needs("vm1", "disk")],
+            ),
+            Part::Database => (
+                &[
+                    "clone dbs db meta promotable=true notify=true",
+                    "order db-first Mandatory: dbs:promote web:start",
+                    "colocation on-db inf: web dbs:Promoted",
+                ],
+                &[Rule::NeedsPromoted("web", "db")],
+            ),
+            Part::MachinesApart => (&["colocation apart -inf: vm2 vm1"], &[Rule::Apart("vm2", "vm1")]),
+            Part::MachinesInOrder => (&["order vm1-first Mandatory: vm1 vm2"], &[]),
+        };
+        self.objects.extend(lines.iter().map(|line| line.to_string()));
+        self.rules.extend(rules);
+    }
+
+    pub fn with_properties(mut self, properties: &[(&'static str, &'static str)]) -> Self {
+        self.properties.extend(properties.iter().copied());
+        self
+    }
+
+    /// Each resource with the `on-fail` of its monitor and its meta attributes.
+    pub fn with_resources(mut self, resources: &[(&'static str, &'static str, &str)]) -> Self {
+        for (rsc, on_fail, meta) in resources {
+            self.add(rsc, on_fail, meta);
+        }
+        self
+    }
+
+    pub fn with_parts(mut self, parts: &[Part]) -> Self {
+        for part in parts {
+            self.add_part(*part);
+        }
+        self
+    }
+
+    /// Each resource with a node and its score there.
+    pub fn with_preferences(mut self, preferences: &[(&'static str, usize, u64)]) -> Self {
+        for &(rsc, node, score) in preferences {
+            self.prefer(rsc, node, score);
+        }
+        self
+    }
+
+    pub fn with_stickiness(mut self, stickiness: u64) -> Self {
+        self.stickiness = stickiness;
+        self
+    }
+
     pub fn generate(nodes: usize, random: &mut Random) -> Self {
         let mut site = Self::new(nodes);
         for (name, values) in PROPERTIES {
@@ -170,47 +249,41 @@ impl Site {
             site.add(rsc, on_fail.unwrap_or(&"restart"), meta.unwrap_or(&""));
             random.below(100)
         };
-        let (mut placed, mut lines) = (Vec::new(), Vec::new());
+        let mut placed = Vec::new();
+        let mut parts = Vec::new();
         let shape = add(self, "vm1");
         placed.push("vm1");
         if shape % 2 == 0 {
             let ban = [add(self, "fs"), add(self, "ip"), add(self, "app")][0];
-            lines.push("group g fs ip app".to_owned());
-            self.rules.extend([Rule::Needs("ip", "fs"), Rule::Needs("app", "ip")]);
+            parts.push(Part::Group);
             placed.push("g");
             if ban < 30 && self.nodes > 2 {
-                lines.push("location never g -inf: node0".to_owned());
-                self.rules.push(Rule::Banned("fs", 0));
+                parts.push(Part::GroupAvoidsNode0);
             }
         }
         if shape % 3 == 0 {
             add(self, "disk");
-            lines.push("clone disks disk meta interleave=true".to_owned());
-            lines.push("order disk-first Mandatory: disks vm1".to_owned());
-            lines.push("colocation on-disk inf: vm1 disks".to_owned());
-            self.rules.push(Rule::Needs("vm1", "disk"));
+            parts.push(Part::Disks);
             placed.push("disks");
         }
         if shape % 5 < 2 {
             add(self, "db");
             add(self, "web");
-            lines.push("clone dbs db meta promotable=true notify=true".to_owned());
-            lines.push("order db-first Mandatory: dbs:promote web:start".to_owned());
-            lines.push("colocation on-db inf: web dbs:Promoted".to_owned());
-            self.rules.push(Rule::NeedsPromoted("web", "db"));
+            parts.push(Part::Database);
             placed.extend(["dbs", "web"]);
         }
         if shape % 7 < 2 {
             if add(self, "vm2") < 50 && self.nodes > 2 {
-                lines.push("colocation apart -inf: vm2 vm1".to_owned());
-                self.rules.push(Rule::Apart("vm2", "vm1"));
+                parts.push(Part::MachinesApart);
             }
             if shape >= 50 {
-                lines.push("order vm1-first Mandatory: vm1 vm2".to_owned());
+                parts.push(Part::MachinesInOrder);
             }
             placed.push("vm2");
         }
-        self.objects.extend(lines);
+        for part in parts {
+            self.add_part(part);
+        }
         placed.push("st");
         placed
     }
