@@ -130,6 +130,18 @@ fn distribute(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Clones) {
             break;
         }
     }
+    // If every node gets an instance anyway, moving one to a better node would only restart it here.
+    if !all && !clones.unique && clones.per_node == 1 {
+        for &i in &order {
+            if placer.assigned[i].is_none()
+                && let Some(n) = current(placer, i)
+                && !failed(placer, i, n)
+                && keep(placer, clone, i, n, &mut counts)
+            {
+                placed += 1;
+            }
+        }
+    }
     for &i in &order {
         if placer.assigned[i].is_some() {
             continue;
@@ -144,6 +156,23 @@ fn distribute(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Clones) {
             placed += 1;
         }
     }
+}
+
+/// Places an instance on its current node, however other nodes score. Returns whether it may run there.
+fn keep(
+    placer: &mut Placer<'_>,
+    clone: ResourceIndex,
+    instance: ResourceIndex,
+    node: NodeIndex,
+    counts: &mut BTreeMap<NodeIndex, usize>,
+) -> bool {
+    let others = placer.input.nodes.indices().filter(|n| *n != node);
+    let mut others_full = others.map(|n| (n, 1)).collect();
+    let is_kept = !counts.contains_key(&node) && one(placer, clone, instance, Some(node), false, 1, &mut others_full);
+    if is_kept {
+        counts.insert(node, 1);
+    }
+    is_kept
 }
 
 /// Places one instance. Returns whether it got a node, which must be `prefer` if that is given.
