@@ -128,6 +128,8 @@ impl Steps<'_> {
                 && match configured {
                     _ if rsc.maintenance || node.maintenance => tended,
                     None => input.settings.cancel_orphan_actions && tended,
+                    // Its recovery may be blocked, and without the monitor its failure would expire.
+                    Some(_) if here.failed && here.role == Role::Master => false,
                     // A restart cancels all monitors anyway.
                     Some(op) => stays && role != Role::Stopped && !fits(op, role) && !restarts && !here.blocked,
                 };
