@@ -12,6 +12,7 @@ use crate::agents::protocol::{Fencing, LrmEvent, Request};
 use crate::agents::{Finished, Known, LrmOrder, Status, status};
 use crate::alerts::Alert;
 use crate::cib::{Cib, Edit, Element};
+use crate::policy;
 use crate::policy::input::Input;
 use crate::policy::record::Record;
 use crate::policy::unpack::unpack;
@@ -25,7 +26,7 @@ use ha_scripts::status::{FAILED, NOT_INSTALLED, NOT_RUNNING, OK};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 
-/// The history's exit status for an agent that does not exist.
+/// The history's exit status for an operation that lrmd has refused.
 const GENERIC: i32 = 1;
 /// The maximum number of requests waiting for lrmd. It exceeds what a transition sends to one node at a time.
 const MOST_HELD: usize = 4096;
@@ -605,10 +606,14 @@ impl LocalExecutor {
             .flat_map(|cib| histories(cib, self.node()))
             .map(Element::id);
         let all: BTreeSet<&str> = all.chain(known.iter().map(|known| &*known.rsc)).collect();
-        let unknown = all.into_iter().filter(|rsc| !kept.contains_key(rsc));
-        let mut edits: Vec<Edit> = unknown
-            .flat_map(|rsc| history::cleared(cib, self.node(), rsc))
-            .collect();
+        let blocked = self.blocked_resources(wall, cib);
+        let mut edits = Vec::new();
+        for rsc in all.into_iter().filter(|rsc| !kept.contains_key(rsc)) {
+            edits.extend(history::cleared(cib, self.node(), rsc));
+            if blocked.contains(rsc) {
+                edits.extend(self.inherited_history(rsc));
+            }
+        }
         edits.extend(kept.values().flat_map(|known| self.known_history(wall, cib, known)));
         for mut known in known {
             // A restarted crmd must be able to stop a resource that is no longer configured.
@@ -628,6 +633,34 @@ impl LocalExecutor {
             true => Vec::new(),
             false => vec![self.write(edits)],
         }
+    }
+
+    /// The resources that a failure has blocked on this node. A probe would hide the failure and lift the block.
+    fn blocked_resources(&self, wall: Wall, cib: &Cib) -> BTreeSet<String> {
+        let mut input = unpack(cib, wall);
+        let state = policy::history::read(cib, &mut input);
+        let me = input.node(&self.uname);
+        let blocked = state.on.iter().filter(|((_, n), here)| Some(*n) == me && here.blocked);
+        blocked.map(|((r, _), _)| input.resources[*r].plain.clone()).collect()
+    }
+
+    /// Restores a resource's last operation and last failure for a new lrmd, which has no monitors and counts its
+    /// calls from 1. Returns `None` if the resource must be probed, because an operation was in progress.
+    fn inherited_history(&self, rsc: &str) -> Option<Edit> {
+        let mut resource = self.histories().find(|history| history.id() == rsc)?.clone();
+        if resource.children.iter().any(|line| line.get("call-id") == Some("-1")) {
+            return None;
+        }
+        let failure = history::last_failure_id(rsc);
+        resource
+            .children
+            .retain(|line| line.id() == failure || line.get("interval") == Some("0"));
+        // Entries with the same call id and time are read in the order of the document.
+        resource.children.sort_by_key(|line| line.id() == failure);
+        for line in &mut resource.children {
+            line.set("call-id", "0");
+        }
+        Some(history::restored(self.node(), resource))
     }
 
     /// Probes the deleted resources whose history was lost with lrmd. The DC no longer knows of them.

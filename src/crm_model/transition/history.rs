@@ -117,6 +117,11 @@ pub fn line(node: Node<'_>, record: &Record, id: String) -> Edit {
     modify(node.history(resource))
 }
 
+/// The edit that writes an `lrm_resource` element with its entries.
+pub fn restored(node: Node<'_>, resource: Element) -> Edit {
+    modify(node.history(resource))
+}
+
 /// While one of these operations is in progress, its entry stands beside the last one, which shows the role.
 const KEEP_LAST: [&str; 3] = ["stop", "demote", "migrate_to"];
 
