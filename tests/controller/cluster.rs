@@ -2,8 +2,10 @@
 
 mod crmd;
 mod lrmd;
+mod stalls;
 pub mod voting;
 
+use crate::judge::{Disturbance, Observer};
 use crate::network::{KEEPALIVE, Link, Packet};
 use crate::random::Random;
 use crate::site::{Site, node_name};
@@ -33,6 +35,8 @@ struct Crmd {
     has_lease: bool,
     /// The number of tools that are waiting for an answer.
     waiting_tools: usize,
+    /// The events that are waiting for the end of a stall.
+    backlog: Option<Vec<Event>>,
 }
 
 #[derive(Default)]
@@ -43,6 +47,10 @@ struct Machine {
     lrmd: Option<(Life, Executor)>,
     /// The running agents, each with the lrmd that started it.
     agents: BTreeMap<u64, (Life, JobId, Call)>,
+    /// The number of requests on which the fence device is working.
+    fencings: usize,
+    /// The events that are waiting for the end of lrmd's stall.
+    lrmd_backlog: Option<Vec<executor::Event>>,
     disk: Option<(Cib, Mark)>,
     /// The seconds by which its wall clock is ahead. `failure-timeout` requires this to be less than the timeout.
     skew: u64,
@@ -74,6 +82,8 @@ enum Due {
     Watchdog,
     Standing(Life, Option<Standing>),
     StartHeartbeat,
+    ResumeCrmd(Life),
+    ResumeLrmd(Life),
     /// This happens only if the power is off.
     Boot,
 }
@@ -81,6 +91,7 @@ enum Due {
 pub struct Cluster {
     pub site: Site,
     pub world: World,
+    pub observer: Observer,
     pub random: Random,
     pub now: u64,
     /// Counts everything except idle traffic, so that a fault can be injected at any such event.
@@ -103,6 +114,8 @@ pub struct Cluster {
     pub device_failures: u64,
     /// The nodes that stay off after a shutdown or a fencing.
     pub kept_off: BTreeSet<usize>,
+    /// The one among them whose hardware has failed.
+    pub destroyed: Option<usize>,
     machines: Vec<Machine>,
     /// By sender and receiver.
     pub links: BTreeMap<(usize, usize), Link>,
@@ -128,6 +141,8 @@ impl Cluster {
                 .map(|pair| (pair, Link::default()))
                 .collect(),
             world: World::new(&site),
+            observer: Observer::default(),
+            destroyed: None,
             site,
             random,
             now: 1_000_000,
@@ -202,6 +217,19 @@ impl Cluster {
         self.machines.iter().any(|machine| machine.then.is_some())
     }
 
+    pub fn is_leaving(&self, node: usize) -> bool {
+        self.machines[node].then.is_some()
+    }
+
+    /// Whether a one-shot agent or a fence device is at work, or a daemon is stalled.
+    pub fn is_working(&self) -> bool {
+        self.machines.iter().any(|machine| {
+            machine.fencings > 0
+                || machine.is_stalled()
+                || machine.agents.values().any(|(.., call)| call.order.interval.is_zero())
+        })
+    }
+
     /// Runs until the condition holds, a rule is violated or `limit` milliseconds have passed. Returns the condition.
     pub fn run_until(&mut self, limit: u64, done: impl Fn(&Self) -> bool) -> bool {
         let until = self.now + limit;
@@ -222,11 +250,14 @@ impl Cluster {
             .filter_map(|(n, m)| Some((m.crmd.as_ref()?.tick_at, n)))
             .min();
         let timer = machines()
+            .filter(|(_, m)| m.lrmd_backlog.is_none())
             .filter_map(|(n, m)| Some((m.lrmd.as_ref()?.1.deadline().as_millis(), n)))
             .min();
         let due = self.queue.first_key_value().map(|((at, _), _)| *at);
         let times = [due, packet.map(|p| p.0), timer.map(|t| t.0), tick.map(|t| t.0)];
+        let before = self.now;
         self.now = times.into_iter().flatten().fold(until, u64::min).max(self.now);
+        self.observe(self.now - before);
         let now = self.now;
         if due.is_some_and(|at| at <= now) {
             let (node, boot, due) = self.queue.pop_first().expect("it is due").1;
@@ -253,6 +284,8 @@ impl Cluster {
             Due::StartLrmd if self.machines[node].lrmd.is_none() && self.has_heartbeat(node) => self.start_lrmd(node),
             Due::StartHeartbeat => self.start_daemons(node),
             Due::Vote(input) => self.vote(node, input),
+            Due::ResumeCrmd(of) => self.resume_crmd(node, of),
+            Due::ResumeLrmd(of) => self.resume_lrmd(node, of),
             Due::Wake => self.wake(node),
             Due::Watchdog => self.check_watchdog(node),
             Due::Standing(of, standing) if life == Some(of) => self.feed(node, Event::Standing(standing)),
@@ -318,6 +351,9 @@ impl Cluster {
         }
         trace(self.now, node, "heartbeat has stopped");
         self.machines[node].lrmd = None;
+        self.world.lrmd_has_died(node);
+        self.world.crmd_has_died(node);
+        self.disturb(Disturbance::Membership);
         self.soon(node, 20_000, Due::StartHeartbeat);
         self.count_event();
     }
@@ -333,6 +369,8 @@ impl Cluster {
             ..Machine::default()
         };
         self.world.power_off(node);
+        self.note_end_of_crmd(node);
+        self.disturb(Disturbance::Membership);
         self.count_event();
     }
 

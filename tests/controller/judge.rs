@@ -1,13 +1,26 @@
 //! What must hold once the cluster has come to rest. [`crate::world`] checks what must hold at every moment.
 
+mod coverage;
+mod harm;
+mod known_harm;
+mod limits;
+mod observer;
+mod partition;
+mod progress;
+
+pub use coverage::{Check, Coverage};
+pub use limits::Disturbance;
+pub use observer::Observer;
+
 use crate::cluster::Cluster;
 use crate::cluster::voting::Voter;
 use crate::schedule::{Step, Who};
-use crate::site::{CLONES, MONITOR_SECONDS, Rule, Setting, Site, node_of};
+use crate::site::{AMPLE, CLONES, MONITOR_SECONDS, Rule, Setting, Site, node_of};
+use crate::violation::Violation;
 use crate::world::Role;
 use ha_crm_model::policy::input::Role as Shown;
 use ha_crm_model::policy::{history, unpack};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A cluster is at rest after this many milliseconds without an event. By then, every monitor has run.
 const AT_REST: u64 = 2 * MONITOR_SECONDS * 1000 + 2000;
@@ -15,31 +28,96 @@ const AT_REST: u64 = 2 * MONITOR_SECONDS * 1000 + 2000;
 const LONGEST: u64 = 40 * 60 * 1000;
 
 /// Runs a schedule, repairs everything, and judges the result.
-pub fn run(site: &Site, seed: u64, schedule: &[(u64, Step)]) -> Result<(), String> {
+pub fn run(site: &Site, seed: u64, schedule: &[(u64, Step)]) -> Result<(), Violation> {
     let mut cluster = Cluster::running(site.clone(), seed)?;
-    cluster.follow(schedule);
-    cluster.settle()?;
-    let steps = || schedule.iter().map(|(_, step)| *step);
-    // Without stickiness, the policy is free to rebalance while a history is missing.
-    let may_stop = site.stickiness == 0 || steps().any(Step::may_stop);
-    if let Some(outage) = cluster.world.outages.first().filter(|_| !may_stop) {
-        return Err(format!("{outage} has no cause"));
-    }
-    if let Some(node) = cluster.fenced.first().filter(|_| !steps().any(Step::may_fence)) {
-        return Err(format!("node{node} is fenced without a cause"));
-    }
-    let result = cluster.recover();
-    match cluster.self_resets.first() {
-        Some(node) if !steps().any(|step| step.may_reset(site)) => {
-            Err(format!("node{node} resets itself without a cause"))
-        }
-        _ => result,
+    crate::start_tracing();
+    cluster.judge(schedule)
+}
+
+/// Like [`run`], but sets the known faults aside, and counts the checks that have applied.
+pub fn run_random(site: &Site, seed: u64, schedule: &[(u64, Step)], coverage: &mut Coverage) -> Result<(), Violation> {
+    let mut cluster = Cluster::running(site.clone(), seed)?;
+    cluster.world.set_aside = Some(BTreeSet::new());
+    let result = cluster.judge(schedule);
+    coverage.add(
+        &cluster.observer.judged,
+        &cluster.world.set_aside.take().unwrap_or_default(),
+    );
+    match result {
+        Err(violation) if violation.known_fault().is_some() => Ok(()),
+        other => other,
     }
 }
 
 impl Cluster {
+    pub fn judge(&mut self, schedule: &[(u64, Step)]) -> Result<(), Violation> {
+        self.observer.is_on = true;
+        let mut taken = Vec::new();
+        for part in schedule.split(|(_, step)| *step == Step::Rest) {
+            self.follow(part);
+            taken.extend(part.iter().map(|(_, step)| *step));
+            self.rest()?;
+            self.count_progress();
+            self.count_harm(taken.last() == Some(&Step::Return));
+            self.check_causes(&taken)?;
+        }
+        let result = self.recover();
+        self.check_resets(&taken)?;
+        result?;
+        self.observer.judged.insert(Check::Safety);
+        Ok(())
+    }
+
+    /// A quiet period. Nothing is repaired until every service that can run is running.
+    pub fn rest(&mut self) -> Result<(), Violation> {
+        self.settle()?;
+        if !self.observer.progress.is_pending() {
+            return Ok(());
+        }
+        let is_done = self.run_until(LONGEST, |c| !c.observer.progress.is_pending());
+        if !is_done {
+            self.world.violate(Violation::NeverAtRest);
+        }
+        self.settle()
+    }
+
+    /// An outage, a fencing or a reset needs a step that can cause one.
+    fn check_causes(&mut self, steps: &[Step]) -> Result<(), Violation> {
+        // Without stickiness, the policy is free to rebalance while a history is missing.
+        let may_stop = self.site.stickiness == 0 || steps.iter().any(|step| step.may_stop());
+        if !may_stop && let Some(outage) = self.world.outages.first() {
+            return Err(Violation::OutageWithoutFault(outage.clone()));
+        }
+        if !steps.iter().any(|step| step.may_fence()) {
+            if self.site.has_device() {
+                self.observer.judged.insert(Check::NoFencing);
+            }
+            if let Some(node) = self.fenced.first() {
+                return Err(Violation::FencedWithoutCause(*node));
+            }
+        }
+        self.check_resets(steps)
+    }
+
+    fn check_resets(&mut self, steps: &[Step]) -> Result<(), Violation> {
+        let Some(stop_within) = self.site.stop_within else {
+            return Ok(());
+        };
+        // A destroyed node may have taken the survivor's lease with it.
+
+        if self.observer.has_lost_quorum && stop_within != AMPLE || steps.iter().any(|step| step.may_reset(&self.site))
+        {
+            return Ok(());
+        }
+        self.observer.judged.insert(Check::NoReset);
+        match self.self_resets.first() {
+            Some(node) => Err(Violation::ResetWithoutCause(*node)),
+            None => Ok(()),
+        }
+    }
+
     /// A cluster that has loaded its configuration and started all resources.
-    pub fn running(site: Site, seed: u64) -> Result<Self, String> {
+    pub fn running(site: Site, seed: u64) -> Result<Self, Violation> {
         let mut cluster = Self::new(site, seed);
         cluster.run_until(15_000, |_| false);
         cluster.take(Step::Restore);
@@ -50,7 +128,7 @@ impl Cluster {
     }
 
     /// Runs until nothing happens any more. A cluster that is cut apart or incomplete need not come to rest.
-    pub fn settle(&mut self) -> Result<(), String> {
+    pub fn settle(&mut self) -> Result<(), Violation> {
         let is_cut = self.links.values().any(|link| link.is_cut);
         let is_whole = !is_cut && self.world.powered.len() + self.kept_off.len() == self.site.nodes;
         let limit = if is_whole { LONGEST } else { 6 * AT_REST };
@@ -69,13 +147,13 @@ impl Cluster {
         });
         match self.world.violation.clone() {
             Some(violation) => Err(violation),
-            None if is_whole && !has_settled => Err("the cluster does not come to rest".to_owned()),
+            None if is_whole && !has_settled => Err(Violation::NeverAtRest),
             None => Ok(()),
         }
     }
 
     /// Boots the nodes that are off until all stay up.
-    fn boot_all(&mut self) -> Result<(), String> {
+    fn boot_all(&mut self) -> Result<(), Violation> {
         for _ in 0..=self.site.nodes {
             (0..self.site.nodes).for_each(|node| self.boot(node));
             self.settle()?;
@@ -83,13 +161,16 @@ impl Cluster {
                 return Ok(());
             }
         }
-        Err("nodes keep being fenced".to_owned())
+        Err(Violation::EndlessFencing)
     }
 
     /// Ends all faults and undoes the operator's changes. Everything must then run, at the latest after a cleanup.
-    pub fn recover(&mut self) -> Result<(), String> {
+    pub fn recover(&mut self) -> Result<(), Violation> {
         (self.device_failures, self.world.failing) = (0, Vec::new());
         self.take(Step::Heal);
+        if self.destroyed.is_some() {
+            self.take(Step::Return);
+        }
         if self.site.stop_within.is_some() {
             self.kept_off.clear();
             self.voters.iter_mut().for_each(|voter| voter.lacks_watchdog = false);
@@ -116,14 +197,12 @@ impl Cluster {
             self.boot_all()?;
         }
         self.check_status(true)?;
-        if let Some((rsc, node)) = self.world.doomed.first() {
-            return Err(format!(
-                "node{node} has received {rsc} while self-fencing, and is not reset"
-            ));
+        if let Some(place) = self.world.doomed.first() {
+            return Err(Violation::SurvivesSelfFencing(place.clone()));
         }
         self.check_running()?;
         match (0..self.site.nodes).find(|node| self.waiting_tools(*node) > 0) {
-            Some(node) => Err(format!("a tool on node{node} gets no answer")),
+            Some(node) => Err(Violation::ToolUnanswered(node)),
             None => Ok(()),
         }
     }
@@ -142,7 +221,7 @@ impl Cluster {
         })
     }
 
-    fn boot_all_but(&mut self, node: Option<usize>) -> Result<(), String> {
+    fn boot_all_but(&mut self, node: Option<usize>) -> Result<(), Violation> {
         self.kept_off.extend(node);
         self.boot_all()
     }
@@ -177,21 +256,25 @@ impl Cluster {
         if !step.keeps_blocks() {
             return self.world.blocked.clear();
         }
-        for node in (0..self.site.nodes).filter(|_| is_at_rest) {
+        if !is_at_rest {
+            return;
+        }
+        for node in 0..self.site.nodes {
             let blocked = self
                 .shown(node)
                 .into_iter()
                 .filter(|((_, on), (.., blocked))| *on == node && *blocked);
-            let places = blocked
-                .map(|(place, _)| place)
-                .filter(|(rsc, _)| self.site.blocking.contains(&&**rsc));
+            let places = blocked.map(|(place, _)| place).filter(|(rsc, _)| self.site.blocks(rsc));
             self.world.blocked.extend(places);
+        }
+        if !self.world.blocked.is_empty() {
+            self.observer.judged.insert(Check::Block);
         }
     }
 
     /// Every node shows the resources where they are. Before a cleanup, a copy that is shown as failed may be in any
     /// state, and so may a machine whose migration a blocked resource may have left unfinished.
-    fn check_status(&self, is_clean: bool) -> Result<(), String> {
+    fn check_status(&self, is_clean: bool) -> Result<(), Violation> {
         for &on in &self.world.powered {
             let shown = self.shown(on);
             let is_blocked = shown.values().any(|(.., blocked)| *blocked);
@@ -205,9 +288,13 @@ impl Cluster {
                 let (role, failed, _) = shown.get(&((*rsc).to_owned(), node)).copied().unwrap_or(stopped);
                 let really = self.world.role(rsc, node);
                 if failed && is_clean || !failed && role != really {
-                    return Err(format!(
-                        "node{on} shows {rsc} on node{node} as {role:?} (failed: {failed}), but it is {really:?}"
-                    ));
+                    return Err(Violation::WrongStatus {
+                        on,
+                        place: (rsc.to_string(), node),
+                        shown: role,
+                        is_shown_failed: failed,
+                        real: really,
+                    });
                 }
             }
         }
@@ -215,7 +302,7 @@ impl Cluster {
     }
 
     /// Every resource runs, and every constraint holds.
-    pub fn check_running(&self) -> Result<(), String> {
+    pub fn check_running(&self) -> Result<(), Violation> {
         let nodes = |rsc| self.world.nodes_of(rsc, Role::Running);
         for rsc in &self.site.resources {
             let wanted = if CLONES.contains(rsc) {
@@ -224,7 +311,7 @@ impl Cluster {
                 1
             };
             if nodes(rsc).len() != wanted {
-                return Err(format!("{rsc} could run, but is only on the nodes {:?}", nodes(rsc)));
+                return Err(Violation::MissingAfterRepair { rsc, nodes: nodes(rsc) });
             }
         }
         for rule in &self.site.rules {
@@ -233,9 +320,10 @@ impl Cluster {
                 Rule::NeedsPromoted(rsc, on) => self.world.nodes_of(on, Role::Promoted) == nodes(rsc),
                 Rule::Apart(one, other) => nodes(one) != nodes(other),
                 Rule::Banned(rsc, node) => nodes(rsc) != [node],
+                Rule::After(..) => true,
             };
             if !holds {
-                return Err(format!("{rule:?} does not hold"));
+                return Err(Violation::BrokenRule(*rule));
             }
         }
         Ok(())

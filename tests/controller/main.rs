@@ -1,15 +1,18 @@
 //! crmd's controller with the real policy, membership and fencing, judged by where the resources really run.
 //!
-//! The simulator has no stalled processes or failing disks, and its clocks differ by less than `failure-timeout`. In
-//! schedule.rs, `may_reset` lists the permitted causes of a reset, and `is_covered` omits the faults whose protection
-//! a property has turned off.
+//! The simulator has no failing disks or agents that time out, heartbeat never stalls, and the clocks differ by less
+//! than `failure-timeout`. In schedule.rs, `may_reset` lists the permitted causes of a reset, and `is_covered` omits
+//! the faults whose protection a property has turned off. The excuses for a service that is down are in
+//! judge/progress.rs, and those for a stop in judge/harm.rs.
 //!
 //! A failing schedule is identified by its seed, and is printed without the steps that do not matter.
 //! `HA_TEST_SEED=… HA_TEST_COUNT=1 HA_TEST_LOG=1` reruns that short form with the nodes' logs. With
 //! `HA_TEST_INPUTS=DIRECTORY`, it also saves the input of each plan for crm_simulate.
 
 mod cluster;
+mod intent;
 mod judge;
+mod known_faults;
 mod network;
 #[path = "../membership/random.rs"]
 mod random;
@@ -18,13 +21,17 @@ mod regressions;
 mod scenarios;
 mod schedule;
 mod site;
+mod violation;
 mod world;
 
 use ha_crm_model::language::daemons::DAEMONS;
+use judge::{Check, Coverage};
 use random::{Random, seeds};
-use schedule::Schedule;
+use schedule::{Schedule, Step};
 use site::Site;
 use std::cell::Cell;
+use std::mem::discriminant;
+use violation::Violation;
 
 thread_local! {
     static IS_TRACING: Cell<bool> = const { Cell::new(false) };
@@ -76,34 +83,35 @@ fn save_input(now: u64, text: &str) {
     }
 }
 
-/// Removes the steps without which the schedule still fails.
-fn shrink(site: &Site, seed: u64, mut schedule: Schedule) -> Schedule {
+/// Removes the steps without which the schedule still fails in the same way.
+fn shrink(site: &Site, seed: u64, mut schedule: Schedule, violation: &Violation) -> Schedule {
     for at in (0..schedule.len()).rev() {
         let mut shorter = schedule.clone();
-        shorter.remove(at);
-        if judge::run(site, seed, &shorter).is_err() {
+        // Only a quiet period makes it certain that a destroyed node has been fenced.
+        if shorter.remove(at).1 == Step::Rest {
+            continue;
+        }
+        let result = judge::run_random(site, seed, &shorter, &mut Coverage::default());
+        if result.is_err_and(|other| discriminant(&other) == discriminant(violation)) {
             schedule = shorter;
         }
     }
     schedule
 }
 
-/// The limit of migrations that crmd(8) states. It is written down in [`regressions`].
-const BEYOND_THE_LIMIT: u64 = 3938;
-
 #[test]
 fn random_schedules_keep_resources_unique_and_running() {
-    check(generate, seeds(100).filter(|seed| *seed != BEYOND_THE_LIMIT));
+    check("crm", generate, 100);
 }
 
 #[test]
 fn the_quorum_protocol_holds_whatever_the_operator_does() {
-    check(generate_protected, seeds(40));
+    check("crm-quorum", generate_protected, 40);
 }
 
 fn generate(seed: u64) -> (Site, Schedule) {
     let mut random = Random::new(seed);
-    let nodes = [2, 3, 3, 3, 4][random.below(5) as usize];
+    let nodes = [2, 2, 3, 3, 3, 4][random.below(6) as usize];
     let site = Site::generate(nodes, &mut random);
     let schedule = schedule::generate(&mut random, &site);
     (site, schedule)
@@ -118,25 +126,41 @@ fn generate_protected(seed: u64) -> (Site, Schedule) {
     (site, schedule)
 }
 
-fn check(generate: fn(u64) -> (Site, Schedule), seeds: impl IntoIterator<Item = u64>) {
+/// Shrinking takes many runs, so only the first few failures are shrunk.
+const MAX_SHRUNK: u64 = 3;
+
+fn check(name: &str, generate: fn(u64) -> (Site, Schedule), usual_count: u64) {
+    let mut coverage = Coverage::default();
     let mut failures = 0;
-    for seed in seeds {
-        let (site, schedule) = generate(seed);
-        if judge::run(&site, seed, &schedule).is_ok() {
+    for seed in seeds(usual_count) {
+        let (site, mut schedule) = generate(seed);
+        let Err(mut violation) = judge::run_random(&site, seed, &schedule, &mut coverage) else {
             continue;
+        };
+        failures += 1;
+        if failures <= MAX_SHRUNK {
+            schedule = shrink(&site, seed, schedule, &violation);
+            start_tracing();
+            trace(0, usize::MAX, &site.text());
+            violation = judge::run_random(&site, seed, &schedule, &mut Coverage::default())
+                .expect_err("the simulation is deterministic");
+            IS_TRACING.set(false);
         }
-        let schedule = shrink(&site, seed, schedule);
-        start_tracing();
-        trace(0, usize::MAX, &site.text());
-        let why = judge::run(&site, seed, &schedule).expect_err("the simulation is deterministic");
-        IS_TRACING.set(false);
         println!(
-            "FAILED seed {seed}: {why}; {} nodes, {:?}, {:?}, {schedule:?}",
+            "FAILED seed {seed}: {violation:?}; {} nodes, {:?}, {:?}, {schedule:?}",
             site.nodes, site.stop_within, site.properties
         );
-        failures += 1;
     }
+    coverage.print(name);
     assert_eq!(failures, 0);
+    if coverage.schedules >= usual_count {
+        for check in [Check::Progress, Check::NoHarm] {
+            assert!(
+                100 * coverage.count(check) >= 80 * coverage.schedules,
+                "{check:?} is judged too rarely"
+            );
+        }
+    }
 }
 
 #[test]

@@ -464,21 +464,3 @@ fn the_cib_of_a_rebooted_node_is_chosen_during_a_migration() {
     ];
     assert_eq!(run(&site, 7630, &steps), Ok(()));
 }
-
-/// Every crmd and the source's lrmd die during a migration, and the agent completes it. crmd(8) states this limit.
-#[test]
-fn a_migration_that_every_process_has_forgotten_ends_with_two_copies() {
-    let site = Site::new(3)
-        .with_properties(&[("shutdown-escalation", "2min")])
-        .with_resources(&[
-            ("vm1", "restart", ""), ("fs", "restart", ""), ("ip", "restart", ""),
-            ("app", "block", "migration-threshold=2 failure-timeout=30s"), ("vm2", "restart", "priority=5"),
-        ])
-        .with_parts(&[Group, GroupAvoidsNode0, MachinesApart, MachinesInOrder])
-        .with_preferences(&[("vm2", 0, 20)]);
-    let steps = [
-        (0, Move("vm1", 2)), (12, Move("fs", 2)), (0, Move("vm1", 1)), (4, DeviceFails), (5, KillLrmd(Node(1))),
-        (8, KillEveryCrmd),
-    ];
-    assert!(run(&site, 3938, &steps).is_err_and(|why| why.starts_with("vm1 runs twice")), "remove the limit");
-}

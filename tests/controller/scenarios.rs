@@ -26,7 +26,7 @@ fn after(site: &Site, seed: u64, steps: &[Step]) -> Cluster {
         cluster.take(*step);
         cluster
             .settle()
-            .unwrap_or_else(|why| panic!("seed {seed}, after {step:?} of {steps:?}: {why}"));
+            .unwrap_or_else(|why| panic!("seed {seed}, after {step:?} of {steps:?}: {why:?}"));
     }
     cluster
 }
@@ -538,4 +538,29 @@ fn a_node_that_was_confirmed_to_be_off_can_fence_once_it_is_back() {
     let [node, action, client] = ["node0", "off", "test"].map(str::to_owned);
     cluster.ask(0, ToolRequest::Fence(Order { node, action, client }));
     assert!(cluster.run_until(20_000, |c| c.fenced == [0]));
+}
+
+#[test]
+fn a_block_outlasts_lrmd_until_a_cleanup_or_another_on_fail() {
+    for release in [Cleanup, Restore] {
+        let mut cluster = after(
+            &site("fs", "block", &[]),
+            1,
+            &[Crash("fs"), KillLrmd(Node(0)), KillLrmd(Node(0))],
+        );
+        assert_eq!(cluster.world.nodes_of("fs", Role::Running), []);
+        cluster.site = site("fs", "restart", &[]);
+        cluster.take(release);
+        cluster.settle().unwrap();
+        assert_eq!(cluster.world.nodes_of("fs", Role::Running), [0], "{release:?}");
+    }
+}
+
+#[test]
+fn the_return_of_a_preferred_node_restarts_no_instance_of_a_clone() {
+    let mut site = site("disk", "restart", &[]);
+    site.objects.retain(|line| !line.starts_with("location"));
+    site.objects.push("clone disks disk".to_owned());
+    site.prefer("disks", 0, 100);
+    assert_eq!(after(&site, 1, &[Reset(Node(0))]).world.outages, [""; 0]);
 }

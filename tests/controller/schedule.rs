@@ -2,8 +2,9 @@
 
 use crate::cluster::voting::Input;
 use crate::cluster::{Cluster, Then};
+use crate::judge::Disturbance;
 use crate::random::Random;
-use crate::site::{AMPLE, SWITCHES, Setting, Site, node_name, node_of};
+use crate::site::{AMPLE, CLONES, SWITCHES, Setting, Site, node_name, node_of};
 use crate::trace;
 use crate::world::Role;
 use ha_crm_model::cib::edit::Origin;
@@ -22,22 +23,33 @@ pub enum Who {
     /// The nodes of the most recent migration.
     Source,
     Target,
+    /// The node on which a resource was last started.
+    Owner(&'static str),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Step {
+    /// A quiet period, which lasts until the cluster has done all that it must do.
+    Rest,
+    /// The node loses power, and not even a fence device can boot it.
+    Destroy(Who),
+    /// The destroyed node boots.
+    Return,
     PowerOff(Who),
     Reset(Who),
     /// With the milliseconds until the next crmd starts.
     KillCrmd(Who, u64),
     KillEveryCrmd,
     KillLrmd(Who),
+    /// With the duration in milliseconds.
+    StallCrmd(Who, u64),
+    StallLrmd(Who, u64),
     Isolate(Who),
     /// One direction only.
     Cut(Who, usize),
     Heal,
     DeviceFails,
-    /// The next call of this operation fails, after having its effect or without it.
+    /// The next call of this operation fails, after having its effect or without it. `monitor` includes `probe`.
     AgentFails(&'static str, bool),
     Crash(&'static str),
     Reboot(Who),
@@ -51,6 +63,10 @@ pub enum Step {
     Switch(&'static str, bool),
     Disable(&'static str, bool),
     ChangeParameter(&'static str),
+    /// Changes the parameter by which the agent finds its instance.
+    ChangeInstance(&'static str),
+    /// Changes a parameter that the agent can reload.
+    Tune(&'static str),
     /// Removes a resource with its constraints.
     Delete(&'static str),
     /// Removes a node's entry from the configuration, or from the status.
@@ -89,7 +105,9 @@ impl Step {
         use Step::*;
         !matches!(
             self,
-            Cleanup
+            Rest | StallCrmd(..)
+                | StallLrmd(..)
+                | Cleanup
                 | Refresh(_)
                 | KillLrmd(_)
                 | DeviceFails
@@ -128,7 +146,14 @@ impl Step {
     pub fn keeps_blocks(self) -> bool {
         matches!(
             self,
-            Self::KillCrmd(_, ..2000) | Self::KillEveryCrmd | Self::Move(..) | Self::Standby(..)
+            Self::KillCrmd(_, ..2000)
+                | Self::KillLrmd(_)
+                | Self::StallCrmd(..)
+                | Self::StallLrmd(..)
+                | Self::Rest
+                | Self::KillEveryCrmd
+                | Self::Move(..)
+                | Self::Standby(..)
         )
     }
 
@@ -151,6 +176,19 @@ impl Step {
                 | LoseWatchdog(_)
                 | Terminate(_)
         )
+    }
+
+    fn disturbance(self) -> Option<Disturbance> {
+        use Step::*;
+        match self {
+            // These count when they take effect.
+            Rest | DeviceFails | AgentFails(..) => None,
+            Crash(_) | KillLrmd(_) => Some(Disturbance::Resource),
+            StallCrmd(..) | StallLrmd(..) | Move(..) | Unmove(_) | Cleanup | Refresh(_) | Standby(..)
+            | NodeMaintenance(..) | Switch(..) | Disable(..) | ChangeParameter(_) | ChangeInstance(_) | Tune(_)
+            | Delete(_) | Restore | Unmanage(..) | DeleteNode(_) | DeleteState(_) => Some(Disturbance::Operator),
+            _ => Some(Disturbance::Membership),
+        }
     }
 
     /// Whether the site's properties promise safety if this step follows the earlier ones.
@@ -200,6 +238,9 @@ fn any_step(random: &mut Random, site: &Site) -> Step {
             "demote",
             "migrate_to",
             "migrate_from",
+            "probe",
+            "notify",
+            "reload-agent",
         ],
     );
     let further = 1 + random.below(site.nodes as u64 - 1) as usize;
@@ -207,6 +248,11 @@ fn any_step(random: &mut Random, site: &Site) -> Step {
         "fs" | "ip" | "app" => "fs",
         "db" | "disk" => "vm1",
         other => other,
+    };
+    let tune = if site.can_reload {
+        Tune(rsc)
+    } else {
+        ChangeParameter(rsc)
     };
     #[rustfmt::skip]
     let steps = [
@@ -217,6 +263,7 @@ fn any_step(random: &mut Random, site: &Site) -> Step {
         Unmove("vm1"), Unmove(movable), Cleanup, Refresh(None), Refresh(Some(who)),
         Standby(who, on), Standby(who, on), NodeMaintenance(who, on), Switch(pick(random, &SWITCHES), on),
         Disable(rsc, on), ChangeParameter(rsc), Delete("vm1"), DeleteNode(who), Restore,
+        ChangeInstance(rsc), tune, StallCrmd(who, 2000), StallLrmd(who, 8000), AgentFails(op, on),
     ];
     if site.stop_within.is_none() || random.chance(55) {
         return pick(random, &steps);
@@ -236,7 +283,9 @@ fn any_step(random: &mut Random, site: &Site) -> Step {
 }
 
 pub fn generate(random: &mut Random, site: &Site) -> Schedule {
-    let (kind, further) = (random.below(10), 1 + random.below(site.nodes as u64 - 1) as usize);
+    let kind = random.below(10);
+    let further = 1 + random.below(site.nodes as u64 - 1) as usize;
+    let blocking = site.resources.iter().rfind(|rsc| site.blocks(rsc));
     let (mut schedule, delays): (Schedule, &[u64]) = match kind {
         // Several steps within one migration.
         1..=3 => (vec![(0, Step::Move("vm1", further))], &[5, 15, 40]),
@@ -244,7 +293,7 @@ pub fn generate(random: &mut Random, site: &Site) -> Schedule {
         4 => (
             vec![(
                 0,
-                Step::Crash(site.blocking.last().copied().unwrap_or(pick(random, &site.resources))),
+                Step::Crash(blocking.copied().unwrap_or(pick(random, &site.resources))),
             )],
             &[100, 2000, 2000],
         ),
@@ -261,9 +310,30 @@ pub fn generate(random: &mut Random, site: &Site) -> Schedule {
         };
         if fits_kind && step.is_covered(site, &schedule) {
             schedule.push((random.below(most), step));
+            // A reload is too rare to meet its failure by chance.
+            if matches!(step, Step::AgentFails("reload-agent", _)) && site.can_reload {
+                schedule.push((0, Step::Tune(pick(random, &site.resources))));
+            }
         }
     }
-    schedule
+    add_failover(random, site, schedule)
+}
+
+/// Adds the lasting loss of a node and its return, before or after the other steps.
+fn add_failover(random: &mut Random, site: &Site, steps: Schedule) -> Schedule {
+    let mut services = site.resources.clone();
+    services.retain(|rsc| !CLONES.contains(rsc));
+    let victim = Who::Owner(pick(random, &services));
+    // The faults of the quorum protocol more often leave a cluster that cannot fail over.
+    let percent_first = if site.stop_within.is_some() { 75 } else { 40 };
+    let failover = vec![(0, Step::Destroy(victim)), (0, Step::Rest), (0, Step::Return)];
+    let rest = vec![(0, Step::Rest)];
+    // Harmless steps are judged more strictly if nothing precedes them.
+    if steps.iter().any(|(_, step)| step.may_stop()) && random.chance(percent_first) {
+        [failover, rest, steps].concat()
+    } else {
+        [steps, rest, failover].concat()
+    }
 }
 
 impl Cluster {
@@ -283,6 +353,7 @@ impl Cluster {
             Who::Node(node) => node,
             Who::Dc => dc().map_or(0, |name| node_of(&name)),
             Who::Busy => self.busy,
+            Who::Owner(rsc) => self.world.owners.get(rsc).copied().unwrap_or(0),
             Who::Source => self.migration[0],
             Who::Target => self.migration[1],
         }
@@ -393,7 +464,31 @@ impl Cluster {
         trace(self.now, usize::MAX, &format!("{step:?}"));
         self.note_blocks(step);
         self.last_event_at = self.now;
+        self.perform(step);
+        if let Some(disturbance) = step.disturbance() {
+            self.disturb(disturbance);
+        }
+        self.observer.progress.begin_period();
+        self.begin_harm_period();
+    }
+
+    fn perform(&mut self, step: Step) {
         match step {
+            Step::Rest => unreachable!("the judge divides a schedule at its quiet periods"),
+            Step::Destroy(who) => {
+                let node = self.resolve(who);
+                self.destroyed = Some(node);
+                self.kept_off.insert(node);
+                self.power_off(node);
+            }
+            Step::Return => {
+                if let Some(node) = self.destroyed.take() {
+                    self.kept_off.remove(&node);
+                    self.boot(node);
+                }
+            }
+            Step::StallCrmd(who, duration) => self.stall_crmd(self.resolve(who), duration),
+            Step::StallLrmd(who, duration) => self.stall_lrmd(self.resolve(who), duration),
             Step::PowerOff(who) => self.power_off(self.resolve(who)),
             Step::Reset(who) => self.reset(self.resolve(who)),
             Step::KillCrmd(who, pause) => self.kill_crmd(self.resolve(who), pause),
@@ -447,6 +542,7 @@ impl Cluster {
                 self.set_resource(rsc, "meta_attributes", "is-managed", &(!on).to_string());
             }
             Step::Terminate(who) => {
+                self.world.condemn(self.resolve(who));
                 let (console, node) = (self.console(), Some(node_name(self.resolve(who))));
                 let (name, value) = ("terminate".to_owned(), Some("true".to_owned()));
                 let attribute = Attribute {
@@ -490,6 +586,8 @@ impl Cluster {
                 );
             }
             Step::ChangeParameter(rsc) => self.set_resource(rsc, "instance_attributes", "level", &self.now.to_string()),
+            Step::ChangeInstance(rsc) => self.set_resource(rsc, "instance_attributes", "dir", &self.now.to_string()),
+            Step::Tune(rsc) => self.set_resource(rsc, "instance_attributes", "tuning", &self.now.to_string()),
             Step::Delete(rsc) => {
                 self.world.release(rsc);
                 self.configure(|draft| draft.delete(&[rsc], &|_| false).is_ok());

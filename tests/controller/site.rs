@@ -11,6 +11,17 @@ pub enum Rule {
     NeedsPromoted(&'static str, &'static str),
     Apart(&'static str, &'static str),
     Banned(&'static str, usize),
+    /// The first resource starts after the second, on any node.
+    After(&'static str, &'static str),
+}
+
+impl Rule {
+    fn pair(&self) -> Option<(&'static str, &'static str)> {
+        match *self {
+            Self::Needs(a, b) | Self::NeedsPromoted(a, b) | Self::Apart(a, b) | Self::After(a, b) => Some((a, b)),
+            Self::Banned(..) => None,
+        }
+    }
 }
 
 /// Constraints and containers for the resources that they name.
@@ -39,8 +50,16 @@ pub struct Site {
     pub resources: Vec<&'static str>,
     pub rules: Vec<Rule>,
     pub stickiness: u64,
-    /// The resources whose monitor has `on-fail=block`.
-    pub blocking: Vec<&'static str>,
+    /// The `on-fail` of each resource's monitor.
+    pub on_fail: BTreeMap<&'static str, String>,
+    /// The resources that have a `migration-threshold`.
+    pub thresholds: BTreeMap<&'static str, usize>,
+    /// Each location score with its node and its primitive, which for a group is the first.
+    pub preferences: Vec<(&'static str, usize, u64)>,
+    /// A service fails while its [`STORAGE`] is down.
+    pub needs_storage: bool,
+    /// The agents can reload the parameter `tuning`.
+    pub can_reload: bool,
     /// In seconds. If it is set, two nodes have a witness, and more have `quorum on`.
     pub stop_within: Option<u64>,
 }
@@ -61,6 +80,8 @@ pub const AMPLE: u64 = 90;
 
 /// The resources that run on every node. `db` is promoted on one of them.
 pub const CLONES: [&str; 2] = ["disk", "db"];
+/// Each service with the resource that holds its data.
+pub const STORAGE: [(&str, &str); 3] = [("app", "fs"), ("vm1", "disk"), ("web", "db")];
 pub const MONITOR_SECONDS: u64 = 9;
 
 /// The values that are tried besides the default. [`SWITCHES`] are changed while the cluster runs instead.
@@ -135,10 +156,23 @@ impl Site {
              op monitor interval={MONITOR_SECONDS}s on-fail={on_fail} {promoted}"
         ));
         self.resources.push(rsc);
-        self.blocking.extend((on_fail == "block").then_some(rsc));
+        self.on_fail.insert(rsc, on_fail.to_owned());
+        if let Some(count) = meta
+            .split(' ')
+            .find_map(|pair| pair.strip_prefix("migration-threshold="))
+        {
+            self.thresholds.insert(rsc, count.parse().expect("a number"));
+        }
     }
 
-    pub fn prefer(&mut self, rsc: &str, node: usize, score: u64) {
+    pub fn prefer(&mut self, rsc: &'static str, node: usize, score: u64) {
+        let primitive = match rsc {
+            "g" => "fs",
+            "disks" => "disk",
+            "dbs" => "db",
+            other => other,
+        };
+        self.preferences.push((primitive, node, score));
         self.objects.push(format!(
             "location prefer-{rsc}-{node} {rsc} {score}: {}",
             node_name(node)
@@ -169,7 +203,7 @@ impl Site {
                 &[Rule::NeedsPromoted("web", "db")],
             ),
             Part::MachinesApart => (&["colocation apart -inf: vm2 vm1"], &[Rule::Apart("vm2", "vm1")]),
-            Part::MachinesInOrder => (&["order vm1-first Mandatory: vm1 vm2"], &[]),
+            Part::MachinesInOrder => (&["order vm1-first Mandatory: vm1 vm2"], &[Rule::After("vm2", "vm1")]),
         };
         self.objects.extend(lines.iter().map(|line| line.to_string()));
         self.rules.extend(rules);
@@ -225,6 +259,8 @@ impl Site {
             }
         }
         site.stickiness = [0, 0, 50, 1000][random.below(4) as usize];
+        site.needs_storage = random.chance(70);
+        site.can_reload = random.chance(70);
         site
     }
 
@@ -290,6 +326,65 @@ impl Site {
 
     pub fn has(&self, property: &str, value: &str) -> bool {
         self.properties.get(property) == Some(&value)
+    }
+
+    pub fn has_device(&self) -> bool {
+        self.objects[0].starts_with("primitive st ") && !self.has("stonith-enabled", "false")
+    }
+
+    pub fn has_witness(&self) -> bool {
+        self.nodes == 2 && self.stop_within.is_some()
+    }
+
+    pub fn blocks(&self, rsc: &str) -> bool {
+        self.on_fail[rsc] == "block"
+    }
+
+    /// A resource and all that must run before it can.
+    pub fn prerequisites(&self, rsc: &'static str) -> Vec<&'static str> {
+        let mut all = vec![rsc];
+        for rule in &self.rules {
+            if let Rule::Needs(id, on) | Rule::NeedsPromoted(id, on) | Rule::After(id, on) = *rule
+                && id == rsc
+            {
+                all.extend(self.prerequisites(on));
+            }
+        }
+        all
+    }
+
+    /// A resource and all that constraints link to it.
+    pub fn family(&self, rsc: &'static str) -> Vec<&'static str> {
+        let mut family = vec![rsc];
+        while let Some(next) = self
+            .rules
+            .iter()
+            .filter_map(Rule::pair)
+            .find(|(a, b)| family.contains(a) != family.contains(b))
+        {
+            family.push(if family.contains(&next.0) { next.1 } else { next.0 });
+        }
+        family
+    }
+
+    /// Whether a family needs two nodes.
+    pub fn has_rivals(&self, family: &[&str]) -> bool {
+        self.rules
+            .iter()
+            .any(|rule| matches!(rule, Rule::Apart(one, _) if family.contains(one)))
+    }
+
+    /// The most that the members of a family can gain in location scores by a move.
+    pub fn attraction(&self, family: &[&str], from: usize, to: usize) -> u64 {
+        family
+            .iter()
+            .map(|rsc| self.score(rsc, to).saturating_sub(self.score(rsc, from)))
+            .sum()
+    }
+
+    fn score(&self, rsc: &str, node: usize) -> u64 {
+        let found = self.preferences.iter().find(|(id, on, _)| *id == rsc && *on == node);
+        found.map_or(0, |(.., score)| *score)
     }
 
     pub fn text(&self) -> String {

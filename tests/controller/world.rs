@@ -1,8 +1,18 @@
 //! Where the resources really run, and the agents that change it. The safety rules are checked at every change.
 
+mod failures;
+mod instances;
+mod migrations;
+
+pub use failures::Effect;
+
 use crate::site::{CLONES, Rule, Site, node_of};
+use crate::violation::{KnownFault, Violation};
+use failures::Failure;
 use ha_crm_model::agents::LrmOrder;
 use ha_scripts::status::{FAILED, NOT_RUNNING, OK, PROMOTED};
+use instances::Instance;
+use migrations::Migration;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -27,6 +37,14 @@ pub struct Call {
     since: usize,
 }
 
+fn name_of(order: &LrmOrder) -> &str {
+    if order.op == "monitor" && order.interval.is_zero() {
+        "probe"
+    } else {
+        &order.op
+    }
+}
+
 impl Call {
     /// The node to which the agent is sending its resource.
     pub fn target(&self) -> Option<usize> {
@@ -36,10 +54,25 @@ impl Call {
 
 #[derive(Debug, Default)]
 pub struct World {
+    site: Site,
     rules: Vec<Rule>,
+    instances: BTreeMap<Place, Instance>,
+    migrations: BTreeMap<String, Migration>,
+    failures: Vec<Failure>,
+    /// The node on which each resource was last started.
+    pub owners: BTreeMap<String, usize>,
+    /// The node to which `shutdown-lock` may tie each resource.
+    pub locks: BTreeMap<String, usize>,
+    /// The notifications that agents have received, such as `post-demote`.
+    pub notifications: Vec<String>,
     copies: BTreeMap<Place, Role>,
     /// The copies that have died or failed since they were last started.
     broken: BTreeSet<Place>,
+    /// Those that have not been stopped since.
+    unrecovered: BTreeSet<Place>,
+    /// Those whose lrmd has died since, and those whose crmd has died after that.
+    unknown_to_lrmd: BTreeSet<Place>,
+    forgotten: BTreeSet<Place>,
     /// The failures with `on-fail=block` that the cluster has shown and the operator has not dealt with.
     pub blocked: BTreeSet<Place>,
     /// The copies that have arrived on a self-fencing node. It stops their dependencies, and ends them with a reset.
@@ -48,23 +81,35 @@ pub struct World {
     power_losses: Vec<usize>,
     /// The operations whose next call fails, before or after it has had its effect.
     pub failing: Vec<(&'static str, bool)>,
+    pub always_failing: Option<&'static str>,
     /// An agent or a resource has failed, so the cluster may need a cleanup.
     pub has_failures: bool,
     /// The stops and demotions of healthy copies.
     pub outages: Vec<String>,
-    pub violation: Option<String>,
+    pub violation: Option<Violation>,
+    /// The known faults that have occurred. If this is `None`, they are violations like any other.
+    pub set_aside: Option<BTreeSet<KnownFault>>,
 }
 
 impl World {
     pub fn new(site: &Site) -> Self {
         Self {
+            site: site.clone(),
             rules: site.rules.clone(),
             ..Self::default()
         }
     }
 
-    pub fn violate(&mut self, what: String) {
-        self.violation.get_or_insert(what);
+    pub fn violate(&mut self, violation: Violation) {
+        if let Some(set_aside) = &mut self.set_aside
+            && let Some(fault) = violation.known_fault()
+        {
+            set_aside.insert(fault);
+            if fault != KnownFault::ForgottenMigration {
+                return;
+            }
+        }
+        self.violation.get_or_insert(violation);
     }
 
     pub fn role(&self, rsc: &str, node: usize) -> Role {
@@ -86,10 +131,30 @@ impl World {
     pub fn power_off(&mut self, node: usize) {
         self.powered.remove(&node);
         self.power_losses.push(node);
+        self.crmd_has_died(node);
+        self.instances.retain(|(_, on), _| *on != node);
+        self.failures.retain(|failure| failure.node != node);
         self.copies.retain(|(_, on), _| *on != node);
+        self.unrecovered.retain(|(_, on)| *on != node);
         self.broken.retain(|(_, on)| *on != node);
         self.blocked.retain(|(_, on)| *on != node);
         self.doomed.retain(|(_, on)| *on != node);
+    }
+
+    pub fn crmd_has_died(&mut self, node: usize) {
+        self.forgotten
+            .extend(self.unknown_to_lrmd.iter().filter(|(_, on)| *on == node).cloned());
+        for migration in self.migrations.values_mut() {
+            migration.lost_crmds.insert(node);
+        }
+    }
+
+    pub fn lrmd_has_died(&mut self, node: usize) {
+        self.unknown_to_lrmd
+            .extend(self.broken.iter().filter(|(_, on)| *on == node).cloned());
+        for migration in self.migrations.values_mut() {
+            migration.has_lost_lrmd |= migration.source == node;
+        }
     }
 
     /// The operator has deleted a resource or taken charge of it, so its dependencies may stop.
@@ -105,7 +170,12 @@ impl World {
     }
 
     fn mark_broken(&mut self, rsc: &str, node: usize) {
-        self.broken.insert((rsc.to_owned(), node));
+        let place = (rsc.to_owned(), node);
+        if self.broken.insert(place.clone()) {
+            self.unknown_to_lrmd.remove(&place);
+            self.forgotten.remove(&place);
+        }
+        self.unrecovered.insert(place);
         self.has_failures = true;
     }
 
@@ -122,7 +192,7 @@ impl World {
         let of = |rule: &Rule| match *rule {
             Rule::Needs(rsc, on) => Some((rsc, on, Role::Running)),
             Rule::NeedsPromoted(rsc, on) => Some((rsc, on, Role::Promoted)),
-            Rule::Apart(..) | Rule::Banned(..) => None,
+            Rule::Apart(..) | Rule::After(..) | Rule::Banned(..) => None,
         };
         self.rules.iter().filter_map(of).collect()
     }
@@ -133,10 +203,17 @@ impl World {
             return;
         }
         if self.blocked.contains(&place) {
-            self.violate(format!("{rsc} is started on node{node} although its failure blocks it"));
+            self.violate(if self.forgotten.contains(&place) {
+                Violation::ForgottenBlock(place.clone())
+            } else {
+                Violation::StartedWhileBlocked(place.clone())
+            });
         }
         self.broken.remove(&place);
-        self.copies.insert(place, role);
+        self.unrecovered.remove(&place);
+        self.copies.insert(place.clone(), role);
+        self.owners.insert(rsc.to_owned(), node);
+        self.locks.remove(rsc);
         let unique = if CLONES.contains(&rsc) {
             Role::Promoted
         } else {
@@ -144,18 +221,28 @@ impl World {
         };
         let nodes = self.nodes_of(rsc, unique);
         if nodes.len() > 1 && rsc != "st" {
-            self.violate(format!("{rsc} runs twice, on the nodes {nodes:?}"));
+            self.violate(if self.is_migration_forgotten(rsc) {
+                Violation::ForgottenMigration(rsc.to_owned())
+            } else {
+                Violation::RunsTwice {
+                    rsc: rsc.to_owned(),
+                    nodes,
+                }
+            });
         }
         if self
             .rules
             .iter()
             .any(|rule| matches!(rule, Rule::Banned(id, on) if *id == rsc && *on == node))
         {
-            self.violate(format!("{rsc} is started on node{node}, from which it is banned"));
+            self.violate(Violation::StartedWhereBanned(place.clone()));
         }
         for (_, on, needed) in self.dependencies().into_iter().filter(|(id, ..)| *id == rsc) {
             if self.role(on, node) < needed && !self.is_broken(on, node) && !self.is_doomed(rsc, node) {
-                self.violate(format!("{rsc} is started on node{node} without {on}"));
+                self.violate(Violation::StartedWithout {
+                    place: place.clone(),
+                    needed: on,
+                });
             }
         }
     }
@@ -167,7 +254,10 @@ impl World {
         for (dependent, _, needed) in self.dependencies().into_iter().filter(|(_, on, _)| *on == rsc) {
             let is_in_use = self.role(dependent, node) > Role::Stopped && !self.is_doomed(dependent, node);
             if role < needed && is_in_use && !self.is_broken(rsc, node) {
-                self.violate(format!("{rsc} is taken from under {dependent} on node{node}"));
+                self.violate(Violation::TakenFromUnder {
+                    place: (rsc.to_owned(), node),
+                    dependent,
+                });
             }
         }
         self.doomed.remove(&(rsc.to_owned(), node));
@@ -179,20 +269,38 @@ impl World {
 
     /// A resource counts as running from the beginning of its start to the end of its stop.
     pub fn begin(&mut self, node: usize, order: LrmOrder) -> Call {
-        let (rsc, op) = (&*order.rsc, &*order.op);
-        let is_it = |(name, _): &(&str, bool)| *name == op && rsc != "st";
-        let fails = self.failing.iter().position(is_it).map(|at| self.failing.remove(at).1);
+        let rsc = &*order.rsc;
+        let op = name_of(&order);
+        let failing = self
+            .failing
+            .iter()
+            .position(|(name, _)| (*name == op || *name == order.op) && rsc != "st");
+        let mut fails = failing.map(|at| self.failing.remove(at).1);
+        self.check_instance(&order, node, op);
         let mut rc = None;
         match op {
             _ if fails == Some(false) => {}
-            "start" => self.raise(rsc, node, Role::Running),
+            "start" => {
+                self.raise(rsc, node, Role::Running);
+                self.create_instance(&order, node);
+            }
+            "notify" => self.notifications.push(format!(
+                "{}-{}",
+                order.params["CRM_meta_notify_type"], order.params["CRM_meta_notify_operation"]
+            )),
             "promote" | "demote" if self.role(rsc, node) == Role::Stopped => rc = Some(NOT_RUNNING),
             "promote" => self.raise(rsc, node, Role::Promoted),
             _ => {}
         }
+        let uses_storage = matches!(op, "start" | "monitor" | "probe") && self.role(rsc, node) > Role::Stopped;
+        if uses_storage && self.lacks_storage(rsc, node) || self.always_failing == Some(op) {
+            fails.get_or_insert(true);
+        }
         if fails.is_some() {
-            self.mark_broken(rsc, node);
             rc = Some(FAILED);
+        }
+        if rc.is_some() && op != "notify" {
+            self.fail(rsc, node, op);
         }
         let mut call = Call {
             node,
@@ -201,6 +309,14 @@ impl World {
             powered: self.powered.clone(),
             since: self.power_losses.len(),
         };
+        if let Some(target) = call.target() {
+            let migration = Migration {
+                source: node,
+                target,
+                ..Migration::default()
+            };
+            self.migrations.insert(call.order.rsc.clone(), migration);
+        }
         if fails == Some(false) {
             // Nothing happens from here on.
             call.order.op.clear();
@@ -215,11 +331,12 @@ impl World {
         let is_connected = call.powered.contains(&target) && !self.power_losses[call.since..].contains(&target);
         if self.role(rsc, call.node) == Role::Stopped || !is_connected {
             call.rc = Some(FAILED);
-            return self.mark_broken(rsc, call.node);
+            return self.fail(rsc, call.node, "migrate_to");
         }
         self.lower(rsc, call.node, Role::Stopped);
         self.doomed.extend(is_doomed.then(|| (rsc.to_owned(), target)));
         self.raise(rsc, target, Role::Running);
+        self.create_instance(&call.order, target);
     }
 
     pub fn end(&mut self, call: &Call) -> i32 {
@@ -227,6 +344,10 @@ impl World {
         let before = self.role(rsc, node);
         let found = match (op, before) {
             ("stop", _) => {
+                if call.rc.is_none() {
+                    self.unrecovered.remove(&(rsc.to_owned(), node));
+                }
+                self.instances.remove(&(rsc.to_owned(), node));
                 self.lower(rsc, node, Role::Stopped);
                 OK
             }
@@ -234,14 +355,23 @@ impl World {
                 self.lower(rsc, node, Role::Running);
                 OK
             }
-            ("monitor", Role::Stopped) => NOT_RUNNING,
+            ("monitor", Role::Stopped) => {
+                if !call.order.interval.is_zero() {
+                    self.note_failure(rsc, node, op);
+                }
+                NOT_RUNNING
+            }
             ("monitor", Role::Promoted) => PROMOTED,
             ("migrate_from", Role::Stopped) => {
-                self.mark_broken(rsc, node);
+                self.fail(rsc, node, op);
                 FAILED
             }
+
             _ => OK,
         };
+        if call.rc.unwrap_or(found) == OK {
+            self.advance_migration(rsc, node, op);
+        }
         if self.role(rsc, node) < before && rsc != "st" && !self.is_broken(rsc, node) {
             self.outages.push(format!("{rsc} {op} on node{node}"));
         }

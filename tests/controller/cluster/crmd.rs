@@ -2,9 +2,12 @@
 
 use super::voting::Input;
 use super::{Cluster, Crmd, Due, Then};
+use crate::intent::Intent;
+use crate::judge::Disturbance;
 use crate::log_as;
 use crate::network::{DEADTIME, KEEPALIVE, Packet};
 use crate::site::{node_name, node_of};
+use crate::violation::Violation;
 use crate::world::Role;
 use ha_base::ids::ClientId;
 use ha_base::time::Duration;
@@ -32,6 +35,10 @@ impl Cluster {
             .disk
             .clone()
             .unwrap_or_else(|| (Cib::empty(), Mark::default()));
+        self.note_intent(node, Intent::read(&cib));
+        self.disturb(Disturbance::Membership);
+        self.observer.symptoms.crmd_started_at.insert(node, self.now);
+        self.observer.unscored.insert(node);
         let setup = Setup {
             me: configured(node).name,
             uuid: format!("uuid-{node}"),
@@ -55,6 +62,7 @@ impl Cluster {
             connection: None,
             has_lease: false,
             waiting_tools: 0,
+            backlog: None,
         });
         if let Some(standing) = self.voters[node].standing() {
             self.feed(node, Event::Standing(Some(standing)));
@@ -79,6 +87,8 @@ impl Cluster {
         if self.machines[node].crmd.take().is_none() {
             return;
         }
+        self.world.crmd_has_died(node);
+        self.note_end_of_crmd(node);
         self.lose_last_packets(node);
         match self.machines[node].then {
             Some(_) => self.crmd_has_exited(node),
@@ -101,6 +111,9 @@ impl Cluster {
     }
 
     fn crmd_has_exited(&mut self, node: usize) {
+        if self.site.resources.iter().any(|rsc| self.world.needs_stop(rsc, node)) {
+            self.observer.unfenceable.insert(node);
+        }
         if !self.voters[node].is_running() {
             return self.reset(node);
         }
@@ -111,6 +124,7 @@ impl Cluster {
     pub fn shut_down(&mut self, node: usize, then: Then) {
         if self.controller(node).is_some() {
             self.machines[node].then = Some(then);
+            self.observer.departed.insert(node);
             self.feed(node, Event::Shutdown);
         }
     }
@@ -142,6 +156,9 @@ impl Cluster {
         let Some(crmd) = &mut self.machines[node].crmd else {
             return;
         };
+        if let Some(backlog) = &mut crmd.backlog {
+            return backlog.push(event);
+        }
         log_as(self.now, node);
         let actions = crmd.controller.handle(now, event);
         crmd.tick_at = match is_tick {
@@ -165,10 +182,13 @@ impl Cluster {
                         self.soon(node, 1, Due::ToLrmd(lrmd, request));
                     }
                 }
-                Action::Store { token, cib, mark } => self.soon(node, 10, Due::Written(life, token, cib, mark)),
+                Action::Store { token, cib, mark } => {
+                    self.note_intent(node, Intent::read(&cib));
+                    self.soon(node, 10, Due::Written(life, token, cib, mark));
+                }
                 // A real one would already have ended the run.
                 Action::SplitBrain(found) => {
-                    self.world.violation.get_or_insert(format!("a false alarm: {found}"));
+                    self.world.violate(Violation::FalseSplitBrainAlarm(found.to_string()));
                 }
                 Action::PolicyInput(text) => crate::save_input(self.now, &text),
                 Action::Exit(Some(_)) => return self.reset(node),
@@ -202,6 +222,7 @@ impl Cluster {
             return;
         };
         if std::mem::replace(&mut crmd.has_lease, is_served && is_there) && is_served && !is_there {
+            self.world.note_failure("ip", node, "monitor");
             self.feed(node, Event::AddressLost { rsc: "ip".to_owned() });
         }
     }

@@ -1,7 +1,8 @@
 //! The process around lrmd's executor: its connection to crmd, its agents and its fence device.
 
 use super::{Cluster, Due, Life, Machine};
-use crate::site::node_of;
+use crate::judge::Disturbance;
+use crate::site::{CLONES, node_of};
 use crate::trace;
 use crate::world::Role;
 use ha_base::ids::JobId;
@@ -11,10 +12,12 @@ use ha_crm_model::agents::protocol::{Fencing, How, LrmEvent, Report, Request};
 use ha_crm_model::controller::ToolRequest;
 use ha_crm_model::protocol::Attribute;
 use ha_crm_model::transition::history::{self, Node};
+use ha_scripts::status::{FAILED, OK, PROMOTED};
 
 impl Cluster {
     pub(super) fn start_lrmd(&mut self, node: usize) {
         self.machines[node].lrmd = Some((self.number(), Executor::default()));
+        self.machines[node].lrmd_backlog = None;
         let left: Vec<String> = self.machines[node]
             .agents
             .values()
@@ -28,6 +31,10 @@ impl Cluster {
     pub fn kill_lrmd(&mut self, node: usize) {
         if self.machines[node].lrmd.take().is_none() {
             return;
+        }
+        self.world.lrmd_has_died(node);
+        if !self.controller(node).is_some_and(|c| c.executor().has_met_lrmd()) {
+            self.world.crmd_has_died(node);
         }
         self.tell_crmd(node, LrmEvent::Gone);
         self.machines[node]
@@ -65,10 +72,14 @@ impl Cluster {
         let event = match Request::from_message(&request.to_message()).expect("a request") {
             Request::Exec(order) => executor::Event::Order(order),
             Request::Cancel { rsc, op, interval } => executor::Event::Cancel { rsc, op, interval },
-            Request::Forget { rsc } => executor::Event::Forget { rsc },
+            Request::Forget { rsc } => {
+                self.world.note_cleanup(&rsc, node);
+                executor::Event::Forget { rsc }
+            }
             Request::Fail { rsc, reason } => executor::Event::Fail { rsc, reason },
             Request::Fence(request) => {
                 let lrmd = self.machines[node].lrmd.as_ref().expect("it has the request").0;
+                self.machines[node].fencings += 1;
                 return self.soon(node, 3000, Due::DeviceActs(lrmd, request));
             }
             Request::List { .. } | Request::Meta { .. } => unreachable!("no tool asks for this"),
@@ -77,6 +88,9 @@ impl Cluster {
     }
 
     pub(super) fn feed_lrmd(&mut self, node: usize, event: executor::Event) {
+        if let Some(backlog) = &mut self.machines[node].lrmd_backlog {
+            return backlog.push(event);
+        }
         let now = self.clock(node);
         let Some((life, executor)) = &mut self.machines[node].lrmd else {
             return;
@@ -104,6 +118,7 @@ impl Cluster {
         let mut takes = 2 + self.random.below(longest);
         if order.interval.is_zero() {
             trace(self.now, node, &format!("{} {} begins", order.rsc, order.op));
+            self.check_harm(&order.rsc, node, &order.op);
             self.busy = node;
             self.count_event();
         }
@@ -116,7 +131,18 @@ impl Cluster {
             self.at(at, node, Due::Halfway(id));
             takes += self.copying_takes;
         }
+        if order.op == "stop"
+            && self.is_leaving(node)
+            && self.site.has("shutdown-lock", "true")
+            && !CLONES.contains(&&*order.rsc)
+        {
+            self.world.locks.insert(order.rsc.clone(), node);
+        }
+        let failing = self.world.failing.len();
         let call = self.world.begin(node, order);
+        if self.world.failing.len() < failing {
+            self.disturb(Disturbance::Resource);
+        }
         self.machines[node].agents.insert(id, (lrmd, job, call));
         self.at(self.now + takes, node, Due::AgentEnds(id));
     }
@@ -126,17 +152,30 @@ impl Cluster {
         let (rc, rsc) = (self.world.end(&call), call.order.rsc);
         if call.order.interval.is_zero() {
             trace(self.now, node, &format!("{rsc} {} ends with {rc}", call.order.op));
+            self.observer.symptoms.has_probe_succeeded |= call.order.op == "monitor" && matches!(rc, OK | PROMOTED);
             self.count_event();
         }
+        if rc == FAILED && call.order.op.starts_with("migrate") {
+            self.world.interrupt_migrations();
+        }
+        let mut ended = Ended { rc, ..Ended::default() };
+        // The operations of `WITH_RESTART` in src/crm/lrmd/calls.rs.
+        if self.site.can_reload
+            && matches!(
+                &*call.order.op,
+                "start" | "promote" | "demote" | "migrate_from" | "reload-agent"
+            )
+        {
+            ended.restart = Some(["dir", "ip", "level"].map(str::to_owned).to_vec());
+        }
         if rsc == "db" && self.world.role("db", node) > Role::Stopped {
+            self.observer.unscored.remove(&node);
             self.set_promotion_score(node);
         }
-        let event = match self.machines[node].lrmd.as_ref().is_some_and(|l| l.0 == lrmd) {
-            true => executor::Event::Ended {
-                job,
-                ended: Ended { rc, ..Ended::default() },
-            },
-            false => executor::Event::LeftOver { rsc },
+        let event = if self.machines[node].lrmd.as_ref().is_some_and(|l| l.0 == lrmd) {
+            executor::Event::Ended { job, ended }
+        } else {
+            executor::Event::LeftOver { rsc }
         };
         self.feed_lrmd(node, event);
     }
@@ -153,6 +192,9 @@ impl Cluster {
             .controller(node)
             .is_some_and(|c| !history::attributes_of(c.cib(), of).contains_key(&name))
         {
+            // A new score is a reason to abandon a move.
+            self.observer.disturbances += 1;
+            self.observer.scored_at = self.now;
             let value = Some("10".to_owned());
             self.ask(
                 node,
@@ -166,13 +208,16 @@ impl Cluster {
     }
 
     pub(super) fn device_acts(&mut self, node: usize, is_connected: bool, request: &Fencing) {
+        self.machines[node].fencings -= 1;
         let target = request.node.as_deref().map(node_of);
         let result = match (request.how, target) {
             _ if self.device_failures > 0 => {
                 self.device_failures -= 1;
+                self.disturb(Disturbance::DeviceFailure);
                 Err("the device does not respond".to_owned())
             }
             (How::Reboot | How::Off, Some(target)) => {
+                self.observer.fenced.insert(target);
                 self.fenced.extend((!self.kept_off.contains(&target)).then_some(target));
                 match request.how {
                     How::Reboot => self.reset(target),

@@ -47,6 +47,8 @@ pub struct Voter {
     files: Inherited,
     /// The contents of ha.cf.
     pub setting: Setting,
+    /// The ha.cf that it last loaded lacks the protocol.
+    pub is_configured_off: bool,
     pub lacks_watchdog: bool,
     /// When the watchdog fires, if it is armed.
     fires_at: Option<u64>,
@@ -63,6 +65,14 @@ impl Voter {
 
     pub fn is_running(&self) -> bool {
         self.core.is_some()
+    }
+
+    /// Whether its disk holds an unfinished change of the settings.
+    pub fn is_changing_settings(&self) -> bool {
+        self.files
+            .agreement
+            .as_ref()
+            .is_some_and(|agreement| agreement.change.is_some())
     }
 
     pub fn is_self_fencing(&self) -> bool {
@@ -133,6 +143,7 @@ impl Cluster {
 
     fn start_core(&mut self, node: usize, cf: HaCf, is_replacement: bool) {
         self.voters[node].generation += 1;
+        self.voters[node].is_configured_off = cf.quorum.is_none();
         let keys = authkeys::parse(Path::new("authkeys"), "auth 1\n1 crc\n");
         let settings = Settings {
             me: node_name(node).parse().unwrap(),
@@ -199,6 +210,7 @@ impl Cluster {
             (Input::Timer, _) => messaging.timer(now),
             (Input::Packet(bytes), _) => messaging.receive(now, MediumId(0), &bytes),
             (Input::Reload, _) => {
+                self.voters[node].is_configured_off = self.voters[node].setting == Setting::Off;
                 let keys = authkeys::parse(Path::new("authkeys"), "auth 1\n1 crc\n");
                 messaging.reconfigure(now, self.cf(node), keys.value.expect("valid keys"));
                 messaging.set_watchdog(self.watchdog(node));

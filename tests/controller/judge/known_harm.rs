@@ -1,0 +1,66 @@
+//! Recognizes the needless stops that are known faults, by what has happened in the world.
+
+use super::limits::Disturbance;
+use crate::cluster::Cluster;
+use crate::network::KEEPALIVE;
+use crate::violation::{KnownFault, Violation};
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Debug, Default)]
+pub struct Symptoms {
+    /// A probe has found a resource running since the last disturbance.
+    pub has_probe_succeeded: bool,
+    /// The nodes on which the last action for `db` was a demotion.
+    pub demoted: BTreeSet<usize>,
+    pub crmd_started_at: BTreeMap<usize, u64>,
+    /// The idle time until which a failed join may have effects.
+    failed_join_until: u64,
+}
+
+impl Cluster {
+    pub fn note_end_of_crmd(&mut self, node: usize) {
+        let symptoms = &mut self.observer.symptoms;
+        if self.site.nodes > 2
+            && symptoms
+                .crmd_started_at
+                .remove(&node)
+                .is_some_and(|at| self.now < at + KEEPALIVE)
+        {
+            symptoms.failed_join_until = self.observer.idle + Disturbance::Membership.reaction_time();
+        }
+    }
+
+    /// See [`KnownFault::RestartInsteadOfReload`].
+    pub(super) fn misses_reload(&self, rsc: &str, node: usize) -> bool {
+        let Some(used) = self.world.parameters(rsc, node) else {
+            return false;
+        };
+        let mut wanted = self.intents().filter_map(|intent| intent.parameters.get(rsc));
+        self.world.is_probed(rsc, node) && wanted.any(|wanted| wanted.tuning != used.tuning)
+    }
+
+    pub(super) fn classify_stop(&self, rsc: &str, node: usize) -> Violation {
+        let symptoms = &self.observer.symptoms;
+        if rsc == "db" && symptoms.demoted.contains(&node) && self.world.has_failed(rsc, Some(node)) {
+            Violation::KnownHarm(KnownFault::SecondRecovery)
+        } else if self.observer.idle < symptoms.failed_join_until {
+            Violation::KnownHarm(KnownFault::SplitByJoiningNode)
+        } else {
+            Violation::StoppedWithoutCause((rsc.to_owned(), node))
+        }
+    }
+
+    pub(super) fn classify_restart(&self, rsc: &'static str, node: usize) -> Violation {
+        let symptoms = &self.observer.symptoms;
+        let was_frozen = self.site.stop_within.is_some() && self.serving_nodes().len() < self.site.nodes;
+        if self.site.stickiness == 0 && symptoms.has_probe_succeeded {
+            Violation::KnownHarm(KnownFault::RebalanceBeforeProbe)
+        } else if was_frozen && self.site.has_rivals(&[rsc]) {
+            Violation::KnownHarm(KnownFault::StopForLostRival)
+        } else if self.observer.idle < symptoms.failed_join_until {
+            Violation::KnownHarm(KnownFault::SplitByJoiningNode)
+        } else {
+            Violation::RestartedWithoutCause((rsc.to_owned(), node))
+        }
+    }
+}

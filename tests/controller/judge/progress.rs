@@ -1,0 +1,189 @@
+//! The *progress* check: a service that can run does so within its time limit, and one that must stop does so too.
+
+use super::coverage::Check;
+use super::limits::REACTION;
+use crate::cluster::Cluster;
+use crate::intent::Intent;
+use crate::site::{CLONES, Rule};
+use crate::violation::{KnownFault, Violation};
+use crate::world::{Effect, Role};
+use std::collections::BTreeMap;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Duty {
+    Run(&'static str),
+    RunOn(&'static str, usize),
+    StopOn(&'static str, usize),
+}
+
+#[derive(Debug, Default)]
+pub struct Progress {
+    /// The duties that are not fulfilled, each with the idle time at which it arose.
+    open: BTreeMap<Duty, u64>,
+    /// Those that have been open since the last step, each with the node that had the resource before.
+    seen: BTreeMap<Duty, Option<usize>>,
+    /// A known fault keeps them from being fulfilled in this period.
+    is_stuck: bool,
+}
+
+impl Progress {
+    pub fn is_pending(&self) -> bool {
+        !self.open.is_empty() && !self.is_stuck
+    }
+
+    pub fn begin_period(&mut self) {
+        self.seen.clear();
+        self.is_stuck = false;
+    }
+}
+
+impl Cluster {
+    pub fn check_progress(&mut self) {
+        let serving = self.serving_nodes();
+        let idle = self.observer.idle;
+        let before = std::mem::take(&mut self.observer.progress.open);
+        for duty in self.duties(&serving, false) {
+            let since = before.get(&duty).copied().unwrap_or(idle);
+            let owner = match duty {
+                Duty::Run(rsc) => self.world.owners.get(rsc).copied(),
+                Duty::RunOn(..) | Duty::StopOn(..) => None,
+            };
+            self.observer.progress.open.insert(duty, since);
+            self.observer.progress.seen.entry(duty).or_insert(owner);
+            if idle <= self.observer.deadline.max(since + REACTION) {
+                continue;
+            }
+            if serving.len() < self.site.nodes && serving.iter().any(|node| self.voters[*node].is_changing_settings()) {
+                self.world
+                    .violate(Violation::KnownHarm(KnownFault::LossDuringChangeOfSettings));
+                self.observer.progress.is_stuck = true;
+            } else {
+                self.world.violate(match duty {
+                    Duty::Run(rsc) => Violation::StaysDown { rsc, node: None },
+                    Duty::RunOn(rsc, node) => Violation::StaysDown { rsc, node: Some(node) },
+                    Duty::StopOn(rsc, node) => Violation::StaysUp((rsc.to_owned(), node)),
+                });
+            }
+        }
+    }
+
+    /// Notes what the cluster had to do during the quiet period that is ending.
+    pub fn count_progress(&mut self) {
+        let serving = self.serving_nodes();
+        for duty in self.duties(&serving, true) {
+            let Some(&owner) = self.observer.progress.seen.get(&duty) else {
+                continue;
+            };
+            self.observer.judged.insert(match duty {
+                Duty::Run(_) | Duty::RunOn(..) => Check::Progress,
+                Duty::StopOn(..) => Check::OrderedStop,
+            });
+            if let Some(lost) = owner
+                && !serving.contains(&lost)
+            {
+                let was_fenced = self.observer.fenced.contains(&lost);
+                for (check, applies) in [
+                    (Check::Takeover, true),
+                    (Check::TakeoverAfterFencing, was_fenced),
+                    (Check::TakeoverWithWitness, self.site.has_witness()),
+                    (Check::TakeoverOnTwoNodes, self.site.nodes == 2),
+                    (
+                        Check::TakeoverOnTwoNodesAfterFencing,
+                        self.site.nodes == 2 && was_fenced,
+                    ),
+                ] {
+                    if applies {
+                        self.observer.judged.insert(check);
+                    }
+                }
+            }
+        }
+    }
+
+    /// The duties of the serving nodes that are fulfilled, or those that are not.
+    fn duties(&self, serving: &[usize], fulfilled: bool) -> Vec<Duty> {
+        let mut duties = Vec::new();
+        if serving.is_empty() || self.awaits_absent_node(serving) {
+            return duties;
+        }
+        let intent = &self.observer.intents[&serving[0]];
+        for &rsc in &self.site.resources {
+            if !CLONES.contains(&rsc) {
+                duties.push(Duty::Run(rsc));
+            }
+            for &node in serving {
+                if intent.standby.contains(&node) || intent.is_disabled(rsc) {
+                    duties.push(Duty::StopOn(rsc, node));
+                } else if CLONES.contains(&rsc) {
+                    duties.push(Duty::RunOn(rsc, node));
+                }
+            }
+        }
+        duties
+            .retain(|duty| self.is_fulfilled(*duty, serving) == fulfilled && self.is_possible(*duty, intent, serving));
+        duties
+    }
+
+    fn is_fulfilled(&self, duty: Duty, serving: &[usize]) -> bool {
+        match duty {
+            Duty::Run(rsc) => serving.iter().any(|node| self.world.role(rsc, *node) > Role::Stopped),
+            Duty::RunOn(rsc, node) => self.world.role(rsc, node) > Role::Stopped,
+            Duty::StopOn(rsc, node) => self.world.role(rsc, node) == Role::Stopped,
+        }
+    }
+
+    fn is_possible(&self, duty: Duty, intent: &Intent, serving: &[usize]) -> bool {
+        let (Duty::Run(rsc) | Duty::RunOn(rsc, _) | Duty::StopOn(rsc, _)) = duty;
+        let family = self.site.family(rsc);
+        if family.iter().any(|member| self.is_left_alone(member, intent)) {
+            return false;
+        }
+        let is_wanted = self
+            .site
+            .prerequisites(rsc)
+            .iter()
+            .all(|needed| intent.wants(needed) && !self.world.has_effect(Effect::Stop, Some(needed), None));
+        match duty {
+            Duty::StopOn(_, node) => !intent.is_in_maintenance(node) && intent.parameters.contains_key(rsc),
+            Duty::RunOn(_, node) => is_wanted && self.is_eligible(&[rsc], node, intent),
+            Duty::Run(_) => {
+                let mut eligible = serving.to_vec();
+                eligible.retain(|node| self.is_eligible(&family, *node, intent));
+                let needed = if self.site.has_rivals(&family) { 2 } else { 1 };
+                is_wanted && eligible.len() >= needed && !self.may_be_locked(&family, &eligible)
+            }
+        }
+    }
+
+    /// Whether only the operator may start or stop a resource.
+    fn is_left_alone(&self, rsc: &str, intent: &Intent) -> bool {
+        let is_kept_orphan = !intent.parameters.contains_key(rsc) && self.site.has("stop-orphan-resources", "false");
+        // A migration may have been ordered to or from any node, even if its agent has never run.
+        let is_maintained = (0..self.site.nodes)
+            .any(|node| intent.is_in_maintenance(node) && (rsc.starts_with("vm") || self.world.needs_stop(rsc, node)));
+        intent.is_unmanaged(rsc)
+            || is_kept_orphan
+            || is_maintained
+            || self.world.has_effect(Effect::Block, Some(rsc), None)
+    }
+
+    /// Whether `shutdown-lock` may tie a family to a node that cannot take it, or that a rival may have taken.
+    fn may_be_locked(&self, family: &[&str], eligible: &[usize]) -> bool {
+        let mut locks = family.iter().filter_map(|rsc| self.world.locks.get(*rsc));
+        locks.any(|node| !eligible.contains(node) || self.site.has_rivals(family))
+    }
+
+    /// Whether a node could start all of these resources.
+    fn is_eligible(&self, resources: &[&'static str], node: usize, intent: &Intent) -> bool {
+        let is_banned = resources.iter().any(|rsc| {
+            self.site.rules.contains(&Rule::Banned(rsc, node))
+                || self.world.has_effect(Effect::Ban, Some(rsc), Some(node))
+        });
+        !(is_banned
+            || intent.standby.contains(&node)
+            || intent.is_in_maintenance(node)
+            || self.is_leaving(node)
+            || self.voters[node].lacks_watchdog
+            || self.world.has_effect(Effect::Evict, None, Some(node)))
+    }
+}

@@ -1,0 +1,118 @@
+//! The failures that have happened, and what the configuration lets the cluster conclude from them.
+
+use super::{Role, World};
+use crate::site::{CLONES, STORAGE};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Effect {
+    Restart,
+    /// The resource may not run on this node.
+    Ban,
+    /// It may not run on any node.
+    Stop,
+    /// It is left to the operator.
+    Block,
+    /// Nothing may run on this node.
+    Evict,
+}
+
+#[derive(Debug)]
+pub(super) struct Failure {
+    rsc: String,
+    pub node: usize,
+    effect: Effect,
+}
+
+impl World {
+    pub(super) fn fail(&mut self, rsc: &str, node: usize, op: &str) {
+        self.mark_broken(rsc, node);
+        self.note_failure(rsc, node, op);
+    }
+
+    /// A failure is reported to the cluster.
+    pub fn note_failure(&mut self, rsc: &str, node: usize, op: &str) {
+        let has_fencing = !self.site.has("stonith-enabled", "false");
+        let mut effects = match (op, self.site.on_fail[rsc].as_str()) {
+            ("start", _) if !self.site.has("start-failure-is-fatal", "false") => vec![Effect::Ban],
+            ("stop", _) if !has_fencing => vec![Effect::Block],
+            // The quorum protocol resets a node only if that helps, and only once.
+            ("stop", _) if self.site.stop_within.is_some() => vec![Effect::Block, Effect::Evict],
+            ("monitor", "block") => vec![Effect::Block],
+            ("monitor", "fence") if !has_fencing => vec![Effect::Stop],
+            ("monitor", "stop") => vec![Effect::Stop],
+            ("stop", _) | ("monitor", "standby" | "fence") => vec![Effect::Evict],
+            _ => vec![Effect::Restart],
+        };
+        let count = 1 + self.failures.iter().filter(|f| f.rsc == rsc && f.node == node).count();
+        if self
+            .site
+            .thresholds
+            .get(rsc)
+            .is_some_and(|threshold| count >= *threshold)
+        {
+            effects.push(Effect::Ban);
+        }
+        for effect in effects {
+            if effect == Effect::Restart || !self.has_effect(effect, Some(rsc), Some(node)) {
+                self.failures.push(Failure {
+                    rsc: rsc.to_owned(),
+                    node,
+                    effect,
+                });
+            }
+        }
+    }
+
+    /// The operator has ordered the fencing of a node.
+    pub fn condemn(&mut self, node: usize) {
+        self.failures.push(Failure {
+            rsc: String::new(),
+            node,
+            effect: Effect::Evict,
+        });
+    }
+
+    /// An effect is assumed to last until its node loses power. `None` stands for any resource or node.
+    pub fn has_effect(&self, effect: Effect, rsc: Option<&str>, node: Option<usize>) -> bool {
+        self.failures
+            .iter()
+            .any(|f| f.effect == effect && rsc.is_none_or(|rsc| f.rsc == rsc) && node.is_none_or(|node| f.node == node))
+    }
+
+    pub fn has_failed(&self, rsc: &str, node: Option<usize>) -> bool {
+        self.failures
+            .iter()
+            .any(|failure| failure.rsc == rsc && node.is_none_or(|node| failure.node == node))
+    }
+
+    pub(super) fn lacks_storage(&self, rsc: &str, node: usize) -> bool {
+        let storage = STORAGE
+            .iter()
+            .find(|(service, storage)| *service == rsc && self.site.resources.contains(storage));
+        self.site.needs_storage && storage.is_some_and(|(_, storage)| self.role(storage, node) == Role::Stopped)
+    }
+
+    pub fn is_unhealthy(&self, rsc: &str, node: usize) -> bool {
+        // After a failed probe on another node, the resource may be active twice.
+        let is_in_doubt = !CLONES.contains(&rsc) && self.unrecovered.iter().any(|(id, _)| id == rsc);
+        is_in_doubt
+            || self.role(rsc, node) == Role::Stopped
+            || self.is_broken(rsc, node)
+            || self
+                .migrations
+                .get(rsc)
+                .is_some_and(|migration| migration.is_interrupted)
+            || self.has_effect(Effect::Stop, Some(rsc), None)
+            || self.has_effect(Effect::Ban, Some(rsc), Some(node))
+    }
+
+    /// Whether the resource is on a node, or has died or migrated there without a later stop.
+    pub fn needs_stop(&self, rsc: &str, node: usize) -> bool {
+        self.parameters(rsc, node).is_some()
+            || self.unrecovered.contains(&(rsc.to_owned(), node))
+            || self
+                .migrations
+                .get(rsc)
+                .is_some_and(|m| m.source == node || m.target == node)
+    }
+}

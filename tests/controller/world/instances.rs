@@ -1,0 +1,80 @@
+//! An agent finds its instance by the parameter `dir`, as real ones do by a pid file or a port.
+
+use super::{Role, World};
+use crate::intent::Parameters;
+use crate::violation::Violation;
+use ha_crm_model::agents::LrmOrder;
+
+#[derive(Debug)]
+pub(super) struct Instance {
+    parameters: Parameters,
+    /// A probe has replaced the record of its start.
+    is_probed: bool,
+    is_cleaned_up: bool,
+    /// The first operation that has named another instance.
+    first_miss: Option<String>,
+}
+
+fn parameters_of(order: &LrmOrder) -> Parameters {
+    Parameters::read(|name| order.params.get(name).map(String::as_str))
+}
+
+impl World {
+    /// The parameters with which a copy was started.
+    pub fn parameters(&self, rsc: &str, node: usize) -> Option<&Parameters> {
+        self.instances
+            .get(&(rsc.to_owned(), node))
+            .map(|instance| &instance.parameters)
+    }
+
+    pub fn is_probed(&self, rsc: &str, node: usize) -> bool {
+        self.instances
+            .get(&(rsc.to_owned(), node))
+            .is_some_and(|instance| instance.is_probed)
+    }
+
+    pub fn note_cleanup(&mut self, rsc: &str, node: usize) {
+        if let Some(instance) = self.instances.get_mut(&(rsc.to_owned(), node)) {
+            instance.is_cleaned_up = true;
+        }
+    }
+
+    pub(super) fn create_instance(&mut self, order: &LrmOrder, node: usize) {
+        let instance = Instance {
+            parameters: parameters_of(order),
+            is_probed: false,
+            is_cleaned_up: false,
+            first_miss: None,
+        };
+        self.instances.insert((order.rsc.clone(), node), instance);
+    }
+
+    /// An operation that misses the running instance would leave it running unnoticed. If that violation is set aside,
+    /// the run continues as if the operation had found it.
+    pub(super) fn check_instance(&mut self, order: &LrmOrder, node: usize, op: &str) {
+        let place = (order.rsc.clone(), node);
+        let is_running = self.role(&order.rsc, node) > Role::Stopped;
+        let Some(instance) = self.instances.get_mut(&place) else {
+            return;
+        };
+        instance.is_probed |= op == "probe";
+        if op == "probe" || op == "reload-agent" {
+            instance.parameters.tuning = parameters_of(order).tuning;
+        }
+        if !is_running || instance.parameters.dir == parameters_of(order).dir {
+            return;
+        }
+        let is_migrating = op.starts_with("migrate") || op == "stop" && self.migrations.contains_key(&order.rsc);
+        let name = if is_migrating {
+            "migration"
+        } else if op == "stop" && instance.is_cleaned_up {
+            "cleanup"
+        } else {
+            op
+        };
+        let first = instance.first_miss.get_or_insert(name.to_owned()).clone();
+        if !matches!(op, "notify" | "demote" | "monitor") {
+            self.violate(Violation::WrongInstance { place, first });
+        }
+    }
+}
