@@ -128,7 +128,7 @@ fn a_missing_history_restarts_an_unrelated_resource() {
     ];
     assert_eq!(
         run(&site, 543, &steps),
-        Err(Violation::KnownHarm(KnownFault::RebalanceBeforeProbe))
+        Err(Violation::KnownHarm(KnownFault::UndoneMove))
     );
 }
 

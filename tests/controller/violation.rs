@@ -78,8 +78,8 @@ pub enum KnownFault {
     ForgottenBlock,
     /// A resource that a probe has found is restarted for a parameter that it could reload.
     RestartInsteadOfReload,
-    /// A move begins while the history of another resource is missing, and is undone after the probe.
-    RebalanceBeforeProbe,
+    /// Without stickiness, a move is undone after a probe, or because a `placement-strategy` decides otherwise.
+    UndoneMove,
     /// A demotion makes a failure count again from which the instance has long recovered.
     SecondRecovery,
     /// A resource makes room for a rival that cannot start until its node has been fenced.

@@ -47,8 +47,8 @@ pub struct Voter {
     files: Inherited,
     /// The contents of ha.cf.
     pub setting: Setting,
-    /// The ha.cf that it last loaded lacks the protocol.
-    pub is_configured_off: bool,
+    /// The ha.cf that the daemon has last loaded.
+    pub loaded: Setting,
     pub lacks_watchdog: bool,
     /// When the watchdog fires, if it is armed.
     fires_at: Option<u64>,
@@ -143,7 +143,9 @@ impl Cluster {
 
     fn start_core(&mut self, node: usize, cf: HaCf, is_replacement: bool) {
         self.voters[node].generation += 1;
-        self.voters[node].is_configured_off = cf.quorum.is_none();
+        if !is_replacement {
+            self.voters[node].loaded = self.voters[node].setting;
+        }
         let keys = authkeys::parse(Path::new("authkeys"), "auth 1\n1 crc\n");
         let settings = Settings {
             me: node_name(node).parse().unwrap(),
@@ -210,7 +212,7 @@ impl Cluster {
             (Input::Timer, _) => messaging.timer(now),
             (Input::Packet(bytes), _) => messaging.receive(now, MediumId(0), &bytes),
             (Input::Reload, _) => {
-                self.voters[node].is_configured_off = self.voters[node].setting == Setting::Off;
+                self.voters[node].loaded = self.voters[node].setting;
                 let keys = authkeys::parse(Path::new("authkeys"), "auth 1\n1 crc\n");
                 messaging.reconfigure(now, self.cf(node), keys.value.expect("valid keys"));
                 messaging.set_watchdog(self.watchdog(node));

@@ -53,8 +53,9 @@ impl Cluster {
     pub(super) fn classify_restart(&self, rsc: &'static str, node: usize) -> Violation {
         let symptoms = &self.observer.symptoms;
         let was_frozen = self.site.stop_within.is_some() && self.serving_nodes().len() < self.site.nodes;
-        if self.site.stickiness == 0 && symptoms.has_probe_succeeded {
-            Violation::KnownHarm(KnownFault::RebalanceBeforeProbe)
+        let is_unstable = symptoms.has_probe_succeeded || self.site.properties.contains_key("placement-strategy");
+        if self.site.stickiness == 0 && is_unstable {
+            Violation::KnownHarm(KnownFault::UndoneMove)
         } else if was_frozen && self.site.has_rivals(&[rsc]) {
             Violation::KnownHarm(KnownFault::StopForLostRival)
         } else if self.observer.idle < symptoms.failed_join_until {

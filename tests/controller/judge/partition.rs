@@ -1,6 +1,7 @@
 //! Which nodes are entitled to run resources, according to their power and their links.
 
 use crate::cluster::Cluster;
+use crate::site::Setting;
 
 impl Cluster {
     fn is_cut(&self, from: usize, to: usize) -> bool {
@@ -61,13 +62,22 @@ impl Cluster {
             .unwrap_or_default()
     }
 
+    /// Whether the other nodes may have agreed on quorum settings that this one lacks.
+    pub fn has_odd_settings(&self, node: usize) -> bool {
+        let powered = &self.world.powered;
+        let alike = powered
+            .iter()
+            .filter(|other| self.voters[**other].loaded == self.voters[node].loaded);
+        powered.len() > 1 && alike.count() == 1
+    }
+
     /// Whether the serving nodes must wait for an absent one, as hb_quorum(7) describes.
     pub fn awaits_absent_node(&self, serving: &[usize]) -> bool {
         if self.site.stop_within.is_none() {
             return false;
         }
         // A node that has left the protocol no longer votes.
-        if self.voters.iter().any(|voter| voter.is_configured_off) {
+        if self.voters.iter().any(|voter| voter.loaded == Setting::Off) {
             return true;
         }
         if let [alone] = serving

@@ -183,6 +183,7 @@ impl Cluster {
             || intent.standby.contains(&node)
             || intent.is_in_maintenance(node)
             || self.is_leaving(node)
+            || self.has_odd_settings(node)
             || self.voters[node].lacks_watchdog
             || self.world.has_effect(Effect::Evict, None, Some(node)))
     }
