@@ -358,6 +358,7 @@ impl World {
             ("monitor", Role::Stopped) => {
                 if !call.order.interval.is_zero() {
                     self.note_failure(rsc, node, op);
+                    self.unrecovered.insert((rsc.to_owned(), node));
                 }
                 NOT_RUNNING
             }

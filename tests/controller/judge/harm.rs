@@ -5,10 +5,9 @@ use super::limits::{Disturbance, REACTION};
 use crate::cluster::Cluster;
 use crate::intent::Intent;
 use crate::network::KEEPALIVE;
-use crate::site::{CLONES, Rule, node_name};
+use crate::site::{CLONES, Rule};
 use crate::violation::{KnownFault, Violation};
 use crate::world::{Effect, Role};
-use ha_crm_model::policy::migration_log;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A resource on a node.
@@ -86,7 +85,6 @@ impl Cluster {
         }
         if self.is_leaving(node)
             || self.misses_reload(rsc, node)
-            || self.is_migration_only_ordered(rsc, node)
             || self.intents().any(|intent| self.is_stop_ordered(intent, rsc, node))
         {
             return Some(Disturbance::Operator);
@@ -102,18 +100,6 @@ impl Cluster {
             },
             _ => None,
         })
-    }
-
-    /// If such an order is interrupted, the cluster cannot know that the agent has never run.
-    fn is_migration_only_ordered(&self, rsc: &str, node: usize) -> bool {
-        let Some(controller) = self.controller(node) else {
-            return false;
-        };
-        if !rsc.starts_with("vm") || self.world.is_migrating(rsc) {
-            return false;
-        }
-        (0..self.site.nodes)
-            .any(|target| migration_log::incoming(controller.cib(), &node_name(target)).any(|id| id == rsc))
     }
 
     fn is_stop_ordered(&self, intent: &Intent, rsc: &str, node: usize) -> bool {
@@ -167,6 +153,7 @@ impl Cluster {
                 .violate(Violation::KnownHarm(KnownFault::RestartInsteadOfReload));
         }
         let idle = self.observer.idle;
+
         let harm = &mut self.observer.harm;
 
         if harm.may_act_until.get(&node) < Some(&idle) {

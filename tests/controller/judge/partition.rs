@@ -50,7 +50,7 @@ impl Cluster {
         self.site.stop_within.is_none() && self.site.has("no-quorum-policy", "ignore") && rivals.next().is_none()
     }
 
-    /// The members of the partition with quorum, if there is one. The votes of nodes that are shutting down do not count.
+    /// The members of the partition with quorum, if there is one. A node that is shutting down has no vote.
     pub fn serving_nodes(&self) -> Vec<usize> {
         let mut partitions = self.managing_nodes().filter_map(|node| self.partition_of(node));
         partitions

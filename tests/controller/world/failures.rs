@@ -93,7 +93,7 @@ impl World {
     }
 
     pub fn is_unhealthy(&self, rsc: &str, node: usize) -> bool {
-        // After a failed probe on another node, the resource may be active twice.
+        // After a failed probe or monitor on another node, the resource may be active twice.
         let is_in_doubt = !CLONES.contains(&rsc) && self.unrecovered.iter().any(|(id, _)| id == rsc);
         is_in_doubt
             || self.role(rsc, node) == Role::Stopped

@@ -15,10 +15,6 @@ pub(super) struct Migration {
 }
 
 impl World {
-    pub fn is_migrating(&self, rsc: &str) -> bool {
-        self.migrations.contains_key(rsc)
-    }
-
     pub fn interrupt_migrations(&mut self) {
         for migration in self.migrations.values_mut() {
             migration.is_interrupted = true;
