@@ -86,7 +86,7 @@ pub enum KnownFault {
     StopForLostRival,
     /// A node that dies while it is joining divides the other nodes.
     SplitByJoiningNode,
-    /// A node that is lost during a change of the quorum settings is never fenced.
+    /// A node that is lost during a change of the quorum settings is never fenced. The others may lose their leases.
     LossDuringChangeOfSettings,
     /// The run ends here, whereas it continues after the others.
     ForgottenMigration,

@@ -39,10 +39,18 @@ impl Cluster {
         self.world.is_probed(rsc, node) && wanted.any(|wanted| wanted.tuning != used.tuning)
     }
 
+    /// See [`KnownFault::LossDuringChangeOfSettings`].
+    pub(super) fn is_change_interrupted(&self) -> bool {
+        let serving = self.serving_nodes();
+        serving.len() < self.site.nodes && serving.iter().any(|node| self.voters[*node].is_changing_settings())
+    }
+
     pub(super) fn classify_stop(&self, rsc: &str, node: usize) -> Violation {
         let symptoms = &self.observer.symptoms;
         if rsc == "db" && symptoms.demoted.contains(&node) && self.world.has_failed(rsc, Some(node)) {
             Violation::KnownHarm(KnownFault::SecondRecovery)
+        } else if self.is_change_interrupted() {
+            Violation::KnownHarm(KnownFault::LossDuringChangeOfSettings)
         } else if self.observer.idle < symptoms.failed_join_until {
             Violation::KnownHarm(KnownFault::SplitByJoiningNode)
         } else {

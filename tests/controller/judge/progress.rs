@@ -53,7 +53,7 @@ impl Cluster {
             if idle <= self.observer.deadline.max(since + REACTION) {
                 continue;
             }
-            if serving.len() < self.site.nodes && serving.iter().any(|node| self.voters[*node].is_changing_settings()) {
+            if self.is_change_interrupted() {
                 self.world
                     .violate(Violation::KnownHarm(KnownFault::LossDuringChangeOfSettings));
                 self.observer.progress.is_stuck = true;
