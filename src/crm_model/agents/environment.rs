@@ -2,7 +2,6 @@
 
 use super::operation::{FEATURES, LrmOrder, META, is_own};
 use crate::cib::document::FEATURE_SET;
-use ha_base::sorted;
 use ha_scripts::agent::{Class, of_agent};
 
 /// Parameters with this prefix are exported under their own names.
@@ -28,7 +27,7 @@ fn positional(order: &LrmOrder) -> impl Iterator<Item = &str> {
         .iter()
         .filter_map(|(name, value)| Some((name.parse().ok()?, value.as_str())))
         .collect();
-    sorted::sort_by_key(&mut all, |(number, _)| *number);
+    all.sort_by_key(|(number, _)| *number);
     all.into_iter().map(|(_, value)| value)
 }
 

@@ -19,7 +19,6 @@ use crate::policy::unpack::unpack;
 use crate::protection::may_be_running;
 use crate::transition::history::{self, Node};
 use crate::transition::operation::{Operation, RELOAD};
-use ha_base::sorted;
 use ha_base::time::{Duration, Wall};
 use ha_scripts::agent::Agent;
 use ha_scripts::status::{FAILED, NOT_INSTALLED, NOT_RUNNING, OK};
@@ -619,7 +618,7 @@ impl LocalExecutor {
             // A restarted crmd must be able to stop a resource that is no longer configured.
             self.started_with
                 .extend(known.params.take().map(|params| (known.rsc.clone(), params)));
-            sorted::sort_by_key(&mut known.history, |finished| finished.call_id);
+            known.history.sort_by_key(|finished| finished.call_id);
             for finished in known
                 .history
                 .iter()
@@ -696,7 +695,7 @@ impl LocalExecutor {
     fn known_history(&self, wall: Wall, cib: &Cib, known: &Known) -> Vec<Edit> {
         let mut results: Vec<&Finished> = known.history.iter().filter(|f| f.op != messages::NOTIFY).collect();
         // A later result replaces an earlier one with the same id.
-        sorted::sort_by_key(&mut results, |finished| finished.call_id);
+        results.sort_by_key(|finished| finished.call_id);
         let one_shot = results.iter().filter(|finished| finished.interval.is_zero());
         let last = one_shot.map(|finished| finished.call_id).max().unwrap_or(0);
         let mut edits = Vec::new();

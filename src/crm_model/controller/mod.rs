@@ -47,7 +47,6 @@ use crate::transition::Command;
 use changes::Submitter;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
-use ha_base::sorted;
 use ha_base::time::{Instant, Now};
 use local_executor::Out;
 use shutdown::Shutdown;
@@ -235,7 +234,7 @@ impl Controller {
 
     pub fn cluster(&self) -> Cluster {
         let mut members: Vec<String> = self.membership.members().iter().map(ToString::to_string).collect();
-        sorted::sort(&mut members);
+        members.sort();
         let state = match (&self.planning.dc, self.is_active()) {
             (_, false) if members.is_empty() => "S_STARTING",
             (_, false) => "S_INTEGRATION",
