@@ -52,3 +52,24 @@ fn a_node_with_a_hung_master_is_not_fenced_for_an_address() {
     expect(&mut sim, 40, "10.0.0.1", &[1]);
     assert_eq!(sim.fencings(), requests);
 }
+
+#[test]
+fn two_hung_masters_that_resume_together_do_not_fence_each_other() {
+    let config = Config {
+        fencing: "external/sim",
+        strict: true,
+        groups: vec![(0, &["10.0.0.1", "db"]), (1, &["10.0.0.2", "web"])],
+        ..Config::slow(2)
+    };
+    let mut sim = settled(1, config);
+    let requests = sim.fencings();
+    sim.fault(Fault::MasterStalls(0));
+    sim.fault(Fault::MasterStalls(1));
+    run(&mut sim, 40_000);
+    sim.fault(Fault::MasterResumes(0));
+    run(&mut sim, 1_000);
+    sim.fault(Fault::MasterResumes(1));
+    expect(&mut sim, 60, "10.0.0.1", &[0]);
+    assert_eq!(sim.fencings(), requests);
+    assert_eq!(sim.stops(), 0);
+}

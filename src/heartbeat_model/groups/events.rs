@@ -202,7 +202,8 @@ impl Groups {
 
     /// Whether this node must send no packets; see [`super::lease`].
     pub fn awaits_fencing(&self) -> bool {
-        self.leases.awaits_fencing
+        // Only the reply to a renewal ends the silence, and a node that has withdrawn asks for none.
+        self.leases.awaits_fencing && !self.is_withdrawn()
     }
 
     /// Acts on an overdue reply of the master. Returns true if this node has given up its resources. Call this after
@@ -214,6 +215,10 @@ impl Groups {
             && self.cluster.groups.iter().any(Group::may_run_service)
         {
             self.leases.await_fencing_if_overdue(now, self.cluster.deadtime);
+            if self.awaits_fencing() {
+                // The master would reset the peer only when it resumes, and the peer may be silent for the same reason.
+                self.fencing.no_resets_until = now.mono + self.cluster.deadtime;
+            }
             return false;
         }
         let Some(until) = self.leases.give_up_if_overdue(now, self.cluster.deadtime) else {

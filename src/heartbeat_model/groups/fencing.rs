@@ -143,6 +143,7 @@ pub struct Fencing {
     fences_idle: bool,
     /// This node or another one has a device.
     pub(super) has_devices: bool,
+    pub(super) no_resets_until: Instant,
     /// The quorum protocol is enforced. It acts as a device for every node, and real devices are tried only after it.
     is_self_fencing: bool,
     done: u64,
@@ -438,6 +439,9 @@ impl Fencing {
             }
             // A node that will not take over must not reset one that may be serving.
             if cluster.is_in_standby && !cluster.peers.values().any(|p| p.can_serve()) {
+                continue;
+            }
+            if !cluster.clock.has_passed(self.no_resets_until) {
                 continue;
             }
             self.remind(cluster, &name);
