@@ -104,7 +104,6 @@ impl Cluster {
             return Ok(());
         };
         // A destroyed node may have taken the survivor's lease with it.
-
         if self.observer.has_lost_quorum && stop_within != AMPLE || steps.iter().any(|step| step.may_reset(&self.site))
         {
             return Ok(());

@@ -101,12 +101,12 @@ fn shrink(site: &Site, seed: u64, mut schedule: Schedule, violation: &Violation)
 
 #[test]
 fn random_schedules_keep_resources_unique_and_running() {
-    check("crm", generate, 100);
+    check("crm", generate, 100, Check::TakeoverOnTwoNodesAfterFencing);
 }
 
 #[test]
 fn the_quorum_protocol_holds_whatever_the_operator_does() {
-    check("crm-quorum", generate_protected, 40);
+    check("crm-quorum", generate_protected, 40, Check::TakeoverWithWitness);
 }
 
 fn generate(seed: u64) -> (Site, Schedule) {
@@ -129,7 +129,8 @@ fn generate_protected(seed: u64) -> (Site, Schedule) {
 /// Shrinking takes many runs, so only the first few failures are shrunk.
 const MAX_SHRUNK: u64 = 3;
 
-fn check(name: &str, generate: fn(u64) -> (Site, Schedule), usual_count: u64) {
+/// At least a tenth of the schedules must judge the `takeover`.
+fn check(name: &str, generate: fn(u64) -> (Site, Schedule), usual_count: u64, takeover: Check) {
     let mut coverage = Coverage::default();
     let mut failures = 0;
     for seed in seeds(usual_count) {
@@ -154,9 +155,9 @@ fn check(name: &str, generate: fn(u64) -> (Site, Schedule), usual_count: u64) {
     coverage.print(name);
     assert_eq!(failures, 0);
     if coverage.schedules >= usual_count {
-        for check in [Check::Progress, Check::NoHarm] {
+        for (check, percent) in [(Check::Progress, 80), (Check::NoHarm, 80), (takeover, 10)] {
             assert!(
-                100 * coverage.count(check) >= 80 * coverage.schedules,
+                100 * coverage.count(check) >= percent * coverage.schedules,
                 "{check:?} is judged too rarely"
             );
         }

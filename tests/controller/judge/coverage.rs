@@ -84,7 +84,10 @@ impl Coverage {
             );
         }
         for (fault, count) in &self.set_aside {
-            println!("SET ASIDE: {test}: {fault:?}: {count} of {} schedules", self.schedules);
+            println!(
+                "JUDGED: {test}: known fault {fault:?}: {count} of {} schedules",
+                self.schedules
+            );
         }
     }
 }

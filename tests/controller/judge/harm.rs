@@ -205,7 +205,9 @@ impl Cluster {
         {
             observer.judged.insert(Check::Maintenance);
         }
-        if observer.harm.protected.is_empty() {
+        // Such a site's restarts would be attributed to a known fault.
+        let may_undo_moves = self.site.stickiness == 0 && self.site.properties.contains_key("placement-strategy");
+        if observer.harm.protected.is_empty() || may_undo_moves {
             return;
         }
         observer.judged.insert(Check::NoHarm);

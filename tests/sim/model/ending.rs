@@ -11,13 +11,14 @@
 use super::cluster::Sim;
 use super::draft::Kind;
 use super::evidence::Check;
+use super::incident::CALM;
 use super::plan::{Config, Fault, QuorumEdit};
 use super::world;
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat_model::messaging::random::Random;
 
 const STEP: Duration = Duration::from_secs(5);
-/// This exceeds every limit. It ends a period in which the nodes keep resetting each other.
+/// This exceeds every limit. Only the first period may reach it, because nodes that are cut apart keep fencing each other.
 const MAX_QUIET: Duration = Duration::from_secs(1200);
 /// How long to wait for the causes of earlier stops to expire.
 const MAX_EXCUSED: Duration = Duration::from_secs(180);
@@ -25,6 +26,10 @@ const MAX_EXCUSED: Duration = Duration::from_secs(180);
 /// `postponed` are the remaining faults of the incidents, which are mostly their ends.
 pub fn run(sim: &mut Sim, seed: u64, kind: Kind, postponed: Vec<Fault>) -> Result<(), String> {
     let mut random = Random::new(seed ^ 0xe0d);
+    // A node starts nothing while a message is missing, and that is nearly always so if most packets are lost.
+    if sim.net.path(0, 0, 1).loss > 50 {
+        sim.fault(CALM);
+    }
     quiet_period(sim, Vec::new())?;
     quiet_period(sim, postponed)?;
     bring_back_nodes(sim)?;
@@ -56,6 +61,9 @@ fn quiet_period(sim: &mut Sim, faults: Vec<Fault>) -> Result<Judged, String> {
     sim.run_for(deadtime * 2 + STEP)?;
     while sim.watch.progress.is_pending() && sim.now() < begin + MAX_QUIET {
         sim.run_for(STEP)?;
+    }
+    if has_faults && sim.watch.progress.is_pending() {
+        return Err(sim.report("a group stays down, because its time limit is restarted again and again"));
     }
     let judged = Judged {
         progress: sim.watch.progress.recoveries > recoveries,

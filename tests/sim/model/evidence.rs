@@ -18,7 +18,7 @@ pub enum Check {
     NoHarm,
     /// The same, from the return of a node.
     NoHarmOnReturn,
-    /// A service that needs a disk was started after the first incident.
+    /// A service that needs a disk was started after the first incident, and no known fault applied to it.
     Storage,
     /// A service was stopped manually during a pause, and nothing would have excused a start.
     Pause,
@@ -84,13 +84,12 @@ impl Tally {
         self.judged.get(&check).map_or(0, |count| count * 100 / self.schedules)
     }
 
-    /// Omits the checks that do not apply to any of these schedules. tests/run repeats the lines in its summary.
+    /// tests/run repeats the lines in its summary.
     pub fn print(&self, title: &str) {
         let total = self.schedules;
         for (check, name) in Check::NAMES {
-            if let Some(count) = self.judged.get(&check) {
-                println!("JUDGED: {title}: {name}: {count} of {total} schedules");
-            }
+            let count = self.judged.get(&check).unwrap_or(&0);
+            println!("JUDGED: {title}: {name}: {count} of {total} schedules");
         }
         for (fault, count) in &self.known_faults {
             println!("JUDGED: {title}: known fault {fault:?}: {count} of {total} schedules");

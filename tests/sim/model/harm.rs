@@ -116,7 +116,7 @@ impl Harm {
         }
         // Without a working master, a claim leaves no trace on the machine.
         let has_just_died = machine.daemon.is_none() && machine.silent == Some(world.now);
-        if machine.stall.is_some() || (has_just_died && world.net.best_loss(rival, owner) != Some(0)) {
+        if (machine.stall.is_some() || has_just_died) && world.net.best_loss(rival, owner) != Some(0) {
             return true;
         }
         let is_remembered = machine
@@ -129,7 +129,7 @@ impl Harm {
             .family(group)
             .any(|g| machine.is_at_work_on(&self.groups[g]));
         if is_remembered {
-            return is_at_work || !machine.listens();
+            return is_at_work || !machine.listens() || !machine.can_run_scripts();
         }
         let hb3 = machine.daemon.as_ref().and_then(Program::hb3);
         hb3.is_some_and(|hb3| is_at_work || hb3.claims(&resources[0]) == Some(true))

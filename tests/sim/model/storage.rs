@@ -54,12 +54,33 @@ fn running(machine: &Machine) -> impl Iterator<Item = &str> {
 
 #[derive(Debug, Default)]
 pub struct Storage {
+    is_configured: bool,
     has_had_incident: bool,
     /// Something has happened that the daemon handles line by line.
     may_separate: bool,
 }
 
 impl Storage {
+    pub fn new(config: &Config) -> Self {
+        Self {
+            is_configured: (0..=config.files.len()).any(|variant| config.haresources(variant).contains(DISK)),
+            ..Self::default()
+        }
+    }
+
+    /// The known fault to which a violation for this service is attributed.
+    fn known_fault(&self, config: &Config, service: &str, current: Need) -> Option<KnownFault> {
+        if current == Need::EarlierLine && self.may_separate {
+            Some(KnownFault::SeparatedLines)
+        } else if config.respells_line_of(DISK) {
+            Some(KnownFault::EditedArguments)
+        } else if (0..config.files.len()).any(|variant| need(config, variant, service) != Some(current)) {
+            Some(KnownFault::EditedStorage)
+        } else {
+            None
+        }
+    }
+
     pub fn fault(&mut self, fault: &Fault) {
         use Fault::{ClockStep, EnterStandby, Standby, Start, Stop, Takeover};
         self.has_had_incident |= !matches!(fault, Start(_));
@@ -81,6 +102,9 @@ impl Storage {
         command: &Command,
         evidence: &mut Evidence,
     ) -> Result<(), String> {
+        if !self.is_configured {
+            return Ok(());
+        }
         let machine = &world.machines[node];
         let name = command.resource.name.as_str();
         let has_disk = running(machine).any(is_storage);
@@ -90,20 +114,19 @@ impl Storage {
             Verb::Start if !has_disk => vec![name],
             Verb::Start | Verb::Stop | Verb::Status => Vec::new(),
         };
-        if command.verb == Verb::Start && self.has_had_incident && need(world.config, machine.variant, name).is_some() {
+        if command.verb == Verb::Start
+            && self.has_had_incident
+            && let Some(current) = need(world.config, machine.variant, name)
+            && self.known_fault(world.config, name, current).is_none()
+        {
             evidence.judged.insert(Check::Storage);
         }
         for service in endangered {
             let Some(current) = need(world.config, machine.variant, service) else {
                 continue;
             };
-            let mut variants = 0..world.config.files.len();
-            if current == Need::EarlierLine && self.may_separate {
-                evidence.known_faults.insert(KnownFault::SeparatedLines);
-            } else if world.config.respells_line_of(DISK) {
-                evidence.known_faults.insert(KnownFault::EditedArguments);
-            } else if variants.any(|variant| need(world.config, variant, service) != Some(current)) {
-                evidence.known_faults.insert(KnownFault::EditedStorage);
+            if let Some(fault) = self.known_fault(world.config, service, current) {
+                evidence.known_faults.insert(fault);
             } else {
                 let verb = command.verb.as_str();
                 return Err(format!(

@@ -106,7 +106,7 @@ impl Watch {
             window_ends: Instant::default(),
             progress: Progress::new(config),
             harm: Harm::new(config),
-            storage: Storage::default(),
+            storage: Storage::new(config),
             pause: Pause::default(),
             evidence: Evidence::default(),
         }
@@ -147,7 +147,9 @@ impl Watch {
         if !world.config.files.is_empty() {
             return Ok(());
         }
-        self.harm.note_causes(world);
+        if command.verb == Verb::Stop || machine.is_stopped_manually(resource) {
+            self.harm.note_causes(world);
+        }
         match command.verb {
             Verb::Stop if !self.harm.is_excused(world, node, resource) => {
                 Err(format!("n{} stops {resource} without a cause", node + 1))
