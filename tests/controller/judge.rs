@@ -16,7 +16,7 @@ use crate::cluster::Cluster;
 use crate::cluster::voting::Voter;
 use crate::schedule::{Step, Who};
 use crate::site::{AMPLE, CLONES, MONITOR_SECONDS, Rule, Setting, Site, node_of};
-use crate::violation::Violation;
+use crate::violation::{KnownFault, Violation};
 use crate::world::Role;
 use ha_crm_model::policy::input::Role as Shown;
 use ha_crm_model::policy::{history, unpack};
@@ -85,7 +85,12 @@ impl Cluster {
     fn check_causes(&mut self, steps: &[Step]) -> Result<(), Violation> {
         // Without stickiness, the policy is free to rebalance while a history is missing.
         let may_stop = self.site.stickiness == 0 || steps.iter().any(|step| step.may_stop());
-        if !may_stop && let Some(outage) = self.world.outages.first() {
+        let mut known_faults = self.world.set_aside.iter().flatten();
+        let is_explained = known_faults.any(|fault| *fault == KnownFault::LossDuringChangeOfSettings);
+        if !may_stop
+            && !is_explained
+            && let Some(outage) = self.world.outages.first()
+        {
             return Err(Violation::OutageWithoutFault(outage.clone()));
         }
         if !steps.iter().any(|step| step.may_fence()) {
