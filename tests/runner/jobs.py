@@ -3,6 +3,7 @@
 import json
 import subprocess
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -38,11 +39,11 @@ class Job:
     def title(self) -> str:
         return f"{self.suite} {self.name}".strip()
 
-    @property
+    @cached_property
     def timed(self) -> bool:
         return self.suite in TIMED
 
-    @property
+    @cached_property
     def load(self) -> float:
         # Emulated machines use CPU time for as long as they run, so other tests must not slow them down.
         if self.suite == "vm":

@@ -5,6 +5,7 @@ times.txt leave room. Tests that only compute run at the lowest priority and use
 """
 
 import contextlib
+import math
 import os
 import re
 import shlex
@@ -138,13 +139,19 @@ class Queue:
 
     def start_jobs(self, waiting: list[Job]) -> None:
         load = self.meter.cores()
+        # The lightest job of each lane that did not fit. Trying the heavier ones too would keep a tenth of a core busy.
+        refused = {True: math.inf, False: math.inf}
         for job in list(waiting):
-            if fits(job, [running.job for running in self.running.values()], load):
-                waiting.remove(job)
-                self.start(job)
-                if job.timed:
-                    # Creating a lab is the busiest part of a test, so the starts are spread out.
-                    return
+            if job.load >= refused[job.timed]:
+                continue
+            if not fits(job, [running.job for running in self.running.values()], load):
+                refused[job.timed] = job.load
+                continue
+            waiting.remove(job)
+            self.start(job)
+            if job.timed:
+                # Creating a lab is the busiest part of a test, so the starts are spread out.
+                return
 
     def start(self, job: Job) -> None:
         priority = [] if job.timed else ["nice", "-n", "19"]
