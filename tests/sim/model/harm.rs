@@ -10,6 +10,9 @@ use ha_base::time::{Duration, Instant};
 /// A command may have to wait for other moves, and a repair request for a script that hangs.
 const COMMAND_WITHIN: Duration = Duration::from_secs(120);
 
+/// Running lines are stopped for this many attempts to start a sibling, according to haresources(5).
+pub const MAX_DISRUPTIVE: u32 = 4;
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Cause {
     /// The administrator has asked for a move, a standby, a shutdown or a repair.
@@ -57,6 +60,8 @@ pub struct Harm {
     commanded_at: Vec<Vec<Option<Instant>>>,
     /// Per group and node: a start has failed, and the group has not been served since.
     has_failed: Vec<Vec<bool>>,
+    /// Per group and node: the failed starts since then, or since the last fault, command or new daemon.
+    attempts: Vec<Vec<u32>>,
 }
 
 impl Harm {
@@ -65,12 +70,14 @@ impl Harm {
             groups: world::groups(config).collect(),
             causes: vec![vec![(true, Instant::default()); config.nodes]; config.groups.len()],
             commanded_at: vec![vec![None; config.nodes]; config.groups.len()],
+            attempts: vec![vec![0; config.nodes]; config.groups.len()],
             has_failed: vec![vec![false; config.nodes]; config.groups.len()],
         }
     }
 
     /// Notes a command. `concerns` takes a group and a node.
     pub fn command(&mut self, now: Instant, concerns: impl Fn(usize, usize) -> bool) {
+        self.allow_attempts();
         for (group, nodes) in self.commanded_at.iter_mut().enumerate() {
             for (node, at) in nodes.iter_mut().enumerate() {
                 if concerns(group, node) {
@@ -80,7 +87,12 @@ impl Harm {
         }
     }
 
+    pub fn allow_attempts(&mut self) {
+        self.attempts.iter_mut().for_each(|nodes| nodes.fill(0));
+    }
+
     pub fn fault(&mut self, world: &World, fault: &Fault) {
+        self.allow_attempts();
         let now = world.now;
         match *fault {
             Fault::Standby(giver, _) => self.command(now, |_, node| node == giver),
@@ -102,8 +114,10 @@ impl Harm {
         let group = found.unwrap_or(self.groups.len() - 1);
         if has_failed {
             self.has_failed[group][node] = true;
+            self.attempts[group][node] += u32::from(world.machines[node].can_run_scripts());
         } else if self.groups[group].last() == Some(resource) {
             self.has_failed[group].fill(false);
+            self.attempts[group].fill(0);
         }
         self.note_causes(world);
     }
@@ -140,7 +154,7 @@ impl Harm {
         let machine = &world.machines[node];
         let line = &self.groups[sibling];
         if self.has_failed[sibling][node] {
-            return true;
+            return self.attempts[sibling][node] <= MAX_DISRUPTIVE;
         }
         let is_at_work = machine.is_at_work_on(line);
         if !is_at_work && !line.iter().any(|r| machine.occupies(r)) {

@@ -13,6 +13,7 @@
 //!
 //! Safety forbids a start on an isolated node, without a majority under the quorum protocol, and while a stop has failed.
 
+use super::harm::MAX_DISRUPTIVE;
 use super::machine::Machine;
 use super::plan::{Config, Fault};
 use super::storage::KNOWN_DISK;
@@ -42,6 +43,8 @@ struct Group {
     doubtful: BTreeSet<usize>,
     /// The group's own failures on all nodes since it was last served.
     failures: u32,
+    /// The time of the first of them.
+    failing_since: Instant,
     /// The time that has counted towards each limit, while that applies.
     unowned_for: Option<Duration>,
     unserved_for: Option<Duration>,
@@ -84,6 +87,7 @@ impl Progress {
                 .collect(),
             doubtful: BTreeSet::new(),
             failures: 0,
+            failing_since: Instant::default(),
             unowned_for: None,
             unserved_for: None,
             has_failed: false,
@@ -228,6 +232,9 @@ impl Progress {
             group.may_pause |= group.resources[0] == *key;
             group.move_may_pause = true;
             group.doubtful.insert(node);
+            if group.failures == 0 {
+                group.failing_since = self.checked_at;
+            }
             group.failures += u32::from(group.resources[0] == *key);
         }
     }
@@ -364,7 +371,10 @@ impl Group {
             return false;
         }
         if is_host(node) {
-            return self.failures <= 1 || !self.followers.iter().any(|r| world.machines[node].runs(r));
+            // A daemon that has started since then cannot know how often the later lines have been stopped.
+            let is_newcomer = world.machines[node].started_at > self.failing_since;
+            let attempts = if is_newcomer { 2 } else { MAX_DISRUPTIVE };
+            return self.failures < attempts || !self.followers.iter().any(|r| world.machines[node].runs(r));
         }
         let is_promising = !self.doubtful.contains(&node) && world.dark_addresses(node, &self.family).0 == 0;
         is_promising || !world.nodes().any(is_host)

@@ -63,8 +63,8 @@ fn changes_a_preferred_node(config: &Config) -> bool {
     })
 }
 
-/// Whether an earlier file has the service without a disk. Its starts are then not judged, because one that was
-/// under way continues. It must still be stopped before the disk is started.
+/// Whether an earlier file has the service without a disk. That file stays in force while a start is under way, and while
+/// the nodes disagree.
 fn was_without_disk(config: &Config, variant: usize, service: &str) -> bool {
     let mut earlier = config.files.iter().enumerate().take(variant);
     earlier.any(|(old, file)| file.contains(script_of(service)) && need(config, old, service).is_none())
@@ -85,6 +85,8 @@ pub struct Storage {
     may_separate: bool,
     /// The nodes on which the line of the disk has failed since the disk last started there.
     failed_on: BTreeSet<usize>,
+    /// The last file under which a start of the disk has ended, while all nodes had that file.
+    applied: Option<usize>,
     /// The nodes and services that were started on a disk, and have needed it in every file since.
     users: BTreeSet<(usize, String)>,
 }
@@ -105,6 +107,10 @@ impl Storage {
 
     pub fn script_ended(&mut self, world: &World, node: usize, command: &Command, outcome: &Outcome) {
         let name = command.resource.name.as_str();
+        let variant = world.machines[node].variant;
+        if command.verb == Verb::Start && is_storage(name) && world.machines.iter().all(|m| m.variant == variant) {
+            self.applied = Some(variant);
+        }
         if outcome.exit == Exit::Code(0) {
             if command.verb == Verb::Start && is_storage(name) {
                 self.failed_on.remove(&node);
@@ -168,7 +174,7 @@ impl Storage {
         let user = (node, script_of(name).to_owned());
         self.users.remove(&user);
         let Some(need) = need_of(name) else { return Ok(()) };
-        if was_without_disk(world.config, machine.variant, name) {
+        if self.applied != Some(machine.variant) && was_without_disk(world.config, machine.variant, name) {
             return Ok(());
         }
         self.users.insert(user);
