@@ -13,7 +13,7 @@ use ha_scripts::environment::of_client;
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 use ha_scripts::ocf;
 use ha_scripts::runner::{Jobs, Program};
-use ha_scripts::status::{is_starved, says_nothing, says_running};
+use ha_scripts::status::{is_starved, says_nothing, says_running, shows_a_copy};
 use ha_sys::child::is_shortage;
 use ha_sys::poll::Want;
 
@@ -192,7 +192,7 @@ impl Probes {
             return false;
         }
         let known = self.speak.get(title).copied();
-        if known.is_none() {
+        if known.is_none() && !shows_a_copy(&outcome.exit, &outcome.output) {
             self.speak.insert(title.to_owned(), false);
             log::warn!(
                 target: &Condition::UselessCheck.raise(""), "{title} does not report whether the service is running \

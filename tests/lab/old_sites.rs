@@ -223,6 +223,7 @@ fn healthy_services_are_not_restarted_and_dead_ones_are_started_whatever_words_t
     let starts = ["cluster start", "old start", "mute start"];
     std::thread::sleep(std::time::Duration::from_secs(3));
     assert_eq!(c.calls("hello"), starts, "each once, and nothing was repaired");
+    assert!(!c.lab.logs().contains("resource cluster status does not report"));
     let up = c.lab.files("hello").state().join("cluster.up");
     std::fs::remove_file(&up).expect("it dies");
     c.wait("it is repaired", || up.exists());
