@@ -133,6 +133,7 @@ struct Run<'a> {
     site: &'a Site,
     clients: Vec<Client>,
     lab: Lab,
+    is_hb3: bool,
     surveys: Cell<usize>,
 }
 
@@ -208,6 +209,7 @@ impl<'a> Run<'a> {
             site,
             clients,
             lab,
+            is_hb3,
             surveys: Cell::new(0),
         };
         run.heal();
@@ -327,6 +329,10 @@ impl<'a> Run<'a> {
         (0..2).for_each(|n| drop(self.shell(n, "rm -f /run/broken")));
         if fault == Fault::SecondCopy {
             self.shell(node, "/etc/ha.d/resource.d/legacy start");
+        }
+        // hb_standby refuses a node on which a start has failed in an earlier incident.
+        if fault == Fault::StandbyAfterCrash && !self.is_hb3 {
+            self.shell(1 - node, "hb_monitor --clear");
         }
         if RECORDED.contains(&fault) {
             (0..2).for_each(|n| drop(self.shell(n, calls::BEGIN)));
