@@ -8,6 +8,7 @@ use crate::unheard::{run, settled};
 use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
 use ha_heartbeat_model::Event;
+use ha_heartbeat_model::groups::maintenance::Verb;
 use ha_heartbeat_model::groups::{Set, by_name};
 
 const ONE_LINE: [GroupLine; 1] = [(0, &["10.0.0.1", "disk", "db"])];
@@ -269,4 +270,47 @@ fn a_service_that_another_group_uses_is_not_interrupted() {
     sim.fault(Fault::Reload(1));
     expect(&mut sim, 30, "two", &[0]);
     assert_eq!((sim.stops(), sim.starts()), (stops, starts + 2));
+}
+
+#[test]
+fn a_database_does_not_restart_without_an_inserted_file_system_that_cannot_be_mounted() {
+    let mut sim = pair(&["n1 10.0.0.1 db\n", "n1 10.0.0.1 Filesystem db\n"], "");
+    set_unstartable(&mut sim, Some("Filesystem"));
+    sim.fault(Fault::Reload(1));
+    expect(&mut sim, 60, "db", &[]);
+    sim.fault(Fault::Reload(0));
+    run(&mut sim, 15_000);
+    assert_eq!(sim.serving("db").len(), 1, "{}", sim.report("db"));
+}
+
+#[test]
+fn a_rolling_restart_starts_no_paused_group_that_is_down_even_if_it_renames_the_group() {
+    for (restarted, variant) in [(0, 0), (1, 0), (0, 1), (1, 1)] {
+        let mut sim = pair(&["n1 10.0.0.1 disk db\n", "n1 10.0.0.2 disk db\n"], "");
+        set_unstartable(&mut sim, Some("db"));
+        sim.fault(Fault::Standby(0, Set::ALL));
+        run(&mut sim, 200_000);
+        sim.maintain(0, Verb::Pause, "db");
+        run(&mut sim, 20_000);
+        set_unstartable(&mut sim, None);
+        let starts = sim.starts();
+        for node in [restarted, 1 - restarted] {
+            sim.fault(Fault::Stop(node));
+            sim.fault(Fault::Edit(node, variant));
+            run(&mut sim, 20_000);
+            sim.fault(Fault::Start(node));
+            run(&mut sim, 60_000);
+            assert_eq!(sim.starts(), starts, "{}", sim.report("started"));
+        }
+        sim.maintain(0, Verb::Resume, "db");
+        expect_together(&mut sim, 20, "disk");
+    }
+}
+
+#[test]
+fn a_line_of_addresses_does_not_wait_for_the_retry_of_a_service() {
+    let mut sim = settled(1, config(&[(0, &["10.0.0.1", "web"]), (0, &["10.0.0.2"])]));
+    sim.set_unstartable(1, Some("web"));
+    sim.fault(Fault::PowerOff(0));
+    expect(&mut sim, 13, "10.0.0.2", &[1]);
 }

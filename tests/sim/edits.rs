@@ -19,7 +19,7 @@ const SERVICES: [&str; 4] = ["disk", "db", "web", "mail"];
 /// The first file, and the edits.
 const FILES: usize = 3;
 
-fn shuffled<T>(random: &mut Random, mut items: Vec<T>) -> Vec<T> {
+pub fn shuffled<T>(random: &mut Random, mut items: Vec<T>) -> Vec<T> {
     for i in (1..items.len()).rev() {
         items.swap(i, random.below(i as u64 + 1) as usize);
     }
@@ -157,18 +157,23 @@ pub fn simulate(seed: u64, keeps_trace: bool) -> (Sim, Result<(), String>) {
 
 #[test]
 fn no_resource_runs_twice_or_is_lost_when_haresources_is_edited() {
+    judge_seeds("edits", 150, |seed| simulate(seed, false));
+}
+
+/// Runs the first `count` seeds, or those that the environment selects.
+pub fn judge_seeds(title: &str, count: u64, simulate: impl Fn(u64) -> (Sim, Result<(), String>)) {
     let first = number("SIM_FIRST", 0);
     let mut failures = Vec::new();
     let mut tally = Tally::default();
-    for seed in first..first + number("SIM_COUNT", 150) {
-        let (sim, result) = simulate(seed, false);
+    for seed in first..first + number("SIM_COUNT", count) {
+        let (sim, result) = simulate(seed);
         tally.add(sim.evidence());
         if let Err(why) = result {
             eprintln!("FAILED: {}", why.lines().next().unwrap_or(""));
             failures.push(format!("{why}\n{}", sim.config.files.join("--\n")));
         }
     }
-    tally.print("edits");
+    tally.print(title);
     assert!(
         failures.is_empty(),
         "{} failed. The first:\n{}",

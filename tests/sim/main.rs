@@ -22,6 +22,7 @@ mod relay;
 mod replay;
 mod restarts;
 mod retries;
+mod routine_edits;
 mod scale;
 mod scenarios;
 mod seeds;

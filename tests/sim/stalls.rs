@@ -3,6 +3,7 @@
 use crate::model::{Config, Fault, Sim};
 use crate::retries::expect;
 use crate::unheard::{run, settled};
+use ha_heartbeat_model::groups::Set;
 
 fn fenced_pair(seed: u64, line: &'static [&'static str]) -> Sim {
     let config = Config {
@@ -72,4 +73,14 @@ fn two_hung_masters_that_resume_together_do_not_fence_each_other() {
     expect(&mut sim, 60, "10.0.0.1", &[0]);
     assert_eq!(sim.fencings(), requests);
     assert_eq!(sim.stops(), 0);
+}
+
+#[test]
+fn a_hung_master_with_a_queued_start_is_fenced_before_the_address_is_taken_back() {
+    let mut sim = fenced_pair(1, &["10.0.0.1"]);
+    sim.fault(Fault::MasterStalls(1));
+    sim.fault(Fault::Standby(0, Set::ALL));
+    expect(&mut sim, 90, "10.0.0.1", &[0]);
+    sim.fault(Fault::MasterResumes(1));
+    expect(&mut sim, 10, "10.0.0.1", &[0]);
 }

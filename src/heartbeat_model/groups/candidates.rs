@@ -6,6 +6,7 @@ use super::fitness::Fitness;
 use super::group::Group;
 use super::peer::Peer;
 use super::place::NextOwner;
+use super::siblings;
 
 /// The fittest of the suitable peers for groups that move as one. Among equals, that is their preferred node, or else the
 /// first.
@@ -61,7 +62,20 @@ pub(super) fn after_release<'a>(cluster: &'a Cluster, group: &Group) -> Option<&
     best(cluster, &[group], |peer, fitness| {
         is_chosen(peer) && accepts(peer, fitness)
     })
+    .or_else(|| {
+        for_whole_family(cluster, group).filter(|peer| accepts(peer, Fitness::of_peer(cluster, peer, group.key())))
+    })
     .or_else(|| best(cluster, &[group], accepts))
+}
+
+/// If there are several peers, the lines of a family must not choose different ones.
+fn for_whole_family<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
+    if cluster.peers.len() < 2 {
+        return None;
+    }
+    let family = siblings::family_of(cluster, group);
+    let lines: Vec<&Group> = siblings::members(cluster, &family).collect();
+    best(cluster, &lines, |_, _| true)
 }
 
 /// The node that would get a single group that does not work here.

@@ -212,7 +212,7 @@ impl Groups {
         self.cluster.set_time(now);
         if self.fencing.has_devices
             && self.cluster.standing.is_none()
-            && self.cluster.groups.iter().any(Group::may_run_service)
+            && self.cluster.groups.iter().any(Group::may_outlast_leases)
         {
             self.leases.await_fencing_if_overdue(now, self.cluster.deadtime);
             if self.awaits_fencing() {

@@ -3,7 +3,7 @@
 //! * After a node has loaded a file, it acts on changed lines only when its peers have confirmed that they know about it.
 //! * A resource is not started while a peer holds it in another group.
 //! * A new resource waits for all that have been dropped; see [`super::additions`].
-//! * If no node holds it, the nodes with the most recently reloaded file start it.
+//! * If no node holds it, the node with its family starts it, or else the nodes with the most recently reloaded file.
 //!
 //! A resource that one file lists in two groups is meant to run in both, and is exempt.
 
@@ -383,7 +383,33 @@ impl Files {
                 transient = true;
             }
         }
+        if of_addition.is_none()
+            && let Some(host) = self.host_with_other_line(cluster, group)
+        {
+            return Some(Obstacle::FileConflict(format!(
+                "the other groups of its preferred node are on node {}, which has a different haresources",
+                host.name
+            )));
+        }
         of_addition.cloned().or(transient.then_some(Obstacle::Reloading))
+    }
+
+    /// The peer that has the family of an unowned line, and has the line in another form. It starts its own form as soon as
+    /// this node reports the conflict.
+    fn host_with_other_line<'a>(&self, cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
+        if !group.is_stopped() || cluster.peers.values().any(|p| p.alive && p.holds_or_gives(group.key())) {
+            return None;
+        }
+        let has_other_form = |peer: &&Peer| {
+            has_other_file(cluster, peer)
+                && !self.is_line_on(peer, group)
+                && (lists(cluster, peer, group) || has_regrouped(cluster, peer, group))
+        };
+        let family = siblings::family_of(cluster, group);
+        let lines = || siblings::members(cluster, &family);
+        let is_host = |peer: &&Peer| lines().any(|line| peer.holds(line.key()) && self.is_line_on(peer, line));
+        let host = cluster.peers.values().filter(has_other_form).find(is_host);
+        host.filter(|_| lines().all(Group::is_stopped))
     }
 
     /// Another group in which `peer` runs a resource of our group `key`, or is entitled to start it.
@@ -427,6 +453,12 @@ pub(super) fn lists(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
     !has_other_file(cluster, peer) || peer.file.layout.listed.contains(first, group.key())
 }
 
+/// The groups of a peer's file that ours lacks.
+pub(super) fn other_groups<'a>(cluster: &'a Cluster, peer: &'a Peer) -> impl Iterator<Item = &'a ResourceName> {
+    let keys = peer.file.layout.listed.keys();
+    keys.filter(|key| has_other_file(cluster, peer) && cluster.group(key).is_none_or(|group| group.removed))
+}
+
 /// True if a peer's file lacks the group, but may have its resources in another form. Waiting for that peer to start
 /// the group would leave the resources down.
 pub(super) fn has_regrouped(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
@@ -449,7 +481,7 @@ fn confirmation(node: &NodeName, digest: &str) -> String {
     format!("{node}={}", digest.get(..SHORT_DIGEST).unwrap_or(digest))
 }
 
-fn is_held(cluster: &Cluster, key: &ResourceName) -> bool {
+pub(super) fn is_held(cluster: &Cluster, key: &ResourceName) -> bool {
     let here = cluster
         .group_index(Some(key.as_str()))
         .is_some_and(|i| !cluster.groups[i].is_stopped());

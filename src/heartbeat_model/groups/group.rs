@@ -30,7 +30,7 @@ use super::scripts::ScriptQueue;
 use super::turns::{Ordering, Position};
 use ha_base::ids::ResourceName;
 use ha_base::problem::IN_STATE;
-use ha_base::time::Instant;
+use ha_base::time::{Instant, Now};
 use ha_conf::{GroupSpec, ResourceSpec};
 
 /// Scripts that manage an address. Running `start` on an existing address announces it again.
@@ -389,6 +389,17 @@ impl Group {
         matches!(self.state, State::Blocked)
     }
 
+    /// Repeats a peer's failure of a paused group, so that the group stays down when that peer is restarted too.
+    pub fn keep_down(&mut self, now: Now) {
+        if self.is_stopped() && !self.has_failed() {
+            let why = "it was down and paused when this node started";
+            self.failures.record(now, why.to_owned());
+            self.place.needs_retry = true;
+            self.stamp = now.wall.0;
+            self.last = format!("failed: {why}");
+        }
+    }
+
     /// Whether a pause keeps the group down.
     pub fn is_kept_down(&self) -> bool {
         self.is_paused && self.place.needs_retry && self.is_stopped()
@@ -449,8 +460,11 @@ impl Group {
         resources.take_while(move |_| is_renewed).filter_map(leased_address)
     }
 
-    pub fn may_run_service(&self) -> bool {
-        !self.is_stopped() && self.resources().any(|resource| leased_address(resource).is_none())
+    /// Whether the group could outlast its leases if the master hangs: it has a service, or a script that may be a start.
+    pub fn may_outlast_leases(&self) -> bool {
+        let has_service = self.resources().any(|resource| leased_address(resource).is_none());
+        let may_start = self.job().and_then(Job::script).is_some() && !self.members.is_stopping();
+        !self.is_stopped() && (has_service || may_start)
     }
 
     pub fn has_failed(&self) -> bool {

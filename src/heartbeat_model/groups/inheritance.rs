@@ -37,6 +37,8 @@ record! {
         /// The resources that may be running, in order. The first is the key.
         pub resources: Vec<ResourceName>,
         pub goal: Goal,
+        /// The preferred node under which the group was started. It is not known for a leftover.
+        pub family: Option<NodeName>,
         /// A resource that a reload could not start or stop, and why.
         pub change_failure: Option<(ResourceName, String)>,
     }
@@ -94,6 +96,7 @@ impl HeldGroup {
         Self {
             resources,
             goal: Goal::Undecided,
+            family: None,
             change_failure: None,
         }
     }
@@ -122,14 +125,14 @@ pub(super) fn stop_leftovers(cluster: &mut Cluster) {
     }
 }
 
-/// The preferred node of each held group. One that is no longer listed counts as a sibling of its neighbour.
+/// The preferred node of each held group. A leftover that is no longer listed counts as a sibling of its neighbour.
 fn guess_families(cluster: &Cluster, inheritance: &Inheritance, file: &Haresources) -> Vec<NodeName> {
     let nodes: Map<&ResourceName, &NodeName> = file.groups.iter().map(|spec| (spec.key(), &spec.node)).collect();
     let node_of = |held: &HeldGroup| nodes.get(held.resources.first()?).copied();
     let mut node = inheritance.held.iter().rev().find_map(node_of).unwrap_or(&cluster.me);
     let mut families = Vec::new();
     for held in inheritance.held.iter().rev() {
-        node = node_of(held).unwrap_or(node);
+        node = held.family.as_ref().or(node_of(held)).unwrap_or(node);
         families.push(node.clone());
     }
     families.reverse();

@@ -8,7 +8,8 @@
 //! that it counts as hung, and unable to renew or stop anything:
 //!
 //! * Under the quorum protocol, the node self-fences, so a node with resources asks for renewals even without an address.
-//! * With a fencing device, a node that also has a service sends nothing until the master replies, so its peers fence it.
+//! * With a fencing device, a node that also has a service or a pending start sends nothing until the master replies, so
+//!   its peers fence it.
 //! * Otherwise it withdraws its claims, and the peers may take the groups as soon as the leases must have expired.
 
 use super::cluster::{Cluster, GroupOrder};

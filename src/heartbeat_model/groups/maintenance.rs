@@ -9,7 +9,7 @@ use super::group::{DueCheck, Group};
 use super::marks::{self, Marks, Switch};
 use super::moves::{Progress, Request};
 use super::peer::{Claim, ClaimState, Peer};
-use super::{by_name, siblings, split_brain};
+use super::{by_name, files, siblings, split_brain};
 use crate::transitions::Kind;
 use ha_base::ids::NodeName;
 use ha_base::msg::{Message, fields};
@@ -140,6 +140,38 @@ pub(super) fn merge(cluster: &mut Cluster, marks: Marks) {
     apply(cluster);
 }
 
+/// A reload cannot rename a paused group, but a restart can. The lines that may have taken its place then get its pause.
+pub(super) fn pass_on_pauses(cluster: &mut Cluster) {
+    let pauses = &cluster.marks.get().paused;
+    let mut new = Marks::default();
+    let mut down = Vec::new();
+    for peer in cluster.peers.values() {
+        let old = files::other_groups(cluster, peer).filter_map(|key| Some((marks::since(pauses, key.as_str())?, key)));
+        let Some((time, old_key)) = old.max() else { continue };
+        for (i, group) in cluster.groups.iter().enumerate() {
+            let name = group.key().as_str();
+            let is_decided = pauses.iter().any(|switch| switch.name == name && switch.time >= time);
+            if group.removed || is_decided || files::lists(cluster, peer, group) || new.paused.len() == MAX_PAUSED {
+                continue;
+            }
+            new.paused.push(Switch {
+                name: name.to_owned(),
+                on: true,
+                time,
+            });
+            if peer.failure(old_key).is_some() && !files::is_held(cluster, old_key) {
+                down.push(i);
+            }
+        }
+    }
+    for i in down {
+        cluster.groups[i].keep_down(cluster.scripts.now);
+    }
+    if !new.paused.is_empty() {
+        merge(cluster, new);
+    }
+}
+
 fn is_on(switches: &[Switch], name: &str) -> bool {
     marks::since(switches, name).is_some()
 }
@@ -179,6 +211,9 @@ pub(super) fn apply(cluster: &mut Cluster) {
         let is_failing = || group.place.missing_line.is_some() || has_failed_elsewhere(&cluster.peers, group);
         if is_paused && is_unexpected && group.place.unserved.is_some() && is_failing() {
             group.place.needs_retry = true;
+            if group.place.server.is_none() && has_failed_elsewhere(&cluster.peers, group) {
+                group.keep_down(cluster.scripts.now);
+            }
         }
         group.is_paused = is_paused;
         if is_paused && group.is_running() {

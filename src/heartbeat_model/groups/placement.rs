@@ -2,7 +2,7 @@
 //! on the claims.
 //!
 //! A line goes to the node that holds its family. If there is none, one node is chosen for the whole family. While the files
-//! differ, only the siblings count that all nodes with that line have too. Beside a peer that places single lines, as
+//! differ, the edited lines follow those that every node has. Beside a peer that places single lines, as
 //! version 0.3.0 does, every line counts as a family.
 
 use super::cluster::Cluster;
@@ -14,7 +14,7 @@ use super::hb3::{self, Ability};
 use super::peer::{Claim, ClaimState, Peer};
 use super::{place, readiness, siblings};
 use ha_base::ids::NodeName;
-use ha_base::sorted::{self, Map};
+use ha_base::sorted;
 use ha_base::time::Instant;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -32,35 +32,42 @@ pub(super) fn decide(cluster: &mut Cluster, files: &Files) {
         .peers
         .values()
         .all(|peer| !peer.alive || common_settings::places_families(peer));
+    let differing: Vec<&Peer> = cluster
+        .peers
+        .values()
+        .filter(|peer| has_other_file(cluster, peer))
+        .collect();
     let mut decisions = Vec::new();
     for family in &cluster.families {
-        // The decision is the same for all lines that the same peers have.
-        let mut by_peers: Map<Vec<&NodeName>, Candidate> = Map::new();
-        for i in family.iter() {
-            let line = &cluster.groups[*i];
-            if !is_unowned(cluster, line) {
-                continue;
+        let unowned = || {
+            family
+                .iter()
+                .copied()
+                .filter(|i| is_unowned(cluster, &cluster.groups[*i]))
+        };
+        if unowned().next().is_none() {
+            continue;
+        }
+        let unedited = common_lines(cluster, files, family, &differing);
+        if places_families && !unedited.is_empty() {
+            let first = unedited
+                .iter()
+                .find(|line| is_unowned(cluster, line))
+                .unwrap_or(&unedited[0]);
+            let candidate = place_together(cluster, first, &unedited);
+            decisions.extend(unowned().map(|i| (i, candidate.clone())));
+            continue;
+        }
+        for i in unowned() {
+            let line = &cluster.groups[i];
+            let mut listing = differing.clone();
+            listing.retain(|peer| files::lists(cluster, peer, line));
+            if places_families && listing.iter().all(|peer| files.is_line_on(peer, line)) {
+                let lines = common_lines(cluster, files, family, &listing);
+                decisions.push((i, place_together(cluster, line, &lines)));
+            } else {
+                decisions.push((i, choose(cluster, line, &[line])));
             }
-            let listing = cluster
-                .peers
-                .values()
-                .filter(|p| has_other_file(cluster, p) && files::lists(cluster, p, line));
-            let listing: Vec<&Peer> = listing.collect();
-            let is_common = |line: &&Group| listing.iter().all(|peer| files.is_line_on(peer, line));
-            if !places_families || !is_common(&line) {
-                decisions.push((*i, choose(cluster, line, &[line])));
-                continue;
-            }
-            let names = listing.iter().map(|peer| &peer.name).collect();
-            let candidate = by_peers.entry(names).or_insert_with(|| {
-                let mut lines: Vec<&Group> = siblings::members(cluster, family).filter(is_common).collect();
-                if !listing.is_empty() {
-                    // The other files may have them in another order.
-                    sorted::sort_by_key(&mut lines, |line| line.key().clone());
-                }
-                host(cluster, &lines).unwrap_or_else(|| choose(cluster, line, &lines))
-            });
-            decisions.push((*i, candidate.clone()));
         }
     }
     for group in &mut cluster.groups {
@@ -69,6 +76,21 @@ pub(super) fn decide(cluster: &mut Cluster, files: &Files) {
     for (i, candidate) in decisions {
         cluster.groups[i].place.candidate = candidate;
     }
+}
+
+/// The lines of a family that these peers have too.
+fn common_lines<'a>(cluster: &'a Cluster, files: &Files, family: &'a [usize], peers: &[&Peer]) -> Vec<&'a Group> {
+    let is_common = |line: &&Group| peers.iter().all(|peer| files.is_line_on(peer, line));
+    let mut lines: Vec<&Group> = siblings::members(cluster, family).filter(is_common).collect();
+    if !peers.is_empty() {
+        // The other files may have them in another order.
+        sorted::sort_by_key(&mut lines, |line| line.key().clone());
+    }
+    lines
+}
+
+fn place_together(cluster: &Cluster, unowned: &Group, lines: &[&Group]) -> Candidate {
+    host(cluster, lines).unwrap_or_else(|| choose(cluster, unowned, lines))
 }
 
 fn is_unowned(cluster: &Cluster, line: &Group) -> bool {

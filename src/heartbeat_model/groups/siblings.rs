@@ -155,17 +155,27 @@ fn is_missing(cluster: &Cluster, line: &Group) -> bool {
 /// Records the line for which each line stays down, and releases the lines that would only be waiting for it.
 pub(super) fn note_missing_lines(cluster: &mut Cluster) {
     for f in 0..cluster.families.len() {
-        let mut missing = None;
+        let mut for_services = None;
+        // An address without its service does no harm, but may lead clients to a server that lacks the storage.
+        let mut for_addresses = None;
         for i in cluster.families[f].clone().iter() {
             let line = &mut cluster.groups[*i];
-            line.place.missing_line.clone_from(&missing);
-            if let Some(key) = &missing {
+            let missing = if line.ordering == Ordering::WithAll {
+                &for_services
+            } else {
+                &for_addresses
+            };
+            line.place.missing_line.clone_from(missing);
+            if let Some(key) = missing {
                 let is_serving = line.may_serve() || (line.is_adopting() && line.ordering != Ordering::WithAll);
                 if line.needs_earlier_lines() && !is_serving {
                     line.release(&mut cluster.scripts, &format!("it needs group {key}"));
                 }
             } else if is_missing(cluster, &cluster.groups[*i]) {
-                missing = Some(cluster.groups[*i].key().clone());
+                for_services = Some(cluster.groups[*i].key().clone());
+            }
+            if cluster.groups[*i].final_storage().is_some() {
+                for_addresses.clone_from(&for_services);
             }
         }
     }

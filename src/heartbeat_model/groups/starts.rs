@@ -10,7 +10,7 @@ use super::moves::Moves;
 use super::orphans::{LEFT_RUNNING, why_orphan};
 use super::scripts::was_kept_from_running;
 use super::turns::{self, Ordering, Turns};
-use super::{ended, failover, placement, reload, repair, siblings};
+use super::{ended, failover, maintenance, placement, reload, repair, siblings};
 use ha_base::ids::JobId;
 use ha_base::time::Now;
 use ha_scripts::job::{Exit, Outcome, Verb};
@@ -37,6 +37,7 @@ impl Groups {
             return;
         }
         self.files.update_layout(&mut self.cluster);
+        maintenance::pass_on_pauses(&mut self.cluster);
         let confirmed = self.files.unconfirmed_peers(&self.cluster).next().is_none();
         for i in 0..self.cluster.groups.len() {
             let group = &self.cluster.groups[i];

@@ -144,7 +144,15 @@ impl Strays {
         cluster.scripts.cancel_stray_script(|_| true);
         let held = cluster.groups.iter().filter(|group| !group.is_stopped());
         let mut covered: Set<ResourceId> = held.flat_map(Group::resources).map(ResourceId::of).collect();
+        // A line that is waiting for a reload may name the very disk that its predecessor still has.
+        let is_reloading = cluster
+            .groups
+            .iter()
+            .any(|group| group.change().outgoing().next().is_some());
         for group in cluster.groups.iter().filter(|group| group.is_stopped()) {
+            if is_reloading && group.place.unserved.is_some() {
+                continue;
+            }
             for resource in group.resources() {
                 if covered.insert(ResourceId::of(resource)) {
                     self.steps.push(Step::new(group, resource, Action::Stop));

@@ -162,7 +162,8 @@ pub struct Sim {
     starts: u64,
     fencings: u64,
     inquiries: usize,
-    stops: u64,
+    /// For each script, the number of stops of an active resource.
+    stops: BTreeMap<String, u64>,
     resets: u64,
     kills: u64,
     saves: u64,
@@ -224,7 +225,7 @@ impl Sim {
             starts: 0,
             fencings: 0,
             inquiries: 0,
-            stops: 0,
+            stops: BTreeMap::new(),
             resets: 0,
             kills: 0,
             saves: 0,
@@ -266,7 +267,11 @@ impl Sim {
     }
 
     pub fn stops(&self) -> u64 {
-        self.stops
+        self.stops.values().sum()
+    }
+
+    pub fn stops_of(&self, script: &str) -> u64 {
+        self.stops.get(script).copied().unwrap_or(0)
     }
 
     /// The number of resets by watchdogs.

@@ -80,7 +80,7 @@ fn is_unexcused(sim: &mut Sim, since: Instant) -> bool {
 
 fn note(sim: &mut Sim, check: Check, is_judged: bool) {
     if is_judged {
-        sim.watch.evidence.judged.insert(check);
+        sim.note_judged(check);
     }
 }
 

@@ -237,7 +237,7 @@ impl Machine {
 
     /// The result of hb_monitor's `status` check.
     pub fn passes_check(&self, resource: &ResourceName) -> bool {
-        self.runs(resource) && (!self.status_fails || is_address(resource.as_str()))
+        self.runs(&instance(resource)) && (!self.status_fails || is_address(resource.as_str()))
     }
 
     pub fn has_paused(&self, key: &ResourceName) -> bool {

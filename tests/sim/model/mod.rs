@@ -35,7 +35,7 @@ pub mod plan;
 mod program;
 mod progress;
 pub mod schedule;
-mod storage;
+pub mod storage;
 pub mod trace;
 mod watch;
 mod world;

@@ -61,6 +61,7 @@ impl Group {
         Some(HeldGroup {
             resources,
             goal,
+            family: Some(self.position.family.clone()),
             change_failure: (self.change_failure.as_ref()).map(|(resource, why)| (resource.name.clone(), why.clone())),
         })
     }

@@ -8,6 +8,10 @@ use ha_scripts::job::Verb;
 /// Scripts that use no storage.
 const AUXILIARY: [&str; 6] = ["AudibleAlarm", "Delay", "IPsrcaddr", "MailTo", "WinPopup", "portblock"];
 
+fn may_use_storage(resource: &ResourceSpec) -> bool {
+    is_service(resource) && !AUXILIARY.contains(&resource.script.as_str())
+}
+
 impl Group {
     pub fn next_verb(&self) -> Option<Verb> {
         self.members.next_job().map(|(_, verb)| verb)
@@ -56,13 +60,16 @@ impl Group {
         change.is_pending() && change.outgoing().next().is_none() && change.incoming().any(is_service)
     }
 
+    /// Whether the group cannot run without a resource that a reload adds, because its services rely on that.
+    pub(super) fn is_indispensable(&self, added: &ResourceSpec) -> bool {
+        let mut later = self.spec.resources.iter().skip_while(|resource| *resource != added);
+        let has_users = added.is_storage() && later.any(|resource| !resource.is_storage() && may_use_storage(resource));
+        has_users || self.members.has_suspended(&self.spec.resources)
+    }
+
     /// The storage with which the line ends. It is meant for the later lines.
     pub fn final_storage(&self) -> Option<&ResourceSpec> {
-        let last = self
-            .spec
-            .resources
-            .iter()
-            .rfind(|resource| is_service(resource) && !AUXILIARY.contains(&resource.script.as_str()));
+        let last = self.spec.resources.iter().rfind(|resource| may_use_storage(resource));
         last.filter(|resource| resource.is_storage())
     }
 

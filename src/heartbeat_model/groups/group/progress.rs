@@ -223,7 +223,7 @@ impl Group {
                 log::error!("group {key}: start of {name}, which was lost with the address, {how}; continuing");
                 self.members.end_job(Finding::Nothing);
             }
-            starting::Verdict::NotAdded(why) if self.members.has_suspended(&self.spec.resources) => {
+            starting::Verdict::NotAdded(why) if self.is_indispensable(&resource) => {
                 return self.give_up(scripts, why);
             }
             starting::Verdict::NotAdded(why) => {

@@ -180,7 +180,8 @@ impl Sim {
         }
     }
 
-    fn maintain(&mut self, node: usize, verb: Verb, object: &str) {
+    /// Runs hb_maintenance.
+    pub fn maintain(&mut self, node: usize, verb: Verb, object: &str) {
         let message = Message::new(maintenance::COMMAND)
             .with(fields::INFO, verb.as_str())
             .with(maintenance::OBJECT, object);

@@ -1,7 +1,7 @@
 //! Queries for tests and reports: owners, counters, and whether the cluster has settled.
 
 use super::Sim;
-use crate::model::evidence::Evidence;
+use crate::model::evidence::{Check, Evidence};
 use crate::model::machine::script_of;
 use crate::model::program::Program;
 use ha_base::ids::ResourceName;
@@ -11,6 +11,11 @@ use ha_heartbeat_model::Daemon;
 impl Sim {
     pub fn evidence(&self) -> &Evidence {
         &self.watch.evidence
+    }
+
+    /// A test has made a check of its own that could have failed.
+    pub fn note_judged(&mut self, check: Check) {
+        self.watch.evidence.judged.insert(check);
     }
 
     /// How often the nodes have written their state files.

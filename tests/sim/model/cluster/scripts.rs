@@ -1,6 +1,7 @@
 //! Resource scripts, as the master runs them. A script outlives the core that asked for it.
 
 use super::{Sim, What};
+use crate::model::machine::{instance, script_of};
 use crate::model::trace::Line;
 use ha_base::ids::JobId;
 use ha_base::time::Duration;
@@ -23,8 +24,11 @@ impl Sim {
         }
         self.starts += u64::from(command.verb == Verb::Start);
         // A shutdown also stops what is not running.
-        let is_active = self.machines[node].occupies(&crate::model::machine::instance(&command.resource.name));
-        self.stops += u64::from(command.verb == Verb::Stop && is_active);
+        let is_active = self.machines[node].occupies(&instance(&command.resource.name));
+        if command.verb == Verb::Stop && is_active {
+            let script = script_of(command.resource.name.as_str());
+            *self.stops.entry(script.to_owned()).or_default() += 1;
+        }
         self.numbers += 1;
         let number = self.numbers;
         let m = &mut self.machines[node];
