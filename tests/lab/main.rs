@@ -69,6 +69,7 @@ mod restored;
 mod scripts;
 mod secrets;
 mod setup;
+mod shared_disk;
 mod short_leases;
 mod shortage;
 mod siblings;

@@ -287,3 +287,44 @@ fn a_cluster_with_a_witness_upgrades_one_host_at_a_time() {
         }
     }
 }
+
+/// The claims of so many lines are longer than one fragment, and version 0.3.0 places each line by itself.
+#[test]
+#[ignore = "needs the released commits; see tests/README.md"]
+fn a_large_family_stays_together_beside_the_last_release() {
+    let new = Version::current();
+    let Some((_, old)) = Version::released("heartbeat").pop() else {
+        return;
+    };
+    let addresses: String = (101..160).map(|n| format!("node1 10.77.0.{n}\n")).collect();
+    let setup = Setup {
+        nodes: TWO.to_vec(),
+        auto_failback: "off",
+        ..Setup::haresources(&format!("node1 disk\nnode1 {VIP} db\n{addresses}"))
+    };
+    let Some(c) = setup.make("family-upgrade") else { return };
+    c.writer("disk");
+    c.writer("db");
+    old.start(&c, "node1", "heartbeat", "heartbeat");
+    new.start(&c, "node2", "heartbeat", "heartbeat");
+    let expect_on = |node: &str| {
+        c.wait_writers("disk", &[node]);
+        c.wait_writers("db", &[node]);
+        wait_holder(&c, Ipv4Addr::new(10, 77, 0, 159), node);
+        c.stable(&[node]);
+    };
+    expect_on("node1");
+    let turns = [(&old, "node1", "node2"), (&new, "node2", "node1")];
+    for (version, from, to) in turns {
+        c.stable(&TWO);
+        version.run(&c, from, "hb_standby");
+        expect_on(to);
+    }
+    for (version, failed, survivor) in turns {
+        c.all_active(&TWO);
+        c.lab.power_off(failed).unwrap();
+        c.lab.power_on(failed).unwrap();
+        expect_on(survivor);
+        version.start(&c, failed, "heartbeat", "heartbeat");
+    }
+}

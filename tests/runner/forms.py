@@ -49,6 +49,7 @@ def spin_variants() -> list[str]:
 
 def all_forms() -> list[Form]:
     edits = "edits::no_resource_runs_twice_or_is_lost_when_haresources_is_edited"
+    small_edits = "routine_edits::small_edits_keep_safety_progress_and_no_harm"
     fencing = "fencing::a_node_counts_as_fenced_only_if_its_device_has_acted_on_its_current_life"
     leases = "tests::leases_leave_the_addresses_routes_and_rules_of_the_host_unchanged"
     disks = "crm::kills::no_acknowledged_change_is_lost_while_disks_fill_and_fail"
@@ -65,6 +66,7 @@ def all_forms() -> list[Form]:
     sites = "differential::generated_sites_are_never_down_for_longer_than_with_hb3"
     upgrades = [f"releases::{mode}_upgrades_from_each_release" for mode in ("haresources", "the_crm", "hb_vrrp")]
     upgrades.append("releases::a_cluster_with_a_witness_upgrades_one_host_at_a_time")
+    upgrades.append("releases::a_large_family_stays_together_beside_the_last_release")
     handlers = [f"fence_peer::the_handler_of_{version}_places_and_removes_its_constraint" for version in (8, 9)]
     resets = [f"witness::an_isolated_owner_is_reset_in_time_{case}" for case in (
         "with_the_itco_watchdog", "with_the_ipmi_watchdog", "by_ipmi_if_its_daemon_is_frozen", "while_chrony_slews_its_clock")]
@@ -107,6 +109,8 @@ def all_forms() -> list[Form]:
              [Test("sim", "seeds::a_month_of_two_and_of_three_nodes_on_a_bad_network")]),
         Form("edits", "20,000 more random haresources edits",
              [Test("sim", edits, {"SIM_FIRST": first, "SIM_COUNT": 1000}) for first in range(150, 20_150, 1000)]),
+        Form("routine-edits", "20,000 schedules with small edits, pauses and dependent lines",
+             [Test("sim", small_edits, {"SIM_FIRST": first, "SIM_COUNT": 2000}) for first in range(0, 20_000, 2000)]),
         Form("membership", "1,000 schedules for each membership test", seed_ranges("membership", "", 1000, 250)),
         Form("fencing", "10,000 membership schedules with fencing", seed_ranges("membership", fencing, 10_000, 2000)),
         Form("crm-operator", "20,000 crm schedules with a witness or quorum, and operator actions",
