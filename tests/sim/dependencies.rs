@@ -1,7 +1,7 @@
 //! Order is dependency, and an edit stops before it starts. [`crate::model::storage`] judges every script of these runs.
 
 use crate::edits::pair;
-use crate::model::plan::{GroupLine, MONITORS};
+use crate::model::plan::{GroupLine, MONITORS, Victim};
 use crate::model::{Config, Fault, Sim};
 use crate::retries::expect;
 use crate::unheard::{run, settled};
@@ -14,6 +14,7 @@ use ha_heartbeat_model::groups::{Set, by_name};
 const ONE_LINE: [GroupLine; 1] = [(0, &["10.0.0.1", "disk", "db"])];
 const TWO_LINES: [GroupLine; 2] = [(0, &["disk"]), (0, &["10.0.0.1", "db"])];
 const KNOWN_STORAGE: [GroupLine; 2] = [(0, &["Filesystem"]), (0, &["10.0.0.1", "db"])];
+const MOUNT_OPTION: [&str; 2] = ["n1 disk::a\nn1 10.0.0.1 db\n", "n1 disk::a::noatime\nn1 10.0.0.1 db\n"];
 
 fn move_away(sim: &mut Sim, name: &str) {
     let message = Message::new(by_name::MOVE)
@@ -165,10 +166,7 @@ fn a_new_mount_option_is_applied_in_place_whichever_node_reloads_first() {
 #[test]
 fn the_family_moves_and_fails_over_while_only_the_standby_has_the_new_mount_option() {
     for fault in [Fault::PowerOff(0), Fault::Stop(0), Fault::Standby(0, Set::ALL)] {
-        let mut sim = pair(
-            &["n1 disk::a\nn1 10.0.0.1 db\n", "n1 disk::a::noatime\nn1 10.0.0.1 db\n"],
-            "",
-        );
+        let mut sim = pair(&MOUNT_OPTION, "");
         sim.fault(Fault::ReloadOne(1, 1));
         run(&mut sim, 10_000);
         sim.fault(fault);
@@ -313,4 +311,61 @@ fn a_line_of_addresses_does_not_wait_for_the_retry_of_a_service() {
     sim.set_unstartable(1, Some("web"));
     sim.fault(Fault::PowerOff(0));
     expect(&mut sim, 13, "10.0.0.2", &[1]);
+}
+
+fn with_mount_option(nodes: usize) -> Sim {
+    let files = MOUNT_OPTION.map(str::to_owned).to_vec();
+    let mut sim = Sim::started(
+        1,
+        Config {
+            nodes,
+            files,
+            ..config(&[])
+        },
+    );
+    run(&mut sim, 30_000);
+    sim
+}
+
+#[test]
+fn the_family_is_served_if_its_node_gives_it_up_during_a_reload() {
+    let kill = Fault::Kill {
+        node: 0,
+        victim: Victim::Core,
+        steps: 0,
+    };
+    for fault in [Fault::Standby(0, Set::ALL), Fault::Stop(0), Fault::PowerOff(0), kill] {
+        for (nodes, millis) in [(2, 0), (2, 100), (3, 0), (3, 5000)] {
+            let mut sim = with_mount_option(nodes);
+            // n2 keeps the old file.
+            for node in (0..nodes).step_by(2) {
+                sim.fault(Fault::ReloadOne(node, 1));
+            }
+            run(&mut sim, millis);
+            sim.fault(fault.clone());
+            expect_together(&mut sim, 30, "disk::a");
+        }
+    }
+}
+
+#[test]
+fn a_reload_during_a_takeover_starts_no_database_before_the_old_disk() {
+    for millis in (600..1600).step_by(50) {
+        let mut sim = with_mount_option(2);
+        sim.fault(Fault::Stop(0));
+        run(&mut sim, millis);
+        sim.fault(Fault::ReloadOne(1, 1));
+        expect_together(&mut sim, 30, "disk::a");
+    }
+}
+
+#[test]
+fn a_node_that_returns_with_the_old_file_gets_its_family_back_after_its_reload() {
+    let mut sim = with_mount_option(2);
+    for fault in [Fault::Stop(0), Fault::ReloadOne(1, 1), Fault::Start(0)] {
+        sim.fault(fault);
+        expect(&mut sim, 20, "db", &[1]);
+    }
+    sim.fault(Fault::ReloadOne(0, 1));
+    expect(&mut sim, 20, "db", &[0]);
 }

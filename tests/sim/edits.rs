@@ -347,3 +347,22 @@ fn the_file_of_a_node_that_was_off_during_an_edit_is_not_newer_because_it_starts
         assert_on(&sim, "db", &[]);
     }
 }
+
+#[test]
+fn an_edit_stops_nothing_until_the_dead_standby_has_been_fenced() {
+    for files in [
+        ["n1 10.0.0.1 db::old\n", "n1 10.0.0.1 db::new\n"],
+        ["n1 db::old\n", "n1 db::new\n"],
+    ] {
+        let mut sim = pair(&files, "external/sim");
+        sim.fault(Fault::Device { fails: 1000 });
+        sim.fault(Fault::Breakdown(1));
+        run(&mut sim, 30_000);
+        sim.fault(Fault::ReloadOne(0, 1));
+        run(&mut sim, 30_000);
+        assert_on(&sim, "db::old", &[0]);
+        sim.fault(Fault::Device { fails: 0 });
+        run(&mut sim, 200_000);
+        assert_on(&sim, "db::new", &[0]);
+    }
+}

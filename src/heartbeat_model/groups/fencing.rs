@@ -21,6 +21,7 @@ mod devices;
 use super::clock::Clock;
 use super::cluster::{Cluster, Phase};
 use super::gate::Obstacle;
+use super::group::Group;
 use super::hb3::{self, Ability};
 use super::peer::{Claim, ClaimState};
 use ha_base::ids::{JobId, NodeName};
@@ -290,17 +291,18 @@ impl Fencing {
         is_known && !peer.claims.values().any(Claim::holds)
     }
 
-    /// Schedules the fencing of idle nodes when a group loses its owner, because one of them may have started it.
+    /// Schedules the fencing of idle nodes when a group loses its owner or gains a resource, because one of them may have
+    /// started that.
     fn wake_idle(&mut self, cluster: &Cluster) {
         let now = cluster.clock.now();
         let idle = |n: &Node| matches!(n.state, State::Idle);
         let names = self.nodes.iter().filter(|(_, n)| idle(n));
         let names: Vec<NodeName> = names.map(|(name, _)| name.clone()).collect();
         for name in names {
-            if !all_are_held(cluster, &name)
+            if (!all_are_held(cluster, &name) || cluster.groups.iter().any(Group::awaits_addition))
                 && let Some(node) = self.nodes.get_mut(&name)
             {
-                log::warn!("node {name} must be fenced before a group without an owner is started");
+                log::warn!("node {name} must be fenced before a resource without an owner is started");
                 node.due(now);
             }
         }

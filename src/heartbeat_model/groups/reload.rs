@@ -172,9 +172,11 @@ fn set_conflict(cluster: &mut Cluster, i: usize, why: Option<String>) {
 }
 
 /// Releases a group without a line, unless its replacement could not be started yet.
-pub(super) fn release_removed(cluster: &mut Cluster, files: &Files, i: usize) {
+pub(super) fn release_removed(cluster: &mut Cluster, files: &Files, i: usize, may_take_over: bool) {
+    let is_new = |line: &Group| line.is_stopped() && line.place.server.is_none();
+    let is_early = files.awaits_other_node() || (!may_take_over && cluster.groups.iter().any(is_new));
     let group = &mut cluster.groups[i];
-    if group.is_wanted_here() && !files.awaits_other_node() {
+    if group.is_wanted_here() && !is_early {
         group.release(&mut cluster.scripts, REMOVED);
     }
 }
@@ -190,7 +192,9 @@ pub(super) fn is_changeable(cluster: &Cluster, moves: &Moves, i: usize) -> bool 
 pub(super) fn change(cluster: &mut Cluster, files: &Files, i: usize, permit: Result<Permit, Obstacle>) {
     let group = &cluster.groups[i];
     let has_followers = group.change().outgoing().any(is_service) && turns::followers(cluster, group).next().is_some();
-    let is_replacement = group.change().incoming().next().is_some() && files.awaits_other_node();
+    // The other node may be waiting for a resource that has only moved to another line.
+    let is_regrouping = matches!(permit, Err(Obstacle::FileConflict(_))) && !files.awaits_other_node();
+    let is_replacement = group.awaits_addition() && !is_regrouping;
     let would_interrupt = has_followers || is_replacement || group.change().would_interrupt();
     let group = &mut cluster.groups[i];
     if group.change().outgoing().next().is_some() {

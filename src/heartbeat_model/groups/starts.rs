@@ -31,6 +31,11 @@ fn acquire(cluster: &mut Cluster, moves: &Moves, i: usize, permit: Permit, why: 
 }
 
 impl Groups {
+    /// False while this node is isolated, or another one has to be fenced first.
+    fn may_take_over(&self) -> bool {
+        self.fencing.obstacle(&self.cluster).is_none() && self.contact.isolation().is_none()
+    }
+
     /// Takes the next steps of a reload, and holds back the groups that must not be started yet.
     pub(super) fn apply_file(&mut self) {
         if !self.files.is_unsettled() {
@@ -47,7 +52,8 @@ impl Groups {
                 let obstacle = self.files.obstacle(&self.cluster, group, group.resources());
                 reload::hold_back(&mut self.cluster, i, obstacle);
             } else if confirmed && group.removed {
-                reload::release_removed(&mut self.cluster, &self.files, i);
+                let may_take_over = self.may_take_over();
+                reload::release_removed(&mut self.cluster, &self.files, i, may_take_over);
             } else if confirmed && reload::is_changeable(&self.cluster, &self.moves, i) {
                 let permit = gate::permit(self, &self.cluster.groups[i], Intent::Extend);
                 reload::change(&mut self.cluster, &self.files, i, permit);
@@ -59,7 +65,7 @@ impl Groups {
 
     /// Starts the groups that were released for this node, and the unowned groups for which it is the first candidate.
     pub(super) fn start_groups(&mut self) {
-        if self.fencing.obstacle(&self.cluster).is_some() || self.contact.isolation().is_some() {
+        if !self.may_take_over() {
             self.inquiries.forget();
         }
         failover::follow_failures(&mut self.cluster, &self.fencing, &self.moves);

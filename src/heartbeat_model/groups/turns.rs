@@ -113,7 +113,7 @@ pub(super) fn awaited_line<'a>(groups: &'a Groups, group: &Group) -> Option<&'a 
         .filter(|line| line.position.precedes(&group.position) && has_service(line));
     if let Some(line) = old_lines
         .clone()
-        .find(|line| line.next_verb() == Some(Verb::Stop) || (group.removed && line.is_busy()))
+        .find(|line| line.next_verb() == Some(Verb::Stop) || ((group.removed || line.removed) && line.is_busy()))
     {
         return Some(line);
     }

@@ -32,7 +32,7 @@ struct Rule {
 }
 
 /// No step provokes the rules that need lost messages or a witness.
-const RULES: [Rule; 6] = [
+const RULES: [Rule; 7] = [
     Rule {
         title: "Isolation",
         steps: &[
@@ -59,6 +59,11 @@ const RULES: [Rule; 6] = [
             (Step::Fault(Fault::StorageInserted), RESTART),
             (Step::Repair(Fault::StorageInserted), RESTART),
         ],
+    },
+    Rule {
+        title: "Failed start",
+        // On a broken node, the later services fail too.
+        steps: &[],
     },
     Rule {
         title: "Failed stop",

@@ -1,7 +1,7 @@
-//! Small edits of a site with dependent lines. A line may be paused during an edit, and an [`Incident`] may occur while
-//! the files differ. The invariants judge safety, and this module adds:
+//! Small edits of a site with dependent lines. A line may be paused during an edit, and an [`Incident`] may begin and end
+//! before, between or after the reloads. The invariants judge safety, and this module adds:
 //!
-//! * *Progress*: every unchanged line is served while the files differ. Afterwards exactly the new file is served, with each
+//! * *Progress*: every unchanged line is served at the end of the incident. Afterwards exactly the new file is served, with each
 //!   family on one node.
 //! * *No harm*: without an incident, a resource is stopped only if the edit affects it, and an unchanged one stays on its node.
 //! * *Pause*: a service that was stopped during a pause stays down until the resume, unless its group moves.
@@ -25,8 +25,6 @@ use ha_heartbeat_model::messaging::random::Random;
 const EDITS: usize = 2;
 /// The time for a reload, a move or the return of a node.
 const SETTLED_WITHIN: Duration = Duration::from_secs(20);
-/// The additional time for a takeover with fencing or quorum.
-const FENCED_WITHIN: Duration = Duration::from_secs(140);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Incident {
@@ -66,6 +64,22 @@ impl Incident {
             Self::Breakdown => Some(Fault::Breakdown(node)),
         }
     }
+}
+
+/// The time until a lost node counts as fenced. A device may need a minute for each of three requests.
+fn takeover_time(config: &Config) -> Duration {
+    if config.quorum {
+        Duration::from_secs(40)
+    } else if config.fencing.is_empty() {
+        config.deadtime
+    } else {
+        Duration::from_secs(180)
+    }
+}
+
+fn wait_briefly(sim: &mut Sim, random: &mut Random) -> Result<(), String> {
+    let longest = [1, 100, 3000, 15_000][index(random, 4)];
+    sim.run_for(Duration::from_millis(random.below(longest)))
 }
 
 fn instance_of(resource: &str) -> String {
@@ -131,25 +145,35 @@ impl<'a> Edit<'a> {
 
     fn reload_all(&self, sim: &mut Sim, random: &mut Random) -> Result<(), String> {
         let nodes = shuffled(random, (0..sim.config.nodes).collect());
-        let incident_after = index(random, nodes.len());
-        for (turn, node) in nodes.into_iter().enumerate() {
-            sim.fault(Fault::ReloadOne(node, self.variant));
-            let longest = [1, 100, 3000][index(random, 3)];
-            sim.run_for(Duration::from_millis(random.below(longest)))?;
-            if turn == incident_after {
-                self.suffer_incident(sim, random)?;
+        let struck = index(random, nodes.len());
+        let begins_at = index(random, nodes.len() + 1);
+        let ends_at = begins_at + index(random, nodes.len() + 1 - begins_at);
+        for turn in 0..=nodes.len() {
+            if turn == begins_at {
+                self.begin_incident(sim, random, struck)?;
+            }
+            if turn == ends_at {
+                self.end_incident(sim, random, struck)?;
+            }
+            if let Some(node) = nodes.get(turn) {
+                sim.fault(Fault::ReloadOne(*node, self.variant));
+                wait_briefly(sim, random)?;
             }
         }
         sim.run_for(SETTLED_WITHIN)
     }
 
-    fn suffer_incident(&self, sim: &mut Sim, random: &mut Random) -> Result<(), String> {
-        let node = index(random, sim.config.nodes);
+    fn begin_incident(&self, sim: &mut Sim, random: &mut Random, node: usize) -> Result<(), String> {
         if let Some(fault) = self.incident.fault(random, node) {
             sim.fault(fault);
         }
-        if self.incident == Incident::Breakdown {
-            sim.run_for(FENCED_WITHIN)?;
+        wait_briefly(sim, random)
+    }
+
+    fn end_incident(&self, sim: &mut Sim, random: &mut Random, node: usize) -> Result<(), String> {
+        let is_lost = matches!(self.incident, Incident::Shutdown | Incident::Breakdown);
+        if is_lost {
+            sim.run_for(takeover_time(&sim.config))?;
         }
         sim.run_for(SETTLED_WITHIN)?;
         for line in self.old.lines.iter().filter(|line| self.new.lines.contains(line)) {
@@ -158,9 +182,9 @@ impl<'a> Edit<'a> {
                 sim.note_judged(Check::Progress);
             }
         }
-        if matches!(self.incident, Incident::Shutdown | Incident::Breakdown) {
+        if is_lost {
             sim.fault(Fault::Return(node));
-            sim.run_for(Duration::from_millis(random.below(10_000)))?;
+            wait_briefly(sim, random)?;
         }
         Ok(())
     }
@@ -172,6 +196,10 @@ impl<'a> Edit<'a> {
                 return Err(sim.report(&format!("{resource} was started although it is paused")));
             }
             sim.note_judged(Check::Pause);
+            return Ok(());
+        }
+        // A deleted resource may move to a node that still lists it.
+        if !self.new.resources().any(|new| script_of(new) == script_of(resource)) {
             return Ok(());
         }
         let stops = sim.stops_of(script_of(resource)) - stops;

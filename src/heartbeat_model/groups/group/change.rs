@@ -70,6 +70,11 @@ impl Group {
         Change { members, listed }
     }
 
+    /// Whether a reload has yet to start a resource in this running group.
+    pub fn awaits_addition(&self) -> bool {
+        self.is_idle() && self.change_failure.is_none() && self.change().incoming().next().is_some()
+    }
+
     /// Whether the group is waiting to start something according to its old line.
     pub fn has_outdated_start(&self) -> bool {
         let is_waiting = self.awaits_turn() && self.needs_earlier_lines() && self.awaited_grant().is_none();

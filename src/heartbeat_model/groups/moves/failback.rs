@@ -13,12 +13,25 @@ use crate::groups::set::Set;
 use crate::groups::siblings;
 use ha_conf::AutoFailback;
 
+/// Whether a line that would fail back to the peer has another form in its file.
+fn awaits_reload(cluster: &Cluster, peer: &Peer) -> bool {
+    let mut theirs = cluster
+        .groups
+        .iter()
+        .filter(|g| g.spec.node == peer.name && g.is_wanted_here());
+    theirs.any(|group| has_regrouped(cluster, peer, group))
+}
+
 pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
     loop {
         let is_due = |p: &&Peer| {
             p.failback_due && p.can_serve() && p.has_reported && !p.has_gap && !cluster.marks.standbys_differ_on(p)
         };
-        let peer = cluster.peers.values().find(is_due)?;
+        let peer = cluster
+            .peers
+            .values()
+            .filter(is_due)
+            .find(|peer| !awaits_reload(cluster, peer))?;
         if cluster.mode != AutoFailback::On
             || !hb3::accepts_failback(peer)
             || is_blocked_for(cluster, &peer.name, Set::FOREIGN)
@@ -28,10 +41,7 @@ pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
         let to = peer.name.clone();
         let mut lists = siblings::together(cluster, |g| g.spec.node == to && g.is_wanted_here() && !g.removed);
         lists.retain(|groups| {
-            !siblings::is_stuck(cluster, groups[0])
-                && !groups
-                    .iter()
-                    .any(|g| g.is_paused || peer.failed(g.key()) || has_regrouped(cluster, peer, g))
+            !siblings::is_stuck(cluster, groups[0]) && !groups.iter().any(|g| g.is_paused || peer.failed(g.key()))
         });
         let keys: Vec<_> = lists.iter().flatten().map(|g| g.key().clone()).collect();
         if !keys.is_empty() {
