@@ -52,6 +52,9 @@ use notices::Notices;
 pub use settings::Settings;
 use std::net::IpAddr;
 
+/// No event needs nearly this many evaluations.
+const MAX_ROUNDS: u32 = 10_000;
+
 /// The state machine. `handle` consumes one event and returns the actions to carry out.
 #[derive(Debug)]
 pub struct Daemon {
@@ -287,7 +290,9 @@ impl Daemon {
             self.groups.heartbeat(now, &of_clients);
             self.messaging.follow_heartbeats(self.groups.renews());
         }
-        loop {
+        for round in 0.. {
+            // The master replaces a core that ends, whereas an endless loop would use up the machine's memory.
+            assert!(round < MAX_ROUNDS, "the groups do not settle");
             self.lift(now);
             self.retire_nodes(now);
             self.publish_late(now);

@@ -283,38 +283,37 @@ fn a_database_does_not_restart_without_an_inserted_file_system_that_cannot_be_mo
 
 #[test]
 fn a_rolling_restart_starts_no_paused_group_that_is_down_even_if_it_renames_the_group() {
-    for (restarted, variant) in [(0, 0), (1, 0), (0, 1), (1, 1)] {
-        let mut sim = pair(&["n1 10.0.0.1 disk db\n", "n1 10.0.0.2 disk db\n"], "");
-        set_unstartable(&mut sim, Some("db"));
-        sim.fault(Fault::Standby(0, Set::ALL));
-        run(&mut sim, 200_000);
-        sim.maintain(0, Verb::Pause, "db");
-        run(&mut sim, 20_000);
-        set_unstartable(&mut sim, None);
-        let starts = sim.starts();
-        for node in [restarted, 1 - restarted] {
-            sim.fault(Fault::Stop(node));
-            sim.fault(Fault::Edit(node, variant));
+    let one_line = "n1 10.0.0.1 Filesystem db\nn2 10.0.0.3 web\n";
+    let renamed = "n1 10.0.0.2 Filesystem db\nn2 10.0.0.4 web\n";
+    let two_lines = "n1 Filesystem\nn1 10.0.0.1 db\nn2 10.0.0.3 web\n";
+    for files in [[one_line, one_line], [one_line, renamed], [two_lines, two_lines]] {
+        for order in [[0, 1], [1, 0]] {
+            let mut sim = pair(&files, "");
+            set_unstartable(&mut sim, Some("Filesystem"));
+            sim.fault(Fault::Standby(0, Set::ALL));
+            run(&mut sim, 200_000);
+            sim.maintain(0, Verb::Pause, "db");
             run(&mut sim, 20_000);
-            sim.fault(Fault::Start(node));
-            run(&mut sim, 60_000);
-            assert_eq!(sim.starts(), starts, "{}", sim.report("started"));
+            for node in order {
+                sim.fault(Fault::Stop(node));
+                sim.fault(Fault::Edit(node, 1));
+                run(&mut sim, 30_000);
+                sim.set_unstartable(node, None);
+                sim.fault(Fault::Start(node));
+                expect(&mut sim, 60, "db", &[]);
+            }
+            assert_eq!(sim.serving("web").len(), 1, "{}", sim.report("web"));
+            sim.maintain(0, Verb::Resume, "db");
+            expect_together(&mut sim, 20, "Filesystem");
+            let owner = sim.serving("db")[0];
+            sim.fault(Fault::Standby(owner, Set::ALL));
+            expect(&mut sim, 30, "db", &[1 - owner]);
         }
-        sim.maintain(0, Verb::Resume, "db");
-        expect_together(&mut sim, 20, "disk");
     }
 }
 
-#[test]
-fn a_line_of_addresses_does_not_wait_for_the_retry_of_a_service() {
-    let mut sim = settled(1, config(&[(0, &["10.0.0.1", "web"]), (0, &["10.0.0.2"])]));
-    sim.set_unstartable(1, Some("web"));
-    sim.fault(Fault::PowerOff(0));
-    expect(&mut sim, 13, "10.0.0.2", &[1]);
-}
-
-fn with_mount_option(nodes: usize) -> Sim {
-    let files = MOUNT_OPTION.map(str::to_owned).to_vec();
+fn with_files(nodes: usize, files: &[&str]) -> Sim {
+    let files = files.iter().map(|file| (*file).to_owned()).collect();
     let mut sim = Sim::started(
         1,
         Config {
@@ -336,7 +335,7 @@ fn the_family_is_served_if_its_node_gives_it_up_during_a_reload() {
     };
     for fault in [Fault::Standby(0, Set::ALL), Fault::Stop(0), Fault::PowerOff(0), kill] {
         for (nodes, millis) in [(2, 0), (2, 100), (3, 0), (3, 5000)] {
-            let mut sim = with_mount_option(nodes);
+            let mut sim = with_files(nodes, &MOUNT_OPTION);
             // n2 keeps the old file.
             for node in (0..nodes).step_by(2) {
                 sim.fault(Fault::ReloadOne(node, 1));
@@ -351,7 +350,7 @@ fn the_family_is_served_if_its_node_gives_it_up_during_a_reload() {
 #[test]
 fn a_reload_during_a_takeover_starts_no_database_before_the_old_disk() {
     for millis in (600..1600).step_by(50) {
-        let mut sim = with_mount_option(2);
+        let mut sim = with_files(2, &MOUNT_OPTION);
         sim.fault(Fault::Stop(0));
         run(&mut sim, millis);
         sim.fault(Fault::ReloadOne(1, 1));
@@ -361,11 +360,63 @@ fn a_reload_during_a_takeover_starts_no_database_before_the_old_disk() {
 
 #[test]
 fn a_node_that_returns_with_the_old_file_gets_its_family_back_after_its_reload() {
-    let mut sim = with_mount_option(2);
+    let mut sim = with_files(2, &MOUNT_OPTION);
     for fault in [Fault::Stop(0), Fault::ReloadOne(1, 1), Fault::Start(0)] {
         sim.fault(fault);
         expect(&mut sim, 20, "db", &[1]);
     }
     sim.fault(Fault::ReloadOne(0, 1));
     expect(&mut sim, 20, "db", &[0]);
+}
+
+#[test]
+fn a_node_that_was_unplugged_does_not_take_back_a_database_without_its_disk() {
+    let mut sim = settled(
+        1,
+        Config {
+            auto_failback: "off",
+            ping: true,
+            strict: false,
+            ..config(&[(0, &["10.0.0.2", "Filesystem"]), (0, &["10.0.0.1", "db"])])
+        },
+    );
+    sim.set_unstartable(1, Some("db"));
+    sim.fault(Fault::Unplug(0));
+    run(&mut sim, 60_000);
+    sim.fault(Fault::Plug(0));
+    expect_together(&mut sim, 60, "Filesystem");
+}
+
+#[test]
+fn a_line_is_not_accepted_from_a_leaving_node_while_its_disk_has_failed_here() {
+    for lines in [
+        &KNOWN_STORAGE,
+        &[(0, &["10.0.0.2", "Filesystem"][..]), (0, &["db"][..])],
+    ] {
+        let mut sim = settled(1, config(lines));
+        sim.set_unstartable(1, Some("Filesystem"));
+        sim.fault(Fault::Standby(0, Set::ALL));
+        expect(&mut sim, 60, "db", &[0]);
+        sim.set_unstartable(1, None);
+        sim.fault(Fault::Stop(0));
+        expect(&mut sim, 10, "db", &[1]);
+    }
+}
+
+#[test]
+fn no_planned_move_goes_to_a_node_whose_file_lacks_the_new_disk() {
+    for new in ["n1 10.0.0.1 Filesystem db\n", "n1 Filesystem\nn1 10.0.0.1 db\n"] {
+        let mut sim = with_files(2, &["n1 10.0.0.1 db\n", new]);
+        for fault in [
+            Fault::Stop(0),
+            Fault::ReloadOne(1, 1),
+            Fault::Start(0),
+            Fault::Standby(1, Set::ALL),
+        ] {
+            sim.fault(fault);
+            expect(&mut sim, 20, "db", &[1]);
+        }
+        sim.fault(Fault::ReloadOne(0, 1));
+        expect(&mut sim, 20, "Filesystem", &[0]);
+    }
 }

@@ -353,6 +353,8 @@ fn an_edit_stops_nothing_until_the_dead_standby_has_been_fenced() {
     for files in [
         ["n1 10.0.0.1 db::old\n", "n1 10.0.0.1 db::new\n"],
         ["n1 db::old\n", "n1 db::new\n"],
+        ["n1 10.0.0.1 db::old\n", "n1 10.0.0.1\nn1 db::new\n"],
+        ["n1 10.0.0.1\nn1 db::old\n", "n1 10.0.0.1 db::new\n"],
     ] {
         let mut sim = pair(&files, "external/sim");
         sim.fault(Fault::Device { fails: 1000 });

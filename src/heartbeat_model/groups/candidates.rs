@@ -1,7 +1,7 @@
 //! The node to which an owner would give its groups. Like the gate, these functions have no side effects.
 
 use super::cluster::Cluster;
-use super::files::has_regrouped;
+use super::files::keeps_away;
 use super::fitness::Fitness;
 use super::group::Group;
 use super::peer::Peer;
@@ -16,7 +16,7 @@ pub(super) fn best<'a>(
     is_suitable: impl Fn(&Peer, Fitness) -> bool,
 ) -> Option<&'a Peer> {
     let peers = cluster.order.iter().filter_map(|node| cluster.peers.get(node));
-    let able = peers.filter(|p| p.can_serve() && !groups.iter().any(|g| has_regrouped(cluster, p, g)));
+    let able = peers.filter(|p| p.can_serve() && !groups.iter().any(|g| keeps_away(cluster, p, g)));
     let rated = able.filter_map(|p| Some((p, groups.iter().map(|g| Fitness::of_peer(cluster, p, g.key())).max()?)));
     let suitable = rated.filter(|(p, fitness)| *fitness != Fitness::Barred && is_suitable(p, *fitness));
     let best = suitable.min_by_key(|(p, fitness)| (*fitness, p.name != groups[0].spec.node));
@@ -32,6 +32,10 @@ pub(super) fn successor<'a>(cluster: &'a Cluster, groups: &[&Group], accepts: Fi
 /// Why a planned move has no taker.
 pub(super) fn why_no_successor(cluster: &Cluster, groups: &[&Group]) -> String {
     const NONE: &str = "no other node is active and able to take it";
+    let is_outdated = |p: &&Peer| p.can_serve() && groups.iter().any(|g| keeps_away(cluster, p, g));
+    if let Some(peer) = cluster.peers.values().find(is_outdated) {
+        return format!("{NONE}: node {} has a different haresources", peer.name);
+    }
     let is_unfit = |p: &&Peer| p.can_serve() && groups.iter().any(|g| p.failed(g.key()));
     let (peer, remedy) = match best(cluster, groups, |_, _| true) {
         Some(peer) => (Some(peer), "; use --force to move it anyway"),

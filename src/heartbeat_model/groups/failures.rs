@@ -35,6 +35,8 @@ pub struct Failure {
 pub struct Failures {
     /// The failure that keeps the group away from this node.
     current: Option<Failure>,
+    /// That failure only repeats a peer's, for the duration of a pause.
+    is_hearsay: bool,
     /// The recent attempts that followed a failure on any node.
     retries: u32,
     /// The failures on this node since the group last ran on any node.
@@ -130,6 +132,15 @@ impl Failures {
         self.count_failure();
     }
 
+    pub fn record_hearsay(&mut self, at: Now, why: String) {
+        self.current = Some(Failure { at, why });
+        self.is_hearsay = true;
+    }
+
+    pub fn is_hearsay(&self) -> bool {
+        self.is_hearsay
+    }
+
     /// The group has been released for any other reason.
     pub fn released(&mut self, at: Now) {
         if let Some(why) = self.pending.take() {
@@ -151,6 +162,7 @@ impl Failures {
     /// This node is acquiring the group.
     pub fn begin_attempt(&mut self, now: Instant) {
         self.forget_retries_if_quiet(now);
+        self.is_hearsay = false;
         (self.current, self.without, self.due) = (None, None, now + pause(self.retries));
     }
 
@@ -218,9 +230,12 @@ impl Failures {
         std::mem::replace(&mut self.unrepaired, why.map(str::to_owned)).as_deref() != why
     }
 
-    /// The record for the next core. A failure that may have been caused by a partition is not inherited.
+    /// The record for the next core. Hearsay is not inherited, nor is a failure that a partition may have caused.
     pub fn bequeath(&self, key: &ResourceName) -> Option<FailedGroup> {
-        let failure = self.current.as_ref().filter(|_| self.without.is_none())?;
+        let failure = self
+            .current
+            .as_ref()
+            .filter(|_| self.without.is_none() && !self.is_hearsay)?;
         Some(FailedGroup {
             key: key.clone(),
             at: failure.at.mono,

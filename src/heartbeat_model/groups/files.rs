@@ -453,10 +453,28 @@ pub(super) fn lists(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
     !has_other_file(cluster, peer) || peer.file.layout.listed.contains(first, group.key())
 }
 
-/// The groups of a peer's file that ours lacks.
-pub(super) fn other_groups<'a>(cluster: &'a Cluster, peer: &'a Peer) -> impl Iterator<Item = &'a ResourceName> {
-    let keys = peer.file.layout.listed.keys();
-    keys.filter(|key| has_other_file(cluster, peer) && cluster.group(key).is_none_or(|group| group.removed))
+/// The other names under which a peer's file has the group's resources. A resource of several groups says nothing.
+pub(super) fn other_names<'a>(peer: &'a Peer, group: &'a Group) -> impl Iterator<Item = &'a ResourceName> {
+    let only_group = |resource| {
+        let mut keys = peer.file.layout.listed.groups_of(ResourceId::of(resource));
+        keys.next().filter(|_| keys.next().is_none())
+    };
+    let keys = group.listed_resources().iter().filter_map(only_group);
+    keys.filter(|key| *key != group.key())
+}
+
+/// Whether a planned move of the group has to wait for a reload, because the peer would not start it, or would start its
+/// services without their storage.
+pub(super) fn keeps_away(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
+    if !has_other_file(cluster, peer) {
+        return false;
+    }
+    let listed = &peer.file.layout.listed;
+    let lacks_storage = group
+        .resources()
+        .any(|r| r.is_storage() && !listed.has(ResourceId::of(r)));
+    // What the peer has instead is taken to be the same storage with other arguments.
+    has_regrouped(cluster, peer, group) || (lacks_storage && !listed.is_empty() && !peer.file.has_dropped)
 }
 
 /// True if a peer's file lacks the group, but may have its resources in another form. Waiting for that peer to start

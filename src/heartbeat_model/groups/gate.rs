@@ -53,7 +53,7 @@ const RULES: [(Rule, [bool; 6]); 21] = [
     (contested,       [O,     O,        O,      X,      X,       X]),
     (no_grant,        [O,     O,        O,      O,      O,       X]),
     (earlier_line,    [O,     O,        O,      O,      O,       X]),
-    (missing_line,    [X,     O,        O,      O,      O,       O]),
+    (missing_line,    [X,     X,        O,      O,      O,       O]),
     (other_files,     [X,     X,        X,      X,      O,       O]),
     (failed_here,     [O,     X,        O,      O,      O,       O]),
     (in_transit,      [X,     O,        O,      O,      O,       O]),

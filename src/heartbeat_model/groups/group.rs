@@ -392,8 +392,8 @@ impl Group {
     /// Repeats a peer's failure of a paused group, so that the group stays down when that peer is restarted too.
     pub fn keep_down(&mut self, now: Now) {
         if self.is_stopped() && !self.has_failed() {
-            let why = "it was down and paused when this node started";
-            self.failures.record(now, why.to_owned());
+            let why = "it was down when it was paused";
+            self.failures.record_hearsay(now, why.to_owned());
             self.place.needs_retry = true;
             self.stamp = now.wall.0;
             self.last = format!("failed: {why}");

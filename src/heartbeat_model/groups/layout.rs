@@ -61,10 +61,6 @@ impl Members {
         self.0.keys().copied()
     }
 
-    pub fn keys(&self) -> impl Iterator<Item = &ResourceName> {
-        self.0.values().flatten()
-    }
-
     /// The groups that have a resource which `other` lacks.
     pub fn groups_beyond<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a ResourceName> {
         self.0

@@ -9,9 +9,10 @@ use super::group::{DueCheck, Group};
 use super::marks::{self, Marks, Switch};
 use super::moves::{Progress, Request};
 use super::peer::{Claim, ClaimState, Peer};
+use super::place::HEARD_WITHIN;
 use super::{by_name, files, siblings, split_brain};
 use crate::transitions::Kind;
-use ha_base::ids::NodeName;
+use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::problem::Condition;
 use ha_base::sorted::Map;
@@ -140,36 +141,70 @@ pub(super) fn merge(cluster: &mut Cluster, marks: Marks) {
     apply(cluster);
 }
 
-/// A reload cannot rename a paused group, but a restart can. The lines that may have taken its place then get its pause.
+/// A reload cannot rename a paused group, but a restart can. The pause then follows the group's resources.
 pub(super) fn pass_on_pauses(cluster: &mut Cluster) {
+    if cluster.marks.get().paused.is_empty() {
+        return;
+    }
+    for i in 0..cluster.groups.len() {
+        let Some((time, old_key)) = pause_under_other_name(cluster, &cluster.groups[i]) else {
+            continue;
+        };
+        let has_failed = cluster.peers.values().any(|peer| peer.failure(old_key).is_some());
+        if has_failed && !files::is_held(cluster, old_key) {
+            cluster.groups[i].keep_down(cluster.scripts.now);
+        }
+        let name = cluster.groups[i].key().to_string();
+        let paused = vec![Switch { name, on: true, time }];
+        merge(
+            cluster,
+            Marks {
+                paused,
+                ..Marks::default()
+            },
+        );
+    }
+}
+
+/// The time and the name of such a pause, unless the group has had a later command of its own.
+fn pause_under_other_name<'a>(cluster: &'a Cluster, group: &'a Group) -> Option<(u64, &'a ResourceName)> {
     let pauses = &cluster.marks.get().paused;
-    let mut new = Marks::default();
-    let mut down = Vec::new();
-    for peer in cluster.peers.values() {
-        let old = files::other_groups(cluster, peer).filter_map(|key| Some((marks::since(pauses, key.as_str())?, key)));
-        let Some((time, old_key)) = old.max() else { continue };
-        for (i, group) in cluster.groups.iter().enumerate() {
-            let name = group.key().as_str();
-            let is_decided = pauses.iter().any(|switch| switch.name == name && switch.time >= time);
-            if group.removed || is_decided || files::lists(cluster, peer, group) || new.paused.len() == MAX_PAUSED {
-                continue;
+    let own = pauses.iter().find(|switch| switch.name == group.key().as_str());
+    let peers = cluster
+        .peers
+        .values()
+        .filter(|peer| files::has_other_file(cluster, peer));
+    let names = peers.flat_map(|peer| files::other_names(peer, group));
+    let newest = names
+        .filter_map(|key| Some((marks::since(pauses, key.as_str())?, key)))
+        .max();
+    newest.filter(|(time, _)| own.is_none_or(|own| own.time < *time))
+}
+
+/// A node that has just started knows only from its peers that a paused group is down. It repeats their failure, so that they
+/// can be restarted too.
+fn repeat_failures(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        let group = &cluster.groups[i];
+        if group.is_paused && group.place.unserved.is_some() {
+            if group.place.server.is_none() && !group.place.is_requested && is_reported_down(cluster, group) {
+                cluster.groups[i].keep_down(cluster.scripts.now);
             }
-            new.paused.push(Switch {
-                name: name.to_owned(),
-                on: true,
-                time,
-            });
-            if peer.failure(old_key).is_some() && !files::is_held(cluster, old_key) {
-                down.push(i);
-            }
+        } else if group.failures.is_hearsay() {
+            let group = &mut cluster.groups[i];
+            group.failures.forget();
+            group.place.transit.postpone(cluster.clock.now() + HEARD_WITHIN);
+            cluster.ask_whether_forgotten();
         }
     }
-    for i in down {
-        cluster.groups[i].keep_down(cluster.scripts.now);
-    }
-    if !new.paused.is_empty() {
-        merge(cluster, new);
-    }
+}
+
+/// Whether the group or its storage has failed on a peer, and no node has it.
+fn is_reported_down(cluster: &Cluster, group: &Group) -> bool {
+    let is_down = |line: &Group| has_failed_elsewhere(&cluster.peers, line) && !files::is_held(cluster, line.key());
+    let family = siblings::family_of(cluster, group);
+    let mut earlier = siblings::members(cluster, &family).take_while(|line| line.key() != group.key());
+    is_down(group) || earlier.any(|line| line.final_storage().is_some() && is_down(line))
 }
 
 fn is_on(switches: &[Switch], name: &str) -> bool {
@@ -211,9 +246,6 @@ pub(super) fn apply(cluster: &mut Cluster) {
         let is_failing = || group.place.missing_line.is_some() || has_failed_elsewhere(&cluster.peers, group);
         if is_paused && is_unexpected && group.place.unserved.is_some() && is_failing() {
             group.place.needs_retry = true;
-            if group.place.server.is_none() && has_failed_elsewhere(&cluster.peers, group) {
-                group.keep_down(cluster.scripts.now);
-            }
         }
         group.is_paused = is_paused;
         if is_paused && group.is_running() {
@@ -233,6 +265,7 @@ pub(super) fn apply(cluster: &mut Cluster) {
     for i in resumed {
         resume(cluster, i);
     }
+    repeat_failures(cluster);
 }
 
 /// During the pause, the administrator may have stopped anything on the owner. If there was no owner, anything may have been

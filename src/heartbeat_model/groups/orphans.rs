@@ -5,6 +5,7 @@ use super::group::Group;
 use super::hb3::Ability;
 use super::peer::{ClaimState, Peer};
 use super::place::MOVING_FOR;
+use super::siblings;
 
 pub(super) const LEFT_RUNNING: &str = "a previous heartbeat process left it running";
 
@@ -44,16 +45,18 @@ pub(super) fn end_moves(cluster: &mut Cluster) {
     }
 }
 
-/// Ends the reservation of a group that another node has claimed, or that this node cannot take back.
+/// Ends the reservation of a group that this node cannot take back, or if another node has claimed it or its family.
 pub(super) fn end_reservations(cluster: &mut Cluster) {
-    for group in cluster
-        .groups
-        .iter_mut()
-        .filter(|g| g.place.is_reserved_for(&cluster.me))
-    {
+    for i in 0..cluster.groups.len() {
+        if !cluster.groups[i].place.is_reserved_for(&cluster.me) {
+            continue;
+        }
+        let is_left_behind = siblings::is_only_elsewhere(cluster, &cluster.groups[i]);
+        let group = &mut cluster.groups[i];
         let cannot_start = group.unready.is_some() || group.held_back.is_some() || cluster.phase != Phase::Serving;
         let mut peers = cluster.peers.values().filter(|p| p.alive && p.has_reported);
-        if peers.any(|p| cannot_start || !p.can(Ability::ReadClaims) || p.holds_or_gives(group.key())) {
+        if peers.any(|p| cannot_start || is_left_behind || !p.can(Ability::ReadClaims) || p.holds_or_gives(group.key()))
+        {
             group.place.moving = None;
         }
     }

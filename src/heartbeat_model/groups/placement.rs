@@ -129,7 +129,10 @@ fn host(cluster: &Cluster, lines: &[&Group]) -> Option<Candidate> {
         let mut holder = None;
         let mut is_moving = false;
         for (node, claim) in claims(cluster, line) {
-            if claim.is_moving() {
+            if claim.is_for(&cluster.me) && line.place.missing_line.is_some() {
+                // The other nodes are waiting for this one, which has to retry the earlier line first.
+                holder = holder.or(Some(&cluster.me));
+            } else if claim.is_moving() {
                 is_moving = true;
             } else if claim.state == ClaimState::Stopping || holder.is_some() {
                 return Some(Candidate::Undecided);

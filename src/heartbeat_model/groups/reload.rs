@@ -171,12 +171,16 @@ fn set_conflict(cluster: &mut Cluster, i: usize, why: Option<String>) {
     }
 }
 
-/// Releases a group without a line, unless its replacement could not be started yet.
-pub(super) fn release_removed(cluster: &mut Cluster, files: &Files, i: usize, may_take_over: bool) {
+/// Whether the loaded file has a resource that has yet to be started in its line.
+pub(super) fn has_additions(cluster: &Cluster) -> bool {
     let is_new = |line: &Group| line.is_stopped() && line.place.server.is_none();
-    let is_early = files.awaits_other_node() || (!may_take_over && cluster.groups.iter().any(is_new));
+    cluster.groups.iter().any(|line| is_new(line) || line.awaits_addition())
+}
+
+/// Releases a group without a line, unless its replacement could not be started yet.
+pub(super) fn release_removed(cluster: &mut Cluster, files: &Files, i: usize) {
     let group = &mut cluster.groups[i];
-    if group.is_wanted_here() && !is_early {
+    if group.is_wanted_here() && !files.awaits_other_node() {
         group.release(&mut cluster.scripts, REMOVED);
     }
 }

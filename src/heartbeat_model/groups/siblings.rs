@@ -96,6 +96,13 @@ pub(super) fn is_stuck(cluster: &Cluster, group: &Group) -> bool {
             .any(|line| line.is_blocked() && line.spec.node == group.spec.node)
 }
 
+/// Whether a live peer holds a line of the group's family, and this node keeps none.
+pub(super) fn is_only_elsewhere(cluster: &Cluster, group: &Group) -> bool {
+    let family = family_of(cluster, group);
+    let is_elsewhere = |line: &Group| cluster.peers.values().any(|peer| peer.alive && peer.holds(line.key()));
+    members(cluster, &family).any(is_elsewhere) && !members(cluster, &family).any(Group::is_wanted_here)
+}
+
 /// Group `i` is about to be acquired. If it is the first of its family, the lines that have failed here are tried with it.
 pub(super) fn prepare_arrival(cluster: &mut Cluster, i: usize) {
     let family = family_of(cluster, &cluster.groups[i]);

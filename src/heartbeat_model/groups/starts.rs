@@ -44,6 +44,8 @@ impl Groups {
         self.files.update_layout(&mut self.cluster);
         maintenance::pass_on_pauses(&mut self.cluster);
         let confirmed = self.files.unconfirmed_peers(&self.cluster).next().is_none();
+        // Nothing is stopped for a replacement that could not be started.
+        let is_due = confirmed && (self.may_take_over() || !reload::has_additions(&self.cluster));
         for i in 0..self.cluster.groups.len() {
             let group = &self.cluster.groups[i];
             if group.is_leftover() && group.change().outgoing().next().is_some() {
@@ -51,10 +53,9 @@ impl Groups {
             } else if group.is_stopped() || group.is_leftover() {
                 let obstacle = self.files.obstacle(&self.cluster, group, group.resources());
                 reload::hold_back(&mut self.cluster, i, obstacle);
-            } else if confirmed && group.removed {
-                let may_take_over = self.may_take_over();
-                reload::release_removed(&mut self.cluster, &self.files, i, may_take_over);
-            } else if confirmed && reload::is_changeable(&self.cluster, &self.moves, i) {
+            } else if is_due && group.removed {
+                reload::release_removed(&mut self.cluster, &self.files, i);
+            } else if is_due && reload::is_changeable(&self.cluster, &self.moves, i) {
                 let permit = gate::permit(self, &self.cluster.groups[i], Intent::Extend);
                 reload::change(&mut self.cluster, &self.files, i, permit);
             }

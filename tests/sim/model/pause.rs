@@ -16,6 +16,15 @@ impl Pause {
         self.failed.clear();
     }
 
+    /// A node that has booted knows only the failures that a peer reports.
+    pub fn daemon_starts(&mut self, world: &World, node: usize) {
+        let is_informant =
+            |peer: usize| peer != node && world.machines[peer].listens() && world.net.best_loss(node, peer).is_some();
+        if !world.nodes().any(is_informant) {
+            self.failed.retain(|(at, _)| *at != node);
+        }
+    }
+
     pub fn start_failed(&mut self, world: &World, node: usize, resource: &ResourceName) {
         if world.is_paused(node, resource) {
             self.failed.push((node, resource.clone()));

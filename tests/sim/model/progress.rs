@@ -193,7 +193,7 @@ impl Progress {
         }
     }
 
-    pub fn script_failed(&mut self, node: usize, command: &Command) {
+    pub fn script_failed(&mut self, world: &World, node: usize, command: &Command) {
         let name = &command.resource.name;
         // A reload adds this resource to the last group.
         let group = match name.as_str() {
@@ -202,6 +202,10 @@ impl Progress {
         };
         if let Some(group) = group {
             group.has_failed = true;
+            // An attempt that fails by chance has met the limit, and is followed by another pause.
+            if command.verb == Verb::Start && !world.machines[node].cannot_start(name) {
+                group.unserved_for = None;
+            }
             let key = group.resources[0].clone();
             self.note_failure(node, &key);
             for line in self

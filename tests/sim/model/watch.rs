@@ -127,6 +127,12 @@ impl Watch {
         self.pause.allow_retry();
     }
 
+    pub fn daemon_starts(&mut self, world: &World, node: usize) {
+        self.changed();
+        self.harm.allow_attempts();
+        self.pause.daemon_starts(world, node);
+    }
+
     /// A test has sent a command of its own.
     pub fn command(&mut self, now: Instant) {
         self.harm.command(now, |_, _| true);
@@ -167,7 +173,7 @@ impl Watch {
         // A start begins with `status`, and fails if that cannot be run.
         let is_given_up = matches!(outcome.exit, Exit::NotStarted(_));
         if has_failed && (command.verb != Verb::Status || is_given_up) {
-            self.progress.script_failed(node, command);
+            self.progress.script_failed(world, node, command);
         }
         if (command.verb == Verb::Start || is_given_up) && world.config.files.is_empty() {
             self.harm.start_ended(world, node, resource, has_failed);

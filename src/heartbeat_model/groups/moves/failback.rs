@@ -5,7 +5,7 @@ use super::giving::is_blocked_for;
 use super::{Move, Request, refusal};
 use crate::groups::cluster::Cluster;
 use crate::groups::fencing::Fencing;
-use crate::groups::files::{has_other_file, has_regrouped};
+use crate::groups::files::{has_other_file, keeps_away};
 use crate::groups::group::Group;
 use crate::groups::hb3::{self, Ability};
 use crate::groups::peer::{Hears, Peer};
@@ -19,7 +19,7 @@ fn awaits_reload(cluster: &Cluster, peer: &Peer) -> bool {
         .groups
         .iter()
         .filter(|g| g.spec.node == peer.name && g.is_wanted_here());
-    theirs.any(|group| has_regrouped(cluster, peer, group))
+    theirs.any(|group| keeps_away(cluster, peer, group))
 }
 
 pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {

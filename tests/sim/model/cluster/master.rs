@@ -234,8 +234,7 @@ impl Sim {
         };
         m.wake = undrifted(program.deadline(), m.drift);
         m.daemon = Some(program);
-        self.watch.harm.allow_attempts();
-        self.watch.changed();
+        self.observe(|watch, world| watch.daemon_starts(world, node));
         self.after(node, actions);
         for net in 0..self.net.nets() {
             if self.net.is_down(net, node) {
