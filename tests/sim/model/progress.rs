@@ -260,11 +260,11 @@ impl Progress {
             let (_, _, initdead) = config.timers(machine.settings);
             self.wait_until(world.now, machine.started_at + initdead);
         }
-        if let Some(settings) = world.stored_settings()
-            && let Some(earlier) = self.fencing_delay.replace(settings.delay)
+        if let Some(delay) = world.fencing_delay()
+            && let Some(earlier) = self.fencing_delay.replace(delay)
         {
             // The votes that were given under a longer delay still count.
-            self.wait_until(world.now, world.now + earlier.saturating_sub(settings.delay));
+            self.wait_until(world.now, world.now + earlier.saturating_sub(delay));
         }
         let patience = self.patience(world);
         let scripts = config.script.1 * 12 * config.nodes as u32 + REPAIRED_WITHIN;
@@ -344,7 +344,8 @@ impl Group {
         let is_seen_by_all =
             |i| (world.nodes()).all(|j| j == i || !world.machines[j].listens() || world.net.best_loss(i, j).is_some());
         let is_up = |i: usize| self.resources.iter().all(|r| world.machines[i].runs(r)) && is_seen_by_all(i);
-        self.has_failed &= !world.nodes().any(is_up) || world.machines.iter().any(|m| m.is_at_work_on(&self.resources));
+        let has_recovered = self.stuck_on.is_empty() && world.nodes().any(is_up);
+        self.has_failed &= !has_recovered || world.machines.iter().any(|m| m.is_at_work_on(&self.resources));
         !is_owned && !self.has_failed && self.stuck_on.is_empty()
     }
 
@@ -388,6 +389,10 @@ impl Group {
     fn is_better(&self, world: &World, node: usize, server: usize) -> bool {
         let (net, owner) = (world.net, &world.machines[server]);
         if node == server || !owner.listens() || owner.hb3 || net.best_loss(node, server) != Some(0) {
+            return false;
+        }
+        // The family would come back.
+        if self.family.iter().any(|r| world.machines[node].cannot_start(r)) {
             return false;
         }
         let (ours, all) = world.dark_addresses(server, &self.family);

@@ -279,7 +279,8 @@ fn brief_message(message: &Message) -> Option<String> {
         "ipaddr",
     ];
     let kind = message.kind();
-    if kind == "status" && message.get(fields::STATUS) == Some("active") || kind == "NS_ackmsg" {
+    if kind == "status" && message.get(fields::STATUS) == Some("active") || ["NS_ackmsg", "NS_hb_knock"].contains(&kind)
+    {
         return None;
     }
     let field = |name: &&str| Some(format!("{name}={}", message.get(name)?));

@@ -72,6 +72,13 @@ impl World<'_> {
         Some(&agreement.terms.settings)
     }
 
+    /// The longest fencing delay that a running node has stored.
+    pub fn fencing_delay(&self) -> Option<Duration> {
+        let running = self.machines.iter().filter(|machine| machine.daemon.is_some());
+        let agreements = running.filter_map(|machine| machine.quorum.agreement.as_ref());
+        agreements.map(|agreement| agreement.terms.settings.delay).max()
+    }
+
     /// The longest deadtime in any node's ha.cf or in the stored settings.
     pub fn deadtime(&self) -> Duration {
         let configured = self.machines.iter().map(|m| self.config.timers(m.settings).1);
