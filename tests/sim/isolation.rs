@@ -2,6 +2,8 @@
 
 use crate::model::plan::Config;
 use crate::model::{Fault, Sim};
+use crate::retries::expect;
+use crate::unheard::settled;
 use ha_base::ids::MediumId;
 use ha_base::time::Duration;
 use ha_heartbeat_model::Event;
@@ -38,7 +40,7 @@ fn a_standby_stays_isolated_when_its_link_returns_for_a_moment() {
             groups: vec![(0, &["10.0.0.1", "db"])],
             ..Config::slow(2)
         };
-        let mut sim = crate::unheard::settled(seed, config);
+        let mut sim = settled(seed, config);
         for _ in 0..3 {
             sim.fault(Fault::MediumBreaks { net: 0, node: 1 });
             crate::unheard::run(&mut sim, 30_000 + seed * 100);
@@ -60,7 +62,7 @@ fn a_standby_starts_nothing_if_the_ping_node_answers_before_the_owner() {
     };
     let (net, from, to) = (None, 1, 0);
     for seed in 0..10 {
-        let mut sim = crate::unheard::settled(seed, config.clone());
+        let mut sim = settled(seed, config.clone());
         sim.fault(Fault::MediumBreaks { net: 0, node: 1 });
         crate::unheard::run(&mut sim, 30_000 + seed * 200);
         // Stray replies during the outage must not use up the wait.
@@ -99,7 +101,7 @@ fn a_ping_node_that_answers_only_sometimes_does_not_prevent_the_failover() {
         keepalive: Duration::from_millis(100),
         ..Config::slow(2)
     };
-    let mut sim = crate::unheard::settled(1, config);
+    let mut sim = settled(1, config);
     sim.fault(Fault::PowerOff(0));
     for _ in 0..20 {
         sim.fault(Fault::MediumBreaks { net: 0, node: 1 });
@@ -119,7 +121,7 @@ fn owner_with_ping(seed: u64, nets: usize, group: &'static [&'static str]) -> Si
         keepalive: Duration::from_millis(500),
         ..Config::slow(2)
     };
-    crate::unheard::settled(seed, config)
+    settled(seed, config)
 }
 
 fn set_ping_loss(sim: &mut Sim, loss: u8, then_millis: u64) {
@@ -165,7 +167,7 @@ fn a_node_that_has_removed_its_route_to_the_ping_node_serves_again() {
     assert_eq!(sim.serving("db"), []);
     let (medium, why) = (MediumId(2), "Network is unreachable".to_owned());
     sim.event(0, Event::MediumBroken { medium, why });
-    crate::retries::expect(&mut sim, 3, "db", &[0]);
+    expect(&mut sim, 3, "db", &[0]);
 }
 
 #[test]
@@ -174,7 +176,7 @@ fn an_owner_that_lost_its_route_before_it_released_the_group_stays_isolated() {
     sim.fault(Fault::MediumBreaks { net: 0, node: 0 });
     let (medium, why) = (MediumId(1), "Network is unreachable".to_owned());
     sim.event(0, Event::MediumBroken { medium, why });
-    crate::retries::expect(&mut sim, 60, "db", &[1]);
+    expect(&mut sim, 60, "db", &[1]);
 }
 
 #[test]
@@ -184,13 +186,13 @@ fn an_owner_that_loses_its_last_cable_some_time_after_its_peer_stops() {
         keepalive: Duration::from_millis(500),
         ..Config::slow(2)
     };
-    let mut sim = crate::unheard::settled(6, config);
+    let mut sim = settled(6, config);
     for (net, from, to) in [(None, 0, 1), (None, 1, 0)] {
         sim.fault(Fault::Cut { net, from, to });
     }
     crate::unheard::run(&mut sim, 7_000);
     sim.fault(Fault::Unplug(0));
-    crate::retries::expect(&mut sim, 5, "db", &[1]);
+    expect(&mut sim, 5, "db", &[1]);
 }
 
 #[test]
@@ -199,18 +201,35 @@ fn a_standby_that_has_lost_its_route_to_the_ping_node_is_isolated() {
     sim.fault(Fault::MediumBreaks { net: 0, node: 1 });
     let (medium, why) = (MediumId(1), "Network is unreachable".to_owned());
     sim.event(1, Event::MediumBroken { medium, why });
-    crate::retries::expect(&mut sim, 60, "db", &[0]);
+    expect(&mut sim, 60, "db", &[0]);
 }
 
 #[test]
 fn an_address_is_not_restored_while_the_ping_node_is_silent() {
     let mut sim = owner_with_ping(4, 1, &["10.0.0.1"]);
     sim.fault(Fault::Unplug(0));
-    crate::retries::expect(&mut sim, 20, "10.0.0.1", &[1]);
+    expect(&mut sim, 20, "10.0.0.1", &[1]);
     for (net, from, to) in [(None, 0, 1), (None, 1, 0)] {
         sim.fault(Fault::Cut { net, from, to });
     }
     set_ping_loss(&mut sim, 100, 0);
     sim.fault(Fault::Plug(0));
-    crate::retries::expect(&mut sim, 20, "10.0.0.1", &[1]);
+    expect(&mut sim, 20, "10.0.0.1", &[1]);
+}
+
+#[test]
+fn an_owner_that_was_isolated_serves_again_although_its_standby_has_died() {
+    let config = Config {
+        groups: vec![(0, &["10.0.0.1", "db"])],
+        ping: true,
+        strict: true,
+        quorum: true,
+        ..Config::slow(2)
+    };
+    let mut sim = settled(1, config);
+    sim.fault(Fault::PingLoss { node: 0, loss: 100 });
+    sim.fault(Fault::Breakdown(1));
+    expect(&mut sim, 30, "db", &[]);
+    sim.fault(Fault::PingLoss { node: 0, loss: 0 });
+    expect(&mut sim, 120, "db", &[0]);
 }
