@@ -420,3 +420,25 @@ fn no_planned_move_goes_to_a_node_whose_file_lacks_the_new_disk() {
         expect(&mut sim, 20, "Filesystem", &[0]);
     }
 }
+
+#[test]
+fn two_survivors_with_different_files_do_not_split_the_family_when_they_get_quorum() {
+    for millis in (0..2000).step_by(100) {
+        let config = Config {
+            nodes: 3,
+            quorum: true,
+            files: MOUNT_OPTION.map(str::to_owned).to_vec(),
+            ..config(&[])
+        };
+        let mut sim = Sim::started(millis, config);
+        run(&mut sim, 40_000);
+        sim.fault(Fault::Standby(0, Set::ALL));
+        run(&mut sim, 21_000);
+        sim.fault(Fault::ReloadOne(1, 1));
+        run(&mut sim, 42);
+        sim.fault(Fault::Breakdown(1));
+        run(&mut sim, 2000 + millis);
+        sim.fault(Fault::ReloadOne(2, 1));
+        expect_together(&mut sim, 60, "disk::a");
+    }
+}

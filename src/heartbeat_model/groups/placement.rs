@@ -55,7 +55,19 @@ pub(super) fn decide(cluster: &mut Cluster, files: &Files) {
                 .find(|line| is_unowned(cluster, line))
                 .unwrap_or(&unedited[0]);
             let candidate = place_together(cluster, first, &unedited);
-            decisions.extend(unowned().map(|i| (i, candidate.clone())));
+            // Two nodes may briefly both be the candidate, and only claims of the same line would show that.
+            let is_unproven = !differing.is_empty()
+                && candidate == Candidate::Node(cluster.me.clone())
+                && unedited
+                    .iter()
+                    .all(|line| is_unowned(cluster, line) && can_go_first(line));
+            for i in unowned() {
+                if is_unproven && !unedited.iter().any(|line| line.key() == cluster.groups[i].key()) {
+                    decisions.push((i, Candidate::Undecided));
+                } else {
+                    decisions.push((i, candidate.clone()));
+                }
+            }
             continue;
         }
         for i in unowned() {
@@ -87,6 +99,11 @@ fn common_lines<'a>(cluster: &'a Cluster, files: &Files, family: &'a [usize], pe
         sorted::sort_by_key(&mut lines, |line| line.key().clone());
     }
     lines
+}
+
+/// Whether the line can be claimed before its siblings.
+fn can_go_first(line: &Group) -> bool {
+    !line.claims_failure() && !line.is_kept_down() && line.place.missing_line.is_none()
 }
 
 fn place_together(cluster: &Cluster, unowned: &Group, lines: &[&Group]) -> Candidate {
