@@ -232,10 +232,10 @@ impl Failures {
 
     /// The record for the next core. Hearsay is not inherited, nor is a failure that a partition may have caused.
     pub fn bequeath(&self, key: &ResourceName) -> Option<FailedGroup> {
-        let failure = self
-            .current
-            .as_ref()
-            .filter(|_| self.without.is_none() && !self.is_hearsay)?;
+        if self.without.is_some() || self.is_hearsay {
+            return None;
+        }
+        let failure = self.current.as_ref()?;
         Some(FailedGroup {
             key: key.clone(),
             at: failure.at.mono,

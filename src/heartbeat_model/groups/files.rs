@@ -408,8 +408,12 @@ impl Files {
         let family = siblings::family_of(cluster, group);
         let lines = || siblings::members(cluster, &family);
         let is_host = |peer: &&Peer| lines().any(|line| peer.holds(line.key()) && self.is_line_on(peer, line));
-        let host = cluster.peers.values().filter(has_other_form).find(is_host);
-        host.filter(|_| lines().all(Group::is_stopped))
+        let host = cluster.peers.values().filter(has_other_form).find(is_host)?;
+        if lines().all(Group::is_stopped) {
+            Some(host)
+        } else {
+            None
+        }
     }
 
     /// Another group in which `peer` runs a resource of our group `key`, or is entitled to start it.
@@ -457,7 +461,8 @@ pub(super) fn lists(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
 pub(super) fn other_names<'a>(peer: &'a Peer, group: &'a Group) -> impl Iterator<Item = &'a ResourceName> {
     let only_group = |resource| {
         let mut keys = peer.file.layout.listed.groups_of(ResourceId::of(resource));
-        keys.next().filter(|_| keys.next().is_none())
+        let first = keys.next();
+        if keys.next().is_none() { first } else { None }
     };
     let keys = group.listed_resources().iter().filter_map(only_group);
     keys.filter(|key| *key != group.key())
