@@ -220,3 +220,40 @@ fn a_restart_leaves_what_is_stopped_in_a_group_as_it_is() {
     bed.well(&["resource", "start", "g"]);
     assert!(!bed.well(&["configure", "show", "x"]).contains("Stopped"));
 }
+
+#[test]
+fn maintenance_is_switched_for_the_cluster_or_for_one_resource() {
+    let bed = Bed::new("maintenance-level");
+    bed.well(&["configure", "primitive", "www", "lsb:apache2"]);
+    for (words, expected) in [
+        (&["maintenance", "on"][..], "maintenance-mode=true"),
+        (&["maintenance", "off"], "maintenance-mode=false"),
+        (&["maintenance", "on", "www"], "maintenance=true"),
+        (&["maintenance", "off", "www"], "maintenance=false"),
+    ] {
+        bed.well(words);
+        assert!(
+            bed.well(&["configure", "show"]).replace('"', "").contains(expected),
+            "{words:?}"
+        );
+    }
+    assert_ne!(bed.crm(&["maintenance", "on", "missing"]).code, 0);
+}
+
+#[test]
+fn quotes_around_the_value_of_an_argument_are_removed() {
+    for (argument, value) in [
+        ("nic=\"eth1\"", "eth1"),
+        ("nic='eth1'", "eth1"),
+        ("\"nic=eth1\"", "eth1"),
+        ("nic=\"\"", ""),
+        ("nic=a b", "a b"),
+        ("nic=it's", "it's"),
+        ("nic=a\\b", "a\\b"),
+    ] {
+        let bed = Bed::new("quoted-argument");
+        let vip = ["configure", "primitive", "v", "IPaddr2", "params", "ip=10.0.0.1"];
+        bed.well(&[&vip[..], &[argument, "op", "monitor", "interval=\"5s\""]].concat());
+        assert_eq!(bed.well(&["resource", "param", "v", "show", "nic"]).trim_end(), value);
+    }
+}

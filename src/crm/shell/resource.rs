@@ -18,6 +18,20 @@ use std::io::{self, Write};
 const TRIES: u32 = 5;
 
 impl Session {
+    /// The commands `maintenance on` and `maintenance off`.
+    pub fn maintenance(&mut self, call: Call<'_>) -> Done {
+        call.at_most(1)?;
+        let value = if call.name == "on" { "true" } else { "false" };
+        if let Some(rsc) = call.words.first() {
+            self.set_meta(&rsc.text, "maintenance", value)?;
+        } else {
+            let args = ["-t", "crm_config", "-n", "maintenance-mode", "-v", value].map(str::to_owned);
+            let outcome = crate::tools::attribute::crm_attribute(&args, self.access());
+            self.told(outcome)?;
+        }
+        self.settle()
+    }
+
     pub fn resource(&mut self, call: Call<'_>) -> Done {
         let rsc = |at: usize| call.need(at, "the name of a resource");
         match call.name {

@@ -418,6 +418,7 @@ impl Session {
             Level::Ra => self.ra(call),
             Level::Cib => self.copies(call),
             Level::Cluster => self.service(call),
+            Level::Maintenance => self.maintenance(call),
             Level::History => self.history(call),
             Level::Options => self.preferences(call),
         }
@@ -525,14 +526,25 @@ fn is_xml(line: &str) -> bool {
     line.split_whitespace().any(|w| w == "xml" || w.starts_with("xml<"))
 }
 
-/// Joins command-line arguments into a line that splits into the same words.
+/// Whether an argument has the form `"VALUE"` or `NAME="VALUE"`, as from a program that splits a command line itself.
+fn has_own_quotes(argument: &str) -> bool {
+    let value = argument.split_once('=').map_or(argument, |(_, value)| value);
+    let is_enclosed = |text: &str| {
+        ['"', '\'']
+            .iter()
+            .any(|quote| text.starts_with(*quote) && text.ends_with(*quote))
+    };
+    !argument.contains(char::is_whitespace)
+        && (is_enclosed(argument) || is_enclosed(value))
+        && words::split(argument).is_ok()
+}
+
+/// Joins command-line arguments into a line that has one word for each.
 fn joined(given: &[String]) -> String {
     let is_xml = given.iter().any(|w| w == "xml");
     let one = |word: &String| {
         let plain = |c: char| !c.is_whitespace() && !"\"'\\".contains(c);
-        // Puppet passes `$id="name"` with its quotes.
-        let id = word.strip_prefix("$id=\"").and_then(|rest| rest.strip_suffix('"'));
-        if is_xml || id.is_some_and(|id| id.chars().all(plain)) || !word.is_empty() && word.chars().all(plain) {
+        if is_xml || has_own_quotes(word) || !word.is_empty() && word.chars().all(plain) {
             word.clone()
         } else {
             words::quoted(word)

@@ -167,7 +167,9 @@ pub(super) fn run_configured(
     let (rsc, mut primitive) = (&view.input.resources[r], primitive.clone());
     primitive.params = params_on(view, &primitive, &ha_sys::files::host_name().unwrap_or_default());
     let active = view.is_active(view.input.clone_of(r).map_or(r, |(clone, _)| clone));
-    if ["force-start", "force-promote", "force-demote"].contains(&action) && active && !m.get_flag("force") {
+    // The role of an unmanaged instance is up to the administrator, as in the manual bootstrap of Galera.
+    let interferes = action == "force-start" || ["force-promote", "force-demote"].contains(&action) && rsc.managed;
+    if interferes && active && !m.get_flag("force") {
         return Err(Failure::new(
             code::UNSAFE,
             format!("{} is running in the cluster; stop it first, or use -f", rsc.plain),

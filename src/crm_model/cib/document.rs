@@ -6,8 +6,9 @@ use ha_base::text;
 use md5::{Digest, Md5};
 use std::collections::BTreeMap;
 
-/// The schema name written into a new CIB. [`super::schema`] has the rules.
-pub const VALIDATE_WITH: &str = "pacemaker-1.2";
+/// The schema name written into a new CIB, which is the newest of Pacemaker 2.1.5.
+/// [`super::schema`] has the rules.
+pub const VALIDATE_WITH: &str = "pacemaker-3.9";
 /// The feature set of Pacemaker 2.1.5, which determines the digests and environment variables in use.
 pub const FEATURE_SET: &str = "3.16.1";
 /// The sections of `configuration`, in document order. The first four are always present.

@@ -11,6 +11,7 @@ pub enum Level {
     Ra,
     Cib,
     Cluster,
+    Maintenance,
     History,
     Options,
 }
@@ -218,6 +219,12 @@ const CLUSTER: &[Command] = &[
 ];
 
 #[rustfmt::skip]
+const MAINTENANCE: &[Command] = &[
+    c("on", &[], "[RSC]", "Stop managing and monitoring all resources, or one", &[Resource]),
+    c("off", &[], "[RSC]", "Resume managing all resources, or one", &[Resource]),
+];
+
+#[rustfmt::skip]
 const HISTORY: &[Command] = &[
     c("log", &["events"], "[NODE ...]", "Show a timeline of the last hour, for all or some nodes", &[Node]),
     c("resource", &[], "RSC ...", "Show the timeline entries about these resources", &[Any]),
@@ -246,7 +253,7 @@ const ELSEWHERE: &[(Level, &[&str], &str)] = &[
     (Level::Root, &["corosync"], "heartbeat does not use corosync; configure nodes and links in ha.cf(5)"),
     (Level::Root, &["site"], "crm_ticket(8) grants and revokes tickets"),
     (Level::Root, &["script"], "crm -f FILE runs a file of commands"),
-    (Level::Root, &["maintenance"], "use resource maintenance, node maintenance, or configure property maintenance-mode=true"),
+    (Level::Maintenance, &["action"], "crm_resource(8) runs an agent, for example with --force-check"),
     (Level::Root, &["cibstatus"], "crm_simulate(8) simulates status changes"),
     (Level::Configure, &["cibstatus"], "crm_simulate(8) simulates status changes"),
     (Level::Configure, &["user"], "use acl_target USER ROLE"),
@@ -268,7 +275,7 @@ const ELSEWHERE: &[(Level, &[&str], &str)] = &[
 ];
 
 impl Level {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Root,
         Self::Configure,
         Self::Resource,
@@ -276,6 +283,7 @@ impl Level {
         Self::Ra,
         Self::Cib,
         Self::Cluster,
+        Self::Maintenance,
         Self::History,
         Self::Options,
     ];
@@ -290,6 +298,7 @@ impl Level {
             Self::Ra => "ra",
             Self::Cib => "cib",
             Self::Cluster => "cluster",
+            Self::Maintenance => "maintenance",
             Self::History => "history",
             Self::Options => "options",
         }
@@ -304,6 +313,7 @@ impl Level {
             Self::Ra => "List and describe resource agents",
             Self::Cib => "Test changes on shadow copies of the configuration",
             Self::Cluster => "Start, stop or query heartbeat on this node",
+            Self::Maintenance => "Turn maintenance mode on or off",
             Self::History => "Examine past events and transitions",
             Self::Options => "Change the settings of this shell session",
         }
@@ -313,7 +323,14 @@ impl Level {
         match self {
             Self::Root => &Self::ALL[1..],
             Self::Configure => &[Self::Ra, Self::Cib],
-            Self::Resource | Self::Node | Self::Ra | Self::Cib | Self::Cluster | Self::History | Self::Options => &[],
+            Self::Resource
+            | Self::Node
+            | Self::Ra
+            | Self::Cib
+            | Self::Cluster
+            | Self::Maintenance
+            | Self::History
+            | Self::Options => &[],
         }
     }
 
@@ -327,6 +344,7 @@ impl Level {
             Self::Ra => RA,
             Self::Cib => CIB,
             Self::Cluster => CLUSTER,
+            Self::Maintenance => MAINTENANCE,
             Self::History => HISTORY,
             Self::Options => OPTIONS,
         }
