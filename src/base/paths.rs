@@ -154,6 +154,11 @@ pub fn crm() -> PathBuf {
     state().join("crm")
 }
 
+/// An empty file that exists once the crm has had quorum, until this node leaves the cluster or heartbeat restarts.
+pub fn crm_had_quorum() -> PathBuf {
+    run().join("heartbeat/crm/had_quorum")
+}
+
 /// The directory of saved policy engine inputs.
 pub fn pengine() -> PathBuf {
     state().join("pengine")

@@ -13,7 +13,7 @@ use ha_scripts::environment::of_client;
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 use ha_scripts::ocf;
 use ha_scripts::runner::{Jobs, Program};
-use ha_scripts::status::{is_starved, says_nothing, says_running, shows_a_copy};
+use ha_scripts::status::{says_nothing, says_running, shows_a_copy};
 use ha_sys::child::is_shortage;
 use ha_sys::poll::Want;
 
@@ -188,7 +188,7 @@ impl Probes {
         if says_running(&outcome.exit, &outcome.output) {
             self.speak.insert(title.to_owned(), true);
         }
-        if !says_nothing(&outcome.exit, &outcome.output) || is_starved(&outcome.output) {
+        if !says_nothing(&outcome.exit, &outcome.output) || outcome.was_hindered() {
             return false;
         }
         let known = self.speak.get(title).copied();
@@ -233,7 +233,7 @@ impl Probes {
                 match verdict(&ended.outcome, by_words) {
                     _ if is_repeated => self.skipped.push((probe.check, run)),
                     _ if silent => seen.push((probe.check, run, Ok(()))),
-                    Err(_) if was_hindered(&ended.outcome) => self.skipped.push((probe.check, run)),
+                    Err(_) if ended.outcome.was_hindered() => self.skipped.push((probe.check, run)),
                     result => seen.push((probe.check, run, result)),
                 }
             }
@@ -273,10 +273,6 @@ impl Probes {
 
 fn first_line(output: &str) -> &str {
     output.lines().map(str::trim).find(|l| !l.is_empty()).unwrap_or("")
-}
-
-fn was_hindered(outcome: &Outcome) -> bool {
-    matches!(outcome.exit, Exit::NotStarted(_)) || is_starved(&outcome.output)
 }
 
 fn verdict(outcome: &Outcome, by_words: bool) -> Verdict {

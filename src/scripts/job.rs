@@ -69,6 +69,11 @@ fn last_lines(output: &str) -> impl Iterator<Item = &str> {
 }
 
 impl Outcome {
+    /// Whether a shortage of processes, memory or descriptors kept the program from doing its work.
+    pub fn was_hindered(&self) -> bool {
+        matches!(self.exit, Exit::NotStarted(_)) || crate::status::is_starved(&self.output)
+    }
+
     /// The last line of output, which is usually the error message. Fence agents follow that with a fixed hint.
     pub fn last_words(&self) -> Option<&str> {
         let mut lines = self.output.lines().map(str::trim);

@@ -121,7 +121,7 @@ pub fn says_nothing(exit: &Exit, output: &str) -> bool {
 }
 
 /// Messages that shells and our own programs print when processes, memory or descriptors are exhausted.
-const STARVED: [&str; 15] = [
+const STARVED: [&str; 17] = [
     "EAGAIN: ",
     "EMFILE: ",
     "ENFILE: ",
@@ -129,6 +129,8 @@ const STARVED: [&str; 15] = [
     "annot allocate memory",
     "failed to map segment",
     "annot fork",
+    "annot make pipe",
+    "annot make child",
     "an't fork",
     "fork: ",
     "ipe call failed",

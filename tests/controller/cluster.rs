@@ -54,6 +54,8 @@ struct Machine {
     disk: Option<(Cib, Mark)>,
     /// The seconds by which its wall clock is ahead. `failure-timeout` requires this to be less than the timeout.
     skew: u64,
+    /// The file in /run with which crmd remembers that it has had quorum.
+    had_quorum: bool,
     /// What follows the shutdown that is in progress.
     then: Option<Then>,
 }
@@ -110,6 +112,8 @@ pub struct Cluster {
     pub self_resets: Vec<usize>,
     pub voters: Vec<Voter>,
     pub witness: Option<Witness>,
+    /// The last loss of `ip` was the expiry of its lease.
+    pub has_lease_expired: bool,
     /// The number of requests that the device will fail.
     pub device_failures: u64,
     /// The nodes that stay off after a shutdown or a fencing.
@@ -156,6 +160,7 @@ impl Cluster {
             self_resets: Vec::new(),
             voters: (0..nodes).map(|_| Voter::default()).collect(),
             witness: None,
+            has_lease_expired: false,
             device_failures: 0,
             kept_off: BTreeSet::new(),
             queue: BTreeMap::new(),
@@ -369,6 +374,7 @@ impl Cluster {
             ..Machine::default()
         };
         self.world.power_off(node);
+        self.observer.acquainted.remove(&node);
         self.note_end_of_crmd(node);
         self.disturb(Disturbance::Membership);
         self.count_event();

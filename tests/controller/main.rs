@@ -10,6 +10,7 @@
 //! `HA_TEST_INPUTS=DIRECTORY`, it also saves the input of each plan for crm_simulate.
 
 mod cluster;
+mod execution;
 mod intent;
 mod judge;
 mod known_faults;
@@ -21,6 +22,7 @@ mod regressions;
 mod scenarios;
 mod schedule;
 mod site;
+mod two_nodes;
 mod violation;
 mod world;
 

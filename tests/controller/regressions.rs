@@ -464,3 +464,22 @@ fn the_cib_of_a_rebooted_node_is_chosen_during_a_migration() {
     ];
     assert_eq!(run(&site, 7630, &steps), Ok(()));
 }
+
+/// Both partitions are empty when the cut heals, and node0 gets the grant. The other DC's order reaches a member that
+/// has already entered the joint view.
+#[test]
+fn a_start_that_was_planned_in_the_previous_view_gets_no_grant() {
+    let site = Site::new(4)
+        .with_properties(&[("enable-startup-probes", "false"), ("fence-reaction", "panic"), ("stonith-action", "off")])
+        .with_resources(&[("vm1", "restart", "migration-threshold=2 failure-timeout=30s")])
+        .with_preferences(&[("vm1", 1, 173)])
+        .protect(10, false);
+    let steps = [
+        (0, Destroy(Owner("vm1"))), (0, Rest), (0, Return), (0, Rest), (98, Isolate(Source)), (163, ChangeParameter("vm1")),
+        (19, Heal),
+    ];
+    // About one run in twenty has that timing.
+    for seed in crate::random::seeds(30) {
+        assert_eq!(run(&site, seed, &steps), Ok(()), "{seed}");
+    }
+}

@@ -52,6 +52,8 @@ pub enum Step {
     /// The next call of this operation fails, after having its effect or without it. `monitor` includes `probe`.
     AgentFails(&'static str, bool),
     Crash(&'static str),
+    /// The lease of `ip` expires.
+    Expire,
     Reboot(Who),
     /// To the node that is this many places further on.
     Move(&'static str, usize),
@@ -130,7 +132,7 @@ impl Step {
             KillHeartbeat(_) | KillCrmd(..) | KillEveryCrmd => true,
             // A stop fails, or a failure or the administrator orders fencing.
             AgentFails("stop", _) | Terminate(_) => true,
-            AgentFails(..) | Crash(_) => {
+            AgentFails(..) | Crash(_) | Expire => {
                 let is_severe = |line: &String| line.contains("on-fail=fence") || line.contains("on-fail=block");
                 site.objects.iter().any(is_severe)
             }
@@ -169,6 +171,7 @@ impl Step {
                 | Cut(..)
                 | AgentFails(..)
                 | Crash(_)
+                | Expire
                 | Reboot(_)
                 | Split(_)
                 | KillHeartbeat(_)
@@ -183,7 +186,7 @@ impl Step {
         match self {
             // These count when they take effect.
             Rest | DeviceFails | AgentFails(..) => None,
-            Crash(_) | KillLrmd(_) => Some(Disturbance::Resource),
+            Crash(_) | Expire | KillLrmd(_) => Some(Disturbance::Resource),
             StallCrmd(..) | StallLrmd(..) | Move(..) | Unmove(_) | Cleanup | Refresh(_) | Standby(..)
             | NodeMaintenance(..) | Switch(..) | Disable(..) | ChangeParameter(_) | ChangeInstance(_) | Tune(_)
             | Delete(_) | Restore | Unmanage(..) | DeleteNode(_) | DeleteState(_) => Some(Disturbance::Operator),
@@ -207,8 +210,8 @@ impl Step {
         let needs_fencing = match self {
             KillCrmd(_, pause) => pause > 2000 || follows(&kills_crmd),
             // A node leaves in the end, even if a failure has blocked its resources.
-            Reboot(_) => follows(&|step| matches!(step, AgentFails(..) | Crash(_))),
-            AgentFails(..) | Crash(_) => follows(&|step| matches!(step, Reboot(_))),
+            Reboot(_) => follows(&|step| matches!(step, AgentFails(..) | Crash(_) | Expire)),
+            AgentFails(..) | Crash(_) | Expire => follows(&|step| matches!(step, Reboot(_))),
             _ => matches!(self, Isolate(_) | Cut(..) | KillEveryCrmd),
         };
         // Two nodes can reset each other in turn. With more, the first victim can be back before the last is fenced.
@@ -263,7 +266,7 @@ fn any_step(random: &mut Random, site: &Site) -> Step {
         Unmove("vm1"), Unmove(movable), Cleanup, Refresh(None), Refresh(Some(who)),
         Standby(who, on), Standby(who, on), NodeMaintenance(who, on), Switch(pick(random, &SWITCHES), on),
         Disable(rsc, on), ChangeParameter(rsc), Delete("vm1"), DeleteNode(who), Restore,
-        ChangeInstance(rsc), tune, StallCrmd(who, 2000), StallLrmd(who, 8000), AgentFails(op, on),
+        ChangeInstance(rsc), tune, StallCrmd(who, 2000), StallLrmd(who, 8000), AgentFails(op, on), Expire, Expire,
     ];
     if site.stop_within.is_none() || random.chance(55) {
         return pick(random, &steps);
@@ -555,7 +558,12 @@ impl Cluster {
             }
             Step::DeviceFails => self.device_failures += 3,
             Step::AgentFails(op, acts) => self.world.failing.push((op, acts)),
+            Step::Expire => {
+                self.perform(Step::Crash("ip"));
+                self.has_lease_expired = true;
+            }
             Step::Crash(rsc) => {
+                self.has_lease_expired &= rsc != "ip";
                 let nodes = self.world.nodes_of(rsc, Role::Running);
                 if !nodes.is_empty() {
                     let node = pick(&mut self.random, &nodes);

@@ -244,6 +244,9 @@ impl Site {
 
     pub fn generate(nodes: usize, random: &mut Random) -> Self {
         let mut site = Self::new(nodes);
+        if random.chance(65) {
+            site.properties.remove("no-quorum-policy");
+        }
         for (name, values) in PROPERTIES {
             if random.chance(15) {
                 site.properties
@@ -330,6 +333,11 @@ impl Site {
 
     pub fn has_device(&self) -> bool {
         self.objects[0].starts_with("primitive st ") && !self.has("stonith-enabled", "false")
+    }
+
+    /// Whether fencing alone decides which of two nodes continues.
+    pub fn has_two_node_rule(&self) -> bool {
+        self.nodes == 2 && self.has_device() && !self.has_witness() && !self.has("no-quorum-policy", "ignore")
     }
 
     pub fn has_witness(&self) -> bool {

@@ -46,6 +46,8 @@ pub enum Violation {
     /// None of the steps can be a reason for this outage.
     OutageWithoutFault(String),
     FencedWithoutCause(usize),
+    /// Its peer has fenced it without having met it since booting.
+    FencedByNewcomer(usize),
     ResetWithoutCause(usize),
     NeverAtRest,
     EndlessFencing,
@@ -69,19 +71,13 @@ pub enum Violation {
 /// The violations that random schedules set aside. Each has a scenario in [`crate::known_faults`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum KnownFault {
-    /// Any operation replaces the parameters with which its resource will be stopped.
-    StopWithNewParameters,
     /// After a cleared history, a probe or a stop looks only for the instance that is configured now.
     ProbeWithNewParameters,
     /// A migration takes the place of the restart that new parameters require.
     MigrationWithNewParameters,
     ForgottenBlock,
-    /// A resource that a probe has found is restarted for a parameter that it could reload.
-    RestartInsteadOfReload,
     /// Without stickiness, a move is undone after a probe, or because a `placement-strategy` decides otherwise.
     UndoneMove,
-    /// A demotion makes a failure count again from which the instance has long recovered.
-    SecondRecovery,
     /// A resource makes room for a rival that cannot start until its node has been fenced.
     StopForLostRival,
     /// A node that dies while it is joining divides the other nodes.
@@ -99,7 +95,6 @@ impl Violation {
             Self::ForgottenBlock(_) => Some(KnownFault::ForgottenBlock),
             Self::ForgottenMigration(_) => Some(KnownFault::ForgottenMigration),
             Self::WrongInstance { first, .. } => match first.as_str() {
-                "notify" | "demote" | "monitor" => Some(KnownFault::StopWithNewParameters),
                 "migration" => Some(KnownFault::MigrationWithNewParameters),
                 "probe" | "cleanup" => Some(KnownFault::ProbeWithNewParameters),
                 _ => None,

@@ -79,3 +79,27 @@ fn sixty_groups_move_in_datagrams_of_1200_bytes() {
     c.stable(&nodes);
     assert_eq!(c.owners("hello", "10.77.0.159"), ["web"]);
 }
+
+#[test]
+fn the_crm_joins_and_moves_a_master_on_a_path_with_an_mtu_of_1280() {
+    let Some(crm) = Crm::started("large-join", &TWO) else {
+        return;
+    };
+    let c = &crm.c;
+    drop_above(c, &TWO, 1280);
+    crm.property("node1", "no-quorum-policy", "ignore");
+    let text = "primitive db ocf:pacemaker:Stateful op monitor interval=5s role=Promoted\nms dbs db meta notify=true";
+    c.shell("node1", &format!("echo '{text}' | crm -w configure load update -"))
+        .good("crm");
+    for (restarted, other) in [("node2", "node1"), ("node1", "node2")] {
+        c.stop(restarted);
+        c.start(restarted);
+        crm.wait_runs("db", &TWO);
+        c.shell(restarted, &format!("crm node standby {other}")).good("crm");
+        let places = || c.shell(other, "crm_resource -W -r db").out;
+        c.wait("the master has moved", || {
+            places().contains(&format!("{restarted} Master"))
+        });
+        c.shell(restarted, &format!("crm -w node online {other}")).good("crm");
+    }
+}

@@ -373,3 +373,42 @@ fn a_crm_node_with_a_shortage_releases_no_running_resource() {
         }
     });
 }
+
+#[test]
+fn a_crm_monitor_that_cannot_run_does_not_restart_its_service() {
+    let Some(group) = Group::new("crm-monitor") else {
+        return skipped("shortage of processes: no control groups here");
+    };
+    let node = NODES[0];
+    let Some(crm) = Crm::started("crm-starved", &[node]) else {
+        return;
+    };
+    let c = &crm.c;
+    let file = c.lab.files(node).run().join("worker.pid");
+    c.lab
+        .script(node, "init.d/worker", &worker(&file, &mark(4)))
+        .expect("a script");
+    c.shell(
+        node,
+        "crm -w configure primitive worker lsb:worker op monitor interval=500ms timeout=4s",
+    )
+    .good("crm");
+    let pid = || fs::read_to_string(&file).unwrap_or_default();
+    let first = pid();
+    for spare in [0, 1] {
+        shortage(
+            c,
+            node,
+            "lrmd",
+            &group,
+            Shortage::Processes,
+            spare,
+            Duration::from_secs(4),
+        );
+        crm.wait_idle(node);
+        assert_eq!(pid(), first, "{}", crm.logs());
+    }
+    assert!(c.run(node, &["cl_status", "status"]).out.contains("out of processes"));
+    c.shell(node, &format!("kill {first}")).good("kill");
+    c.wait("a real failure is still repaired", || pid() != first && is_alive(4));
+}

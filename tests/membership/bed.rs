@@ -609,6 +609,7 @@ impl Bed {
                 }
                 self.machines[n].log.push(line);
             }
+            Action::FirstQuorum => {}
             Action::Left => self.machines[n].left = true,
         }
     }

@@ -69,6 +69,8 @@ pub mod field {
     pub const BAD: &str = "bad";
     /// In an address report: the addresses that must remain even if the daemon dies.
     pub const PERMANENT: &str = "permanent";
+    /// `1` if an address is gone because its lease was renewed too late.
+    pub const EXPIRED: &str = "hb_expired";
     pub const FMASK: &str = "fmask";
     pub const SIGNAL: &str = "signal";
     pub const NODETYPE: &str = "nodetype";

@@ -158,6 +158,9 @@ impl Crmd {
             voters: None,
             known: Default::default(),
         };
+        if paths::crm_had_quorum().exists() {
+            program.handle(Event::HadQuorum);
+        }
         program.heard(heard);
         Ok(Some(program))
     }
@@ -297,7 +300,8 @@ impl Crmd {
             // If the interface has gone too, the DC must know before it restarts the resource here.
             self.links.address_lost(&rsc);
             self.publish_links();
-            self.handle(Event::AddressLost { rsc });
+            let has_expired = message.get(field::EXPIRED) == Some("1");
+            self.handle(Event::AddressLost { rsc, has_expired });
         } else if let Some(event) = event_of(&self.me, message) {
             if let Event::NodeHeard { node, .. } = &event {
                 self.follow_newcomer(node);
@@ -366,7 +370,18 @@ impl Crmd {
                 }
             }
             Action::Joined => self.links.view_changed(),
+            Action::RememberQuorum => {
+                let path = paths::crm_had_quorum();
+                if let Err(e) = std::fs::write(&path, "") {
+                    log::warn!(
+                        "cannot create {}: {e}; if crmd restarts, it will wait for the other nodes",
+                        path.display()
+                    );
+                }
+            }
             Action::Leaving => {
+                // The file is missing if this node has never had quorum.
+                let _ = std::fs::remove_file(paths::crm_had_quorum());
                 if self.leases.leave() {
                     self.tell(&self.leases.request());
                 }

@@ -5,7 +5,7 @@ use super::devices::{self, Devices};
 use super::misspelt;
 use super::places::Surroundings;
 use ha_base::ids::{ClientId, JobId};
-use ha_base::problem::Condition;
+use ha_base::problem::{Condition, EVENT};
 use ha_base::secret;
 use ha_base::time::{Duration, Instant};
 use ha_crm_model::agents::executor::{self, Ended};
@@ -32,8 +32,6 @@ const MOST_CHECKS: usize = 32;
 const MOST_REMEMBERED: usize = 256;
 /// The number of bytes read to find a script's header.
 const HEADER: u64 = 8 * 1024;
-/// After these operations, the history records which parameters require a restart.
-const WITH_RESTART: [&str; 6] = ["start", "promote", "demote", "migrate_from", "reload", "reload-agent"];
 
 /// A finished operation, fencing request or query.
 #[derive(Debug)]
@@ -162,7 +160,7 @@ impl Calls {
             ..Program::default()
         };
         let done = self.addresses.operate(&program);
-        if class == Class::Ocf && WITH_RESTART.contains(&&*order.op) {
+        if order.records_restart_parameters() {
             self.query_for_restart(now, &order.agent, &program.path);
         }
         if let Some(outcome) = done {
@@ -345,10 +343,17 @@ impl Calls {
             ha_address::renewal_lock::wait_for_renewal();
         }
         let ended = told(&order, outcome);
+        if order.op == "monitor" && ended.is_inconclusive() {
+            log::warn!(
+                target: EVENT,
+                "{}: no result, because the agent ran out of processes, memory or file descriptors",
+                executor::title(&order)
+            );
+        }
         if ["stop", "reload", "reload-agent"].contains(&&*order.op) && self.misspelt.remove(&*order.rsc) {
             Condition::UnknownParameter.clear(&order.rsc);
         }
-        match order.agent.class == Class::Ocf && WITH_RESTART.contains(&&*order.op) {
+        match order.records_restart_parameters() && ended.rc != status::NOT_RUNNING {
             true => self.report_described(job, order, ended),
             false => self.over.push(Over::Ended(job, ended)),
         }
@@ -469,6 +474,7 @@ fn told(order: &LrmOrder, outcome: Outcome) -> Ended {
         output,
         reason: secret::scrub(&reason),
         restart: None,
+        was_hindered: outcome.was_hindered(),
     }
 }
 

@@ -282,6 +282,7 @@ fn told(outcome: Outcome) -> Ended {
         output: status::readable(&outcome.output),
         reason,
         restart: None,
+        was_hindered: outcome.was_hindered(),
     }
 }
 

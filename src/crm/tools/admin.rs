@@ -4,6 +4,7 @@ use super::client::{Access, AccessError};
 use super::difference;
 use super::tool::{self, Failure, Outcome, flag, one, optional, unsupported, value, verbose};
 use clap::{ArgMatches, Command};
+use ha_crm_model::cib::document::VALIDATE_WITH;
 use ha_crm_model::cib::document::{Part, SECTIONS, digest, share_ids};
 use ha_crm_model::cib::edit::merge;
 use ha_crm_model::cib::schema::is_xml_name;
@@ -27,8 +28,6 @@ const COMMANDS: &[&str] = &[
     "patch",
 ];
 
-/// The newest schema of Pacemaker 2.1.5.
-const NEWEST: &str = "pacemaker-3.9";
 /// How often to attempt an upgrade, which fails if the status changes at the same time.
 const TRIES: usize = 20;
 
@@ -157,7 +156,7 @@ fn convert(access: &mut Access, force: bool) -> Result<(), Failure> {
             (false, false) => return Err(Failure::new(code::UNSAFE, tool::DANGEROUS)),
             (true, _) => {}
         }
-        let mut xml = cib.root().clone().with("validate-with", NEWEST);
+        let mut xml = cib.root().clone().with("validate-with", VALIDATE_WITH);
         xml.children = vec![converted];
         let section = "cib".to_owned();
         tries -= 1;
@@ -181,7 +180,9 @@ pub(super) fn empty(schema: &str) -> Result<Cib, Failure> {
 pub(super) fn check_root(root: &Element) -> Result<(), Failure> {
     for (name, value) in &root.attributes {
         let why = match name {
-            "validate-with" if !super::verify::is_schema(value) => format!("unknown schema (expected e.g. {NEWEST})"),
+            "validate-with" if !super::verify::is_schema(value) => {
+                format!("unknown schema (expected e.g. {VALIDATE_WITH})")
+            }
             "admin_epoch" | "epoch" | "num_updates"
                 if value.parse::<u64>().is_err() && value != format!("{name}++") =>
             {

@@ -10,6 +10,7 @@ use ha_crm_model::policy::plan::plan;
 use ha_crm_model::policy::{ambiguity, properties};
 use ha_crm_model::protocol::code;
 use ha_crm_model::status::view::View;
+use ha_crm_model::status::warnings::warnings;
 use std::fmt::Write;
 
 fn decoded(name: &str, bytes: &[u8]) -> Result<String, Failure> {
@@ -140,10 +141,14 @@ fn check(matches: &ArgMatches, mut access: Access, err: &mut String) -> Result<u
     for fault in &found.faults {
         let _ = writeln!(err, "{name}:{fault}");
     }
+    // A file does not show whether its cluster has a witness.
+    let is_live = matches.get_flag("live-check") && access.path().is_none();
+    let of_cluster = if is_live { warnings(&view) } else { Vec::new() };
     // These do not affect the exit status, because Pacemaker accepts such a configuration.
     for text in ambiguity::warnings(cib.configuration())
         .into_iter()
         .chain(crate::storage::warnings(&view))
+        .chain(of_cluster)
     {
         let _ = writeln!(err, "crm_verify: warning: {text}");
     }

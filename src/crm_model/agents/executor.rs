@@ -5,12 +5,13 @@
 //! An operation that ends a role cancels the resource's recurring operations. A request never interrupts a running
 //! operation, which either completes or times out.
 
-use super::operation::{Finished, Known, LrmOrder, Status, ends_monitors, own};
+use super::operation::{Finished, Known, LrmOrder, RESTORE, Status, ends_monitors, identifies_instance, own};
 use super::protocol::Report;
 use super::status::UNKNOWN;
 use agenda::Agenda;
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Instant, Now};
+use ha_scripts::status::{OK, PROMOTED};
 use resource::{Call, Recurring, Resource, Work};
 use std::collections::BTreeMap;
 
@@ -25,6 +26,8 @@ const MOST_RECURRING: usize = 16;
 /// Limits on concurrent processes. Hung monitors must leave room for other operations.
 const MOST_RUNNING: usize = 128;
 const MOST_RECURRING_RUNNING: usize = 32;
+/// The pause before an inconclusive check is repeated.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// Resources per reply.
 const PAGE_SIZE: usize = 32;
 
@@ -71,6 +74,15 @@ pub struct Ended {
     pub reason: String,
     /// The parameters whose change requires a restart, if the agent can reload the others.
     pub restart: Option<Vec<String>>,
+    /// The agent or its commands could not run, for lack of processes, memory or descriptors.
+    pub was_hindered: bool,
+}
+
+impl Ended {
+    /// Whether a check has found out nothing about its service.
+    pub fn is_inconclusive(&self) -> bool {
+        self.was_hindered && ![OK, PROMOTED].contains(&self.rc)
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -190,11 +202,12 @@ impl Executor {
         if ends_monitors(&order.op) {
             resource.end_recurring(now, |_| true, out);
         }
-        if !["stop", "migrate_to"].contains(&&*order.op) {
+        if identifies_instance(&order.op, order.interval) {
             resource.params = Some(own(&order.params));
         }
         let call = Call {
             due: now.mono + order.start_delay,
+            expires: now.mono + order.start_delay + order.limit(),
             order,
             id,
         };
@@ -262,7 +275,9 @@ impl Executor {
         for call in resource.waiting.drain(..) {
             out.push(Action::Tell(Report::Result(call.cancelled(now, None))));
         }
-        (resource.last, resource.failure) = (None, None);
+        resource.last = None;
+        resource.before_demotion = None;
+        resource.failure = None;
         if resource.running.is_some() {
             resource.forgotten = true;
         } else {
@@ -281,7 +296,19 @@ impl Executor {
             return;
         };
         match running.work {
+            Work::Once(mut call)
+                if call.order.is_probe()
+                    && ended.is_inconclusive()
+                    && now.mono < call.expires
+                    && !resource.forgotten =>
+            {
+                call.due = now.mono + RETRY_AFTER;
+                resource.waiting.push_front(call);
+            }
             Work::Once(call) => {
+                if call.order.op == RESTORE {
+                    resource.recheck(now.mono);
+                }
                 let finished = call.finished(ended, running.queued, running.wall);
                 resource.keep(&finished);
                 out.push(Action::Tell(Report::Result(finished)));
@@ -316,7 +343,10 @@ impl Executor {
             };
             self.last_job += 1;
             let job = JobId(self.last_job);
-            if let Some(order) = resource.take_up(now, job, recurs) {
+            if let Some(mut order) = resource.take_up(now, job, recurs) {
+                if order.op == RESTORE {
+                    order.op = "start".to_owned();
+                }
                 self.recurring_now += usize::from(recurs);
                 self.jobs.insert(job, rsc);
                 out.push(Action::Run { job, order });

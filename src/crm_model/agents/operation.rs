@@ -3,7 +3,7 @@
 use crate::cib::Element;
 use crate::cib::document::digest;
 use ha_base::time::{Duration, Wall};
-use ha_scripts::agent::Agent;
+use ha_scripts::agent::{Agent, Class};
 use std::collections::BTreeMap;
 
 /// The default operation timeout: 20 s, as in every version of Pacemaker.
@@ -12,6 +12,9 @@ pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 pub const META: &str = "CRM_meta_";
 /// Tells an agent which cluster variables it can rely on.
 pub const FEATURES: &str = "crm_feature_set";
+
+/// Adds an expired address again. The agent is called with `start`, but the history does not change.
+pub const RESTORE: &str = "restore";
 
 /// A request for one operation on one resource. With an interval, the operation recurs.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -47,6 +50,12 @@ impl LrmOrder {
         self.op == "monitor" && self.interval.is_zero()
     }
 
+    /// Whether the history entry of this operation lists the parameters whose change requires a restart.
+    pub fn records_restart_parameters(&self) -> bool {
+        let changes_role = ["promote", "demote"].contains(&&*self.op);
+        self.agent.class == Class::Ocf && (changes_role || identifies_instance(&self.op, self.interval))
+    }
+
     /// The parameter digest recorded in the history. See [`digest_of`].
     pub fn digest(&self) -> String {
         let own = self.params.iter().filter(|(n, _)| is_own(n));
@@ -78,6 +87,12 @@ pub fn own(params: &BTreeMap<String, String>) -> BTreeMap<String, String> {
 /// Whether the operation ends the role that the resource's monitors expect.
 pub fn ends_monitors(op: &str) -> bool {
     ["stop", "migrate_to", "promote", "demote"].contains(&op)
+}
+
+/// Whether the operation's parameters are those of the running instance from now on. Other operations can carry a
+/// configuration that has not taken effect yet.
+pub fn identifies_instance(op: &str, interval: Duration) -> bool {
+    ["start", "migrate_from", "reload", "reload-agent", "monitor"].contains(&op) && interval.is_zero()
 }
 
 /// The source and target nodes in the parameters of a migration.
@@ -184,11 +199,11 @@ pub struct Known {
     pub rsc: String,
     pub agent: Agent,
     /// The latest one-shot result, the latest failure, and the latest result of each active recurring operation. A
-    /// failure that is also the latest result appears once.
+    /// failure that is also the latest result appears once. A demotion is followed by the result that preceded it.
     pub history: Vec<Finished>,
     /// Operations that were requested and have not finished.
     pub pending: Vec<Pending>,
-    /// The agent's own parameters from the latest request other than a stop. The resource must be stopped with these,
+    /// The agent's own parameters from the latest start, reload or probe. The resource must be stopped with these,
     /// even if the configuration has changed.
     pub params: Option<BTreeMap<String, String>>,
 }

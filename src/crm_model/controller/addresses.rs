@@ -15,11 +15,15 @@ impl Addresses {
         &self.0
     }
 
+    pub fn remove(&mut self, rsc: &str) {
+        self.0.retain(|_, holder| holder != rsc);
+    }
+
     /// Notes the result of an operation. The address is unknown for a stop that follows a cleanup.
     pub fn note(&mut self, address: Option<IpAddr>, result: &Record) {
         // Another failure, such as a timeout, does not show that the address is gone.
         if result.operation == "stop" || result.rc == NOT_RUNNING || result.operation == "asyncmon" {
-            self.0.retain(|_, rsc| *rsc != result.rsc);
+            self.remove(&result.rsc);
         } else if result.rc == OK && result.status == 0 {
             self.0.extend(address.map(|address| (address, result.rsc.clone())));
         }

@@ -1,69 +1,154 @@
 //! Dampening of transient attributes, which wait for further changes before they are written.
+//!
+//! All nodes hold the waiting values of all nodes, with one timer for each name. They are written in a single change,
+//! so that a fault that affects every node does not favour the one that notices it last.
 
+use super::messages::DAMPENED;
 use crate::protocol::{Attribute, Delay};
+use ha_base::msg::Message;
 use ha_base::time::{Duration, Instant};
 use std::collections::BTreeMap;
 
-/// The maximum number of pending attributes.
+/// The maximum number of names.
 const MOST: usize = 10_000;
 
-/// The newest value of each attribute, by node and name.
+/// An attribute that has been dampened at some time.
 #[derive(Debug, Default)]
-pub struct Attributes {
-    waiting: BTreeMap<(String, String), (Instant, Attribute)>,
-    /// The default delay for each attribute name.
-    delays: BTreeMap<String, Duration>,
+struct Dampened {
+    /// The waiting values by node. `None` is a deletion.
+    values: BTreeMap<String, Option<String>>,
+    due: Option<Instant>,
+    /// The delay for updates on this node that name none.
+    usual: Option<Duration>,
+}
+
+#[derive(Debug, Default)]
+pub struct Attributes(BTreeMap<String, Dampened>);
+
+/// The result of [`Attributes::put`].
+#[derive(Debug, Default)]
+pub struct Update {
+    /// A value that must be written immediately, because it has no delay, its delay has changed, or the table is full.
+    pub write: Option<Attribute>,
+    pub broadcast: Option<Message>,
+}
+
+/// A delay of zero withdraws the node's waiting value.
+fn message(node: &str, attribute: &Attribute, delay: Duration) -> Message {
+    let mut message = Message::new(DAMPENED)
+        .with("attr_node", node)
+        .with("attr_name", &*attribute.name)
+        .with("attr_delay", delay.as_millis().to_string());
+    if let Some(value) = &attribute.value {
+        message.set("attr_value", &**value);
+    }
+    message
 }
 
 impl Attributes {
-    /// Holds a value until it has been stable for its delay. Returns a value that must be written immediately, because
-    /// it has no delay, its delay has changed, or the table is full.
-    pub fn put(&mut self, now: Instant, node: &str, attribute: Attribute) -> Option<Attribute> {
-        let key = (node.to_owned(), attribute.name.clone());
-        let usual = self.delays.get(&attribute.name).copied();
-        let is_new = attribute.delay != Delay::This && usual != Some(attribute.dampen);
-        if is_new && (usual.is_some() || self.delays.len() < MOST) {
-            self.delays.insert(attribute.name.clone(), attribute.dampen);
+    fn entry(&mut self, name: &str, may_create: bool) -> Option<&mut Dampened> {
+        if may_create && self.0.len() < MOST {
+            return Some(self.0.entry(name.to_owned()).or_default());
         }
-        let before = self.waiting.remove(&key);
-        if attribute.delay == Delay::Later {
-            return before.map(|(_, waiting)| waiting);
+        self.0.get_mut(name)
+    }
+
+    /// Holds a value until the attribute has been stable on all nodes for its delay. `written` is the value in the CIB.
+    pub fn put(&mut self, now: Instant, node: &str, attribute: Attribute, written: Option<String>) -> Update {
+        let sets_usual = attribute.delay != Delay::This;
+        let Some(entry) = self.entry(&attribute.name, sets_usual || !attribute.dampen.is_zero()) else {
+            return Update {
+                write: (attribute.delay != Delay::Later).then_some(attribute),
+                broadcast: None,
+            };
+        };
+        let old_delay = entry.usual.or(written.is_some().then_some(Duration::ZERO));
+        let has_new_delay = sets_usual && old_delay.is_some_and(|old| old != attribute.dampen);
+        if sets_usual {
+            entry.usual = Some(attribute.dampen);
         }
-        let dampen = if attribute.dampen.is_zero() {
-            usual.unwrap_or_default()
+        let delay = if attribute.dampen.is_zero() {
+            entry.usual.unwrap_or_default()
         } else {
             attribute.dampen
         };
-        if is_new || dampen.is_zero() || self.waiting.len() >= MOST {
-            return Some(attribute);
+        let waiting = entry.values.remove(node);
+        if attribute.delay == Delay::Later || has_new_delay || delay.is_zero() {
+            let broadcast = Some(message(node, &attribute, Duration::ZERO));
+            let write = match attribute.delay {
+                Delay::Later => waiting.map(|value| Attribute { value, ..attribute }),
+                Delay::This | Delay::ThisAndLater => Some(attribute),
+            };
+            return Update { write, broadcast };
         }
         // Every monitor run repeats its value, which is not a change.
-        let same = before.filter(|(_, waiting)| waiting.value == attribute.value);
-        let due = same.map_or(Instant::NEVER, |(due, _)| due).min(now + dampen);
-        self.waiting.insert(key, (due, attribute));
-        None
+        let is_change = waiting.unwrap_or(written) != attribute.value;
+        if is_change || entry.due.is_none() {
+            entry.due = Some(now + delay);
+        }
+        let broadcast = is_change.then(|| message(node, &attribute, delay));
+        entry.values.insert(node.to_owned(), attribute.value);
+        Update { write: None, broadcast }
+    }
+
+    /// Handles another node's broadcast.
+    pub fn hear(&mut self, now: Instant, message: &Message) {
+        if let Some(node) = message.get("attr_node")
+            && let Some(name) = message.get("attr_name")
+            && let Some(delay) = message.dec("attr_delay")
+            && let Some(entry) = self.entry(name, true)
+        {
+            if delay == 0 {
+                entry.values.remove(node);
+            } else {
+                entry
+                    .values
+                    .insert(node.to_owned(), message.get("attr_value").map(str::to_owned));
+                entry.due = Some(now + Duration::from_millis(delay));
+            }
+        }
+    }
+
+    pub fn node_lost(&mut self, node: &str) {
+        for entry in self.0.values_mut() {
+            entry.values.retain(|of, _| !of.eq_ignore_ascii_case(node));
+        }
     }
 
     /// The nodes that have a pending value of this name, with their values.
     pub fn values<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, Option<&'a str>)> {
-        let all = self.waiting.iter().filter(move |((_, n), _)| n == name);
-        all.map(|((node, _), (_, a))| (&**node, a.value.as_deref()))
+        let all = self.0.get(name).into_iter().flat_map(|entry| &entry.values);
+        all.map(|(node, value)| (&**node, value.as_deref()))
     }
 
     pub fn deadline(&self) -> Instant {
-        self.waiting
+        self.0
             .values()
-            .map(|(due, _)| *due)
+            .filter_map(|entry| entry.due)
             .min()
             .unwrap_or(Instant::NEVER)
     }
 
-    /// The attributes that are due.
+    /// The values that are due, each with its node.
     pub fn take(&mut self, now: Instant) -> Vec<(String, Attribute)> {
-        let due = self.waiting.iter().filter(|(_, (due, _))| *due <= now);
-        let due = due.map(|((node, _), (_, a))| (node.clone(), a.clone())).collect();
-        self.waiting.retain(|_, (due, _)| *due > now);
-        due
+        let mut all = Vec::new();
+        for (name, entry) in &mut self.0 {
+            if entry.due.take_if(|due| *due <= now).is_none() {
+                continue;
+            }
+            for (node, value) in std::mem::take(&mut entry.values) {
+                let name = name.clone();
+                all.push((
+                    node,
+                    Attribute {
+                        name,
+                        value,
+                        ..Attribute::default()
+                    },
+                ));
+            }
+        }
+        all
     }
 }
 
@@ -85,9 +170,9 @@ mod tests {
     fn the_newest_value_applies_after_a_quiet_period() {
         let at = |s: u64| Instant::from_millis(s * 1000);
         let mut all = Attributes::default();
-        assert!(all.put(at(0), "n1", pingd("0")).is_none());
-        assert!(all.put(at(3), "n1", pingd("100")).is_none());
-        assert!(all.put(at(3), "n2", pingd("7")).is_none());
+        assert!(all.put(at(0), "n1", pingd("0"), None).write.is_none());
+        assert!(all.put(at(3), "n1", pingd("100"), None).write.is_none());
+        assert!(all.put(at(3), "n2", pingd("7"), None).write.is_none());
         assert_eq!(all.take(at(7)), []);
         assert_eq!(all.deadline(), at(8));
         let got: Vec<_> = all.take(at(8)).into_iter().map(|(n, a)| (n, a.value)).collect();
@@ -100,7 +185,7 @@ mod tests {
             dampen: Duration::ZERO,
             ..pingd("1")
         };
-        assert!(all.put(at(9), "n1", now).is_some(), "immediately");
+        assert!(all.put(at(9), "n1", now, None).write.is_some(), "immediately");
     }
 
     #[test]
@@ -108,7 +193,7 @@ mod tests {
         let mut all = Attributes::default();
         for second in 0..5 {
             let now = Instant::from_millis(second * 1000);
-            all.put(now, "n1", pingd("0"));
+            all.put(now, "n1", pingd("0"), None);
             all.put(
                 now,
                 "n1",
@@ -116,9 +201,24 @@ mod tests {
                     name: "load".into(),
                     ..pingd(&second.to_string())
                 },
+                None,
             );
         }
-        assert_eq!(all.take(Instant::from_millis(5000)), [("n1".into(), pingd("0"))]);
+        let due = all.take(Instant::from_millis(5000));
+        assert_eq!(due.iter().map(|(_, a)| &*a.name).collect::<Vec<_>>(), ["pingd"]);
+    }
+
+    #[test]
+    fn an_immediate_value_withdraws_the_one_that_other_nodes_hold() {
+        let now = Instant::default();
+        let mut sender = Attributes::default();
+        let mut receiver = Attributes::default();
+        for (seconds, held) in [(5, 1), (0, 0)] {
+            let dampen = Duration::from_secs(seconds);
+            let update = sender.put(now, "n1", Attribute { dampen, ..pingd("1") }, None);
+            receiver.hear(now, &update.broadcast.unwrap());
+            assert_eq!(receiver.values("pingd").count(), held);
+        }
     }
 
     #[test]
@@ -130,8 +230,11 @@ mod tests {
                 dampen: Duration::from_secs(seconds),
                 ..pingd(value)
             };
-            all.put(Instant::from_millis(0), "n1", attribute).and_then(|a| a.value)
+            all.put(Instant::from_millis(0), "n1", attribute, None)
+                .write
+                .and_then(|a| a.value)
         };
+        assert_eq!(put("0", Delay::ThisAndLater, 9), None);
         assert_eq!(put("1", Delay::ThisAndLater, 5).as_deref(), Some("1"));
         assert_eq!(put("2", Delay::ThisAndLater, 5), None);
         assert_eq!(put("3", Delay::This, 0), None);

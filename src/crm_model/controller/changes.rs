@@ -30,6 +30,11 @@ pub(super) enum Submitter {
     Culprits {
         reason: String,
     },
+    /// The proof of membership for the restoration of an address.
+    Expiry {
+        rsc: String,
+        id: u64,
+    },
     Internal,
     /// This node's history. It must not be lost, so it is resubmitted until it has been written.
     History(Vec<Edit>),
@@ -141,6 +146,7 @@ impl Controller {
                 }
                 self.action_over(number, id, good);
             }
+            (Submitter::Expiry { rsc, id }, _) => self.expiry_answered(rsc, id, good),
             (Submitter::Culprits { reason }, _) => self.quorum.protection.condemn(reason),
             (Submitter::Fencing { id }, _) => self.feed_fencer(fencing::Event::Recorded { id, good }),
             (Submitter::Order { to, reply }, _) => self.tell(

@@ -112,12 +112,24 @@ impl Dc {
         for change in self.watch.scan(cib, reach) {
             commands.extend(match change {
                 Change::Line { node, line } => self.line(now, node, line),
+                Change::Node { node, .. } if self.expects_loss(&node) => Vec::new(),
                 Change::Node { node, what } => self.changed(now, &format!("{what} of node {node} has changed")),
                 Change::Ticket(name) => self.changed(now, &format!("ticket {name} has changed")),
                 Change::Gone => self.gone(now),
             });
         }
         commands
+    }
+
+    pub fn expects_loss(&self, node: &str) -> bool {
+        self.transition
+            .as_ref()
+            .is_some_and(|transition| transition.expects_loss(node))
+    }
+
+    /// The number of the transition that is in progress.
+    pub fn running_transition(&self) -> Option<u64> {
+        self.transition.as_ref().map(Transition::number)
     }
 
     pub fn node_lost(&mut self, now: Instant, node: &str) -> Vec<Command> {

@@ -7,12 +7,13 @@ use super::addresses::Addresses;
 use super::messages::{self, Reply};
 use super::results::{log_result, pending_record, record_of};
 use crate::agents::address::address_of;
-use crate::agents::operation::{Pending, is_own, own};
+use crate::agents::operation::{Pending, RESTORE, identifies_instance, is_own, own};
 use crate::agents::protocol::{Fencing, LrmEvent, Request};
 use crate::agents::{Finished, Known, LrmOrder, Status, status};
 use crate::alerts::Alert;
 use crate::cib::{Cib, Edit, Element};
 use crate::policy;
+use crate::policy::history::Entry;
 use crate::policy::input::Input;
 use crate::policy::record::Record;
 use crate::policy::unpack::unpack;
@@ -21,7 +22,7 @@ use crate::transition::history::{self, Node};
 use crate::transition::operation::{Operation, RELOAD};
 use ha_base::time::{Duration, Wall};
 use ha_scripts::agent::Agent;
-use ha_scripts::status::{FAILED, NOT_INSTALLED, NOT_RUNNING, OK};
+use ha_scripts::status::{FAILED, NOT_INSTALLED, NOT_RUNNING, OK, PROMOTED};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 
@@ -203,6 +204,21 @@ impl LocalExecutor {
         self.addresses.held()
     }
 
+    pub(super) fn disown_address(&mut self, rsc: &str) {
+        self.addresses.remove(rsc);
+    }
+
+    /// Whether the DC is waiting for the result with this transition key.
+    pub(super) fn is_awaited(&self, key: &str) -> bool {
+        self.running.contains_key(key)
+    }
+
+    /// A transition key for an operation that no DC has ordered. No DC has this term, and a transition 0 would stand
+    /// for a tool.
+    pub(super) fn own_key(&mut self, expected: i32) -> String {
+        format!("{}:1:{expected}:{}", self.number(), self.id)
+    }
+
     /// A service does not stop because its control program is removed, so a probe must not call it "not installed".
     fn compare_with_last_sight(&mut self, record: &mut Record) {
         if record.status != 0 {
@@ -296,7 +312,7 @@ impl LocalExecutor {
         };
         // A resource that was started with a different agent is stopped with that agent.
         let agent = match self.agents.get(&operation.rsc) {
-            Some(started) if ["stop", "demote"].contains(&&*operation.name) => started.clone(),
+            Some(started) if ["stop", "demote", "notify", RESTORE].contains(&&*operation.name) => started.clone(),
             _ => agent,
         };
         let id = self.number();
@@ -355,10 +371,12 @@ impl LocalExecutor {
     }
 
     fn as_started(&mut self, operation: &mut Operation) {
-        if operation.name != "stop" {
+        if identifies_instance(&operation.name, operation.interval) {
             let params = own(&operation.params);
             self.started_with.insert(operation.rsc.clone(), params);
-        } else if let Some(params) = self.started_with.get(&operation.rsc) {
+        } else if ["stop", RESTORE].contains(&&*operation.name)
+            && let Some(params) = self.started_with.get(&operation.rsc)
+        {
             operation.params.retain(|name, _| !is_own(name));
             operation.params.extend(params.clone());
         }
@@ -380,10 +398,10 @@ impl LocalExecutor {
         reason: String,
     ) -> Vec<Out> {
         log::error!("{} {}: {reason}", operation.rsc, operation.name);
-        self.note_end(&operation.rsc, &operation.key, false);
         if operation.name == messages::NOTIFY {
-            return vec![Out::Reply(Reply::to_key(&operation.key, false))];
+            return self.notified(&operation.rsc, &operation.key);
         }
+        self.note_end(&operation.rsc, &operation.key, false);
         let record = Record {
             rc,
             status: status.code(),
@@ -392,6 +410,12 @@ impl LocalExecutor {
             ..operation.record()
         };
         self.publish(cib, &record)
+    }
+
+    /// A notification counts as delivered, whatever its result.
+    fn notified(&mut self, rsc: &str, key: &str) -> Vec<Out> {
+        self.note_end(rsc, key, true);
+        vec![Out::Reply(Reply::to_key(key, true))]
     }
 
     fn publish(&mut self, cib: &Cib, record: &Record) -> Vec<Out> {
@@ -423,7 +447,10 @@ impl LocalExecutor {
         let mut running = self.running.values().filter(|(_, o)| o.rsc == rsc).peekable();
         if running.peek().is_none() {
             self.agents.remove(rsc);
-            self.started_with.remove(rsc);
+            // A stop that has been planned already can come before the next probe.
+            if !self.seen_running.contains(rsc) {
+                self.started_with.remove(rsc);
+            }
         } else {
             edits.extend(running.filter_map(|(_, o)| self.begun(wall, o)));
         }
@@ -502,14 +529,19 @@ impl LocalExecutor {
 
     fn finished(&mut self, cib: &Cib, finished: Finished) -> Vec<Out> {
         let ours = self.running.remove(&finished.key).map(|(_, operation)| operation);
+        if finished.op == RESTORE {
+            self.revision += 1;
+            return Vec::new();
+        }
         if finished.status == Status::Cancelled {
             // The operation did not finish, so its requester must be told.
             return ours.map_or_else(Vec::new, |operation| self.cancelled(cib, &operation));
         }
         if finished.op == messages::NOTIFY {
-            let good = finished.rc == 0;
-            self.note_end(&finished.rsc, &finished.key, good);
-            return vec![Out::Reply(Reply::to_key(&finished.key, good))];
+            if finished.rc != OK {
+                log::warn!("{} notify: failed with {}; ignored", finished.rsc, finished.rc);
+            }
+            return self.notified(&finished.rsc, &finished.key);
         }
         // The resource may have been cleared since the request arrived.
         let agent = ours.as_ref().and_then(|o| agent_of(o).ok());
@@ -542,13 +574,15 @@ impl LocalExecutor {
     /// recorded as a failed monitor.
     fn as_written(&self, mut record: Record) -> Record {
         if record.operation == RELOAD {
-            let id = record.id();
-            let mut lines = history::lines_of(&self.mirror, self.node(), &record.rsc);
-            let last = lines.find(|l| l.id() == id).and_then(|l| l.get("operation"));
-            let word = match (record.is_failure(), last) {
+            let lines = history::lines_of(&self.mirror, self.node(), &record.rsc).map(Entry::read);
+            let last = lines
+                .filter(|entry| entry.interval.is_zero())
+                .max_by_key(|entry| entry.call);
+            let is_promoted = last.is_some_and(|entry| entry.operation == "promote" || entry.rc == PROMOTED);
+            let word = match (record.is_failure(), is_promoted) {
                 (true, _) => "monitor",
-                (false, Some("promote")) => "promote",
-                (false, _) => "start",
+                (false, true) => "promote",
+                (false, false) => "start",
             };
             record.operation = word.to_owned();
         }
@@ -681,8 +715,7 @@ impl LocalExecutor {
                 kind: agent.name,
                 name: "monitor".to_owned(),
                 timeout: input.settings.default_timeout,
-                // No DC has this term, and a transition 0 would stand for a tool.
-                key: format!("{}:1:{NOT_RUNNING}:{}", self.number(), self.id),
+                key: self.own_key(NOT_RUNNING),
                 params: self.started_with.get(&rsc).cloned().unwrap_or_default(),
                 rsc,
                 ..Operation::default()
@@ -703,7 +736,7 @@ impl LocalExecutor {
             let record = self.as_written(record_of(finished, &known.agent));
             // A failure that has been dealt with stays only as the last failure, which can be cleared.
             if !record.is_failure() || finished.call_id >= last {
-                edits.push(history::line(self.node(), &record, record.id()));
+                edits.push(history::line(self.node(), &record, history::final_id(&record)));
             }
             // The fail count has left with the previous crmd.
             edits.extend(history::failure(cib, self.node(), &record));

@@ -8,6 +8,8 @@ pub const NOTIFY: &str = "notify";
 
 pub const CANCEL: &str = "crmd-cancel";
 pub const FORGET: &str = "crmd-forget";
+/// Broadcast: a new value of an attribute that is being dampened.
+pub const DAMPENED: &str = "crmd-dampened";
 /// Broadcast: the value of a private attribute.
 pub const PRIVATE: &str = "crmd-private";
 /// From the DC to a node that is shutting down: its resources have stopped, so it may leave.

@@ -7,7 +7,7 @@
 //! * `types`: events and actions; `changes`: this node's changes to the CIB; `views`: changes of the view and the CIB
 //! * `planning`: when the DC plans, and its commands; `watch`: the status changes that concern it
 //! * `operations`: the input and output of the executor; `results`: history records of its results;
-//!   `addresses`: the virtual IPs that it holds
+//!   `addresses`: the virtual IPs that it holds; `expiry`: those that have disappeared
 //! * `peers`, `messages`: orders and replies between crmds
 //! * `quorum`: grants and self-fencing under `witness` or `quorum on`
 //! * `tools`: requests of tools; `cleanup`, `cleanup_report`: those that change histories
@@ -20,6 +20,7 @@ mod changes;
 mod cleanup;
 mod cleanup_report;
 mod dc;
+mod expiry;
 mod fence;
 mod local_executor;
 mod messages;
@@ -37,6 +38,7 @@ mod views;
 mod watch;
 
 pub use local_executor::LocalExecutor;
+pub(crate) use shutdown::{MAX_ESCALATION, configured_escalation};
 pub use types::{Action, Event, Setup, Tool, ToolRequest};
 
 use crate::cib::Cib;
@@ -74,6 +76,7 @@ pub struct Controller {
     date: fn(u64) -> String,
     membership: Membership,
     local: LocalExecutor,
+    losses: expiry::Losses,
     planning: planning::Planning,
     fence: fence::Fence,
     quorum: quorum::Quorum,
@@ -105,6 +108,7 @@ impl Controller {
         let mut controller = Self {
             local: LocalExecutor::new(&uuid, me.as_str(), &cib),
             membership: Membership::new(&me, &uuid, nodes, settings, cib, mark, now.mono),
+            losses: expiry::Losses::new(settings.deadtime),
             planning: planning::Planning::new(seed),
             fence: fence::Fence::new(now, me.clone(), settings.deadtime, seed),
             quorum: quorum::Quorum::default(),
@@ -127,6 +131,7 @@ impl Controller {
     }
 
     pub fn handle(&mut self, now: Now, event: Event) -> Vec<Action> {
+        self.losses.follow_clock(self.now.mono, now.mono);
         self.now = now;
         match event {
             Event::Tick => self.tick(),
@@ -145,7 +150,8 @@ impl Controller {
             Event::Stored { token, good: true } => self.feed(membership::Event::Stored { token }),
             Event::Stored { token, good: false } => self.feed(membership::Event::NotStored { token }),
             Event::Lrm(event) => self.lrm_event(event),
-            Event::AddressLost { rsc } => self.address_lost(&rsc),
+            Event::AddressLost { rsc, has_expired } => self.address_lost(&rsc, has_expired),
+            Event::HadQuorum => self.feed(membership::Event::HadQuorum),
             Event::Probe { rsc } => self.probe_again(&rsc),
             Event::Attribute(attribute) => self.write_attribute(&self.me.to_string(), &attribute, Submitter::Internal),
             Event::Tool { tool, acl, request } => self.request(tool, acl.as_ref(), request),
@@ -160,7 +166,7 @@ impl Controller {
     pub fn deadline(&self) -> Instant {
         let timers = self.membership.deadline().min(self.fence.machine.deadline());
         let others = self.attributes.deadline().min(self.shutdown_deadline());
-        timers.min(others).min(self.plan_deadline())
+        timers.min(others).min(self.plan_deadline()).min(self.losses.deadline())
     }
 
     /// Each stage acts on the complete results of those before it.
@@ -169,6 +175,7 @@ impl Controller {
             Self::run_timers,
             Self::follow_quorum_mode,
             Self::publish_standing,
+            Self::advance_losses,
             Self::plan,
             Self::obtain_grant,
             Self::report_idle,
@@ -182,9 +189,7 @@ impl Controller {
 
     fn run_timers(&mut self) {
         let now = self.now.mono;
-        for (node, attribute) in self.attributes.take(now) {
-            self.write_attribute(&node, &attribute, Submitter::Internal);
-        }
+        self.write_dampened();
         if now >= self.membership.deadline() {
             self.feed(membership::Event::Timer);
         }

@@ -25,12 +25,34 @@ impl Controller {
             let (now, me) = (self.now.wall.0, self.me.as_str());
             let message = self.private.set(now, me, &node, &attribute.name, attribute.value);
             self.send(None, message.map_err(|why| refused(code::BAD_DATA, why))?);
-        } else if let Some(attribute) = self.attributes.put(self.now.mono, &node, attribute) {
+        } else if let Some(attribute) = self.dampen(&node, attribute) {
             self.write_attribute(&node, &attribute, Submitter::Tool(tool));
             return Ok(());
         }
         self.answer(tool, Answer::Done(String::new()));
         Ok(())
+    }
+
+    /// Returns the value if it must be written immediately.
+    fn dampen(&mut self, uname: &str, attribute: Attribute) -> Option<Attribute> {
+        let id = node_id(self.cib(), uname)?;
+        let written = history::attributes_of(self.cib(), Node { id: &id, uname }).remove(&attribute.name);
+        let update = self.attributes.put(self.now.mono, uname, attribute, written);
+        if let Some(message) = update.broadcast {
+            self.send(None, message);
+        }
+        update.write
+    }
+
+    pub(super) fn write_dampened(&mut self) {
+        let due = self.attributes.take(self.now.mono);
+        let edits: Vec<Edit> = due
+            .iter()
+            .filter_map(|(node, value)| self.attribute_edit(node, value))
+            .collect();
+        if !edits.is_empty() {
+            self.submit(edits, Submitter::Internal);
+        }
     }
 
     /// An attribute stays what it was made as, while a node has it: agents leave `--private` out when they delete one.

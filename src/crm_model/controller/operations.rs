@@ -3,7 +3,7 @@
 use super::changes::Submitter;
 use super::local_executor::Out;
 use super::{Action, Controller, Work};
-use crate::agents::protocol::{LrmEvent, Request};
+use crate::agents::protocol::LrmEvent;
 use crate::membership::Event;
 
 impl Controller {
@@ -32,6 +32,12 @@ impl Controller {
     }
 
     pub(super) fn lrm_event(&mut self, event: LrmEvent) {
+        if let Some(event) = self.screen_for_losses(event) {
+            self.pass_to_executor(event);
+        }
+    }
+
+    pub(super) fn pass_to_executor(&mut self, event: LrmEvent) {
         let had_met = self.local.has_met_lrmd();
         let results = self.local.handle(self.now.wall, self.membership.cib(), event);
         self.enqueue(results);
@@ -46,23 +52,8 @@ impl Controller {
         self.feed(Event::History { lrm });
     }
 
-    pub(super) fn address_lost(&mut self, rsc: &str) {
-        if self.local.is_stopping(rsc) {
-            return;
-        }
-        log::warn!(
-            "{rsc}: its address has disappeared; the lease expired while this node was stalled, or another process removed it"
-        );
-        if !self.is_active() {
-            // The resource may be elsewhere by now, so the next DC probes for it.
-            return self.probe_again(rsc);
-        }
-        // lrmd keeps the history, which must outlast this process.
-        let (rsc, reason) = (rsc.to_owned(), "its address disappeared".to_owned());
-        self.out.push(Action::Lrm(Request::Fail { rsc, reason }));
-    }
-
     pub(super) fn probe_again(&mut self, rsc: &str) {
+        self.losses.forget(rsc);
         let results = self.local.forget(self.now.wall, self.membership.cib(), rsc, false);
         self.enqueue(results);
     }

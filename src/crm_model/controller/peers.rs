@@ -77,6 +77,7 @@ impl Controller {
                 None => log::error!("cannot parse a request from node {from}; install the same version on all nodes"),
             },
             messages::PRIVATE => drop(self.private.hear(message)),
+            messages::DAMPENED => self.attributes.hear(self.now.mono, message),
             messages::CANCEL | messages::FORGET => self.ordered(from, message),
             messages::RELEASE if of_dc => self.released(),
             messages::SELF_FENCE if of_dc => self.obey_fencing_order(),
@@ -102,6 +103,7 @@ impl Controller {
                 if self.quorum.protection.standing().is_some() {
                     self.note_active();
                 }
+                self.losses.forget(&rsc);
                 self.local.forget(self.now.wall, self.membership.cib(), &rsc, failures)
             }
         };

@@ -35,8 +35,10 @@ pub(super) struct Planning {
     gives_way: bool,
     /// The nodes for which `gives_way` was decided.
     deaf: Vec<NodeName>,
+    /// The current view lacks only nodes that the running transition is fencing or has released.
+    is_view_expected: bool,
     /// The DC has been idle since the current view was formed.
-    was_idle: bool,
+    pub was_idle: bool,
 }
 
 impl Planning {
@@ -46,6 +48,11 @@ impl Planning {
             ..Self::default()
         }
     }
+}
+
+fn ignores_quorum(cib: &Cib) -> bool {
+    cib.property("no-quorum-policy")
+        .is_some_and(|policy| policy.eq_ignore_ascii_case("ignore"))
 }
 
 /// Whether no setting lets a resource start before every absent node has been fenced.
@@ -80,6 +87,10 @@ impl Controller {
             log::info!("node {} is no longer the DC", self.me);
             planning.idle_queries.clear();
         }
+        self.planning.is_view_expected = self.expects(view);
+        if self.planning.is_view_expected {
+            return;
+        }
         for lost in &view.lost {
             self.with_dc(|dc, now, _| dc.node_lost(now, lost.node.as_str()));
         }
@@ -90,17 +101,31 @@ impl Controller {
         }
     }
 
+    fn expects(&self, view: &View) -> bool {
+        let Some(dc) = &self.planning.dc else { return false };
+        let are_expected = !view.lost.is_empty() && view.lost.iter().all(|lost| dc.expects_loss(lost.node.as_str()));
+        are_expected && view.joined.is_empty() && (view.quorum || ignores_quorum(self.cib()))
+    }
+
+    /// Reports the end of a fencing action. The rest of its plan is subject to the same conditions as a new one.
+    pub(super) fn fencing_recorded(&mut self, number: u64, id: usize, good: bool) {
+        if self.awaits_lost_node() {
+            self.abort_transition("a fenced node is still stopping its resources");
+        }
+        self.action_over(number, id, good);
+    }
+
     pub(super) fn planning_view_active(&mut self, start_from: Instant) {
         // There is no reason to wait for lost nodes if the plan fences them, or if it starts nothing.
         let is_prompt = self.quorum.protection.mode().is_none()
             && match self.membership.has_quorum() {
-                true => self.has_fencing() && starts_wait_for_fencing(self.cib()),
-                false => !self
-                    .cib()
-                    .property("no-quorum-policy")
-                    .is_some_and(|p| p.eq_ignore_ascii_case("ignore")),
+                true => self.has_fencing() && starts_wait_for_fencing(self.cib()) && !self.membership.has_live_rival(),
+                false => !ignores_quorum(self.cib()),
             };
         self.planning.start_from = if is_prompt { self.now.mono } else { start_from };
+        if self.planning.is_view_expected {
+            return;
+        }
         if !self.membership.is_dc() || self.planning.dc.is_some() {
             return self.abort_transition("the partition has changed");
         }
@@ -115,24 +140,39 @@ impl Controller {
         is_enabled || self.quorum.protection.mode().is_some()
     }
 
-    fn may_plan(&self) -> bool {
+    fn awaits_lost_node(&self) -> bool {
         // With fencing, the plan resets a lost node instead of waiting for it, unless that has been done already.
         let must_wait =
             |node| self.fence.machine.was_fenced(node) || (self.membership.has_quorum() && !self.has_fencing());
+        self.membership.awaited().any(must_wait)
+    }
+
+    fn may_plan(&self) -> bool {
         let is_settled = self.is_active() && !self.membership.has_unconfirmed_fencing();
         let is_urgent = self.is_active() && self.quorum.protection.is_self_fencing();
-        self.planning.dc.is_some() && (is_urgent || (is_settled && !self.membership.awaited().any(must_wait)))
+        self.planning.dc.is_some()
+            && !self.is_about_to_leave()
+            && (is_urgent || (is_settled && !self.awaits_lost_node()))
+    }
+
+    /// A self-fencing node only stops resources, so it need not wait for the nodes that it has lost.
+    fn earliest_plan(&self) -> Instant {
+        if self.quorum.protection.is_self_fencing() {
+            Instant::default()
+        } else {
+            self.planning.start_from
+        }
     }
 
     pub(super) fn plan_deadline(&self) -> Instant {
         let dc = self.planning.dc.as_ref().filter(|_| self.may_plan());
-        dc.map_or(Instant::NEVER, |dc| dc.deadline().max(self.planning.start_from))
+        dc.map_or(Instant::NEVER, |dc| dc.deadline().max(self.earliest_plan()))
     }
 
     /// Lets the DC compute a plan, if it is permitted to.
     pub(super) fn plan(&mut self) {
         let now = self.now.mono;
-        if !self.may_plan() || now < self.planning.start_from {
+        if !self.may_plan() || now < self.earliest_plan() {
             return;
         }
         self.follow_deaf_nodes();

@@ -347,6 +347,8 @@ impl Controller {
         }
         let needs_permit = operation.may_start() && operation.class != "stonith";
         let outs = match self.quorum.protection.permit() {
+            // An order that arrives before the view is active was planned without the histories of the new members.
+            Permit::Wait if needs_permit && !self.is_active() => vec![Out::Reply(self.local.reject(&operation))],
             Permit::Wait if needs_permit => {
                 if !self.quorum.waiting.iter().any(|(other, _)| other.key == operation.key) {
                     self.quorum.waiting.push((operation, self.now.mono + GRANT_WITHIN));
@@ -403,7 +405,7 @@ impl Controller {
                 let edits = edits::fenced(self.membership.cib(), &node);
                 self.submit(edits, Submitter::SelfFenced { number, id, node });
             }
-            Some(_) | None => self.action_over(number, id, succeeded),
+            Some(_) | None => self.fencing_recorded(number, id, succeeded),
         }
     }
 }

@@ -3,15 +3,22 @@
 
 use super::changes::Submitter;
 use super::{Action, Controller};
-use crate::cib::words as cib_words;
+use crate::cib::{Cib, words};
 use crate::membership::Event;
 use crate::transition::history::{self, Node};
 use ha_base::time::{Duration, Instant};
 
-/// The default and maximum for `shutdown-escalation`. A node that has not been released by then leaves anyway.
-const ESCALATION: Duration = Duration::from_secs(20 * 60);
+/// The default and maximum for `shutdown-escalation`. A node that has not been released by then leaves anyway,
+/// before heartbeat and the init system lose patience.
+pub(crate) const MAX_ESCALATION: Duration = Duration::from_secs(20 * 60);
 /// A node that is not in any partition has no DC to ask, and leaves after this time.
 const NO_PARTITION_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// As in Pacemaker, zero asks for no limit.
+pub(crate) fn configured_escalation(cib: &Cib) -> Option<Duration> {
+    let time = cib.property("shutdown-escalation").and_then(words::interval)?;
+    Some(if time.is_zero() { Duration::MAX } else { time })
+}
 
 /// The progress of the shutdown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,6 +27,12 @@ pub(super) enum Shutdown {
     /// The request has been sent to the DC. The node leaves anyway at `until`.
     Requested {
         since: Instant,
+        until: Instant,
+    },
+    /// This node is the DC, and has released itself. It stays until its transition has ended, because its successor
+    /// would not send the remaining notifications.
+    Finishing {
+        transition: u64,
         until: Instant,
     },
     /// The DC has released the node. The peers are notified once all submitted changes have been answered.
@@ -34,12 +47,10 @@ impl Controller {
             return;
         }
         let now = self.now.mono;
-        let escalation = self
-            .membership
-            .cib()
-            .property("shutdown-escalation")
-            .and_then(cib_words::interval);
-        let until = now + escalation.unwrap_or(ESCALATION).min(ESCALATION);
+        let until = now
+            + configured_escalation(self.cib())
+                .unwrap_or(MAX_ESCALATION)
+                .min(MAX_ESCALATION);
         log::info!("node {}: shutting down; moving its resources away first", self.me);
         self.shutdown = Shutdown::Requested { since: now, until };
         if self.is_active() {
@@ -58,11 +69,29 @@ impl Controller {
         self.submit(vec![edit], Submitter::Internal);
     }
 
+    fn running_transition(&self) -> Option<u64> {
+        self.planning.dc.as_ref()?.running_transition()
+    }
+
+    /// Whether this node could not see another plan through.
+    pub(super) fn is_about_to_leave(&self) -> bool {
+        match self.shutdown {
+            Shutdown::No | Shutdown::Requested { .. } => false,
+            Shutdown::Finishing { transition, .. } => self.running_transition() != Some(transition),
+            Shutdown::Released | Shutdown::Leaving => true,
+        }
+    }
+
     pub(super) fn released(&mut self) {
         match self.shutdown {
-            Shutdown::Requested { .. } => self.shutdown = Shutdown::Released,
+            Shutdown::Requested { until, .. } => {
+                self.shutdown = match self.running_transition() {
+                    Some(transition) => Shutdown::Finishing { transition, until },
+                    None => Shutdown::Released,
+                };
+            }
             Shutdown::No => log::warn!("the DC released this node without a shutdown request; ignored"),
-            Shutdown::Released | Shutdown::Leaving => {}
+            Shutdown::Finishing { .. } | Shutdown::Released | Shutdown::Leaving => {}
         }
     }
 
@@ -71,6 +100,7 @@ impl Controller {
         match self.shutdown {
             Shutdown::Requested { until, .. } if self.membership.is_active() => until,
             Shutdown::Requested { since, until } => until.min(since + NO_PARTITION_TIMEOUT),
+            Shutdown::Finishing { until, .. } => until,
             Shutdown::No | Shutdown::Released | Shutdown::Leaving => Instant::NEVER,
         }
     }
@@ -93,6 +123,9 @@ impl Controller {
                     "node {} is not in any partition; leaving without stopping its resources",
                     self.me
                 );
+                self.shutdown = Shutdown::Released;
+            }
+            Shutdown::Finishing { until, .. } if now >= until || self.is_about_to_leave() => {
                 self.shutdown = Shutdown::Released;
             }
             _ => {}

@@ -59,6 +59,8 @@ pub enum Event {
     /// Heartbeat could not find this resource's address when it renewed the lease.
     AddressLost {
         rsc: String,
+        /// The renewal came too late. Otherwise, another process has removed the address.
+        has_expired: bool,
     },
     /// This resource's history on this node is no longer reliable.
     Probe {
@@ -73,6 +75,8 @@ pub enum Event {
         request: ToolRequest,
     },
     ToolGone(ClientId),
+    /// An earlier crmd has got [`Action::RememberQuorum`].
+    HadQuorum,
     /// Move the resources away and leave the cluster.
     Shutdown,
 }
@@ -158,6 +162,8 @@ pub enum Action {
     },
     /// A view has become active. It may have dropped this node's transient attributes.
     Joined,
+    /// Until this node leaves the cluster or heartbeat restarts, a new controller must begin with [`Event::HadQuorum`].
+    RememberQuorum,
     /// The other nodes are about to learn that this node leaves. Resources that are still running keep running.
     Leaving,
     /// End the process. The reaction is set if this node was fenced.

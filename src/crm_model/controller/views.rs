@@ -27,6 +27,7 @@ impl Controller {
             From::Active { start_from } => self.view_active(start_from),
             From::CibChanged { configuration, reach } => self.cib_changed(configuration, &reach),
             From::Log { level, text } => log::log!(level, "{text}"),
+            From::FirstQuorum => self.out.push(Action::RememberQuorum),
             From::Left => self.out.push(Action::Exit(self.fence.reaction)),
         }
     }
@@ -34,8 +35,10 @@ impl Controller {
     fn view_changed(&mut self, view: View) {
         self.out.push(Action::Changed { configuration: false });
         self.local.drop_held();
+        self.abandon_restores();
         for lost in &view.lost {
             self.private.node_lost(lost.node.as_str());
+            self.attributes.node_lost(lost.node.as_str());
         }
         let lost = view.lost.iter().map(|lost| (&lost.node, false));
         for (node, is_member) in lost.chain(view.joined.iter().map(|node| (node, true))) {

@@ -23,6 +23,8 @@ pub enum Change {
 #[derive(Debug, Default)]
 pub struct Watch {
     rest: Hashes,
+    /// Keyed by the hash of the node ID. An agent can withdraw its promotion score by deleting it.
+    attribute_counts: BTreeMap<u64, usize>,
     /// Keyed by the hash of the node and resource IDs.
     histories: BTreeMap<u64, Hashes>,
 }
@@ -77,7 +79,14 @@ impl Watch {
                     .then(|| of_node("state")),
             );
             let transient = state.child("transient_attributes").into_iter();
-            for pair in transient.flat_map(Element::walk).filter(|e| e.name == "nvpair") {
+            let pairs: Vec<&Element> = transient
+                .flat_map(Element::walk)
+                .filter(|e| e.name == "nvpair")
+                .collect();
+            if self.attribute_counts.insert(number(state.id()), pairs.len()) > Some(pairs.len()) {
+                changes.push(of_node("an attribute"));
+            }
+            for pair in pairs {
                 let name = pair.get("name").unwrap_or_default();
                 changes.extend(
                     rest.is_new(("pair", node, pair.id(), name), pair.get("value"))
@@ -170,7 +179,7 @@ mod tests {
             ("online",   pair,    line(2),  "Line a_last_0"),
             ("online",   &other,  line(2),  "Node pingd"),
             ("offline",  &other,  line(2),  "Node state"),
-            ("offline",  "",      line(2),  "Gone"),
+            ("offline",  "",      line(2),  "Node an attribute, Gone"),
             ("offline",  "",      "".into(), "Gone"),
             ("offline",  "",      "".into(), ""),
         ];

@@ -7,6 +7,7 @@ use super::machine::Membership;
 use super::mark::epochs;
 use super::member::{AGAIN, copy_text, read_copy};
 use super::node_state::{self, Seen};
+use super::quorum::Quorum;
 use super::types::{Action, Committed, Refused};
 use crate::cib::{Edit, Element, Reach, Version};
 use ha_base::ids::NodeName;
@@ -246,7 +247,7 @@ impl Membership {
     fn begin_round(&mut self, now: Instant, lineage: Option<u64>, reports: impl Fn(usize, &Candidate) -> bool) {
         let text = copy_text(&self.cib, &self.recent);
         let Some(view) = &self.view else { return };
-        if view.quorum {
+        if view.quorum == Quorum::Exclusive {
             self.mark.view = self.mark.view.max(view.number);
             if !self.mark.covers(&self.cib) {
                 self.mark.commit = (view.number, view.coordinator.as_ref().map_or(0, |c| c.n));
@@ -362,7 +363,8 @@ impl Membership {
             .map(|n| (*n, coordinator.n))
             .collect();
         coordinator.again_at = now + AGAIN;
-        let (quorum, members, dc) = (view.quorum, view.members.clone(), view.dc);
+        let members = view.members.clone();
+        let dc = view.dc;
         let disks = coordinator.written.len();
         let durable = disks >= self.disks_needed();
         if let Some(view) = &mut self.view {
@@ -388,7 +390,7 @@ impl Membership {
             .collect();
         let change = Change {
             edits: node_state::edits(&self.cib, &seen),
-            seen: Some((quorum, self.nodes.uuid(dc).unwrap_or_default().to_owned())),
+            seen: Some((self.has_quorum(), self.nodes.uuid(dc).unwrap_or_default().to_owned())),
             ..Change::default()
         };
         self.commit(change, None, true);
@@ -400,9 +402,11 @@ impl Membership {
     fn commit(&mut self, change: Change, id: Option<ChangeId>, first: bool) {
         let (before, down_before) = (self.cib.version(), node_state::down(&self.cib));
         let made = change.make(&mut self.cib);
-        let (quorum, durable) = self.view.as_ref().map_or((false, true), |v| (v.quorum, v.durable));
+        let durable = self.view.as_ref().is_none_or(|v| v.durable);
         let after = self.cib.version();
         let records_down = !node_state::down(&self.cib).is_subset(&down_before);
+        let has_quorum_changed = (records_down || made == Ok(true)) && self.review_quorum();
+        let quorum = self.quorum() == Quorum::Exclusive;
         let Some(coordinator) = self.coordinator() else { return };
         let outcome = match &made {
             Ok(_) => Ok(Committed { version: after, quorum }),
@@ -479,6 +483,26 @@ impl Membership {
             self.first_commit_made(&message);
         }
         self.acknowledge(false);
+        if has_quorum_changed {
+            self.publish_quorum();
+        }
+    }
+
+    /// Records that a lone node has gained or lost quorum. A view that is not open yet does so in its first commit.
+    pub(super) fn publish_quorum(&mut self) {
+        let word = if self.has_quorum() { "with" } else { "WITHOUT" };
+        self.say(log::Level::Info, format!("this node continues alone, {word} quorum"));
+        if self.coordinator().is_some_and(|c| c.is_open()) {
+            let seen = Some((self.has_quorum(), self.uuid.clone()));
+            self.commit(
+                Change {
+                    seen,
+                    ..Change::default()
+                },
+                None,
+                false,
+            );
+        }
     }
 
     pub(super) fn on_ack(&mut self, now: Instant, from: usize, message: &Message) {
@@ -716,7 +740,7 @@ impl Membership {
                 return;
             };
             // An earlier DC may have committed it already.
-            let quorum = self.view.as_ref().is_some_and(|v| v.quorum);
+            let quorum = self.quorum() == Quorum::Exclusive;
             let before = self.recent.find(&id).map(|done| (done.version, done.configuration));
             // Repeating a status change out of order would undo the later one.
             let is_of_status = || change.edits.iter().all(Edit::is_of_status);
@@ -829,7 +853,7 @@ impl Membership {
             });
             let together = Instant::from_millis(together.max().unwrap_or(view.since.as_millis()));
             // A node that notices its own loss of quorum does so within one keepalive interval of us.
-            let gone = if (kept_quorum || !view.quorum) && !self.nodes.is_headless(self.now, n) {
+            let gone = if (kept_quorum || !self.has_quorum()) && !self.nodes.is_headless(self.now, n) {
                 together + self.settings.keepalive
             } else {
                 together + self.settings.deadtime + self.settings.stop_margin

@@ -8,6 +8,7 @@ use super::member::{AGAIN, Member};
 use super::node_state;
 use super::nodes::{self, Agreed, Nodes};
 use super::outsiders::Outsiders;
+use super::quorum::Quorum;
 use super::submit::Pending;
 use super::types::{Action, Configured, Event, Lost, Settings, View};
 use crate::cib::{Cib, Element, document};
@@ -27,7 +28,7 @@ pub(super) struct Current {
     pub lives: Vec<(usize, u64)>,
     pub members: Vec<usize>,
     pub dc: usize,
-    pub quorum: bool,
+    pub quorum: Quorum,
     /// Enough members have stored this view's number, so no later view with quorum can reuse it.
     pub durable: bool,
     pub since: Instant,
@@ -48,7 +49,9 @@ pub struct Membership {
     pub(super) lineage: Option<u64>,
     /// The first commit of that view was applied here, so this node's history is in the CIB.
     pub(super) complete: bool,
+    /// The previous view had quorum.
     pub(super) had_quorum: bool,
+    pub(super) has_ever_had_quorum: bool,
     /// For each node, when it was last in a view with this one.
     pub(super) together: BTreeMap<NodeName, Instant>,
     pub(super) started: Instant,
@@ -104,6 +107,7 @@ impl Membership {
             lineage: None,
             complete: false,
             had_quorum: false,
+            has_ever_had_quorum: false,
             together: BTreeMap::new(),
             started: now,
             active: false,
@@ -146,7 +150,11 @@ impl Membership {
     }
 
     pub fn has_quorum(&self) -> bool {
-        self.view.as_ref().is_some_and(|v| v.quorum)
+        self.quorum() != Quorum::Lacking
+    }
+
+    pub(super) fn quorum(&self) -> Quorum {
+        self.view.as_ref().map_or(Quorum::Lacking, |v| v.quorum)
     }
 
     /// Whether the view is active: the members have the same CIB, and changes are accepted.
@@ -223,8 +231,15 @@ impl Membership {
                 }
             }
             Event::Withdraw { id } => self.withdraw(id),
-            Event::Isolate => self.nodes.set_isolated(true),
+            Event::Isolate => {
+                self.nodes.set_isolated(true);
+                // A node that is alone already gets no new view.
+                if self.review_quorum() {
+                    self.publish_quorum();
+                }
+            }
             Event::Rejoin => self.nodes.set_isolated(false),
+            Event::HadQuorum => self.has_ever_had_quorum = true,
             Event::Idle => self.nodes.set_busy(now, false),
             Event::Leave => {
                 self.leave_by.get_or_insert(now + FAREWELL);
@@ -284,6 +299,9 @@ impl Membership {
             self.take(now, self.nodes.me(), message);
         }
         self.activate_as_dc();
+        if self.is_active() && self.has_quorum() && !std::mem::replace(&mut self.has_ever_had_quorum, true) {
+            self.out.push(Action::FirstQuorum);
+        }
         let (in_view, is_dc) = (self.view.is_some(), self.is_dc());
         if let Some(message) = self.nodes.tell(now, in_view, is_dc) {
             self.out.push(Action::Send { to: None, message });
@@ -333,7 +351,7 @@ impl Membership {
         self.end_view(now, before.as_ref());
         let lives = agreed.proposal.members.clone();
         let members: Vec<usize> = lives.iter().map(|(n, _)| *n).collect();
-        let quorum = members.len() * 2 > self.nodes.count();
+        let quorum = self.quorum_of(members.len());
         let old: Vec<(usize, u64)> = before.as_ref().map(|b| b.lives.clone()).unwrap_or_default();
         let names = |nodes: &[usize]| nodes.iter().map(|n| self.nodes.name(*n).clone()).collect::<Vec<_>>();
         let joined: Vec<usize> = lives.iter().filter(|m| !old.contains(m)).map(|(n, _)| *n).collect();
@@ -351,19 +369,20 @@ impl Membership {
             members: names(&members),
             lives: lives.iter().map(|(_, life)| *life).collect(),
             dc: self.nodes.name(agreed.dc).clone(),
-            quorum,
+            quorum: quorum != Quorum::Lacking,
             joined: names(&joined),
             lost: lost.collect(),
         };
         self.log_view(&view);
         let lost = old.iter().map(|(n, _)| *n);
         self.outsiders.view_changed(now, &members, lost);
-        self.nodes.set_busy(now, agreed.dc == self.nodes.me() && !quorum);
+        self.nodes
+            .set_busy(now, agreed.dc == self.nodes.me() && quorum != Quorum::Exclusive);
         let id = self.view_id(&agreed.proposal.members, agreed.proposal.number);
         let candidate = self.candidate(now, &members);
         let mut message = Message::new("crm-claim").with("view", Value::hex(id));
         candidate.write_to(&mut message);
-        self.had_quorum = quorum;
+        self.had_quorum = view.quorum;
         let is_dc = agreed.dc == self.nodes.me();
         self.view = Some(Current {
             id,

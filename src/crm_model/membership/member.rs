@@ -5,6 +5,7 @@ use super::change::{Change, ChangeId, Done, Recent, check_sum, fingerprint};
 use super::fragments::For;
 use super::machine::Membership;
 use super::mark::{Mark, epochs};
+use super::quorum::Quorum;
 use super::types::Action;
 use crate::cib::{Cib, Element, Reach};
 use ha_base::msg::{Message, Value};
@@ -370,7 +371,7 @@ impl Membership {
         let Some(view) = self.view.as_ref().filter(|_| configuration) else {
             return;
         };
-        if view.quorum && view.durable {
+        if view.quorum == Quorum::Exclusive && view.durable {
             self.mark.commit = (view.number, n);
             self.mark.version = epochs(self.cib.version());
         }

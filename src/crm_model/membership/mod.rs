@@ -3,6 +3,7 @@
 //! * `partition`: splits the connectivity graph into fully connected sets;
 //! * `nodes`: every node broadcasts which nodes it receives from, and relays the others' reports; a set becomes a view
 //!   when all its members propose the same list and number (`state_fields` parses these broadcasts);
+//! * `quorum`: whether a view has quorum;
 //! * `outsiders`: nodes that are reachable but outside the view;
 //! * `candidate_cib`: chooses which member's CIB becomes the cluster's;
 //! * `change`: a CIB change, and the list of recent changes that prevents duplicates;
@@ -22,6 +23,8 @@
 //!
 //! The last guarantee holds because any two partitions with quorum share a node. That node has kept what it
 //! acknowledged, and its [`Mark`] is higher than that of any CIB without the change, regardless of their versions.
+//! Of two nodes, a lone one commits with quorum only while its peer is down. That peer then waits for it, unless an
+//! administrator intervenes.
 
 mod candidate_cib;
 mod change;
@@ -34,12 +37,14 @@ mod node_state;
 mod nodes;
 mod outsiders;
 mod partition;
+mod quorum;
 mod state_fields;
 mod submit;
 mod types;
 
 pub use machine::Membership;
 pub use mark::Mark;
+pub use quorum::TwoNodeRule;
 pub use types::{Action, Committed, Configured, Event, Lost, Refused, Settings, View};
 
 #[cfg(test)]

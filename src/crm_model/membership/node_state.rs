@@ -1,5 +1,6 @@
 //! The DC's entries about the nodes: `node_state` elements, and configuration entries for new nodes.
 
+use crate::cib::document::VALIDATE_WITH;
 use crate::cib::{Cib, Edit, Element};
 use crate::policy::migration_log::RECORD as MIGRATION;
 use std::collections::BTreeSet;
@@ -138,10 +139,11 @@ fn entry(cib: &Cib, node: &Seen) -> Vec<Edit> {
         })
         .collect();
     if !entries.children_named("node").any(|e| e.id() == node.uuid) {
-        let mut xml = Element::new("node")
-            .with("id", &node.uuid)
-            .with("uname", &node.name)
-            .with("type", "normal");
+        let mut xml = Element::new("node").with("id", &node.uuid).with("uname", &node.name);
+        // The current schema no longer has this type.
+        if cib.root().get("validate-with") != Some(VALIDATE_WITH) {
+            xml.set("type", "normal");
+        }
         if let Some(before) = others.first() {
             xml.children.clone_from(&before.children);
         }

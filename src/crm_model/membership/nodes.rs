@@ -372,6 +372,10 @@ impl Nodes {
         new
     }
 
+    pub fn is_isolated(&self) -> bool {
+        self.is_isolated
+    }
+
     pub fn set_isolated(&mut self, is_isolated: bool) {
         self.is_isolated = is_isolated;
     }

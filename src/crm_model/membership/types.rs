@@ -75,6 +75,8 @@ pub enum Event {
     /// This node was fenced or is self-fencing. It forms a partition of its own until [`Event::Rejoin`].
     Isolate,
     Rejoin,
+    /// An earlier crmd has had quorum since this node started.
+    HadQuorum,
     /// This node is the DC, and has carried out everything that its view requires.
     Idle,
     /// This node is shutting down cleanly: its resources are stopped and its changes are answered. [`Action::Left`]
@@ -122,6 +124,8 @@ pub enum Action {
         level: log::Level,
         text: String,
     },
+    /// This node has quorum for the first time since it started.
+    FirstQuorum,
     /// This node has left, and the others continue without it.
     Left,
 }

@@ -49,13 +49,27 @@ pub(super) fn has_expired<'a>(
     timeout > 0 && last.0 > 0 && !blocks && input.settings.now.0 > last.0.saturating_add(timeout)
 }
 
+/// A dead master also fails its demotion, which replaces the monitor as the last failure. The demotion therefore
+/// inherits the monitor's response, unless that would leave the instance running.
+fn of_master_monitor(primitive: &Primitive) -> Option<OnFail> {
+    let monitors = primitive.operations.iter().filter(|o| o.name == "monitor" && o.enabled);
+    monitors
+        .filter(|o| o.role == Some(Role::Master) && !o.interval.is_zero())
+        .filter_map(|o| o.on_fail)
+        .find(|response| ![OnFail::Ignore, OnFail::Demote].contains(response))
+}
+
 /// The response to a failed operation.
 pub(super) fn reaction(input: &Input, r: ResourceIndex, primitive: &Primitive, e: &Entry) -> OnFail {
     let stop = e.operation == "stop";
     let fencing = input.settings.stonith;
     let mut operations = primitive.operations.iter();
     let operation = operations.find(|o| o.name == e.operation && o.interval == e.interval);
-    match operation.and_then(|o| o.on_fail) {
+    let mut configured = operation.and_then(|o| o.on_fail);
+    if configured.is_none() && e.operation == "demote" {
+        configured = of_master_monitor(primitive);
+    }
+    match configured {
         // Only a master can be demoted.
         Some(OnFail::Demote) if operation.is_some_and(|o| o.name != "promote" && o.role != Some(Role::Master)) => {
             OnFail::Restart

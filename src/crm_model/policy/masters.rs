@@ -111,7 +111,25 @@ pub(super) fn promote(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Cl
     // Between equal ranks, a healthy instance precedes one that has failed or is not running yet.
     let is_weak =
         |i: ResourceIndex| clones::current(placer, i).map_or((true, false), |n| (false, clones::failed(placer, i, n)));
-    order.sort_by_key(|i| (Reverse(rank(*i)), Reverse(was(*i)), Reverse(own[i]), is_weak(*i), *i));
+    // Otherwise an instance that cannot be promoted would have a working master demoted again and again.
+    let suits_dependents = |i: ResourceIndex| rank(i) >= Some(own[&i]);
+    let has_master = order
+        .iter()
+        .any(|i| was(*i) == Role::Master && !is_weak(*i).1 && suits_dependents(*i));
+    let yields = |i: ResourceIndex| {
+        let is_challenger = has_master && was(i) != Role::Master && rank(i) != Some(Score::INFINITY);
+        is_challenger && place(placer, i).is_some_and(|n| has_failed_promotion(placer, i, n))
+    };
+    order.sort_by_key(|i| {
+        (
+            yields(*i),
+            Reverse(rank(*i)),
+            Reverse(was(*i)),
+            Reverse(own[i]),
+            is_weak(*i),
+            *i,
+        )
+    });
     placer.turns[clone] = order.iter().chain(&others).copied().collect();
     let mut promoted: BTreeMap<NodeIndex, usize> = BTreeMap::new();
     let state = placer.state;
@@ -164,6 +182,14 @@ pub(super) fn promote(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Cl
             }
         }
     }
+}
+
+fn has_failed_promotion(placer: &Placer<'_>, instance: ResourceIndex, n: NodeIndex) -> bool {
+    let input = placer.input;
+    input.primitives(instance).into_iter().any(|p| {
+        let count = format!("fail-count-{}#promote_0", input.resources[p].plain);
+        input.nodes[n].transient.get(&count).is_some_and(|value| value != "0")
+    })
 }
 
 /// The primitive that determines an instance's placement: the instance itself, or the first member of its group.
@@ -252,6 +278,10 @@ fn wanted(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Clones) -> Wan
 /// The contribution of a colocation of the master role to the promotion score on `n`.
 fn promotion_with(placer: &mut Placer<'_>, c: &Colocation, n: NodeIndex) -> Score {
     placer.assign(c.with);
+    // In a mutual colocation, the other resource is waiting for this decision, and will follow it.
+    if placer.assigned[c.with].is_none() {
+        return Score::ZERO;
+    }
     let input = placer.input;
     let with_clone = matches!(input.resources[c.with].shape, Shape::Clone(_));
     let there = input.primitives(c.with).into_iter().any(|r| {

@@ -38,6 +38,10 @@ impl Steps<'_> {
         let reload = self.graph.find(r, Kind::Reload, n);
         let reloads = reload.is_some_and(|a| !self.graph.acts[a].optional);
         let here = state.on.get(&(r, n));
+        // Maintenance has interrupted its migration, so a monitor would report a failure on the node that it has left.
+        if here.is_some_and(|h| h.sent.is_some()) && !self.graph.acts[start].managed {
+            return;
+        }
         for op in primitive.operations.iter().filter(|o| recurs(o) && fits(o, role)) {
             let key = ("monitor".to_owned(), op.interval);
             let known = here.is_some_and(|h| h.recurring.contains(&key) && !h.changed_monitors.contains(&key));

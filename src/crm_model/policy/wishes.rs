@@ -132,12 +132,18 @@ impl Placer<'_> {
         for i in self.with_this[who].clone() {
             let c = self.colocations[i].clone();
             // The dependents of a group count when the group is placed, not when its own primaries are.
-            if c.with == who || self.busy[c.with] {
+            if (c.with == who || self.busy[c.with]) && !self.is_stranded_member(&c) {
                 let factor = factor.signum() * self::factor(c.score);
                 self.hear_chain(c.rsc, work, c.attribute.as_deref(), factor, wishes, vetoed.clone());
             }
         }
         self.merging[who] = false;
+    }
+
+    /// Whether the dependent is a later member of its primary's group, and can run on no node. It would level all scores.
+    fn is_stranded_member(&self, c: &Colocation) -> bool {
+        let group = self.input.resources[c.rsc].parent;
+        group.is_some() && group == self.input.resources[c.with].parent && !self.any_left(&self.scores[c.rsc])
     }
 
     /// The scores of a resource plus those of everything that it is colocated with, directly or indirectly.

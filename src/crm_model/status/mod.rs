@@ -25,5 +25,6 @@ pub mod split_brain;
 pub mod status_xml;
 pub mod summary;
 pub mod view;
+pub mod warnings;
 pub mod why;
 pub mod words;

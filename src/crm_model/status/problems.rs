@@ -1,10 +1,12 @@
 //! Problems with crm resources, for the problem list at the top of `cl_status` and `crm_mon`.
 
 use super::view::View;
+use super::warnings::{two_node_rule, warnings};
 use super::{summary, why, words};
 use crate::cib::words::plain;
 use crate::cib::{Cib, Score};
 use crate::language::verify::unknown_properties;
+use crate::membership::TwoNodeRule;
 use crate::policy::failures::fail_count;
 use crate::policy::history::Failure;
 use crate::policy::input::{Node, ResourceIndex, Role, Shape, Target};
@@ -30,9 +32,7 @@ pub fn problems(view: &View<'_>, unreachable: &[String]) -> Vec<Reported> {
     let unknown: Vec<&str> = view.input.nodes.iter().filter(is_unknown).map(|n| &*n.uname).collect();
     let mut found = Vec::new();
     if view.dc().is_some() && !view.quorate() {
-        let (online, all) = (view.members().filter(|(_, n)| n.online).count(), view.votes());
-        let text = format!("the crm has NO QUORUM: {online} of {all} nodes are online; no-quorum-policy applies");
-        found.push(problem(true, Kind::NoQuorum, text, None));
+        found.push(problem(true, Kind::NoQuorum, no_quorum(view), None));
     }
     let mut told = Vec::new();
     for &top in &view.input.tops {
@@ -61,10 +61,28 @@ pub fn problems(view: &View<'_>, unreachable: &[String]) -> Vec<Reported> {
             found.push(problem(false, Kind::RecordedFailure, text, None));
         }
     }
-    let unheeded = misspelt(view.cib).chain(view.input.complaints.iter().cloned());
+    let unheeded = misspelt(view.cib)
+        .chain(view.input.complaints.iter().cloned())
+        .chain(warnings(view));
     found.extend(unheeded.map(|text| problem(false, Kind::Configuration, text, None)));
     found.sort_by_key(|p| !p.bad);
     found
+}
+
+fn no_quorum(view: &View<'_>) -> String {
+    let online = view.members().filter(|(_, n)| n.online).count();
+    let consequence = match view.members().find(|(_, n)| !n.online) {
+        Some((_, peer)) if two_node_rule(view) == Some(TwoNodeRule::Fencing) => format!(
+            "waiting for {0}, which may have newer data. To continue without it, make sure that it is off, and run \
+             stonith_admin --confirm {0}",
+            peer.uname
+        ),
+        _ => "no-quorum-policy applies".to_owned(),
+    };
+    format!(
+        "the crm has NO QUORUM: {online} of {} nodes are online; {consequence}",
+        view.votes()
+    )
 }
 
 /// Reports only near misses, because other unknown properties may be site-specific.

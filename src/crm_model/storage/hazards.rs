@@ -5,7 +5,7 @@ use super::dlm;
 use crate::agents::protocol::How;
 use crate::cib::words;
 use crate::fencing::levels;
-use crate::policy::input::{Primitive, WithoutQuorum};
+use crate::policy::input::Primitive;
 use crate::status::view::View;
 use ha_base::time::Duration;
 
@@ -159,11 +159,6 @@ fn check_fencing(view: &View<'_>, has_dlm: bool, nodes: &[(&str, Option<Delay>)]
             "{first} and {second} can fence each other at the same time, because no fencing delay separates them; \
              set pcmk_delay_base=\"{first}:15s;{second}:0\" on the fence devices"
         ));
-    }
-    if nodes.len() == 2 && !settings.is_protected && settings.without_quorum != WithoutQuorum::Ignore {
-        let text = "one of two nodes has no quorum in the crm, regardless of corosync's two_node, so nothing will \
-                    fail over; set no-quorum-policy=ignore";
-        out.push(text.to_owned());
     }
 }
 

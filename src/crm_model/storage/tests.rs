@@ -78,7 +78,6 @@ fn each_dangerous_setting_is_reported_once_with_its_remedy() {
         (&[(DELAY, ""), priority],                                   "pcmk_delay_base="),
         (&[(DELAY, "pcmk_delay_max=20")],                            ""),
         (&[(DELAY, ""), ("pcmk_host_list=\"a b\"", two_devices)],    ""),
-        (&[("=ignore", "=freeze")],                                  "set no-quorum-policy=ignore"),
         (&[("token: 3000", "token: 5000")],                          "11000 ms (token + consensus)"),
         (&[("token: 3000", "consensus: 7000")],                      "10000 ms (token + consensus)"),
         (&[("token: 3000", "token: 3s")],                            "3: expected a number"),

@@ -80,10 +80,15 @@ pub fn attributes_of(cib: &Cib, node: Node<'_>) -> BTreeMap<String, String> {
 
 /// The edits that record a finished operation.
 pub fn over(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
-    let mut edits = vec![line(node, record, record.id())];
+    let id = final_id(record);
+    let mut edits = vec![line(node, record, id.clone())];
     edits.extend(failure(cib, node, record));
-    if KEEP_LAST.contains(&&*record.operation) {
+    if pending_id(record) != id {
         edits.push(delete(line_at(node, &record.rsc, &pending_id(record))));
+    }
+    let demotion = format!("{}_demote_0", record.rsc);
+    if record.interval.is_zero() && id != demotion && lines_of(cib, node, &record.rsc).any(|l| l.id() == demotion) {
+        edits.push(delete(line_at(node, &record.rsc, &demotion)));
     }
     if ends_monitors(&record.operation) {
         let recurring = lines_of(cib, node, &record.rsc).filter(|l| l.get("interval").is_some_and(|i| i != "0"));
@@ -96,18 +101,23 @@ pub fn over(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
 
 /// The edits that keep a failure in the history and count it. There are none if the operation has not failed.
 pub fn failure(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
+    if !record.is_failure() {
+        return Vec::new();
+    }
     let [count, last] = record.counters();
     let fatal = cib
         .property("start-failure-is-fatal")
         .and_then(words::truth)
         .unwrap_or(true);
-    match record.count(attributes_of(cib, node).get(&count).map(|v| &**v), fatal) {
-        Some(counted) => vec![
-            line(node, record, last_failure_id(&record.rsc)),
-            set(node, &[(count, counted), (last, record.at.0.to_string())]),
-        ],
-        None => Vec::new(),
+    let mut edits = vec![line(node, record, last_failure_id(&record.rsc))];
+    // As in Pacemaker, these do not count towards `migration-threshold`.
+    if record.is_probe() || record.operation.starts_with("migrate_") {
+        return edits;
     }
+    if let Some(counted) = record.count(attributes_of(cib, node).get(&count).map(|v| &**v), fatal) {
+        edits.push(set(node, &[(count, counted), (last, record.at.0.to_string())]));
+    }
+    edits
 }
 
 /// The edit that writes a single history entry.
@@ -130,6 +140,16 @@ pub fn pending_id(record: &Record) -> String {
     match KEEP_LAST.contains(&&*record.operation) {
         true => format!("{}_{}_0", record.rsc, record.operation),
         false => record.id(),
+    }
+}
+
+/// The id of the entry for a finished operation. A successful demotion stays beside the last entry, which shows the
+/// parameters of the running instance, and that it has recovered from earlier failures.
+pub fn final_id(record: &Record) -> String {
+    if record.operation == "demote" && !record.is_failure() {
+        pending_id(record)
+    } else {
+        record.id()
     }
 }
 

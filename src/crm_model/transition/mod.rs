@@ -127,6 +127,16 @@ struct Job {
 }
 
 impl Job {
+    /// Whether this node has yet to complete the job.
+    fn needs(&self, node: &str) -> bool {
+        let is_there = match &self.act {
+            Act::Run(operation) | Act::Notify(operation) => operation.node == node,
+            Act::Cancel(on, ..) | Act::Forget(on, _) => on == node,
+            Act::Nothing | Act::Fence(..) | Act::Release(_) | Act::Edit(_) => false,
+        };
+        is_there && matches!(self.course, Course::Runs { .. } | Course::Waits)
+    }
+
     fn needs_command(&self) -> bool {
         !matches!(self.act, Act::Nothing)
     }
@@ -244,6 +254,17 @@ impl Transition {
         })
     }
 
+    /// Whether this node is being fenced or has been released. The transition continues without it, because no later
+    /// plan would tell the clones that their instances on it have stopped.
+    pub fn expects_loss(&self, node: &str) -> bool {
+        let is_leaving = |job: &Job| match (&job.act, job.course) {
+            (Act::Fence(target, action), Course::Runs { .. }) => target == node && action != UNFENCE,
+            (Act::Release(target), Course::Done) => target == node,
+            _ => false,
+        };
+        self.jobs.iter().any(is_leaving) && !self.jobs.iter().any(|job| job.needs(node))
+    }
+
     /// Dispatches a fencing action that is not in the plan, regardless of the batch limit.
     pub fn fence(&mut self, now: Instant, node: &str, action: &str, out: &mut Vec<Command>) {
         self.jobs.push(Job {
@@ -285,6 +306,8 @@ impl Transition {
                 if !self.is_running(id) {
                     return out;
                 }
+                // A notification has no history, so the next plan would only repeat it.
+                let good = good || matches!(self.jobs[id].act, Act::Notify(_));
                 self.set_course(id, if good { Course::Done } else { Course::Failed });
                 if !good {
                     self.abort(format!("action {id} failed"));
@@ -334,13 +357,7 @@ impl Transition {
 
     fn lost(&mut self, node: &str) {
         for id in 0..self.jobs.len() {
-            let job = &self.jobs[id];
-            let there = match &job.act {
-                Act::Run(operation) | Act::Notify(operation) => operation.node == node,
-                Act::Cancel(on, ..) | Act::Forget(on, _) => on == node,
-                Act::Nothing | Act::Fence(..) | Act::Release(_) | Act::Edit(_) => false,
-            };
-            if there && matches!(job.course, Course::Runs { .. } | Course::Waits) {
+            if self.jobs[id].needs(node) {
                 self.set_course(id, Course::Failed);
             }
         }
@@ -352,24 +369,31 @@ impl Transition {
         job.is_some_and(|job| matches!(job.course, Course::Runs { .. }))
     }
 
-    /// Changes the state of a job, and keeps `running` and `ready` up to date. The jobs that follow a failed one never
-    /// become ready.
+    /// Changes the state of a job, and keeps `running` and `ready` up to date. Of the jobs that follow a failed one,
+    /// only the notifications of that attempt become ready.
     fn set_course(&mut self, id: Id, course: Course) {
+        let was_running = self.is_running(id);
         if let Course::Runs { until, again } = std::mem::replace(&mut self.jobs[id].course, course) {
             self.running.remove(&(until.min(again), id));
         }
         match course {
             Course::Runs { until, again } => drop(self.running.insert((until.min(again), id))),
-            Course::Done => {
-                for next in std::mem::take(&mut self.jobs[id].next) {
-                    let job = &mut self.jobs[next];
-                    job.missing -= 1;
-                    if job.missing == 0 {
-                        self.ready.insert((job.needs_command(), next));
-                    }
-                }
-            }
+            Course::Done => self.release_successors(id, |_| true),
+            Course::Failed if was_running => self.release_successors(id, |job| matches!(job.act, Act::Notify(_))),
             Course::Waits | Course::Failed => {}
+        }
+    }
+
+    fn release_successors(&mut self, id: Id, is_selected: impl Fn(&Job) -> bool) {
+        for next in std::mem::take(&mut self.jobs[id].next) {
+            let job = &mut self.jobs[next];
+            if !is_selected(job) {
+                continue;
+            }
+            job.missing -= 1;
+            if job.missing == 0 {
+                self.ready.insert((job.needs_command(), next));
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use crate::policy::history::State;
 use crate::policy::index::NodeIndex;
-use crate::policy::input::{Input, ResourceIndex, Role, Shape};
+use crate::policy::input::{Input, ResourceIndex, Role, Shape, Verb};
 use crate::policy::plan::{Plan, Task, What};
 use std::collections::BTreeMap;
 
@@ -39,17 +39,18 @@ fn lists(input: &Input, state: &State, plan: &Plan, clone: ResourceIndex) -> BTr
         let nodes = of.iter().filter_map(|(_, n)| n.map(|n| &*input.nodes[n].uname));
         out.insert(format!("notify_{word}_uname"), joined(nodes));
     };
-    for (word, task) in [
-        ("start", Task::Start),
-        ("stop", Task::Stop),
-        ("promote", Task::Promote),
-        ("demote", Task::Demote),
+    for (verb, task) in [
+        (Verb::Start, Task::Start),
+        (Verb::Stop, Task::Stop),
+        (Verb::Promote, Task::Promote),
+        (Verb::Demote, Task::Demote),
     ] {
         let done = plan.actions.iter().filter_map(|a| match &a.what {
-            What::Run { rsc, node, task: t } if *t == task && instances.contains(rsc) => Some((*rsc, Some(*node))),
+            What::Run { rsc, node, task: t } if *t == task => Some((*rsc, Some(*node))),
+            What::Gone { rsc, node, verb: v } if *v == verb => Some((*rsc, Some(*node))),
             _ => None,
         });
-        pairs(word, done.collect());
+        pairs(verb.as_str(), done.filter(|(rsc, _)| instances.contains(rsc)).collect());
     }
     let with = |role: &dyn Fn(Role) -> bool| -> Vec<(ResourceIndex, Option<NodeIndex>)> {
         let on = instances
@@ -61,17 +62,29 @@ fn lists(input: &Input, state: &State, plan: &Plan, clone: ResourceIndex) -> BTr
     };
     let promotable = input.is_promotable(clone);
     pairs("active", with(&|role| role != Role::Stopped));
-    pairs(
-        "slave",
-        with(&|role| promotable && matches!(role, Role::Slave | Role::Started)),
-    );
-    pairs("master", with(&|role| role == Role::Master));
+    for word in ["slave", "unpromoted"] {
+        pairs(
+            word,
+            with(&|role| promotable && matches!(role, Role::Slave | Role::Started)),
+        );
+    }
+    for word in ["master", "promoted"] {
+        pairs(word, with(&|role| role == Role::Master));
+    }
     let idle = instances.iter().filter(|r| state.running_on(**r).is_empty());
     pairs("inactive", idle.map(|r| (*r, None)).collect());
     out.remove("notify_inactive_uname");
-    let all = input.nodes.iter().filter(|n| !n.ping);
-    out.insert("notify_all_uname".to_owned(), joined(all.clone().map(|n| &*n.uname)));
-    let there = all.filter(|n| n.online && !n.unclean);
-    out.insert("notify_available_uname".to_owned(), joined(there.map(|n| &*n.uname)));
+    let all = || input.nodes.indexed().filter(|(_, node)| !node.ping);
+    out.insert(
+        "notify_all_uname".to_owned(),
+        joined(all().map(|(_, node)| &*node.uname)),
+    );
+    // Despite its name, this list includes the nodes that are offline.
+    let is_named = |n| input.locations.iter().any(|l| l.rsc == clone && l.node == n);
+    let allowed = all().filter(|(n, _)| input.settings.symmetric || is_named(*n));
+    out.insert(
+        "notify_available_uname".to_owned(),
+        joined(allowed.map(|(_, node)| &*node.uname)),
+    );
     out
 }

@@ -147,7 +147,12 @@ impl Operation {
                     meta(&format!("{words}_node_max"), per_node.to_string());
                 }
             }
-            if clones.notify {
+            // A monitor would keep seeing the lists of the transition that started it.
+            let is_announced = matches!(
+                task,
+                Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::Notify { .. }
+            );
+            if clones.notify && is_announced {
                 for (name, value) in told.about(input, rsc) {
                     meta(&name, value);
                 }

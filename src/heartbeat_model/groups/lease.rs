@@ -29,6 +29,9 @@ use std::net::IpAddr;
 /// Without leases, the delay before the master checks a missing address again.
 const OFF_AGAIN: Duration = Duration::from_secs(1);
 
+/// The kernel rounds the age of an address up by as much as this.
+const KERNEL_EARLY: Duration = Duration::from_millis(50);
+
 /// How long the master has to reply. Unlike a heartbeat, a renewal needs the kernel's RTNL lock, which any process that
 /// configures the network may hold. The limit therefore does not follow a very short deadtime.
 fn reply_limit(deadtime: Duration) -> Duration {
@@ -77,6 +80,7 @@ ha_base::record!(for enum Found { Renewed, Gone, Permanent });
 #[derive(Debug)]
 struct Request {
     number: u64,
+    at: Instant,
     /// When the master counts as hung.
     due: Instant,
     /// The addresses whose start the renewal may overtake.
@@ -90,6 +94,8 @@ pub(super) struct Leases {
     /// The number of the last renewal.
     number: u64,
     asked_at: Option<Instant>,
+    /// When the last answered renewal was requested.
+    renewed_at: Instant,
     /// The renewals that the master has not answered yet, oldest first. Any other reply is outdated.
     unanswered: VecDeque<Request>,
     /// The last known state of the held addresses.
@@ -151,7 +157,7 @@ impl Leases {
             now.mono,
             busy.flat_map(Group::addresses_up).map(str::to_owned).collect(),
         );
-        self.unanswered.push_back(Request { number, due, busy });
+        self.unanswered.push_back(Request { number, at, due, busy });
         cluster.task(Task::Renew { number, at, addresses });
     }
 
@@ -219,13 +225,17 @@ impl Leases {
             return lost;
         };
         let renewing = self.length.is_some();
+        let age = cluster.clock.now() - std::mem::replace(&mut self.renewed_at, request.at);
+        let has_expired = self.length.is_some_and(|length| age + KERNEL_EARLY >= length.served());
         for (leased, found) in found {
             let before = self.found.insert(leased.clone(), found);
             let address = match leased {
                 Leased::Group { address } => address,
                 Leased::Client { ip } => {
                     if found == Found::Gone && before != Some(Found::Gone) {
-                        let gone = Message::new(request::ADDRESS_GONE).with(field::TEXT, ip.to_string());
+                        let gone = Message::new(request::ADDRESS_GONE)
+                            .with(field::TEXT, ip.to_string())
+                            .with(field::EXPIRED, if has_expired { "1" } else { "0" });
                         cluster.orders.push(GroupOrder::Tell(gone));
                     }
                     continue;

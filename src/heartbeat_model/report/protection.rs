@@ -30,8 +30,10 @@ fn describe(status: &Status) -> (Kind, String) {
         _ if peers().next().is_none() => none("a single node needs none"),
         Some(crm) => match (crm.fencing, crm.needs_quorum) {
             (None, _) => (Kind::Unknown, "unknown; crmd has not reported it".to_owned()),
-            (Some(true), true) => (Kind::Fencing, "fencing and a majority of the nodes".to_owned()),
-            (Some(true), false) => (Kind::Fencing, "fencing".to_owned()),
+            (Some(true), true) if peers().count() > 1 => {
+                (Kind::Fencing, "fencing and a majority of the nodes".to_owned())
+            }
+            (Some(true), _) => (Kind::Fencing, "fencing".to_owned()),
             (Some(false), true) => (Kind::Majority, "majority only; a lost node is not fenced".to_owned()),
             (Some(false), false) => none("nodes that lose contact all run the services"),
         },

@@ -64,6 +64,9 @@ impl Cluster {
             waiting_tools: 0,
             backlog: None,
         });
+        if self.machines[node].had_quorum {
+            self.feed(node, Event::HadQuorum);
+        }
         if let Some(standing) = self.voters[node].standing() {
             self.feed(node, Event::Standing(Some(standing)));
         }
@@ -167,6 +170,12 @@ impl Cluster {
         };
         crmd.waiting_tools -= actions.iter().filter(|a| matches!(a, Action::Answer { .. })).count();
         let (life, connection) = (crmd.life, crmd.connection);
+        if !self.observer.acquainted.contains(&node)
+            && crmd.controller.is_active()
+            && crmd.controller.cluster().members.len() > 1
+        {
+            self.observer.acquainted.insert(node);
+        }
         let voter = &mut self.voters[node];
         if voter.is_running() {
             let is_target = migration_log::incoming(crmd.controller.cib(), &node_name(node))
@@ -195,7 +204,9 @@ impl Cluster {
                 Action::Exit(None) => return self.crmd_has_exited(node),
                 Action::Holdings(holdings) => self.soon(node, 2, Due::Vote(Input::Holdings(holdings))),
                 Action::Answer { .. } | Action::KeepAside { .. } => {}
-                Action::Alert(_) | Action::Changed { .. } | Action::Joined | Action::Leaving => {}
+                Action::Alert(_) | Action::Changed { .. } | Action::Joined => {}
+                Action::RememberQuorum => self.machines[node].had_quorum = true,
+                Action::Leaving => self.machines[node].had_quorum = false,
             }
         }
     }
@@ -223,7 +234,14 @@ impl Cluster {
         };
         if std::mem::replace(&mut crmd.has_lease, is_served && is_there) && is_served && !is_there {
             self.world.note_failure("ip", node, "monitor");
-            self.feed(node, Event::AddressLost { rsc: "ip".to_owned() });
+            let has_expired = self.has_lease_expired;
+            self.feed(
+                node,
+                Event::AddressLost {
+                    rsc: "ip".to_owned(),
+                    has_expired,
+                },
+            );
         }
     }
 }

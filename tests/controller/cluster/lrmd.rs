@@ -4,6 +4,7 @@ use super::{Cluster, Due, Life, Machine};
 use crate::judge::Disturbance;
 use crate::site::{CLONES, node_of};
 use crate::trace;
+use crate::violation::Violation;
 use crate::world::Role;
 use ha_base::ids::JobId;
 use ha_crm_model::agents::LrmOrder;
@@ -149,7 +150,8 @@ impl Cluster {
 
     pub(super) fn agent_ends(&mut self, node: usize, id: u64) {
         let (lrmd, job, call) = self.machines[node].agents.remove(&id).expect("it is running");
-        let (rc, rsc) = (self.world.end(&call), call.order.rsc);
+        let rc = self.world.end(&call);
+        let rsc = call.order.rsc.clone();
         if call.order.interval.is_zero() {
             trace(self.now, node, &format!("{rsc} {} ends with {rc}", call.order.op));
             self.observer.symptoms.has_probe_succeeded |= call.order.op == "monitor" && matches!(rc, OK | PROMOTED);
@@ -159,13 +161,7 @@ impl Cluster {
             self.world.interrupt_migrations();
         }
         let mut ended = Ended { rc, ..Ended::default() };
-        // The operations of `WITH_RESTART` in src/crm/lrmd/calls.rs.
-        if self.site.can_reload
-            && matches!(
-                &*call.order.op,
-                "start" | "promote" | "demote" | "migrate_from" | "reload-agent"
-            )
-        {
+        if self.site.can_reload && call.order.records_restart_parameters() {
             ended.restart = Some(["dir", "ip", "level"].map(str::to_owned).to_vec());
         }
         if rsc == "db" && self.world.role("db", node) > Role::Stopped {
@@ -217,6 +213,9 @@ impl Cluster {
                 Err("the device does not respond".to_owned())
             }
             (How::Reboot | How::Off, Some(target)) => {
+                if self.site.has_two_node_rule() && target != node && !self.observer.acquainted.contains(&node) {
+                    self.world.violate(Violation::FencedByNewcomer(target));
+                }
                 self.observer.fenced.insert(target);
                 self.fenced.extend((!self.kept_off.contains(&target)).then_some(target));
                 match request.how {

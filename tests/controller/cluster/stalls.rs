@@ -12,7 +12,11 @@ impl Machine {
 
 impl Cluster {
     pub fn stall_crmd(&mut self, node: usize, duration: u64) {
-        assert!(duration <= DEADTIME / 2, "the expiry of address leases is not modelled");
+        let has_address = self.site.resources.contains(&"ip");
+        assert!(
+            duration <= DEADTIME / 2 || !has_address,
+            "a stall does not make a lease expire here"
+        );
         if let Some(crmd) = &mut self.machines[node].crmd
             && crmd.backlog.is_none()
         {

@@ -5,8 +5,8 @@ use super::limits::{Disturbance, REACTION};
 use crate::cluster::Cluster;
 use crate::intent::Intent;
 use crate::network::KEEPALIVE;
-use crate::site::{CLONES, Rule};
-use crate::violation::{KnownFault, Violation};
+use crate::site::{CLONES, Rule, node_of};
+use crate::violation::Violation;
 use crate::world::{Effect, Role};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -83,10 +83,7 @@ impl Cluster {
         if self.world.has_effect(Effect::Evict, None, Some(node)) || self.world.is_unhealthy(rsc, node) {
             return Some(Disturbance::Resource);
         }
-        if self.is_leaving(node)
-            || self.misses_reload(rsc, node)
-            || self.intents().any(|intent| self.is_stop_ordered(intent, rsc, node))
-        {
+        if self.is_leaving(node) || self.intents().any(|intent| self.is_stop_ordered(intent, rsc, node)) {
             return Some(Disturbance::Operator);
         }
         if self.world.role(rsc, node) == Role::Promoted && self.observer.unscored.contains(&node) {
@@ -139,6 +136,16 @@ impl Cluster {
         self.site.has_rivals(&family) || is_moved || is_attracted
     }
 
+    /// Whether a member is leaving or unreachable. A move to it may have been ordered before the DC knew that.
+    fn may_lose_target(&self) -> bool {
+        let serving = self.serving_nodes();
+        let mut members = serving
+            .iter()
+            .filter_map(|node| self.controller(*node))
+            .flat_map(|c| c.cluster().members);
+        members.any(|name| !serving.contains(&node_of(&name)) || self.is_leaving(node_of(&name)))
+    }
+
     /// Called before an agent begins a one-shot operation.
     pub fn check_harm(&mut self, rsc: &str, node: usize, op: &str) {
         let Some(&rsc) = self.site.resources.iter().find(|id| **id == rsc) else {
@@ -148,15 +155,13 @@ impl Cluster {
             return;
         }
         self.note_causes();
-        if op == "stop" && self.misses_reload(rsc, node) {
-            self.world
-                .violate(Violation::KnownHarm(KnownFault::RestartInsteadOfReload));
-        }
         let idle = self.observer.idle;
-
+        let may_lose_target = self.may_lose_target();
         let harm = &mut self.observer.harm;
 
-        if harm.may_act_until.get(&node) < Some(&idle) {
+        // The last step of a migration stops nothing, but without it the history would show the resource in transit.
+        let ends_migration = op == "stop" && self.world.has_migrated_from(rsc, node);
+        if harm.may_act_until.get(&node) < Some(&idle) && !ends_migration {
             self.world
                 .violate(Violation::ChangedInMaintenance((rsc.to_owned(), node)));
         }
@@ -169,7 +174,7 @@ impl Cluster {
             ("stop", Role::Running) | ("stop" | "demote", Role::Promoted) if !may_stop => {
                 if !may_move || !is_movable {
                     self.world.violate(self.classify_stop(rsc, node));
-                } else if self.now > self.observer.scored_at + KEEPALIVE {
+                } else if self.now > self.observer.scored_at + KEEPALIVE && !may_lose_target {
                     // The newest promotion score has reached the DC, so the move is final.
                     harm.moving.insert(rsc, departure);
                 }
@@ -181,11 +186,6 @@ impl Cluster {
                 }
             }
             _ => {}
-        }
-        if op == "demote" {
-            self.observer.symptoms.demoted.insert(node);
-        } else if rsc == "db" {
-            self.observer.symptoms.demoted.remove(&node);
         }
     }
 

@@ -4,14 +4,12 @@ use super::limits::Disturbance;
 use crate::cluster::Cluster;
 use crate::network::KEEPALIVE;
 use crate::violation::{KnownFault, Violation};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]
 pub struct Symptoms {
     /// A probe has found a resource running since the last disturbance.
     pub has_probe_succeeded: bool,
-    /// The nodes on which the last action for `db` was a demotion.
-    pub demoted: BTreeSet<usize>,
     pub crmd_started_at: BTreeMap<usize, u64>,
     /// The idle time until which a failed join may have effects.
     failed_join_until: u64,
@@ -30,15 +28,6 @@ impl Cluster {
         }
     }
 
-    /// See [`KnownFault::RestartInsteadOfReload`].
-    pub(super) fn misses_reload(&self, rsc: &str, node: usize) -> bool {
-        let Some(used) = self.world.parameters(rsc, node) else {
-            return false;
-        };
-        let mut wanted = self.intents().filter_map(|intent| intent.parameters.get(rsc));
-        self.world.is_probed(rsc, node) && wanted.any(|wanted| wanted.tuning != used.tuning)
-    }
-
     /// See [`KnownFault::LossDuringChangeOfSettings`].
     pub(super) fn is_change_interrupted(&self) -> bool {
         let serving = self.serving_nodes();
@@ -47,9 +36,7 @@ impl Cluster {
 
     pub(super) fn classify_stop(&self, rsc: &str, node: usize) -> Violation {
         let symptoms = &self.observer.symptoms;
-        if rsc == "db" && symptoms.demoted.contains(&node) && self.world.has_failed(rsc, Some(node)) {
-            Violation::KnownHarm(KnownFault::SecondRecovery)
-        } else if self.is_change_interrupted() {
+        if self.is_change_interrupted() {
             Violation::KnownHarm(KnownFault::LossDuringChangeOfSettings)
         } else if self.observer.idle < symptoms.failed_join_until {
             Violation::KnownHarm(KnownFault::SplitByJoiningNode)

@@ -14,6 +14,8 @@ const INTERVAL: u64 = 500;
 
 #[derive(Debug, Default)]
 pub struct Observer {
+    /// The nodes that have been in a partition with another since they booted.
+    pub acquainted: BTreeSet<usize>,
     pub is_on: bool,
     /// The idle time so far.
     pub idle: u64,

@@ -47,6 +47,10 @@ impl Cluster {
         if self.site.has_witness() {
             return self.reaches_witness(member) && !rivals.any(|rival| self.reaches_witness(*rival));
         }
+        if self.site.has_two_node_rule() {
+            let acquainted = &self.observer.acquainted;
+            return acquainted.contains(&member) && !rivals.any(|rival| acquainted.contains(rival));
+        }
         self.site.stop_within.is_none() && self.site.has("no-quorum-policy", "ignore") && rivals.next().is_none()
     }
 

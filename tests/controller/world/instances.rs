@@ -8,8 +8,6 @@ use ha_crm_model::agents::LrmOrder;
 #[derive(Debug)]
 pub(super) struct Instance {
     parameters: Parameters,
-    /// A probe has replaced the record of its start.
-    is_probed: bool,
     is_cleaned_up: bool,
     /// The first operation that has named another instance.
     first_miss: Option<String>,
@@ -27,12 +25,6 @@ impl World {
             .map(|instance| &instance.parameters)
     }
 
-    pub fn is_probed(&self, rsc: &str, node: usize) -> bool {
-        self.instances
-            .get(&(rsc.to_owned(), node))
-            .is_some_and(|instance| instance.is_probed)
-    }
-
     pub fn note_cleanup(&mut self, rsc: &str, node: usize) {
         if let Some(instance) = self.instances.get_mut(&(rsc.to_owned(), node)) {
             instance.is_cleaned_up = true;
@@ -42,7 +34,6 @@ impl World {
     pub(super) fn create_instance(&mut self, order: &LrmOrder, node: usize) {
         let instance = Instance {
             parameters: parameters_of(order),
-            is_probed: false,
             is_cleaned_up: false,
             first_miss: None,
         };
@@ -57,11 +48,12 @@ impl World {
         let Some(instance) = self.instances.get_mut(&place) else {
             return;
         };
-        instance.is_probed |= op == "probe";
         if op == "probe" || op == "reload-agent" {
             instance.parameters.tuning = parameters_of(order).tuning;
         }
-        if !is_running || instance.parameters.dir == parameters_of(order).dir {
+        // As with Pacemaker, these get the new parameters. The stop that follows must not.
+        let may_miss = matches!(op, "notify" | "demote" | "monitor");
+        if may_miss || !is_running || instance.parameters.dir == parameters_of(order).dir {
             return;
         }
         let is_migrating = op.starts_with("migrate") || op == "stop" && self.migrations.contains_key(&order.rsc);
@@ -73,8 +65,6 @@ impl World {
             op
         };
         let first = instance.first_miss.get_or_insert(name.to_owned()).clone();
-        if !matches!(op, "notify" | "demote" | "monitor") {
-            self.violate(Violation::WrongInstance { place, first });
-        }
+        self.violate(Violation::WrongInstance { place, first });
     }
 }

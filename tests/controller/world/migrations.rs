@@ -1,6 +1,6 @@
 //! The migrations that have not been completed, and what has happened during them.
 
-use super::World;
+use super::{Role, World};
 use std::collections::BTreeSet;
 
 #[derive(Debug, Default)]
@@ -15,6 +15,14 @@ pub(super) struct Migration {
 }
 
 impl World {
+    pub fn has_migrated_from(&self, rsc: &str, node: usize) -> bool {
+        self.role(rsc, node) == Role::Stopped
+            && self
+                .migrations
+                .get(rsc)
+                .is_some_and(|migration| migration.source == node)
+    }
+
     pub fn interrupt_migrations(&mut self) {
         for migration in self.migrations.values_mut() {
             migration.is_interrupted = true;

@@ -14,9 +14,13 @@ fn left(crm: &Crm, node: &str) -> Option<u32> {
 
 /// Two nodes with one virtual IP, and a deadtime that allows a lease of 2 s.
 fn pair(test: &str) -> Option<(Crm, &'static str)> {
+    pair_with(test, "3s")
+}
+
+fn pair_with(test: &str, deadtime: &'static str) -> Option<(Crm, &'static str)> {
     let setup = Setup {
         nodes: TWO.to_vec(),
-        deadtime: "3s",
+        deadtime,
         more: "crm on\n".into(),
         haresources: String::new(),
         ..Setup::default()
@@ -72,7 +76,31 @@ fn an_address_that_the_cluster_leaves_alone_stays_without_heartbeat() {
     stays("the address stays", Duration::from_secs(4), || crm.has_vip(holder));
 }
 
-/// The lease expired while the node was stalled, or the address was removed. Detecting that needs no monitor.
+#[test]
+fn an_address_that_expires_during_a_stall_is_restored_under_its_running_dependents() {
+    let Some((crm, holder)) = pair_with("crm-lease-stall", "14s") else {
+        return;
+    };
+    let c = &crm.c;
+    c.recorder("app");
+    c.shell(
+        holder,
+        "crm configure primitive app heartbeat:app meta target-role=Stopped && crm configure group g vip app",
+    )
+    .good("crm");
+    c.shell(holder, "crm -w resource start app").good("crm");
+    // The lease then expires 3 s before the node would count as dead.
+    c.wait("a renewal is nearly due", || left(&crm, holder) == Some(11));
+    c.lab.freeze(holder).expect("frozen");
+    c.wait("the lease expires", || !crm.has_vip(holder));
+    c.lab.thaw(holder).expect("thawed");
+    c.wait("it has a lease again", || left(&crm, holder).is_some());
+    crm.wait_idle(holder);
+    assert_eq!(c.calls(holder), ["app start"], "{}", crm.logs());
+    assert!(!c.shell(holder, "cibadmin -Q").good("cibadmin").contains("fail"));
+}
+
+/// Detecting that the address was removed needs no monitor.
 #[test]
 fn an_address_that_is_gone_is_set_again() {
     let Some((crm, holder)) = pair("crm-lease-gone") else {

@@ -21,6 +21,7 @@ mod partitions;
 mod pcs;
 mod quorum;
 mod storage;
+mod two_nodes;
 mod unique;
 
 pub use harness::{Crm, THREE, TWO, dummy, stays, vip, xml};

@@ -1,7 +1,7 @@
 //! Per-resource state: queued, running and recurring operations, and retained results.
 
-use super::{Action, Ended};
-use crate::agents::operation::{Finished, Known, LrmOrder, Pending, Status, route};
+use super::{Action, Ended, RETRY_AFTER};
+use crate::agents::operation::{Finished, Known, LrmOrder, Pending, RESTORE, Status, route};
 use crate::agents::protocol::Report;
 use crate::agents::status::UNKNOWN;
 use ha_base::ids::JobId;
@@ -13,6 +13,9 @@ use std::collections::{BTreeMap, VecDeque};
 /// Bytes of output retained for a crmd that reconnects.
 pub(super) const KEPT_OUTPUT: usize = 256;
 
+/// If a monitor reports a shortage for longer than this, the shortage may be the service's own, and counts as its failure.
+const MAX_SHORTAGE: Duration = Duration::from_secs(60);
+
 /// An accepted request.
 #[derive(Debug)]
 pub(super) struct Call {
@@ -20,6 +23,8 @@ pub(super) struct Call {
     pub(super) id: u64,
     /// The earliest start time.
     pub(super) due: Instant,
+    /// An inconclusive check is disregarded until this time.
+    pub(super) expires: Instant,
 }
 
 #[derive(Debug)]
@@ -53,6 +58,8 @@ pub(super) struct Resource {
     pub(super) recurring: Vec<Recurring>,
     pub(super) running: Option<Running>,
     pub(super) last: Option<Finished>,
+    /// The result before `last`, if that is a demotion.
+    pub(super) before_demotion: Option<Finished>,
     pub(super) failure: Option<Finished>,
     /// Drop the resource once it is idle.
     pub(super) forgotten: bool,
@@ -67,6 +74,7 @@ impl Resource {
             recurring: Vec::new(),
             running: None,
             last: None,
+            before_demotion: None,
             failure: None,
             forgotten: false,
         }
@@ -134,6 +142,15 @@ impl Resource {
             return;
         };
         again.call.due = now + interval;
+        // No recovery could run either while the agent cannot even be started. But the DC waits for a first result.
+        let is_unstartable = ended.status == Some(Status::Failed) && again.last.is_some();
+        if ended.is_inconclusive() && (now < again.call.expires || is_unstartable) {
+            if again.last.is_none() {
+                again.call.due = now + RETRY_AFTER;
+            }
+            return;
+        }
+        again.call.expires = again.call.due + MAX_SHORTAGE;
         let mut finished = again.call.finished(ended, queued, *wall);
         let same = again
             .last
@@ -184,12 +201,23 @@ impl Resource {
         }
     }
 
+    /// Withdraws the results of the monitors that have missed an expired address, and runs them again.
+    pub(super) fn recheck(&mut self, now: Instant) {
+        for again in &mut self.recurring {
+            if let Some(missed) = again.last.take_if(|last| last.rc == NOT_RUNNING) {
+                self.failure.take_if(|failure| failure.call_id == missed.call_id);
+                again.call.due = now;
+            }
+        }
+    }
+
     pub(super) fn keep(&mut self, finished: &Finished) {
         // A notification about another instance does not reflect the state of this one.
-        if finished.op == "notify" || self.forgotten {
+        if finished.op == "notify" || finished.op == RESTORE || self.forgotten {
             return;
         }
-        self.last = Some(kept(finished));
+        let before = self.last.replace(kept(finished));
+        self.before_demotion = if finished.op == "demote" { before } else { None };
         if is_failure(finished) {
             self.failure = Some(kept(finished));
         }
@@ -201,11 +229,19 @@ impl Resource {
             !self
                 .last
                 .iter()
+                .chain(&self.before_demotion)
                 .chain(self.recurring.iter().filter_map(|r| r.last.as_ref()))
                 .any(told)
         });
         let again = self.recurring.iter().filter_map(|r| r.last.as_ref());
-        let history = self.last.iter().chain(failure).chain(again).cloned().collect();
+        let history = self
+            .last
+            .iter()
+            .chain(&self.before_demotion)
+            .chain(failure)
+            .chain(again)
+            .cloned()
+            .collect();
         let now = self.running.iter().filter_map(|r| match &r.work {
             Work::Once(call) => Some(call),
             Work::Again(..) => None,

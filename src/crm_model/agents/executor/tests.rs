@@ -408,3 +408,35 @@ proptest! {
         prop_assert_eq!(b.executor.recurring_now, 0);
     }
 }
+
+#[test]
+fn a_check_that_reports_a_shortage_is_disregarded_for_a_limited_time() {
+    #[rustfmt::skip]
+    let table = [
+        // interval  has passed  status          second of the failure
+        (0,          false,      Status::Done,   Some(20)),
+        (10_000,     false,      Status::Failed, Some(20)),
+        (10_000,     true,       Status::Done,   Some(70)),
+        (10_000,     true,       Status::Failed, None),
+    ];
+    for (interval, has_passed, status, expected) in table {
+        let mut b = Bench::default();
+        b.order("a", "monitor", interval);
+        if has_passed {
+            b.ended("a", 0);
+        }
+        let failed_at = (0..300).find(|second| {
+            b.at(second * 1000);
+            let ended = Ended {
+                rc: 1,
+                status: Some(status),
+                was_hindered: true,
+                ..Ended::default()
+            };
+            b.running
+                .remove("a")
+                .is_some_and(|job| !b.handle(Event::Ended { job, ended }).is_empty())
+        });
+        assert_eq!(failed_at, expected, "{interval} {has_passed} {status:?}");
+    }
+}

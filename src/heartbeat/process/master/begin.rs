@@ -118,7 +118,11 @@ impl Beginning {
                 log::error!("the master process died; the heir process is taking over with {held}{stop}");
                 checkpoint
             }
-            None => first_checkpoint(me.clone(), &cf, texts)?,
+            None => {
+                // A killed heartbeat leaves this file behind, and its node may have been fenced since.
+                let _ = fs::remove_file(paths::crm_had_quorum());
+                first_checkpoint(me.clone(), &cf, texts)?
+            }
         };
         let priority = cf.realtime.then_some(cf.rtprio);
         let leases = LeaseThread::start(Leases::new(&mut cf, resumed)?, priority)?;
