@@ -64,6 +64,8 @@ def all_forms() -> list[Form]:
     databases = ["servers::postgresql_with_pgsql_survives_its_master", "servers::postgresql_with_paf_survives_its_master",
                  "servers::redis_survives_its_master", "servers::mariadb_with_galera_survives_a_master"]
     sites = "differential::generated_sites_are_never_down_for_longer_than_with_hb3"
+    cases = "execution::generated_cases_are_carried_out_as_by_pacemaker"
+    responses = "execution::maintenance_and_every_response_to_a_failure_are_handled_as_by_pacemaker"
     upgrades = [f"releases::{mode}_upgrades_from_each_release" for mode in ("haresources", "the_crm", "hb_vrrp")]
     upgrades.append("releases::a_cluster_with_a_witness_upgrades_one_host_at_a_time")
     upgrades.append("releases::a_large_family_stays_together_beside_the_last_release")
@@ -159,6 +161,12 @@ def all_forms() -> list[Form]:
              [Test("agents", "calls::every_fence_agent_can_be_configured_as_its_page_says")], ("lab", "agents")),
         Form("databases", "failover of PostgreSQL, Redis and Galera",
              [Test("agents", test, load=1.5) for test in databases], ("lab", "agents", "databases")),
+        Form("pacemaker", "210 generated cases compared with a live Pacemaker",
+             [Test("pacemaker", cases, {"HA_TEST_SEED": first, "HA_TEST_COUNT": 30}, load=1.5) for first in range(0, 210, 30)]
+             + [Test("pacemaker", responses, load=1.0)], ("lab", "pacemaker")),
+        Form("pacemaker-databases", "MariaDB, PostgreSQL and Redis under both managers",
+             [Test("pacemaker", f"databases::{server}_loses_no_more_rows_than_with_pacemaker", load=1.5)
+              for server in ("mariadb", "postgresql", "redis")], ("lab", "pacemaker", "databases")),
         # These tests share a directory of stripped programs, so their load makes them run one at a time.
         Form("install", "install.sh over earlier installations, and with lib64",
              [Test("install", test, load=MAX_LOAD) for test in installations], ("lab",)),

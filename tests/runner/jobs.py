@@ -10,9 +10,9 @@ ROOT = Path(__file__).resolve().parents[2]
 TIMES = ROOT / "tests/runner/times.txt"
 
 # Suites with timeouts. All other suites only compute.
-TIMED = {"agents", "gui", "install", "interop", "lab", "lab_tool", "lrmd", "units", "vm", "vrrp"}
+TIMED = {"agents", "gui", "install", "interop", "lab", "lab_tool", "lrmd", "pacemaker", "units", "vm", "vrrp"}
 # Suites in which each test is a job. The tests of other suites are short, or share a fixture, and run as one job.
-SPLIT = {"agents", "controller", "interop", "lab", "lab_tool", "lrmd", "membership", "sim", "units", "vrrp"}
+SPLIT = {"agents", "controller", "interop", "lab", "lab_tool", "lrmd", "membership", "pacemaker", "sim", "units", "vrrp"}
 VM_LOAD = 1.5
 # Wall and CPU seconds assumed for a job that is not in times.txt. Jobs below both are omitted from that file.
 DEFAULT_TIMES = (5.0, 0.6)

@@ -40,6 +40,7 @@ fn shellcheck_finds_nothing() {
         "tests/guests",
         "tests/interop",
         "tests/machine",
+        "tests/pacemaker",
         "tests/vm",
         "tests/vm/guest",
     ] {

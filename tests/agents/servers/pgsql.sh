@@ -14,7 +14,7 @@ create() {
 		dynamic_shared_memory_type = mmap
 		wal_keep_size = 64
 	END
-	echo "host replication all 10.77.0.0/24 trust" >>$data/pg_hba.conf
+	echo "host replication,all all 10.77.0.0/24 trust" >>$data/pg_hba.conf
 	pg pg_ctl -D $data -l /var/log/db/log start
 	sql "create table t (n int)"
 }
@@ -25,3 +25,7 @@ insert() { sql "insert into t values ($1)"; }
 rows() { sql "select n from t"; }
 writable() { sql "set synchronous_commit = local; insert into t values (-1)"; }
 rejoin() { copy_of "$1"; install -d -o postgres /var/log/db/tmp; pg touch /var/log/db/tmp/rep_mode.conf /var/log/db/tmp/recovery.conf; }
+send() { timeout 1 /usr/lib/postgresql/15/bin/psql -h 10.77.0.160 -U postgres -c "insert into t values ($1)"; }
+crash() { read -r pid <$data/postmaster.pid; kill -9 "$pid" $(pgrep -P "$pid"); }
+# The agent refuses to start a former master until its data has been replaced.
+repair() { rejoin "$1"; crm_resource --cleanup -r db -N "$(uname -n)"; }

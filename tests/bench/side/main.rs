@@ -16,6 +16,8 @@ mod managers;
 mod model;
 mod observer;
 mod owners;
+#[path = "../../common/pacemaker.rs"]
+mod pacemaker;
 mod plot;
 mod programs;
 mod race;

@@ -4,7 +4,7 @@
 //! All run in `hb_lab` labs. The other programs run from their unpacked Debian packages, mounted as an overlay on each
 //! node.
 
-use crate::managers;
+use crate::{managers, pacemaker};
 use ha::lab::{Config, Lab, Options};
 use std::fmt;
 use std::io;
@@ -251,7 +251,7 @@ impl Pair {
             return self.lab.stop(node).and_then(well);
         }
         match self.kind.program {
-            Program::Pacemaker => self.shell(node, managers::STOP),
+            Program::Pacemaker => self.shell(node, pacemaker::STOP),
             _ => self.shell(node, "kill $(cat /run/k.pid)"),
         }
     }
