@@ -273,3 +273,25 @@ fn the_source_of_a_migration_that_maintenance_has_interrupted_is_not_monitored()
     assert!(!has_fail_count(&cluster));
     cluster.recover().unwrap();
 }
+
+/// A node that was cut off with such a CIB would start everything without fencing its peer.
+#[test]
+fn no_node_ever_has_a_cib_without_a_deleted_member() {
+    let mut cluster = running(single("fs"));
+    let lacks_member = |cluster: &Cluster| {
+        let entries = |node| cluster.controller(node).unwrap().cib().section("nodes").unwrap();
+        (0..2).any(|node| entries(node).children.len() < 2)
+    };
+    cluster.take(DeleteNode(Dc));
+    assert!(!cluster.run_until(5000, lacks_member));
+}
+
+#[test]
+fn a_refresh_during_a_reload_leaves_the_master_alone() {
+    let mut site = database();
+    site.can_reload = true;
+    for seed in crate::random::seeds(24) {
+        let steps = [(0, Tune("db")), (seed % 24, Refresh(None))];
+        assert_eq!(run(&site, seed, &steps), Ok(()), "{seed}");
+    }
+}

@@ -399,7 +399,7 @@ impl LocalExecutor {
     ) -> Vec<Out> {
         log::error!("{} {}: {reason}", operation.rsc, operation.name);
         if operation.name == messages::NOTIFY {
-            return self.notified(&operation.rsc, &operation.key);
+            return self.confirm_unrecorded(&operation.rsc, &operation.key);
         }
         self.note_end(&operation.rsc, &operation.key, false);
         let record = Record {
@@ -412,8 +412,8 @@ impl LocalExecutor {
         self.publish(cib, &record)
     }
 
-    /// A notification counts as delivered, whatever its result.
-    fn notified(&mut self, rsc: &str, key: &str) -> Vec<Out> {
+    /// Reports success without a history entry. A notification counts as delivered, whatever its result.
+    fn confirm_unrecorded(&mut self, rsc: &str, key: &str) -> Vec<Out> {
         self.note_end(rsc, key, true);
         vec![Out::Reply(Reply::to_key(key, true))]
     }
@@ -541,7 +541,16 @@ impl LocalExecutor {
             if finished.rc != OK {
                 log::warn!("{} notify: failed with {}; ignored", finished.rsc, finished.rc);
             }
-            return self.notified(&finished.rsc, &finished.key);
+            return self.confirm_unrecorded(&finished.rsc, &finished.key);
+        }
+        // A reload does not reveal the role. If the history has been cleared, a probe must find it.
+        let is_reloaded = finished.op == RELOAD && finished.rc == OK;
+        if is_reloaded
+            && history::lines_of(&self.mirror, self.node(), &finished.rsc)
+                .next()
+                .is_none()
+        {
+            return self.confirm_unrecorded(&finished.rsc, &finished.key);
         }
         // The resource may have been cleared since the request arrived.
         let agent = ours.as_ref().and_then(|o| agent_of(o).ok());

@@ -9,7 +9,7 @@ use super::member::{AGAIN, copy_text, read_copy};
 use super::node_state::{self, Seen};
 use super::quorum::Quorum;
 use super::types::{Action, Committed, Refused};
-use crate::cib::{Edit, Element, Reach, Version};
+use crate::cib::{Cib, Edit, Element, Reach, Version};
 use ha_base::ids::NodeName;
 use ha_base::msg::{Message, Value};
 use ha_base::time::Instant;
@@ -753,6 +753,7 @@ impl Membership {
                     coordinator.settle(id, n, configuration, Ok(Committed { version, quorum }));
                 }
                 None => {
+                    let change = self.keep_members(change);
                     self.commit(change, Some(id), false);
                     self.restore_members();
                 }
@@ -761,13 +762,24 @@ impl Membership {
         }
     }
 
-    /// Recreates what a change has deleted of the members. The policy would assume that such a node runs nothing.
-    fn restore_members(&mut self) {
+    /// Extends a change so that the members stay configured. A separate commit might not reach every node.
+    fn keep_members(&self, mut change: Change) -> Change {
+        if !change.edits.iter().any(node_state::may_remove_entry) {
+            return change;
+        }
+        let mut changed = self.cib.clone();
+        if change.make(&mut changed).is_ok() {
+            let mut entries = self.missing_members(&changed);
+            entries.retain(|edit| !edit.is_of_status());
+            change.edits.extend(entries);
+        }
+        change
+    }
+
+    /// The edits that recreate what a CIB lacks of the members. The policy would assume that such a node runs nothing.
+    fn missing_members(&self, cib: &Cib) -> Vec<Edit> {
         let seen = |&n: &usize| {
-            let uuid = self
-                .nodes
-                .uuid(n)
-                .filter(|uuid| node_state::is_missing(&self.cib, uuid))?;
+            let uuid = self.nodes.uuid(n).filter(|uuid| node_state::is_missing(cib, uuid))?;
             Some(Seen {
                 name: self.nodes.name(n).to_string(),
                 uuid: uuid.to_owned(),
@@ -778,8 +790,12 @@ impl Membership {
             })
         };
         let missing: Vec<Seen> = self.view.iter().flat_map(|v| &v.members).filter_map(seen).collect();
-        if !missing.is_empty() {
-            let edits = node_state::edits(&self.cib, &missing);
+        node_state::edits(cib, &missing)
+    }
+
+    fn restore_members(&mut self) {
+        let edits = self.missing_members(&self.cib);
+        if !edits.is_empty() {
             self.commit(
                 Change {
                     edits,

@@ -45,7 +45,9 @@ impl Cluster {
             .iter()
             .filter(|other| self.is_cut(member, **other) || self.is_cut(**other, member));
         if self.site.has_witness() {
-            return self.reaches_witness(member) && !rivals.any(|rival| self.reaches_witness(*rival));
+            // The protocol ends on a lone node whose ha.cf has turned it off.
+            let is_voting = self.voters[member].loaded != Setting::Off;
+            return is_voting && self.reaches_witness(member) && !rivals.any(|rival| self.reaches_witness(*rival));
         }
         if self.site.has_two_node_rule() {
             let acquainted = &self.observer.acquainted;
