@@ -164,8 +164,11 @@ fn the_shell_reports_with_plans_and_names_what_is_misspelt() {
     for node in ["hello", "web"] {
         must_say(c, "a misspelt property", node, "did you mean no-quorum-policy?");
     }
-    c.shell("web", "crm_attribute -D -n no-qourum-policy")
-        .good("the remedy");
+    c.shell(
+        "web",
+        "crm_attribute -D -n no-qourum-policy && crm configure property no-quorum-policy=ignore",
+    )
+    .good("the remedy");
     // Only the node that runs an agent reads its meta-data.
     let holder = crm.holders()[0];
     c.shell("web", "crm resource param vip set iflable x")

@@ -253,6 +253,7 @@ fn a_crm_address_restarts_without_a_warning_and_a_hung_crmd_is_reported_on_its_n
     let crm = Crm { c, nodes: TWO.to_vec() };
     crm.wait_partition(&TWO, true);
     crm.property("node1", "stonith-enabled", "false");
+    crm.property("node1", "no-quorum-policy", "ignore");
     let c = &crm.c;
     let restart = format!(
         "crm -w configure primitive ip IPaddr params ip={VIP} && sleep 1 && crm -w resource stop ip && sleep 5 && \
