@@ -23,6 +23,13 @@ pub fn database() -> Site {
         .with_parts(&[Database])
 }
 
+fn reloadable_database() -> Site {
+    Site {
+        can_reload: true,
+        ..database()
+    }
+}
+
 fn group() -> Site {
     single("fs")
         .with_resources(&[("ip", "restart", ""), ("app", "restart", "")])
@@ -288,10 +295,37 @@ fn no_node_ever_has_a_cib_without_a_deleted_member() {
 
 #[test]
 fn a_refresh_during_a_reload_leaves_the_master_alone() {
-    let mut site = database();
-    site.can_reload = true;
+    let site = reloadable_database();
     for seed in crate::random::seeds(24) {
         let steps = [(0, Tune("db")), (seed % 24, Refresh(None))];
+        assert_eq!(run(&site, seed, &steps), Ok(()), "{seed}");
+    }
+}
+
+/// The new crmd has no score yet, and cancels the master's monitor. The failed stop then prevents the demotion.
+#[test]
+fn a_reloaded_master_is_still_known_to_the_next_crmd() {
+    let site = reloadable_database().with_properties(&[("stonith-enabled", "false")]);
+    let steps = [
+        (0, Tune("db")),
+        (1000, AgentFails("stop", false)),
+        (1000, KillCrmd(Owner("web"), 50)),
+    ];
+    for seed in crate::random::seeds(5) {
+        assert_eq!(run(&site, seed, &steps), Ok(()), "{seed}");
+    }
+}
+
+#[test]
+fn a_master_that_has_recovered_from_a_failed_reload_is_reloaded_again() {
+    let steps = [
+        (0, AgentFails("reload-agent", false)),
+        (0, Tune("db")),
+        (0, Rest),
+        (0, Tune("db")),
+    ];
+    let site = reloadable_database().with_preferences(&[("dbs", 1, 500)]);
+    for seed in crate::random::seeds(10) {
         assert_eq!(run(&site, seed, &steps), Ok(()), "{seed}");
     }
 }

@@ -21,9 +21,9 @@ pub(super) fn compare(
         return;
     }
     let params = primitive.params_on(node);
-    let last_start = entries
-        .iter()
-        .rposition(|e| ["start", "migrate_from"].contains(&&*e.operation));
+    // A promotion replaces the entry of the start.
+    let is_start = |e: &Entry| ["start", "promote", "migrate_from"].contains(&&*e.operation);
+    let last_start = entries.iter().rposition(is_start);
     for (i, e) in entries.iter().enumerate() {
         // A pending start is checked too, because it uses the parameters from the time of the request.
         let pending = e.status == PENDING && e.operation != "start";
@@ -31,7 +31,7 @@ pub(super) fn compare(
             continue;
         }
         let recurring = !e.interval.is_zero();
-        if !recurring && !e.is_probe() && !["start", "promote", "migrate_from"].contains(&&*e.operation) {
+        if !recurring && !e.is_probe() && !is_start(e) {
             continue;
         }
         let operation = primitive

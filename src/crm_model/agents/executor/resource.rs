@@ -4,10 +4,11 @@ use super::{Action, Ended, RETRY_AFTER};
 use crate::agents::operation::{Finished, Known, LrmOrder, Pending, RESTORE, Status, route};
 use crate::agents::protocol::Report;
 use crate::agents::status::UNKNOWN;
+use crate::transition::operation::RELOAD;
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_scripts::agent::Agent;
-use ha_scripts::status::{FAILED, NOT_RUNNING};
+use ha_scripts::status::{FAILED, NOT_RUNNING, PROMOTED};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Bytes of output retained for a crmd that reconnects.
@@ -216,7 +217,15 @@ impl Resource {
         if finished.op == "notify" || finished.op == RESTORE || self.forgotten {
             return;
         }
-        let before = self.last.replace(kept(finished));
+        let mut result = kept(finished);
+        // A reload does not reveal the role, so it must not hide a promotion.
+        if finished.op == RELOAD && !is_failure(finished) {
+            let Some(last) = &self.last else { return };
+            if last.op == "promote" || last.rc == PROMOTED {
+                result.op = "promote".to_owned();
+            }
+        }
+        let before = self.last.replace(result);
         self.before_demotion = if finished.op == "demote" { before } else { None };
         if is_failure(finished) {
             self.failure = Some(kept(finished));
