@@ -117,11 +117,13 @@ impl Controller {
 
     pub(super) fn planning_view_active(&mut self, start_from: Instant) {
         // There is no reason to wait for lost nodes if the plan fences them, or if it starts nothing.
-        let is_prompt = self.quorum.protection.mode().is_none()
-            && match self.membership.has_quorum() {
-                true => self.has_fencing() && starts_wait_for_fencing(self.cib()) && !self.membership.has_live_rival(),
-                false => !ignores_quorum(self.cib()),
-            };
+        let is_prompt = if self.quorum.protection.mode().is_some() {
+            false
+        } else if self.membership.has_quorum() {
+            self.has_fencing() && starts_wait_for_fencing(self.cib()) && !self.membership.has_live_rival()
+        } else {
+            !ignores_quorum(self.cib())
+        };
         self.planning.start_from = if is_prompt { self.now.mono } else { start_from };
         if self.planning.is_view_expected {
             return;
