@@ -43,14 +43,12 @@ fn running(site: Site) -> Cluster {
     cluster
 }
 
+fn status_text(cluster: &Cluster) -> String {
+    cluster.controller(0).unwrap().cib().status().to_bare()
+}
+
 fn has_fail_count(cluster: &Cluster) -> bool {
-    cluster
-        .controller(0)
-        .unwrap()
-        .cib()
-        .status()
-        .to_bare()
-        .contains("fail-count")
+    status_text(cluster).contains("fail-count")
 }
 
 #[test]
@@ -169,14 +167,7 @@ fn dampened_values_of_all_nodes_are_written_together() {
         cluster.run_until(pause, |_| false);
         (
             cluster.world.outages.len(),
-            cluster
-                .controller(0)
-                .unwrap()
-                .cib()
-                .status()
-                .to_bare()
-                .matches("\"1000\"/>")
-                .count(),
+            status_text(&cluster).matches("\"1000\"/>").count(),
         )
     };
     // The monitors run every 10 s, and 4 s apart.
