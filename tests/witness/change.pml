@@ -4,7 +4,8 @@
  * voters. Under any other settings, it may keep its lease indefinitely. The administrator may want any settings on any node
  * at any time, so a node may begin a change whenever it likes. The checked property is that there are never two writers.
  *
- * With two nodes there is a witness, and with more there is none. With four, the change replaces node 2 with node 3. */
+ * With two nodes there is a witness, and with more there is none. With four, the change replaces node 2 with node 3.
+ * With WAIVER, node 1 can shut down cleanly, and node 0 then changes the settings alone. */
 #ifndef NODES
 #define NODES 2
 #endif
@@ -25,6 +26,7 @@ byte told[NODES];		/* the nodes that have heard this one since it last stored a 
 byte voted[NODES];		/* those of them that have voted for it under its goal */
 bit  writes[NODES];
 byte changes;
+bit  marked, waived;		/* node 1 has its leave marker; node 0 has a waiver */
 
 byte j, k, fenced, present, count;	/* 0 between steps */
 inline clear() { k = 0; fenced = 0; present = 0; count = 0 }
@@ -57,7 +59,7 @@ inline find_fenced(i) {
 /* A change needs every node but one that a majority of the nodes has fenced. That node is `absent`, or none is. */
 inline find_present(i, absent) {
 	find_fenced(i);
-	present = PEERS(i) & ~(NODES > 2 -> fenced & absent : 0)
+	present = PEERS(i) & ~(NODES > 2 -> fenced & absent : waived << 1)
 }
 
 inline store(i, goal, absent) {
@@ -121,7 +123,21 @@ active [NODES] proctype node() {
 	:: d_step { parties[i] && obeys[i] == next[i] && (voted[i] & parties[i]) == parties[i] ->	/* it is complete */
 		first[i] = obeys[i]; parties[i] = 0; saw_goal[i] = 0; told[i] = 0; voted[i] = 0
 	}
-	:: d_step { !writes[i] ->	/* a start needs each other voter to be fenced, or to report that it is empty */
+#ifdef WAIVER
+	:: d_step { i == 1 && !writes[1] && obeys[0] == obeys[1] -> marked = 1; waived = 1 }
+	:: d_step { i == 0 && waived -> writes[0] = 1; assert(!writes[1]) }
+	:: d_step { i == 0 && waived -> waived = 0 }
+	/* Node 0 votes for no other node until it has stored the end of a change without parties. */
+	:: d_step { i == 0 && !parties[0] && obeys[0] == next[0] -> first[0] = obeys[0] }
+#ifdef VOTES_FOR_ALL
+	:: d_step { i == 1 && !waived && obeys[0] == obeys[1] -> marked = 0 }
+#else
+	:: d_step { i == 1 && !waived && obeys[0] == obeys[1] && (parties[0] || (first[0] == next[0] && obeys[0] == next[0])) ->
+		marked = 0
+	}
+#endif
+#endif
+	:: d_step { !writes[i] && !(i == 1 && marked) ->	/* a start needs each other voter to be fenced, or to report that it is empty */
 		find_fenced(i);
 		writes[i] = 1;
 		EACH(j, PEERS(i) & ~fenced) writes[i] = writes[i] && obeys[j] == obeys[i] && VOTES(j, i) && !writes[j] END;

@@ -3,6 +3,7 @@
  * Two nodes want one group, and the third voter is the witness or a third node. Time passes in ticks, and only the watchdog is
  * ever forced to act, so the runs include every loss, cut, delay, frozen or killed daemon and hung stop. A voter may vote at
  * any time, which covers any policy of the witness. The checked property is that there are never two writers.
+ * With ADDRESSES, the group is a leased address, and the kernel removes it in place of the watchdog.
  * change.pml adds changes of the settings and of the voters. */
 #ifndef T
 #define T 1			/* a vote is valid for T from its stamp */
@@ -10,14 +11,20 @@
 #ifndef W
 #define W 2			/* the watchdog fires if it is not fed for more than W */
 #endif
-#ifndef D
+#if !defined D && defined ADDRESSES
+#define D (T + 2)
+#elif !defined D
 #define D (T + 2 * W + 1)	/* the length of a promise, with a margin of 1 */
 #endif
 #define IDLE 0
 #define CLAIMS 1		/* has claimed the group, but has not started it */
 #define RUNS 2
 #define STOPS 3			/* is still writing */
+#ifdef ADDRESSES
+#define WRITES(i) (state[i] >= RUNS && dog[i] > 0)
+#else
 #define WRITES(i) (state[i] >= RUNS)
+#endif
 #define PEER(i) (2 * (i))	/* index of the other node as a voter for i */
 #define THIRD(i) (2 * (i) + 1)
 #define DOWN(x) x = (x > 0 -> x - 1 : 0)
@@ -29,7 +36,7 @@ byte wire[4];		/* a vote in transit: the ticks for which it will still be valid 
 bit  says[4];		/* sent with the vote: "I claim nothing" (peer), or "the other node has expired" (third voter) */
 bit  asked[2];		/* the stamp of the peer's vote was made during the current claim */
 byte lease[2], bare[2], out[2];	/* at the node: how long the votes, and what they say, remain valid */
-byte state[2], dog[2];
+byte state[2], dog[2];	/* the ticks until the watchdog fires, or the address is gone */
 bit  feeding[2];	/* has checked the clock, but has not yet written to the device */
 bit  mark[2], bye[2], waived[2];	/* i's leave marker; its goodbye in transit; i has a waiver */
 bit  manual[2];		/* i's waiver came from meatclient */
@@ -69,20 +76,11 @@ inline tick(i) {	/* everything that the daemon of node i times */
 }
 inline bark(i) {	/* the watchdog of node i */
 	if
-#ifndef NO_WATCHDOG
+#if !defined NO_WATCHDOG && !defined ADDRESSES
 	:: WRITES(i) && GUARDED(i) && dog[i] == 0 -> reset(i)
 #endif
 	:: else -> DOWN(dog[i])
 	fi
-}
-
-inline receive(i, p, said) {
-	MAX(lease[i], wire[p]);
-	if :: says[p] -> MAX(said, wire[p]) :: else fi;
-	wire[p] = 0; says[p] = 0;
-#ifdef LAPSE_UNDONE
-	if :: state[i] == STOPS -> state[i] = RUNS :: else fi
-#endif
 }
 
 #ifdef OWN_PROMISE_IGNORED
@@ -91,6 +89,40 @@ inline receive(i, p, said) {
 #define FENCED(i) (out[i] > 0 && promise[PEER(1 - i)] == 0)
 #else
 #define FENCED(i) (out[i] > 0 && promise[PEER(1 - i)] == 0 && !(i == 1 && known))
+#endif
+
+/* A reset is cancelled if the peer cannot be about to take over. The model even lets the node keep its resources. */
+#ifdef LAPSE_UNDONE
+#define CANCELS(i, p) 1
+#elif defined ADDRESSES
+#define CANCELS(i, p) 0
+#else
+#define CANCELS(i, p) (p == PEER(i) || FENCED(i))
+#endif
+inline receive(i, p, said) {
+	MAX(lease[i], wire[p]);
+	if :: says[p] -> MAX(said, wire[p]) :: else fi;
+	wire[p] = 0; says[p] = 0;
+	if :: state[i] == STOPS && CANCELS(i, p) -> state[i] = RUNS :: else fi
+}
+
+/* A short promise can end while an old statement of the third voter is still valid, and its node has had a vote since. */
+#if defined ADDRESSES && !defined OLD_STATEMENT
+#define OWN_VOTE_ENDED(i) (promise[PEER(1 - i)] <= D - T - 1)
+#else
+#define OWN_VOTE_ENDED(i) 1
+#endif
+#if !defined ADDRESSES
+#define FEED(i) W
+#elif defined FULL_LIFETIME
+#define FEED(i) (T + 1)
+#else
+#define FEED(i) (waived[i] -> T + 1 : lease[i] + 1)	/* the kernel may be a tick late */
+#endif
+#ifdef AGENT_ADDS		/* a resource agent adds the address without a lifetime, which the next renewal sets */
+#define FIRST_FEED(i) (2 * D)
+#else
+#define FIRST_FEED(i) FEED(i)
 #endif
 #ifdef MARK_IGNORED
 #define MAY_START(i) (!off[i] && (bare[i] > 0 || FENCED(i) || waived[i]))
@@ -122,7 +154,7 @@ active [2] proctype node() {
 #endif
 	}
 	:: d_step { wire[PEER(i)] == T + 1 -> wire[PEER(i)]-- }
-	:: d_step { promise[THIRD(i)] = D; wire[THIRD(i)] = T + 1; says[THIRD(i)] = promise[THIRD(j)] == 0 }
+	:: d_step { promise[THIRD(i)] = D; wire[THIRD(i)] = T + 1; says[THIRD(i)] = promise[THIRD(j)] == 0 && OWN_VOTE_ENDED(i) }
 	:: d_step { wire[THIRD(i)] == T + 1 -> wire[THIRD(i)]-- }
 	/* A later heartbeat repeats the vote with the current claims. */
 	:: d_step { asked[i] -> says[PEER(i)] = EMPTY(j) }
@@ -139,7 +171,12 @@ active [2] proctype node() {
 	:: d_step { manual[i] && wire[THIRD(i)] > 0 -> receive(i, THIRD(i), out[i]); end_manual(i) }	/* it reports the peer */
 
 	:: d_step { state[i] == IDLE -> state[i] = CLAIMS }
-	:: d_step { state[i] == CLAIMS && LEASE(i) && MAY_START(i) -> state[i] = RUNS; dog[i] = W;
+	/* The watchdog of an empty node is disarmed, so the lease is checked again after arming it. */
+#ifdef ARMED_UNCHECKED
+	:: d_step { state[i] == CLAIMS && LEASE(i) && MAY_START(i) -> feeding[i] = 1 }
+	:: d_step { state[i] == CLAIMS && feeding[i] -> assert(!WRITES(j)) }
+#endif
+	:: d_step { state[i] == CLAIMS && LEASE(i) && MAY_START(i) -> state[i] = RUNS; dog[i] = FIRST_FEED(i);
 		asked[i] = 0; says[PEER(i)] = 0; bare[i] = 0;
 		assert(!WRITES(j));
 #ifdef SHOW_TAKEOVER
@@ -147,8 +184,8 @@ active [2] proctype node() {
 #endif
 	}
 	:: d_step { state[i] != IDLE -> withdraw(i) }	/* a stop completes, or a claim times out */
-#ifdef FEED_AT_ONCE
-	:: d_step { state[i] == RUNS -> dog[i] = W }
+#if defined FEED_AT_ONCE || defined ADDRESSES
+	:: d_step { state[i] == RUNS -> dog[i] = FEED(i); assert(!WRITES(j)) }
 #else
 	:: d_step { state[i] == RUNS -> feeding[i] = 1 }
 	:: d_step { feeding[i] -> feeding[i] = 0; dog[i] = W }
@@ -172,6 +209,9 @@ active [2] proctype node() {
 #endif
 #ifdef WAIVER
 	:: d_step { state[i] == IDLE -> reset(i); mark[i] = 1; bye[i] = 1 }	/* a clean shutdown */
+#ifndef ADDRESSES
+	:: d_step { state[i] == STOPS && waived[i] -> state[i] = RUNS }
+#endif
 	:: d_step { bye[j] -> bye[j] = 0; waived[i] = 1; manual[i] = 0 }
 #endif
 #ifdef MEATCLIENT
