@@ -65,7 +65,7 @@ fn mailto_reports_takeover_and_release_and_blocks_nothing() {
     put(&c, NODE, "bin/sendmail", mailer);
     let run = |verb: &str| {
         let script = Script::new(&c, &["MailTo", "root@example.org,admin@example.org", "Web_cluster"]);
-        let line = format!("PATH={}:$PATH exec \"$@\"", root.join("bin").display());
+        let line = format!("PATH={0}/bin:$PATH HA_LOGFILE={0}/mail.log exec \"$@\"", root.display());
         let mut words = vec!["sh", "-c", &line, "sh"];
         words.extend(script.words.iter().map(String::as_str));
         words.push(verb);
@@ -79,10 +79,15 @@ fn mailto_reports_takeover_and_release_and_blocks_nothing() {
             .code
             == Some(0)
     });
+    let read = |file: &std::path::Path| std::fs::read_to_string(file).unwrap_or_default();
+    let mails_with = |words: &str| {
+        c.wait("the mail arrives", || read(&mailbox).contains(words));
+        read(&mailbox)
+    };
     let (_, start) = run("start");
     run("start");
     run("status");
-    let text = std::fs::read_to_string(&mailbox).expect("mails");
+    let text = mails_with("taken over by hello");
     assert_eq!(
         text.matches("Subject: Web_cluster taken over by hello").count(),
         1,
@@ -93,7 +98,7 @@ fn mailto_reports_takeover_and_release_and_blocks_nothing() {
     }
     let (_, stop) = run("stop");
     run("stop");
-    let text = std::fs::read_to_string(&mailbox).expect("mails");
+    let text = mails_with("released by hello");
     assert_eq!(
         text.matches("Subject: Web_cluster released by hello").count(),
         1,
@@ -109,18 +114,26 @@ fn mailto_reports_takeover_and_release_and_blocks_nothing() {
         ),
     );
     assert_eq!(said.code, Some(0), "{said:?}");
-    let text = std::fs::read_to_string(&mailbox).expect("mails");
+    let text = mails_with("rung: taken over by hello");
     assert!(text.contains("Subject: =?UTF-8?B?U3TDtnJ1bmcg?="), "{text}");
     assert!(
         text.contains("charset=UTF-8") && text.contains("St\u{f6}rung: taken over by hello"),
         "{text}"
     );
 
-    // A mailer failure is reported, but does not fail the group.
-    put(&c, NODE, "bin/sendmail", "#!/bin/sh\nexit 75\n");
-    let (said, _) = run("start");
-    assert!(said.err.contains("was not sent"), "{said:?}");
+    // This mailer hangs until both actions have returned, and then fails.
+    put(
+        &c,
+        NODE,
+        "bin/sendmail",
+        "#!/bin/sh\nuntil [ -e /run/go ]; do sleep 0.1; done\necho no relay\nexit 75\n",
+    );
+    run("start");
     run("stop");
+    c.shell(NODE, "touch /run/go");
+    c.wait("both failures are logged", || {
+        read(&root.join("mail.log")).matches("was not sent: no relay").count() == 2
+    });
 }
 
 #[test]
