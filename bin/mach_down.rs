@@ -60,6 +60,13 @@ fn take_over(manager: &mut Manager, node: &str) -> u8 {
         );
         return FAILED;
     }
+    if manager.cf.quorum.is_some() && ha::ipc::pid_file::running().is_some() {
+        let why = format!(
+            "the quorum protocol would stop these groups again; if {node} is powered off, run meatclient -c {node}"
+        );
+        complain(PROGRAM, &why);
+        return FAILED;
+    }
     let groups: Vec<_> = manager.groups_of(node).cloned().collect();
     let mut good = true;
     for group in &groups {

@@ -28,6 +28,8 @@ words! {
         InvalidChecks = "invalid_checks",
         UselessCheck = "useless_check",
         UnknownParameter = "unknown_parameter",
+        /// A failure is not reported to crmd while the package manager is at work.
+        PostponedRepair = "postponed_repair",
         /// A peer uses another UDP port.
         OtherPort = "other_port",
         /// A VRRP master cannot add one of its addresses.

@@ -38,8 +38,10 @@ json_structs! {
         pub has_lease: bool,
         /// The node has a lease, a working watchdog and no leave marker.
         pub may_start: bool,
-        /// Everything must be stopped. Later votes do not cancel this.
+        /// Everything must be stopped.
         pub is_self_fencing: bool,
+        /// The time that this may take. With 0, the node is never reset.
+        pub stop_within_ms: u64,
         /// The peer is asking the witness for a vote, and would take over if this node held nothing.
         pub has_rival: bool,
         /// The voters that this node can reach would have no majority without it.

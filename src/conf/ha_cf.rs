@@ -255,6 +255,8 @@ pub struct HaCf {
     pub if_answered: IfAnswered,
     /// Not a directive: whether the master has created the nf_tables rules for short leases.
     pub has_lease_filter: bool,
+    /// Not a directive: every resource in haresources is an address that gets a lifetime from the start.
+    pub has_only_addresses: bool,
     /// Extension: whether this node may start unowned groups when it can reach neither a peer nor a ping node.
     pub isolated_takeover: bool,
     /// `isolated_takeover on` is written in the file, so it also applies to a node whose interfaces are all dead.

@@ -34,6 +34,12 @@ impl HaCf {
             .filter(|lease| lease.lease_filter.is_none() || self.has_lease_filter)
     }
 
+    /// Whether the lifetimes of addresses can take the watchdog's place in the quorum protocol. The crm's agents add their
+    /// addresses without a lifetime, and a lease filter can be flushed.
+    pub fn can_do_without_watchdog(&self) -> bool {
+        !self.crm && self.wanted_lease().is_some_and(|lease| lease.lease_filter.is_none())
+    }
+
     /// Returns the lease to use if nf_tables is available.
     pub fn wanted_lease(&self) -> Option<Lease> {
         let whole = |time: Duration| Duration::from_secs(time.as_secs());

@@ -13,7 +13,7 @@ use ha_base::time::{Duration, parse_time};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-/// The maximum number of checks. Each running check needs one or two file descriptors.
+/// The maximum number of checks other than `status`, which take turns. Each needs one or two file descriptors.
 const MOST_CHECKS: usize = 256;
 /// The minimum interval. More frequent checks would overload the machine.
 const SHORTEST: Duration = Duration::from_millis(100);
@@ -94,6 +94,12 @@ pub struct CheckSpec {
     /// The first resource to restart. All later resources in the group are also restarted.
     pub from: ResourceName,
     pub line: usize,
+}
+
+impl CheckSpec {
+    pub fn is_status(&self) -> bool {
+        matches!(self.kind, CheckKind::Status(_))
+    }
 }
 
 /// The checks of one group.
@@ -406,7 +412,12 @@ fn joined(read: &[Line], haresources: &Haresources, bad: &mut Complaints) -> Mon
             bad.warn(*rule, format!("{} has no check, so it is never repaired", group.key()));
         }
         let both = monitor.checks.len() + monitor.standby.len();
-        number += both;
+        number += monitor
+            .checks
+            .iter()
+            .chain(&monitor.standby)
+            .filter(|check| !check.is_status())
+            .count();
         if both > 0 {
             all.groups.push(monitor);
         }

@@ -6,6 +6,7 @@
 
 #![forbid(unsafe_code)]
 
+mod built_in;
 pub mod check;
 pub mod ipfail;
 pub mod journal;

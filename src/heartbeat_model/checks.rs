@@ -9,6 +9,7 @@ use crate::groups::{readiness, repair};
 use ha_base::ids::ResourceName;
 use ha_base::msg::Message;
 use ha_base::problem::EVENT;
+use ha_base::sorted;
 use ha_base::time::{Duration, Instant};
 use ha_conf::monitors::{CheckSpec, Monitors, Repair};
 
@@ -17,6 +18,8 @@ use ha_conf::monitors::{CheckSpec, Monitors, Repair};
 const ASKED_FOR: Duration = Duration::from_secs(1);
 /// The delay after a check that could not be run.
 const SKIPPED_AGAIN: Duration = Duration::from_secs(1);
+/// How many `status` checks run at the same time. Each needs a process and two file descriptors.
+const MOST_STATUS_RUNS: usize = 128;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
@@ -34,6 +37,12 @@ pub enum Event {
         check: usize,
         run: u64,
         result: Result<(), String>,
+    },
+    /// A run has failed because the service or its script did not answer.
+    TimedOut {
+        check: usize,
+        run: u64,
+        why: String,
     },
     /// The run failed for lack of processes, memory or file descriptors.
     Skipped {
@@ -57,6 +66,7 @@ pub enum Action {
         why: String,
         /// The check has passed at some time.
         has_passed: bool,
+        has_timed_out: bool,
     },
     /// Every check that had failed has passed again.
     Healthy { key: ResourceName },
@@ -79,13 +89,16 @@ impl Action {
                 rule,
                 why,
                 has_passed,
+                has_timed_out,
             } => {
-                let request = repair::request(key, from, rule, why);
-                Some(if *has_passed {
-                    request.with(repair::PASSED, "1")
-                } else {
-                    request
-                })
+                let mut request = repair::request(key, from, rule, why);
+                if *has_passed {
+                    request.set(repair::PASSED, "1");
+                }
+                if *has_timed_out {
+                    request.set(repair::TIMED_OUT, "1");
+                }
+                Some(request)
             }
             Self::Healthy { key } => Some(Message::new(HEALTHY).with(repair::GROUP, key.as_str())),
             Self::Ready { key, why } => {
@@ -111,6 +124,15 @@ enum State {
         began: Instant,
         tries: u32,
     },
+}
+
+impl State {
+    fn due(self) -> Instant {
+        match self {
+            Self::Waiting { until, .. } => until,
+            Self::Resting | Self::Running { .. } => Instant::NEVER,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -201,20 +223,26 @@ impl Checks {
         self.runs
     }
 
+    fn status_runs(&self) -> usize {
+        self.checks
+            .iter()
+            .filter(|check| check.spec.is_status() && matches!(check.state, State::Running { .. }))
+            .count()
+    }
+
     /// When `Timer` is due.
     pub fn deadline(&self) -> Instant {
-        let due = self.checks.iter().map(|c| match c.state {
-            State::Waiting { until, .. } => until,
-            State::Resting | State::Running { .. } => Instant::NEVER,
-        });
-        due.min().unwrap_or(Instant::NEVER)
+        let has_room = self.status_runs() < MOST_STATUS_RUNS;
+        let startable = self.checks.iter().filter(|check| has_room || !check.spec.is_status());
+        startable.map(|check| check.state.due()).min().unwrap_or(Instant::NEVER)
     }
 
     pub fn handle(&mut self, now: Instant, event: Event) -> Vec<Action> {
         match event {
             Event::Group { key, runs } => self.group(now, &key, Some(runs)),
             Event::Paused { key } => self.group(now, &key, None),
-            Event::Ended { check, run, result } => self.ended(now, check, run, result).into_iter().collect(),
+            Event::Ended { check, run, result } => self.ended(now, check, run, result, false).into_iter().collect(),
+            Event::TimedOut { check, run, why } => self.ended(now, check, run, Err(why), true).into_iter().collect(),
             Event::Skipped { check, run } => {
                 self.skipped(now, check, run);
                 Vec::new()
@@ -254,12 +282,21 @@ impl Checks {
 
     fn timer(&mut self, now: Instant) -> Vec<Action> {
         let mut out = Vec::new();
-        for (number, check) in self.checks.iter_mut().enumerate() {
-            let State::Waiting { until, began, tries } = check.state else {
+        let mut status_runs = self.status_runs();
+        let mut due: Vec<usize> = (0..self.checks.len())
+            .filter(|i| now >= self.checks[*i].state.due())
+            .collect();
+        sorted::sort_by_key(&mut due, |i| (self.checks[*i].state.due(), *i));
+        for number in due {
+            let check = &mut self.checks[number];
+            let State::Waiting { began, tries, .. } = check.state else {
                 continue;
             };
-            if now < until {
-                continue;
+            if check.spec.is_status() {
+                if status_runs == MOST_STATUS_RUNS {
+                    continue;
+                }
+                status_runs += 1;
             }
             self.runs += 1;
             check.state = State::Running {
@@ -320,7 +357,14 @@ impl Checks {
         }
     }
 
-    fn ended(&mut self, now: Instant, number: usize, ended: u64, result: Result<(), String>) -> Option<Action> {
+    fn ended(
+        &mut self,
+        now: Instant,
+        number: usize,
+        ended: u64,
+        result: Result<(), String>,
+        has_timed_out: bool,
+    ) -> Option<Action> {
         let check = self.checks.get_mut(number)?;
         let State::Running { run, began, tries } = check.state else {
             return None;
@@ -388,6 +432,7 @@ impl Checks {
                     rule: group.rule.clone(),
                     why,
                     has_passed: check.has_passed,
+                    has_timed_out,
                 })
             }
         }

@@ -38,6 +38,7 @@ use crate::api::{Answer, Class, Clients, Context};
 use crate::groups::lease::Found;
 use crate::groups::lookout::AddressEvent;
 use crate::groups::{GroupOrder, Groups, Task};
+use crate::messaging::quorum::Quorum;
 use crate::messaging::{Messaging, NodeStatus, PacketVerdict, Table};
 use crate::report::findings::Findings;
 use crate::transitions::{Kind, Transition, Transitions};
@@ -72,6 +73,7 @@ pub struct Daemon {
     notices: Notices,
     /// What the resource manager has last been told by the quorum protocol.
     standing: Option<Standing>,
+    lost_networks: Vec<String>,
     /// What the resource manager has last been told about the serial line.
     line_busy_until: Option<Instant>,
     /// The heartbeat count at the last lease renewal.
@@ -109,6 +111,7 @@ impl Daemon {
             findings: Findings::default(),
             notices: Notices::default(),
             standing: None,
+            lost_networks: Vec::new(),
             line_busy_until: None,
             heartbeats: 0,
             news: 1,
@@ -156,6 +159,11 @@ impl Daemon {
         self.messaging.receive_at(now, at, medium, source, bytes);
         self.settle(now);
         std::mem::take(&mut self.out)
+    }
+
+    /// Stands for a packet that this node would have sent to itself.
+    pub fn note_own_link(&mut self, now: Instant, medium: MediumId) {
+        self.messaging.note_own_link(now, medium);
     }
 
     /// Records the local address to which a ping node has replied.
@@ -230,7 +238,10 @@ impl Daemon {
             Event::Stored { agreement } => self.messaging.agreement_stored(now.mono, agreement),
             Event::Leave => self.with_quorum(|quorum| quorum.leave(now.mono)),
             Event::Marked => self.with_quorum(|quorum| quorum.marked(now.mono)),
-            Event::Stop => self.groups.stop(now),
+            Event::Stop => {
+                self.with_quorum(Quorum::begin_shutdown);
+                self.groups.stop(now);
+            }
             Event::CaughtUp => self.groups.caught_up(now),
             Event::Timer => {
                 self.messaging.timer(now);
@@ -287,7 +298,8 @@ impl Daemon {
         if self.messaging.heartbeats() != self.heartbeats {
             self.heartbeats = self.messaging.heartbeats();
             let of_clients: Vec<IpAddr> = self.clients.addresses().collect();
-            self.groups.heartbeat(now, &of_clients);
+            let record = self.messaging.quorum().map(Quorum::record).unwrap_or_default();
+            self.groups.heartbeat(now, &of_clients, &record);
             self.messaging.follow_heartbeats(self.groups.renews());
         }
         for round in 0.. {
@@ -297,6 +309,7 @@ impl Daemon {
             self.retire_nodes(now);
             self.publish_late(now);
             self.share_standing(now);
+            self.share_lost_networks(now);
             self.share_line_state(now);
             let messaging = &self.messaging;
             let groups = &self.groups;

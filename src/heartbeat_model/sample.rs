@@ -138,6 +138,7 @@ fn cf() -> HaCf {
         vip_lease: true,
         if_answered: Default::default(),
         has_lease_filter: false,
+        has_only_addresses: false,
         isolated_takeover: true,
         serves_without_carrier: false,
         tickle: false,

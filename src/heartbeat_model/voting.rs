@@ -9,6 +9,10 @@ use ha_base::time::{Instant, Now};
 use ha_conf::ha_cf::Witness;
 
 impl Daemon {
+    pub fn needs_watchdog(&self) -> bool {
+        self.messaging.needs_watchdog()
+    }
+
     /// Whether the watchdog may be fed at this moment.
     pub fn may_feed(&self, now: Instant) -> bool {
         self.messaging.may_feed(now)
@@ -32,6 +36,9 @@ impl Daemon {
 
     /// Gives the resource manager the current standing.
     pub(crate) fn share_standing(&mut self, now: Now) {
+        let cf = self.messaging.cf();
+        let has_only_addresses = cf.quorum.is_some() && cf.has_only_addresses && self.groups.has_only_leases();
+        self.messaging.set_only_addresses(has_only_addresses);
         self.messaging.negotiate(now.mono);
         let responds = self
             .messaging
@@ -51,6 +58,17 @@ impl Daemon {
         self.send_standing(now);
     }
 
+    /// Tells the resource manager on which interfaces this node is cut off.
+    pub(crate) fn share_lost_networks(&mut self, now: Now) {
+        let lost = self.messaging.lost_networks(now.mono);
+        if lost != self.lost_networks {
+            self.news += 1;
+            self.groups.set_lost_networks(now, &lost);
+            self.lost_networks = lost;
+            self.send_standing(now);
+        }
+    }
+
     pub(crate) fn send_standing(&mut self, now: Now) {
         if self.messaging.cf().crm {
             let mut standing = self.standing.to_json();
@@ -60,7 +78,8 @@ impl Daemon {
             }
             let event = Message::new(request::STANDING)
                 .with(fields::TO_ID, "crmd")
-                .with(field::JSON, standing.to_string());
+                .with(field::JSON, standing.to_string())
+                .with(field::LOST_NETWORKS, self.lost_networks.join(" "));
             self.tell_clients(now, &event);
         }
     }

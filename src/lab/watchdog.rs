@@ -1,5 +1,5 @@
 //! A node's simulated watchdog: a FIFO that the switch reads. Any byte feeds it, and `V` disarms it. Decimal digits and a
-//! newline set the timeout in seconds.
+//! newline set the timeout in seconds. `D` stops the timer until an `E` or a `V`.
 
 use ha_base::time::{Duration, Instant};
 use ha_sys::fifo;
@@ -12,6 +12,7 @@ pub(super) struct Watchdog {
     fifo: OwnedFd,
     timeout: Duration,
     digits: u64,
+    is_stopped: bool,
     pub fires_at: Instant,
 }
 
@@ -22,6 +23,7 @@ impl Watchdog {
             // The default of softdog.
             timeout: Duration::from_secs(60),
             digits: 0,
+            is_stopped: false,
             fires_at: Instant::NEVER,
         })
     }
@@ -37,12 +39,15 @@ impl Watchdog {
                 match byte {
                     b'0'..=b'9' => self.digits = self.digits.saturating_mul(10).saturating_add((byte - b'0').into()),
                     b'\n' => self.timeout = Duration::from_secs(std::mem::take(&mut self.digits)),
+                    b'D' => self.is_stopped = true,
+                    b'E' | b'V' => self.is_stopped = false,
                     _ => {}
                 }
             }
-            self.fires_at = match bytes[length - 1] {
-                b'V' => Instant::NEVER,
-                _ => ha_sys::now() + self.timeout,
+            self.fires_at = if self.is_stopped || bytes[length - 1] == b'V' {
+                Instant::NEVER
+            } else {
+                ha_sys::now() + self.timeout
             };
         }
     }

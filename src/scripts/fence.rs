@@ -103,9 +103,23 @@ impl Fences {
         self.env = env;
     }
 
-    /// Discards all outstanding requests of the core. Running programs are left to finish.
-    pub fn forget(&mut self) {
-        self.asks.clear();
+    /// Ends the program of a request, which then fails.
+    pub fn abort(&mut self, now: Instant, job: JobId) {
+        let Some((&number, _)) = self.asks.iter().find(|(_, ask)| ask.job == job) else {
+            return;
+        };
+        self.asks.remove(&number);
+        self.jobs.terminate(now, number);
+        self.jobs.abort(now, number);
+        self.end(job, Err("it was cancelled".to_owned()));
+    }
+
+    /// Ends and discards all requests, because no process is left that could cancel them.
+    pub fn forget(&mut self, now: Instant) {
+        let jobs: Vec<JobId> = self.asks.values().map(|ask| ask.job).collect();
+        for job in jobs {
+            self.abort(now, job);
+        }
         self.ended.clear();
     }
 

@@ -7,6 +7,7 @@
 //! * [`find`]: the script search path;
 //! * [`output`]: logs a script's output and keeps its tail;
 //! * [`environment`]: the complete environment of scripts;
+//! * [`packages`]: repairs that wait for the package manager;
 //! * [`rc`]: runs rc.d scripts, one at a time;
 //! * [`ocf`]: OCF agents as resource scripts; [`unit`]: systemd units as resources;
 //! * [`job`]: requests and results; [`agent`]: agent names;
@@ -26,6 +27,7 @@ pub mod job;
 pub mod left;
 pub mod ocf;
 pub mod output;
+pub mod packages;
 pub mod rc;
 pub mod runner;
 pub mod status;

@@ -1,7 +1,7 @@
 //! Atomic file updates, and queries about files, users and interfaces.
 
 use ha_base::sorted::Map;
-use nix::fcntl::OFlag;
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::ifaddrs::getifaddrs;
 use nix::net::if_::InterfaceFlags;
 use nix::unistd::{Group, User, geteuid};
@@ -168,7 +168,7 @@ pub fn pipe() -> io::Result<(std::os::fd::OwnedFd, std::os::fd::OwnedFd)> {
 /// Like [`pipe`], but with room for 1 MiB instead of 64 KiB if the kernel allows it. Pages are allocated as needed.
 pub fn large_pipe() -> io::Result<(std::os::fd::OwnedFd, std::os::fd::OwnedFd)> {
     let (read, write) = pipe()?;
-    let _ = nix::fcntl::fcntl(&write, nix::fcntl::FcntlArg::F_SETPIPE_SZ(1 << 20));
+    let _ = fcntl(&write, FcntlArg::F_SETPIPE_SZ(1 << 20));
     Ok((read, write))
 }
 
@@ -228,6 +228,24 @@ pub fn put_note(path: &Path, content: &[u8], mode: u32) -> io::Result<bool> {
 /// not block if the path is a FIFO. Fails with `InvalidData` unless the file contains short text.
 pub fn read_note(path: &Path) -> io::Result<String> {
     read_plain(path, 4096)
+}
+
+/// The process that has a write lock on the file. No lock is taken. The ID is not positive if it is unknown.
+pub fn write_lock_holder(path: &Path) -> Option<i32> {
+    let file = OpenOptions::new()
+        .read(true)
+        .custom_flags(OFlag::O_NONBLOCK.bits())
+        .open(path)
+        .ok()?;
+    // SAFETY: the structure contains only integers. Zeros select the whole file.
+    let mut lock: libc::flock = unsafe { std::mem::zeroed() };
+    lock.l_type = libc::F_RDLCK as _;
+    fcntl(&file, FcntlArg::F_GETLK(&mut lock)).ok()?;
+    if lock.l_type == libc::F_UNLCK as libc::c_short {
+        None
+    } else {
+        Some(lock.l_pid)
+    }
 }
 
 /// Like `read_note`, for a file of at most `longest` bytes.

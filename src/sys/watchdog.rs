@@ -17,6 +17,11 @@ const WDIOC_GETSUPPORT: u32 = 0x8028_5700;
 const WDIOC_GETTIMEOUT: u32 = 0x8004_5707;
 const WDIOF_MAGICCLOSE: u32 = 0x0100;
 
+/// `_IOR('W', 4, int)`, and its two commands.
+const WDIOC_SETOPTIONS: u32 = 0x8004_5704;
+const WDIOS_DISABLECARD: libc::c_int = 1;
+const WDIOS_ENABLECARD: libc::c_int = 2;
+
 /// Opens the device, which starts the watchdog. If a FIFO is used in place of a device, it is opened for reading and
 /// writing so that it needs no reader.
 pub fn open_device(path: &Path) -> io::Result<OwnedFd> {
@@ -67,6 +72,21 @@ pub fn set_timeout(fd: BorrowedFd<'_>, seconds: i32) -> io::Result<i32> {
         return Err(io::Error::last_os_error());
     }
     Ok(value)
+}
+
+/// Starts or stops the timer of an open device. Feeding a stopped device does not start it.
+pub fn set_running(fd: BorrowedFd<'_>, is_running: bool) -> io::Result<()> {
+    let command = if is_running {
+        WDIOS_ENABLECARD
+    } else {
+        WDIOS_DISABLECARD
+    };
+    // SAFETY: the call reads one int, which outlives it.
+    let result = unsafe { libc::ioctl(fd.as_raw_fd(), WDIOC_SETOPTIONS as _, &raw const command) };
+    if result < 0 {
+        return Err(io::Error::last_os_error());
+    }
+    Ok(())
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,5 +1,6 @@
 //! Clusters on a virtual clock: short named scenarios, long runs, and thousands of random fault schedules.
 
+mod addresses_alone;
 mod carrier;
 mod dependencies;
 mod edits;
@@ -11,9 +12,11 @@ mod idle;
 mod isolation;
 mod judge;
 mod leases;
+mod lost_network;
 mod maintenance;
 mod model;
 mod moves;
+mod needless;
 mod node_changes;
 mod quorum;
 mod quorum_settings;

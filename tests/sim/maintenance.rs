@@ -128,8 +128,14 @@ fn a_node_in_standby_does_not_disturb_an_unreachable_owner() {
 }
 
 #[test]
-fn an_isolated_owner_releases_its_group_because_the_standby_of_its_peer_may_end() {
-    let mut sim = settled(5, Config { nets: 1, ..config(2) });
+fn an_isolated_owner_releases_its_storage_because_the_standby_of_its_peer_may_end() {
+    let mut sim = settled(
+        5,
+        Config {
+            groups: vec![(0, &["10.0.0.1", "Filesystem", "web"])],
+            ..config(2)
+        },
+    );
     command(&mut sim, 0, "standby", "n2");
     run(&mut sim, 1000);
     sim.fault(Fault::Unplug(0));

@@ -135,7 +135,8 @@ fn an_owner_that_cannot_stop_is_reset_even_if_its_votes_return() {
     apply(&mut sim, isolate(0));
     wait(&mut sim, T + T / 4);
     sim.heal();
-    wait(&mut sim, T * 2);
+    // Ten attempts, a second apart, and then the time to stop.
+    wait(&mut sim, Duration::from_secs(15));
     assert_eq!(sim.resets(), 1, "{}", sim.state());
 }
 

@@ -37,12 +37,7 @@ pub(super) fn step(presence: Presence, lease: Option<Lease>, may_adopt: bool) ->
 
 /// The lifetime for a renewal that runs `age` after its heartbeat. Peers count from the heartbeat.
 pub(super) fn lifetime(lease: Lease, age: Duration) -> Duration {
-    lease.lifetime
-        - if age > PROMPT {
-            age.min(lease.lifetime)
-        } else {
-            Duration::ZERO
-        }
+    lease.lifetime.saturating_sub(age.saturating_sub(PROMPT))
 }
 
 /// When the two parts of a lease were last renewed.

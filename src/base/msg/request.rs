@@ -71,6 +71,8 @@ pub mod field {
     pub const PERMANENT: &str = "permanent";
     /// `1` if an address is gone because its lease was renewed too late.
     pub const EXPIRED: &str = "hb_expired";
+    /// In a standing: the interfaces on which the node is cut off, separated by spaces.
+    pub const LOST_NETWORKS: &str = "hb_lost";
     pub const FMASK: &str = "fmask";
     pub const SIGNAL: &str = "signal";
     pub const NODETYPE: &str = "nodetype";

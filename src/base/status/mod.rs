@@ -254,6 +254,8 @@ json_structs! {
         pub since_ms: u64,
         /// How long it has not been running on any node.
         pub unserved_ms: Option<u64>,
+        /// How long its stop scripts took when this node last released it, or 0.
+        pub release_ms: u64,
         pub last: String,
         /// The lifetime of its addresses on this node: 0 if they do not expire, and `None` if there are none.
         pub lease_s: Option<u64>,

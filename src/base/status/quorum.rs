@@ -11,6 +11,7 @@ json_structs! {
         pub lease: bool,
         /// The reason, while this node is stopping everything.
         pub self_fencing: Option<String>,
+        /// 0 if all resources are leased addresses, so that no node is ever reset.
         pub stop_within_ms: u64,
         pub fencing_delay_ms: u64,
         pub witness: Option<Witness>,
@@ -20,6 +21,8 @@ json_structs! {
         pub different: Vec<String>,
         /// The settings in this node's ha.cf are not yet in force.
         pub outdated: bool,
+        /// This node starts nothing, because it has a service and the settings are those for addresses alone.
+        pub awaits_settings: bool,
         /// The nodes that are not known to have the same settings in ha.cf.
         pub pending: Vec<String>,
         /// The nodes that have not yet confirmed the protection.

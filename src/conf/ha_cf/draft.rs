@@ -61,6 +61,7 @@ impl Draft {
             vip_lease: true,
             if_answered: super::IfAnswered::Fence,
             has_lease_filter: false,
+            has_only_addresses: false,
             isolated_takeover: true,
             serves_without_carrier: false,
             tickle: false,

@@ -9,6 +9,8 @@ use ha_base::time::Duration;
 use ha_base::wire::witness::{DEFAULT_PORT, Key, MAX_DELAY};
 use std::net::Ipv6Addr;
 
+pub const NEEDS_WATCHDOG: &str = "requires a watchdog; add `watchdog /dev/watchdog` (the softdog module will do)";
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Witness {
     /// The address or host name, in lower case.
@@ -27,10 +29,29 @@ pub struct Quorum {
     /// How long a vote is valid.
     pub lease: Duration,
     pub watchdog: Duration,
-    /// How long a node without a lease may take to stop its resources.
+    /// How long a node without a lease may take to stop its resources. Zero if the kernel does that for it.
     pub stop_within: Duration,
     /// The fencing delay: how long a voter waits after its last vote before it declares a node expired.
     pub delay: Duration,
+}
+
+impl Quorum {
+    /// The same voters and lease, for a cluster whose resources are all leased addresses.
+    ///
+    /// With more than three voters, a takeover relies on several statements, which may be a whole lease apart.
+    #[must_use]
+    pub fn for_addresses(&self) -> Self {
+        let leases = if self.nodes.len() <= 3 { 1 } else { 2 };
+        Self {
+            stop_within: Duration::ZERO,
+            delay: with_margin(self.lease * leases),
+            ..self.clone()
+        }
+    }
+
+    pub fn is_for_addresses(&self) -> bool {
+        self.stop_within.is_zero()
+    }
 }
 
 /// The watchdog timeout: deadtime plus 10 ms, rounded up to seconds, as in heartbeat 3.0.6.
@@ -39,12 +60,15 @@ pub fn watchdog_timeout(deadtime: Duration) -> Duration {
     Duration::from_secs(u64::try_from(seconds).unwrap_or(u64::MAX))
 }
 
-/// The second watchdog timeout covers a pause between the check of the lease and the feeding. The margin covers the reset
-/// itself and clocks that differ by 2 %.
+/// The second watchdog timeout covers a pause between the check of the lease and the feeding.
 ///
 /// The death of all processes also feeds the watchdog, by closing it. The delay covers that or the pause, but not both.
-fn fencing_delay(lease: Duration, stop_within: Duration, watchdog: Duration) -> Duration {
-    let least = lease + stop_within + watchdog;
+pub fn fencing_delay(lease: Duration, stop_within: Duration, watchdog: Duration) -> Duration {
+    with_margin(lease + stop_within + watchdog)
+}
+
+/// The margin covers the reset itself and clocks that differ by 2 %.
+fn with_margin(least: Duration) -> Duration {
     let margin = Duration::from_millis((least.as_millis() as u64).div_ceil(49));
     least + margin.max(Duration::from_secs(1))
 }
@@ -109,8 +133,8 @@ pub(super) fn finish(draft: &Draft, bad: &mut Complaints) -> Option<Quorum> {
     if let Some(Witness { host, .. }) = lines.witness.as_ref().filter(|w| is_node(&w.host)) {
         refuse(format!("{host} is a cluster node; run hb_witness on a third host"));
     }
-    if cf.watchdog.is_none() && !draft.refused.contains("watchdog") {
-        refuse("requires a watchdog; add `watchdog /dev/watchdog` (the softdog module will do)".to_owned());
+    if cf.watchdog.is_none() && !cf.can_do_without_watchdog() && !draft.refused.contains("watchdog") {
+        refuse(NEEDS_WATCHDOG.to_owned());
     }
     if cf.autojoin != Autojoin::None {
         refuse("requires a fixed set of nodes; use `autojoin none`".to_owned());
@@ -172,7 +196,8 @@ mod tests {
     fn unsafe_combinations_are_refused() {
         #[rustfmt::skip]
         let table = [
-            ("witness w\n",                                    "requires a watchdog"),
+            ("witness w\ncrm on\n",                            "requires a watchdog"),
+            ("witness w\nvip_lease off\n",                     "requires a watchdog"),
             ("watchdog /w\nwitness w\nnode c\n",               "exactly two nodes"),
             ("watchdog /w\nquorum on\n",                       "at least three nodes"),
             ("watchdog /w\nwitness B.example.org\n",           "is a cluster node"),

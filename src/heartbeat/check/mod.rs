@@ -108,7 +108,9 @@ impl Files {
         if let Some(groups) = &groups {
             machine::haresources(&self.haresources, groups, &mut complaints);
         }
-        if let (Some(cf), Some(groups)) = (&cf, &groups) {
+        if let (Some(cf), Some(groups)) = (&mut cf, &groups) {
+            cf.has_only_addresses = quorum::has_only_addresses(cf, groups);
+            quorum::watchdog_line(&self.ha_cf, cf, &mut complaints);
             quorum::witness_address(&self.ha_cf, cf, groups, &mut complaints);
         }
         if let (Some(cf), Some(groups)) = (&cf, &groups)

@@ -1,9 +1,12 @@
 //! The checks of `witness` and `quorum on` that need more than ha.cf.
 
 use super::read::{self, complain};
+use crate::built_in;
+use ha_address::resident::Resident;
 use ha_base::paths;
 use ha_base::time::{Duration, parse_time};
 use ha_base::wire::witness::{Key, Reply, Request, SIZE, Stamp, Wish};
+use ha_conf::ha_cf::quorum::NEEDS_WATCHDOG;
 use ha_conf::ha_cf::{Quorum, Witness};
 use ha_conf::{Complaint, HaCf, Haresources, MediumKind, ResourceSpec, Severity, witness_key};
 use ha_sys::{files, udp};
@@ -37,6 +40,21 @@ pub fn bare_key(text: &str) -> String {
         .collect()
 }
 
+pub(super) fn has_only_addresses(cf: &HaCf, groups: &Haresources) -> bool {
+    let resident = Resident::default();
+    let mut resources = groups.groups.iter().flat_map(|group| &group.resources);
+    cf.can_do_without_watchdog()
+        && !groups.groups.is_empty()
+        && resources.all(|resource| built_in::address(&resident, resource).is_some())
+}
+
+pub(super) fn watchdog_line(file: &Path, cf: &HaCf, all: &mut Vec<Complaint>) {
+    if cf.quorum.is_some() && cf.watchdog.is_none() && !cf.has_only_addresses {
+        let message = format!("unless all resources are virtual IPs, the quorum protocol {NEEDS_WATCHDOG}");
+        complain(all, file, 0, Severity::Error, message);
+    }
+}
+
 pub(super) fn witness_address(file: &Path, cf: &HaCf, groups: &Haresources, all: &mut Vec<Complaint>) {
     let witness = cf.quorum.as_ref().and_then(|quorum| quorum.witness.as_ref());
     if let Some(Ok(address)) = witness.map(|witness| witness.host.parse()) {
@@ -63,8 +81,17 @@ fn is_of_a_node(cf: &HaCf, address: IpAddr) -> bool {
         || udp::source_for(SocketAddr::new(address, 1)).is_ok_and(|own| own == address)
 }
 
-pub fn timers(quorum: &Quorum) -> String {
+pub fn timers(cf: &HaCf) -> String {
+    let Some(quorum) = &cf.quorum else { return String::new() };
     let seconds = |time: Duration| time.as_millis() as f64 / 1000.0;
+    if cf.has_only_addresses {
+        return format!(
+            "heartbeat: a node's addresses expire {} s after it loses quorum;\n\
+             heartbeat: another node takes over after {} s\n",
+            seconds(quorum.lease),
+            seconds(quorum.for_addresses().delay)
+        );
+    }
     format!(
         "heartbeat: a node stops its resources {} s after it loses quorum, and is reset if that takes more than {} s;\n\
          heartbeat: another node takes over after {} s\n",

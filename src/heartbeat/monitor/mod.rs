@@ -8,6 +8,7 @@ mod clear;
 
 pub use clear::{Cleared, clear};
 
+use crate::built_in;
 use crate::check;
 use crate::checks::{Action, Checks, Event};
 use crate::groups::common_settings::MONITORS;
@@ -15,8 +16,10 @@ use crate::groups::health::HEALTHY;
 use crate::groups::marks::MARKS;
 use crate::groups::messages::CLAIMS;
 use crate::groups::peer::{ClaimState, read_claims};
+use crate::groups::repair::POSTPONED;
 use crate::groups::strays::{CHECKED, checked_scripts};
 use crate::tools::host_status;
+use ha_address::resident::Resident;
 use ha_base::ids::ResourceName;
 use ha_base::msg::request::{self, field};
 use ha_base::msg::{Message, fields};
@@ -24,9 +27,12 @@ use ha_base::problem::Condition;
 use ha_base::status::GroupState;
 use ha_base::time::{Duration, Instant};
 use ha_base::{paths, secret};
+use ha_checks::failure::Failure;
 use ha_checks::probes::Probes;
+use ha_conf::{CheckKind, Monitors};
 use ha_ipc::client::{Client, ClientError, Filter};
 use ha_ipc::relay;
+use ha_scripts::packages::{self, Postponed};
 use ha_sys::interrupt::Interrupts;
 use ha_sys::poll::{Want, wait};
 use std::collections::BTreeMap;
@@ -45,6 +51,7 @@ struct Monitor {
     client: Client,
     checks: Checks,
     probes: Probes,
+    postponed: Postponed,
     /// The groups that are running here according to the daemon's last report, and the text of that report.
     runs: BTreeMap<ResourceName, bool>,
     claims: String,
@@ -65,6 +72,7 @@ pub fn run() -> Result<(), ClientError> {
         client,
         checks: Checks::new(&Default::default(), 0),
         probes: Probes::default(),
+        postponed: Postponed::default(),
         runs: BTreeMap::new(),
         claims: String::new(),
         paused: Vec::new(),
@@ -102,8 +110,19 @@ impl Monitor {
         }
         let now = ha_sys::now();
         for (check, run, result) in self.probes.tick(now) {
-            let result = result.map_err(|failure| failure.to_string());
-            self.event(now, Event::Ended { check, run, result })?;
+            let event = match result {
+                Err(failure @ (Failure::Timeout(_) | Failure::StillRunning)) => Event::TimedOut {
+                    check,
+                    run,
+                    why: failure.to_string(),
+                },
+                other => Event::Ended {
+                    check,
+                    run,
+                    result: other.map_err(|failure| failure.to_string()),
+                },
+            };
+            self.event(now, event)?;
         }
         for (check, run) in self.probes.take_skipped() {
             self.event(now, Event::Skipped { check, run })?;
@@ -160,12 +179,13 @@ impl Monitor {
             ),
         }
         self.probes.drop_all();
+        self.postponed = Postponed::default();
         // The new checks report any failure that persists.
         let loaded = Message::new(HEALTHY)
             .with(MONITORS, check::monitors::digest())
             .with(CHECKED, checked_scripts(&monitors));
         self.client.send_to_cluster(&loaded)?;
-        self.checks = Checks::new(&monitors, self.checks.runs());
+        self.checks = Checks::new(&without_watched_addresses(monitors), self.checks.runs());
         for (key, runs) in self.runs.clone() {
             self.group_changed(now, key, runs)?;
         }
@@ -211,10 +231,33 @@ impl Monitor {
     }
 
     fn group_changed(&mut self, now: Instant, key: ResourceName, runs: bool) -> Result<(), ClientError> {
+        if !runs {
+            self.postponed.end(key.as_str());
+        }
         match self.paused.iter().any(|paused| *paused == secret::hide(key.as_str())) {
             true => self.event(now, Event::Paused { key }),
             false => self.event(now, Event::Group { key, runs }),
         }
+    }
+
+    fn message_for(&mut self, now: Instant, action: &Action) -> Option<Message> {
+        let mut message = action.message()?;
+        if let Action::Healthy { key } = action {
+            self.postponed.end(key.as_str());
+        }
+        // After a timeout, the package manager may be hanging for the same reason.
+        if let Action::Repair {
+            key,
+            why,
+            has_timed_out: false,
+            ..
+        } = action
+            && let Some(delay) = self.postponed.postpone(now, key.as_str(), packages::busy_manager())
+        {
+            message.set(POSTPONED, "1");
+            message.set(fields::INFO, format!("{why}; {delay}"));
+        }
+        Some(message)
     }
 
     fn event(&mut self, now: Instant, event: Event) -> Result<(), ClientError> {
@@ -227,7 +270,7 @@ impl Monitor {
                 Action::Drop { check } => self.probes.drop_one(check),
                 Action::Ready { .. } | Action::Healthy { .. } | Action::Repair { .. } => {}
             }
-            if let Some(message) = action.message() {
+            if let Some(message) = self.message_for(now, &action) {
                 // Log the cause before its effects.
                 relay::flush(&mut self.client)?;
                 self.client.send_to_cluster(&message)?;
@@ -235,6 +278,18 @@ impl Monitor {
         }
         Ok(())
     }
+}
+
+/// The daemon notices the loss of such an address by itself, and restores it.
+fn without_watched_addresses(mut monitors: Monitors) -> Monitors {
+    let resident = Resident::default();
+    for group in &mut monitors.groups {
+        group.checks.retain(|check| match &check.kind {
+            CheckKind::Status(resource) => built_in::address(&resident, resource).is_none(),
+            CheckKind::Script { .. } | CheckKind::Network(_) => true,
+        });
+    }
+    monitors
 }
 
 /// The modification times of monitors and of the loaded haresources.

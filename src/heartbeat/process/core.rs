@@ -4,17 +4,20 @@
 mod from_master;
 mod ports;
 mod settings;
+mod watchdog;
 mod witness;
 
 use self::ports::Ports;
 use self::settings::{first_message, read_settings};
+use self::watchdog::Feeder;
 use self::witness::WitnessSocket;
 use super::link::{ToCore, ToMaster};
 use super::status_report::StatusReport;
-use super::{logger, quorum_files, say, watchdog};
+use super::{logger, quorum_files, say};
 use crate::groups::Task;
 use crate::media::Packet;
 use crate::messaging::quorum::QuorumAction;
+use crate::messaging::quorum::record::{Guard, Record as LeaseRecord};
 use crate::messaging::{PacketVerdict, Table};
 use crate::{Action, Daemon, Event, Settings};
 use ha_base::ids::{MediumId, NodeName};
@@ -32,7 +35,7 @@ use ha_sys::{process, signals};
 use std::fs::File;
 use std::io;
 use std::net::IpAddr;
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::OwnedFd;
 use std::os::unix::fs::FileExt;
 
 /// 8192 packets is more than a socket buffer holds, and about ten milliseconds of work. A turn reads everything that
@@ -68,12 +71,11 @@ struct Driver {
     load: Option<File>,
     load_at: Instant,
     status_report: StatusReport,
-    watchdog: Option<OwnedFd>,
+    watchdog: Feeder,
     /// Kept for the next core process.
     last_heartbeat: Mark,
     /// The heartbeat count when the watchdog was last fed.
     fed: u64,
-    watchdog_fails: bool,
     /// The master knows that this node is active.
     has_reported_active: bool,
     /// The master's messages that arrived while the media were being opened.
@@ -116,10 +118,9 @@ pub fn run() -> io::Result<()> {
         load: File::open("/proc/loadavg").ok(),
         load_at: Instant::default(),
         status_report: StatusReport::default(),
-        watchdog: None,
+        watchdog: Feeder::default(),
         last_heartbeat: Mark::of(last_heartbeat),
         fed: 0,
-        watchdog_fails: false,
         has_reported_active: false,
         early: Vec::new(),
         stop_early: false,
@@ -490,18 +491,38 @@ impl Driver {
 
     /// Feeds the watchdog after each heartbeat, so a hung core does not feed it.
     fn feed_watchdog(&mut self) {
-        let may_feed = self.daemon.as_ref().is_some_and(|d| d.may_feed(ha_sys::now()));
-        let Some(device) = self.watchdog.as_ref().filter(|_| may_feed) else {
-            return;
-        };
-        match watchdog::feed(device.as_fd()) {
-            Ok(()) => self.watchdog_fails = false,
-            // Log once. The next heartbeat tries again.
-            Err(e) if !self.watchdog_fails => {
-                self.watchdog_fails = true;
-                log::error!("the watchdog cannot be fed ({e}); it may reset this machine");
+        if self.daemon.as_ref().is_some_and(|d| d.may_feed(ha_sys::now())) {
+            self.switch_watchdog();
+            self.watchdog.feed();
+        }
+    }
+
+    fn switch_watchdog(&mut self) {
+        if self.daemon.as_ref().is_some_and(|daemon| !daemon.needs_watchdog()) {
+            self.watchdog.stop();
+        } else if let Err(e) = self.watchdog.start() {
+            log::error!("CRIT: core: cannot start the watchdog ({e}); exiting. Name another device in ha.cf");
+            std::process::exit(1);
+        }
+    }
+
+    /// The watchdog runs whenever the stored record says that it is needed.
+    fn keep_record(&mut self, record: &LeaseRecord) {
+        if record.needs_watchdog() && self.watchdog.is_stopped() {
+            self.switch_watchdog();
+            // Nothing has limited the time since the decision to start a resource.
+            if record.guard == Guard::Protected && !record.has_lease(ha_sys::now()) {
+                log::error!("CRIT: core: the quorum lease expired before the watchdog was started; exiting");
+                std::process::exit(1);
             }
-            Err(_) => {}
+        }
+        if let Err(e) = quorum_files::write(&self.quorum_lease, record) {
+            // With an outdated record, the next process could keep the watchdog from firing.
+            log::error!("CRIT: core: cannot store the quorum lease ({e}); exiting. Check the free space in /run");
+            std::process::exit(1);
+        }
+        if !record.needs_watchdog() {
+            self.switch_watchdog();
         }
     }
 
@@ -511,10 +532,7 @@ impl Driver {
         actions.extend(notices);
         for action in actions {
             match action {
-                Action::Send { medium, bytes } => {
-                    let sent = self.ports.send(medium, &bytes);
-                    self.mind(medium, sent);
-                }
+                Action::Send { medium, bytes } => self.send(medium, &bytes),
                 Action::Do(task @ (Task::Renew { number, .. } | Task::Keep { number, .. })) => {
                     self.awaited = Some(number);
                     say::to_master(&mut self.leases, &ToMaster::Do { task });
@@ -544,17 +562,19 @@ impl Driver {
         }
     }
 
+    fn send(&mut self, medium: MediumId, bytes: &[u8]) {
+        let now = ha_sys::now();
+        if !self.ports.is_redundant(now, medium) {
+            let sent = self.ports.send(medium, bytes);
+            self.mind(medium, sent);
+        } else if let Some(daemon) = &mut self.daemon {
+            daemon.note_own_link(now, medium);
+        }
+    }
+
     fn perform_for_quorum(&mut self, action: QuorumAction) {
         match action {
-            QuorumAction::Keep(record) => {
-                if let Err(e) = quorum_files::write(&self.quorum_lease, &record) {
-                    // With an outdated record, the next process could keep the watchdog from firing.
-                    log::error!(
-                        "CRIT: core: cannot store the quorum lease ({e}); exiting. Check the free space in /run"
-                    );
-                    std::process::exit(1);
-                }
-            }
+            QuorumAction::Keep(record) => self.keep_record(&record),
             QuorumAction::ToWitness(packet) => {
                 self.witness.follow(self.daemon.as_ref().and_then(Daemon::witness));
                 self.witness.send(&packet);

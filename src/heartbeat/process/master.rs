@@ -188,7 +188,8 @@ impl Master {
         if lifetime.is_none() {
             self.run_files.update(self.supervisor.checkpoint());
         }
-        self.orders.run_addresses(lifetime, &self.leases, &mut self.children);
+        self.orders
+            .run_addresses(lifetime, &self.quorum, &self.leases, &mut self.children);
         self.run_files.update(self.supervisor.checkpoint());
         self.orders.start_scripts(&mut self.children);
     }
@@ -257,7 +258,7 @@ impl Master {
         }
         let checkpoint = self.supervisor.checkpoint();
         match self.watchdog {
-            Ok(watchdog) if checkpoint.groups.held.is_empty() && !is_guarded => {
+            Ok(watchdog) if (checkpoint.groups.held.is_empty() || record.is_for_addresses) && !is_guarded => {
                 watchdog.disarm();
                 resets::leave(&self.state_writer, Note::Nothing);
             }

@@ -87,6 +87,7 @@ pub fn from_lookout(seen: &AddressEvent) -> Waits {
     match seen {
         AddressEvent::NoCarrier { .. } => Waits::Newest("no carrier"),
         AddressEvent::Stranded { .. } => Waits::Newest("stranded"),
+        AddressEvent::Placed { .. } => Waits::Newest("placed"),
         AddressEvent::Cards { .. } => Waits::Newest("cards"),
         AddressEvent::Connections { .. } => Waits::Newest("connections"),
         // Another host can cause any number of these, and a conflict that lasts is reported again.

@@ -267,7 +267,10 @@ fn bad_replacements(loaded: &check::Loaded) -> Vec<Complaint> {
 
 /// The missing device that would replace a working watchdog under the quorum protocol.
 fn lost_watchdog(loaded: &check::Loaded) -> Option<&Path> {
-    let cf = loaded.cf.as_ref().filter(|cf| cf.quorum.is_some())?;
+    let cf = loaded
+        .cf
+        .as_ref()
+        .filter(|cf| cf.quorum.is_some() && !cf.has_only_addresses)?;
     let device = cf.watchdog.as_deref().filter(|device| !device.exists())?;
     reload_report::ask_status()?.quorum?.watchdog.and(Some(device))
 }
@@ -351,11 +354,7 @@ pub fn test_files(json: bool, hb3: bool, as_at_start: bool) -> ExitCode {
             let old = pid_file::running().and_then(|_| check::edits::loaded_haresources());
             let preview = old.as_ref().zip(loaded.haresources.as_ref());
             let preview = preview.map(|(old, new)| reload_report::preview(old, new, loaded.cf.as_ref()));
-            let timers = loaded
-                .cf
-                .as_ref()
-                .and_then(|cf| cf.quorum.as_ref())
-                .map(check::quorum::timers);
+            let timers = loaded.cf.as_ref().map(check::quorum::timers);
             let groups = loaded.haresources.map_or(0, |h| h.groups.len());
             let media = loaded.cf.map_or(0, |c| c.media.iter().filter(|m| !m.is_ping()).count());
             say(&timers.unwrap_or_default());

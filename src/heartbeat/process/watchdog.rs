@@ -1,18 +1,18 @@
 //! The master's watchdog device. The core feeds it with each heartbeat through its own descriptor, so the device fires
 //! if the core hangs. The heir process has a third descriptor, so the device stays open whichever process dies. It is
 //! disarmed (`V`) only when every resource has been released, so a hung shutdown also causes a reset, unlike in
-//! heartbeat 3.0.6.
+//! heartbeat 3.0.6. Under the quorum protocol, the core stops its timer while nothing depends on it.
 
 use crate::messaging::quorum::WatchdogState;
 use ha_base::problem::Condition;
 use ha_base::time::Duration;
 use ha_sys::{files, watchdog};
 use std::io;
-use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::fd::{AsFd, OwnedFd};
 use std::path::{Path, PathBuf};
 
 /// Tells the device that it is being closed deliberately.
-const DISARM: u8 = b'V';
+pub(super) const DISARM: u8 = b'V';
 /// Any other byte feeds it.
 pub const FEED: u8 = b'h';
 
@@ -23,7 +23,7 @@ pub struct Watchdog {
 }
 
 /// Set by hb_lab, whose watchdogs are FIFOs. They take their timeout as decimal digits and a newline.
-const IN_LAB: &str = "HA_LAB_WATCHDOG";
+pub(super) const IN_LAB: &str = "HA_LAB_WATCHDOG";
 
 fn limit(timeout: Duration) -> i32 {
     i32::try_from(timeout.as_secs()).unwrap_or(i32::MAX)
@@ -121,17 +121,5 @@ impl Watchdog {
             Ok(()) => log::info!("watchdog {path}: disarmed"),
             Err(e) => log::error!("watchdog {path} cannot be disarmed ({e}); it may reset this machine"),
         }
-    }
-}
-
-/// Called by the core to write one byte.
-pub fn feed(device: BorrowedFd<'_>) -> io::Result<()> {
-    watchdog::write(device, FEED)
-}
-
-/// Called by the core when it stops feeding this device, so that it can be closed without a reset.
-pub fn let_go(device: BorrowedFd<'_>) {
-    if let Err(e) = watchdog::write(device, DISARM) {
-        log::debug!("core: the watchdog cannot be disarmed: {e}");
     }
 }

@@ -1,4 +1,4 @@
-//! Interfaces that are down or have no carrier, as reported by the lookout process.
+//! Interfaces that are down or have no carrier, as reported by the lookout process, or that are cut off from their network.
 
 use ha_base::sorted::Map;
 use ha_base::status::{Notice, millis};
@@ -11,7 +11,13 @@ use std::fmt;
 pub struct Cables {
     /// Interfaces that are up but have no carrier, and since when.
     without_carrier: Map<String, Instant>,
-    /// For each virtual IP whose interface is down or has no carrier: the interface, and since when.
+    /// Each virtual IP with its interface.
+    interfaces: Vec<(String, String)>,
+    /// Those whose interface is down or has no carrier.
+    unplugged: Vec<(String, String)>,
+    /// The interfaces on which this node is cut off, whatever their carrier.
+    lost_networks: Vec<String>,
+    /// For each virtual IP whose interface has any of these faults: the interface, and since when.
     stranded: Map<String, (String, Instant)>,
     /// Those of their interfaces that are administratively down.
     down: Vec<String>,
@@ -27,7 +33,8 @@ pub struct Cables {
 #[derive(Debug)]
 pub struct LinkFault {
     interface: String,
-    /// It is administratively down or does not exist. Otherwise it has no carrier.
+    state: &'static str,
+    /// It is administratively down or does not exist.
     pub is_down: bool,
     /// The address in haresources names the interface.
     pub is_named: bool,
@@ -36,8 +43,7 @@ pub struct LinkFault {
 
 impl fmt::Display for LinkFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let state = if self.is_down { "is down" } else { "has no carrier" };
-        write!(f, "interface {} {state}", self.interface)
+        write!(f, "interface {} {}", self.interface, self.state)
     }
 }
 
@@ -48,9 +54,29 @@ impl Cables {
     }
 
     pub fn set_stranded(&mut self, now: Instant, addresses: Vec<(String, String)>, down: Vec<String>) {
-        (self.are_known, self.down) = (true, down);
+        self.are_known = true;
+        self.down = down;
+        self.unplugged = addresses;
+        self.find_stranded(now);
+    }
+
+    pub fn set_interfaces(&mut self, now: Instant, addresses: Vec<(String, String)>) {
+        self.interfaces = addresses;
+        self.find_stranded(now);
+    }
+
+    pub fn set_lost_networks(&mut self, now: Instant, interfaces: &[String]) {
+        self.lost_networks = interfaces.to_vec();
+        self.find_stranded(now);
+    }
+
+    fn find_stranded(&mut self, now: Instant) {
+        let cut_off = self
+            .interfaces
+            .iter()
+            .filter(|(_, interface)| self.lost_networks.contains(interface));
         let before = std::mem::take(&mut self.stranded);
-        for (address, interface) in addresses {
+        for (address, interface) in cut_off.chain(&self.unplugged).cloned() {
             let since = before.get(&address).map_or(now, |(_, since)| *since);
             self.stranded.insert(address, (interface, since));
         }
@@ -80,7 +106,18 @@ impl Cables {
     }
 
     pub fn is_faulty(&self, name: &str) -> bool {
-        self.without_carrier.contains_key(name) || self.stranded.values().any(|(interface, _)| interface == name)
+        self.without_carrier.contains_key(name) || self.unplugged.iter().any(|(_, interface)| interface == name)
+    }
+
+    /// What is wrong with the interface of a stranded address, and the remedy.
+    fn describe(&self, interface: &String) -> (&'static str, &'static str) {
+        if self.down.contains(interface) {
+            ("is down", "bring it up")
+        } else if self.is_faulty(interface) {
+            ("has no carrier", "check the cable")
+        } else {
+            ("is cut off from its network", "check the switch port and the firewall")
+        }
     }
 
     /// How many of these addresses have a faulty interface.
@@ -99,6 +136,7 @@ impl Cables {
             addresses.find_map(|address| Some((address, self.stranded.get(address)?)))?;
         Some(LinkFault {
             interface: interface.clone(),
+            state: self.describe(interface).0,
             is_down: self.down.contains(interface),
             is_named: AddressFields::of(address).device() == Some(interface),
             since: *since,
@@ -118,10 +156,7 @@ impl Cables {
                 0 => first.to_owned(),
                 more => format!("{first} and {more} more"),
             };
-            let (state, remedy) = match self.down.contains(interface) {
-                true => ("is down", "bring it up"),
-                false => ("has no carrier", "check the cable"),
-            };
+            let (state, remedy) = self.describe(interface);
             Notice {
                 text: format!("interface {interface} {state}: clients cannot reach {which}; {remedy}"),
                 bad: true,

@@ -347,6 +347,16 @@ impl Cluster {
         self.standing.as_ref().is_some_and(|s| s.is_self_fencing)
     }
 
+    /// The time after which this node is reset while it is self-fencing, if it can be reset.
+    pub fn stop_within(&self) -> Option<Duration> {
+        let millis = self.standing.as_ref()?.stop_within_ms;
+        if millis == 0 {
+            None
+        } else {
+            Some(Duration::from_millis(millis))
+        }
+    }
+
     pub fn has_self_fenced(&self, node: &NodeName) -> bool {
         self.standing
             .as_ref()

@@ -17,7 +17,7 @@ use super::lease::Leases;
 use super::place::NextOwner;
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant, Wall};
-use ha_conf::HaCf;
+use ha_conf::{HaCf, ResourceSpec};
 
 /// The kernel reports a lost carrier up to this late.
 const CARRIER_LATE: Duration = Duration::from_secs(1);
@@ -63,10 +63,15 @@ impl IsolationPolicy {
         Isolation { no_ping, no_carrier }
     }
 
-    /// A peer that could have taken over has been declared dead.
-    pub fn peer_died(&mut self, cluster: &Cluster) {
-        self.died_at = cluster.clock.now();
+    /// A peer has been declared dead. One in standby takes nothing over, unless an administrator ends the standby. That
+    /// risk is accepted for storage only if its group is paused.
+    pub fn peer_died(&mut self, cluster: &Cluster, is_in_standby: bool) {
         let held = cluster.groups.iter().filter(|g| g.is_wanted_here());
+        let risks_data = |group: &Group| !group.is_paused && group.resources().any(ResourceSpec::is_storage);
+        if is_in_standby && !held.clone().any(risks_data) {
+            return;
+        }
+        self.died_at = cluster.clock.now();
         self.held = held.map(|g| g.key().clone()).collect();
     }
 

@@ -17,6 +17,7 @@ use ha_base::time::Instant;
 /// Counts the result, and adds it to the recent events.
 pub(super) fn record(cluster: &mut Cluster, counts: &mut Counts, i: usize, done: &Done) {
     let group = &mut cluster.groups[i];
+    group.stop_times.goal_reached(matches!(done, Done::Released));
     match done {
         Done::Limping { why } | Done::Blocked { why } => {
             Trouble::report(&mut group.trouble, cluster.clock.wall(), why, false)

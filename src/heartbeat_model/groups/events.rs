@@ -11,6 +11,7 @@ use super::marks::{MARKS, Marks};
 use super::messages::{self, is_ours};
 use super::peer::Hears;
 use super::{carrier, changes, cut_off, legacy, maintenance, repair, split_brain, tickle};
+use crate::messaging::quorum::record::Record;
 use crate::messaging::{ClusterEvent, NodeStatus};
 use ha_base::ids::{Generation, NodeName, Seq};
 use ha_base::msg::request::field;
@@ -73,7 +74,7 @@ impl Groups {
                 if fresh && self.cluster.phase == Phase::Waiting {
                     self.cluster.tell_at = now.mono;
                 }
-                self.fencing.heard(&self.cluster, node, fresh);
+                self.fencing.heard(&mut self.cluster, node, fresh);
             }
             ClusterEvent::Restarted { node } => {
                 if let Some(peer) = self.cluster.peers.get_mut(node) {
@@ -90,7 +91,7 @@ impl Groups {
                 for group in &mut self.cluster.groups {
                     group.failures.peer_restarted(node);
                 }
-                self.fencing.heard(&self.cluster, node, true);
+                self.fencing.heard(&mut self.cluster, node, true);
                 self.cancel_move(node, "it has restarted");
             }
             ClusterEvent::Returned { node } => {
@@ -131,7 +132,7 @@ impl Groups {
                 seq,
                 message,
             } => {
-                self.fencing.heard(&self.cluster, from, false);
+                self.fencing.heard(&mut self.cluster, from, false);
                 self.message(from, (*generation, *seq), message);
             }
             ClusterEvent::Aside { from, message } if message.kind() == tickle::KIND => {
@@ -185,10 +186,10 @@ impl Groups {
     }
 
     /// Called when a heartbeat is sent. `of_clients` are the addresses that were added for clients rather than groups.
-    pub fn heartbeat(&mut self, now: Now, of_clients: &[IpAddr]) {
+    pub fn heartbeat(&mut self, now: Now, of_clients: &[IpAddr], record: &Record) {
         self.lookout.set_client_addresses(&mut self.cluster, of_clients);
         if !self.is_withdrawn() {
-            self.leases.renew(&mut self.cluster, now, of_clients);
+            self.leases.renew(&mut self.cluster, now, of_clients, record);
         }
     }
 
@@ -225,14 +226,16 @@ impl Groups {
             return false;
         };
         self.cluster.touch();
-        if self.cluster.standing.is_some() {
+        if self.cluster.stop_within().is_some() {
             return true;
         }
+        // Under the quorum protocol, the master refuses a start that was waiting for it.
+        let is_protected = self.cluster.standing.is_some();
         for group in self
             .cluster
             .groups
             .iter_mut()
-            .filter(|g| g.addresses_up().next().is_some())
+            .filter(|g| g.addresses_up().next().is_some() || (is_protected && !g.is_stopped()))
         {
             group.lose(&mut self.cluster.scripts, until);
         }
@@ -248,6 +251,18 @@ impl Groups {
             self.cluster.set_standing(standing);
             self.fencing.follow_quorum(&self.cluster);
         }
+    }
+
+    /// Call this before [`Groups::settle`].
+    pub fn set_lost_networks(&mut self, now: Now, interfaces: &[String]) {
+        self.cables.set_lost_networks(now.mono, interfaces);
+        self.cluster.touch();
+    }
+
+    /// Whether everything that may be running here would expire without this daemon.
+    pub fn has_only_leases(&self) -> bool {
+        let mut held = self.cluster.groups.iter().filter(|group| !group.is_stopped());
+        !self.leases.has_permanent && held.all(|group| group.resources().all(is_address_script))
     }
 
     /// `starting` tells the peers which groups this node is ready for, so it waits for the state of the interfaces.
@@ -284,6 +299,7 @@ impl Groups {
         };
         // A standby can be ended on the other side of a partition.
         let could_take_over = peer.is_able();
+        let is_in_standby = peer.is_in_standby;
         peer.alive = false;
         peer.died_at = Some(self.cluster.clock.wall());
         peer.active = false;
@@ -317,7 +333,7 @@ impl Groups {
         );
         if could_take_over {
             self.contact.peer_died();
-            self.isolation.peer_died(&self.cluster);
+            self.isolation.peer_died(&self.cluster, is_in_standby);
         }
     }
 

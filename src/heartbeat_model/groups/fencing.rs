@@ -7,8 +7,8 @@
 //!   that happened before this daemon started does not count.
 //! * Fencing is complete when a device reports success, another node reports it (`stonith` with `OK`), or an operator
 //!   confirms it (meatclient). After a failure, the devices are retried in order, indefinitely.
-//! * If the node responds before that, its fencing is cancelled. Nothing is started until it has reported its groups.
-//!   If a group then has two owners, one of them stops it as usual.
+//! * If the node responds before that, its fencing is cancelled and the agent is ended. Nothing is started until it has
+//!   reported its groups. If a group then has two owners, one of them stops it as usual.
 //! * If no device can reset a node, its groups are taken over without fencing.
 //!
 //! * Each node reports which nodes are silent. A node that is named in such a report starts nothing, because the
@@ -24,6 +24,7 @@ use super::gate::Obstacle;
 use super::group::Group;
 use super::hb3::{self, Ability};
 use super::peer::{Claim, ClaimState};
+use super::task::Task;
 use ha_base::ids::{JobId, NodeName};
 use ha_base::msg::{Message, fields};
 use ha_base::problem::IN_STATE;
@@ -220,7 +221,7 @@ impl Fencing {
     }
 
     /// Records that a node has responded. `fresh` means that it was previously dead or unknown.
-    pub(super) fn heard(&mut self, cluster: &Cluster, name: &NodeName, fresh: bool) {
+    pub(super) fn heard(&mut self, cluster: &mut Cluster, name: &NodeName, fresh: bool) {
         // A node that was added at run time can be fenced once it has been seen.
         if fresh && cluster.peers.contains_key(name) {
             self.nodes.entry(name.clone()).or_insert_with(Node::new);
@@ -232,8 +233,14 @@ impl Fencing {
         if !fresh {
             return;
         }
-        if let State::Due(_) = node.state {
+        if let State::Due(due) = &node.state {
             log::warn!("node {name} is responding again; fencing cancelled");
+            if let Step::Running { job, .. } = due.step {
+                log::warn!(
+                    "node {name}: ending the fence agent; a command that has reached the device may still reset the node"
+                );
+                cluster.task(Task::Abort { job });
+            }
         }
         node.state = State::Unreported;
         node.failures = 0;
@@ -633,7 +640,7 @@ mod tests {
         for (row, (devices, claims, has_left, is_here, is_due, waits)) in table.into_iter().enumerate() {
             let (mut cluster, mut fencing, b) = (cluster("a web\n"), Fencing::default(), node("b"));
             fencing.configure(&cluster, &ha_cf(devices));
-            fencing.heard(&cluster, &b, true);
+            fencing.heard(&mut cluster, &b, true);
             b_claims(&mut cluster, claims);
             cluster.peers.get_mut(&b).unwrap().leaving = has_left;
             if is_here {

@@ -15,6 +15,7 @@ mod members;
 mod order;
 mod progress;
 mod starting;
+mod stop_times;
 mod stopping;
 
 use self::job::Job;
@@ -149,6 +150,7 @@ pub struct Group {
     pub since: Instant,
     pub unready: Option<Unready>,
     pub carrier: Carrier,
+    pub stop_times: stop_times::StopTimes,
     pub place: Placement,
     pub failures: Failures,
     /// When the current claim was made. `place::keeper` compares it.
@@ -188,6 +190,7 @@ impl Group {
             since: now,
             unready: None,
             carrier: Carrier::default(),
+            stop_times: stop_times::StopTimes::default(),
             place: Placement {
                 unserved: Some(now),
                 next_owner: Some(NextOwner::WithSiblings),

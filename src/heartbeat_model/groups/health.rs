@@ -36,6 +36,8 @@ pub struct Trouble {
     pub since: Wall,
     pub why: String,
     pub awaits_check: bool,
+    /// The last check got no answer at all.
+    pub has_timed_out: bool,
 }
 
 impl Trouble {
@@ -45,6 +47,7 @@ impl Trouble {
         *trouble = Some(Self {
             since: old.as_ref().map_or(now, |old| old.since),
             why: why.to_owned(),
+            has_timed_out: false,
             awaits_check: awaits_check || old.is_some_and(|old| old.awaits_check),
         });
     }

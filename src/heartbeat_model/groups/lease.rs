@@ -15,6 +15,7 @@
 use super::cluster::{Cluster, GroupOrder};
 use super::group::{ADDRESS_SCRIPTS, Group};
 use super::task::Task;
+use crate::messaging::quorum::record::Record;
 use ha_base::ids::ResourceName;
 use ha_base::msg::Message;
 use ha_base::msg::request::{self, field};
@@ -104,6 +105,8 @@ pub(super) struct Leases {
     without: Vec<ResourceName>,
     /// The master is hung, and this node is silent in order to be fenced.
     pub awaits_fencing: bool,
+    /// The last renewal found an address without a lease.
+    pub has_permanent: bool,
 }
 
 /// Whether the group has an OCF agent that manages an address. Such agents do not support leases.
@@ -116,7 +119,7 @@ fn has_other_address(group: &Group) -> bool {
 impl Leases {
     /// Called when a heartbeat is sent. A node that receives it may rely on our addresses for another deadtime.
     /// `of_clients` are the addresses that were added for clients rather than groups.
-    pub fn renew(&mut self, cluster: &mut Cluster, now: Now, of_clients: &[IpAddr]) {
+    pub fn renew(&mut self, cluster: &mut Cluster, now: Now, of_clients: &[IpAddr], record: &Record) {
         let pause = self.length.map_or(OFF_AGAIN, |length| length.served() / 4);
         let due = self.asked_at.is_none_or(|at| now.mono - at >= pause);
         if !due {
@@ -144,6 +147,13 @@ impl Leases {
         if !is_watched && (addresses.is_empty() && !is_last || !renewing && addresses.iter().all(settled)) {
             return self.forget_renewals();
         }
+        let full = self.length.map_or(Duration::ZERO, |length| length.lifetime);
+        let allowed = record.address_lifetime(now.mono, full);
+        if renewing && allowed.is_zero() && !addresses.is_empty() {
+            return;
+        }
+        // The master counts the lifetime from this time.
+        let at = Instant::from_millis(now.mono.as_millis().saturating_sub((full - allowed).as_millis() as u64));
         let due = if renewing || is_watched {
             now.mono + reply_limit(cluster.deadtime)
         } else {
@@ -153,10 +163,7 @@ impl Leases {
         self.number = number;
         self.asked_at = Some(now.mono).filter(|_| !addresses.is_empty());
         let busy = cluster.groups.iter().filter(|g| g.is_busy());
-        let (at, busy) = (
-            now.mono,
-            busy.flat_map(Group::addresses_up).map(str::to_owned).collect(),
-        );
+        let busy = busy.flat_map(Group::addresses_up).map(str::to_owned).collect();
         self.unanswered.push_back(Request { number, at, due, busy });
         cluster.task(Task::Renew { number, at, addresses });
     }
@@ -225,6 +232,7 @@ impl Leases {
             return lost;
         };
         let renewing = self.length.is_some();
+        self.has_permanent = found.iter().any(|(_, found)| *found == Found::Permanent);
         let age = cluster.clock.now() - std::mem::replace(&mut self.renewed_at, request.at);
         let has_expired = self.length.is_some_and(|length| age + KERNEL_EARLY >= length.served());
         for (leased, found) in found {
@@ -441,7 +449,7 @@ mod tests {
 
         fn heartbeat(&mut self, ms: u64) -> Vec<String> {
             self.now = at(ms);
-            self.groups.heartbeat(self.now, &[]);
+            self.groups.heartbeat(self.now, &[], &Default::default());
             self.settle()
         }
 
@@ -603,11 +611,11 @@ mod tests {
         let ip: IpAddr = "10.0.0.9".parse().unwrap();
         let mut a = Node::with("deadtime 5\n", ONE);
         a.now = at(100);
-        a.groups.heartbeat(a.now, &[ip]);
+        a.groups.heartbeat(a.now, &[ip], &Default::default());
         assert_eq!(a.settle(), ["renew 1 10.0.0.1 lend 10.0.0.9"]);
         let told = |a: &mut Node, found: Found| {
             a.now.mono += Duration::from_secs(1);
-            a.groups.heartbeat(a.now, &[ip]);
+            a.groups.heartbeat(a.now, &[ip], &Default::default());
             let found = vec![(Leased::Client { ip }, found)];
             a.groups.renewed(a.now, a.groups.leases.number, found);
             let orders = a.groups.take_orders().into_iter();

@@ -90,6 +90,8 @@ record! {
             addresses: Vec<(String, String)>,
             down: Vec<String>,
         },
+        /// Each haresources address with its interface. Sent when the list changes.
+        Placed { addresses: Vec<(String, String)> },
         /// The interfaces of the haresources addresses. Sent when the list changes. `unplugged` means that none has a
         /// carrier.
         Cards { macs: Vec<Mac>, unplugged: bool },
@@ -203,6 +205,7 @@ impl Groups {
             }
             AddressEvent::NoCarrier { interfaces } => self.cables.set_without_carrier(now.mono, interfaces),
             AddressEvent::Stranded { addresses, down } => self.cables.set_stranded(now.mono, addresses, down),
+            AddressEvent::Placed { addresses } => self.cables.set_interfaces(now.mono, addresses),
             AddressEvent::Cards { macs, unplugged } => self.cables.set_cards(&macs, unplugged),
             AddressEvent::Connections { connections } => self.connections.seen(connections),
         }

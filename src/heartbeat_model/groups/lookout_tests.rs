@@ -204,7 +204,7 @@ impl Node {
     /// The master process checks for the address and finds it missing.
     fn found_gone(&mut self) -> Vec<String> {
         let found = vec![(Leased::group("10.0.0.2"), Found::Gone)];
-        self.groups.heartbeat(self.now, &[]);
+        self.groups.heartbeat(self.now, &[], &Default::default());
         self.groups.take_orders();
         self.groups.renewed(self.now, 1, found);
         self.settle()

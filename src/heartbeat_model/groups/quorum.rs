@@ -157,6 +157,7 @@ mod tests {
                 has_lease: true,
                 may_start: true,
                 is_self_fencing: false,
+                stop_within_ms: 3000,
                 has_rival: false,
                 is_essential: false,
                 peers: vec![b],

@@ -35,6 +35,10 @@ pub const GROUP: &str = "group";
 pub const FROM: &str = "from";
 /// A field that says that the check has passed earlier, so it is not the test of a resource that has never run.
 pub const PASSED: &str = "passed";
+/// A field that says that the check has timed out.
+pub const TIMED_OUT: &str = "timed_out";
+/// A field that says that the failure is only to be shown, for now.
+pub const POSTPONED: &str = "postponed";
 pub const RESTARTS: &str = "restarts";
 /// In milliseconds, like `forget`.
 pub const WITHIN: &str = "within";
@@ -203,6 +207,15 @@ pub(super) fn repair(
             log::warn!("repair of {key}: the group was not started with that resource; request ignored")
         }
         _ if group.is_paused => log::info!("repair of {key}: the group is paused; request ignored"),
+        _ if message.get(POSTPONED).is_some() => {
+            let shown = group.trouble.as_ref().map(|trouble| trouble.why.as_str());
+            if let Some(why) = message.get(fields::INFO)
+                && shown != Some(why)
+            {
+                log::info!("group {key}: {why}");
+            }
+            report_trouble(cluster, i, message);
+        }
         _ if turns::followers(cluster, group).any(|line| line.is_paused || line.is_blocked()) => {
             log::info!("repair of {key}: a later line is paused or blocked; request ignored");
             report_trouble(cluster, i, message);
@@ -243,6 +256,9 @@ fn report_trouble(cluster: &mut Cluster, i: usize, message: &Message) -> String 
             why,
             message.get(CONFIRMS).is_some(),
         );
+        if let Some(trouble) = &mut group.trouble {
+            trouble.has_timed_out = message.get(TIMED_OUT).is_some();
+        }
     }
     why.to_owned()
 }

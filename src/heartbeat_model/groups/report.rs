@@ -63,6 +63,7 @@ pub fn notices(groups: &Groups, now: Instant) -> Vec<Notice> {
     notices.extend(reload::unapplied_lines(&groups.cluster, &groups.files));
     notices.extend(siblings::notices(&groups.cluster));
     notices.extend(groups.quorum.resets.notices(&groups.cluster));
+    notices.extend(super::resets::slow_releases(&groups.cluster));
     notices.extend(idle_marks(&groups.cluster));
     notices
 }
@@ -146,6 +147,7 @@ fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
         owner_state: owners.first().map(|(_, claim)| state(claim)),
         since_ms: millis(now.mono - group.since),
         unserved_ms: group.place.unserved.map(|since| millis(now.mono - since)),
+        release_ms: millis(group.stop_times.last_release),
         last: group.last_event().clone(),
         lease_s: lease.map(|lease| lease.as_secs()),
         gate_ms: (lease.filter(|lease| !lease.is_zero()))

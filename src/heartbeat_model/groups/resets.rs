@@ -2,10 +2,11 @@
 //! run the group, and only once until an administrator clears that. Otherwise the group stays blocked.
 
 use super::cluster::Cluster;
-use super::group::Group;
-use super::{candidates, files};
+use super::group::{Group, is_service};
+use super::{candidates, files, siblings};
 use ha_base::ids::ResourceName;
 use ha_base::status::Notice;
+use ha_base::time::Duration;
 
 #[derive(Debug, Default)]
 pub(super) struct Resets {
@@ -20,6 +21,43 @@ fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
     let has_target = || candidates::failover_target(cluster, group).is_some_and(is_able);
     let is_spare = cluster.standing.as_ref().is_some_and(|standing| !standing.is_essential);
     !group.removed && (cluster.has_rival() || (is_spare && has_target()))
+}
+
+/// A service that answers neither its check nor its stop, for example on a hung disk, does not get all of `resource_timeout`.
+fn is_hung(cluster: &Cluster, group: &Group, stop_within: Duration) -> bool {
+    let Some(since) = group.stop_times.running_since else {
+        return false;
+    };
+    // The later lines are stopped first, and may use the same disk.
+    let has_timed_out = |line: &Group| line.trouble.as_ref().is_some_and(|trouble| trouble.has_timed_out);
+    siblings::members(cluster, &siblings::family_of(cluster, group)).any(has_timed_out)
+        && cluster.clock.has_passed(since + stop_within)
+}
+
+/// Warns of the families whose last release was too slow for self-fencing. Their lines stop one after another.
+pub(super) fn slow_releases(cluster: &Cluster) -> Vec<Notice> {
+    let mut notices = Vec::new();
+    let Some(stop_within) = cluster.stop_within() else {
+        return notices;
+    };
+    for family in &cluster.families {
+        let lines = || siblings::members(cluster, family).filter(|line| line.resources().any(is_service));
+        let took: Duration = lines().map(|line| line.stop_times.last_release).sum();
+        if took > stop_within
+            && let Some(slowest) = lines().max_by_key(|line| line.stop_times.last_release)
+        {
+            notices.push(Notice {
+                text: format!(
+                    "the last release of {} took {} s, but stop_within is {} s: a loss of quorum could reset this node; raise stop_within",
+                    slowest.key(),
+                    took.as_millis().div_ceil(1000),
+                    stop_within.as_secs()
+                ),
+                ..Notice::default()
+            });
+        }
+    }
+    notices
 }
 
 impl Resets {
@@ -46,8 +84,12 @@ impl Resets {
         if self.current.is_some() || cluster.is_self_fencing() {
             return;
         }
+        let Some(stop_within) = cluster.stop_within() else {
+            return;
+        };
         let is_culprit = |g: &Group| {
-            let is_stuck = g.cannot_stop() && g.claim().is_some_and(|claim| claim.holds());
+            let is_stuck =
+                (g.cannot_stop() || is_hung(cluster, g, stop_within)) && g.claim().is_some_and(|claim| claim.holds());
             is_stuck && !self.culprits.contains(g.key()) && could_run_elsewhere(cluster, g)
         };
         let Some(i) = cluster.groups.iter().position(is_culprit) else {

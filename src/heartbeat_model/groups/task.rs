@@ -15,7 +15,7 @@ record! {
     pub enum Task {
         /// Run a script. It completes with a [`crate::Event::JobEnded`].
         Run { job: JobId, command: Command },
-        /// Terminate this script as if it had timed out.
+        /// Terminate this script or fence agent as if it had timed out.
         Abort { job: JobId },
         /// Run a STONITH device. It completes like a script.
         Fence { job: JobId, command: FenceCommand },

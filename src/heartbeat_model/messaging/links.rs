@@ -18,6 +18,12 @@ impl Messaging {
         {
             node.sources.insert(link.clone(), source);
         }
+        self.link_is_up(i, medium, now);
+    }
+
+    fn link_is_up(&mut self, i: usize, medium: MediumId, now: Instant) {
+        let node = &mut self.nodes[i];
+        let link = &self.media[medium.0].link;
         let heard = Link::Up { heard: now };
         let before = match node.links.get_mut(link) {
             // A packet from another socket, or from before a stall, may be older than the last known one.
@@ -38,6 +44,12 @@ impl Messaging {
                 link: link.clone(),
                 up: true,
             });
+        }
+    }
+
+    pub fn note_own_link(&mut self, now: Instant, medium: MediumId) {
+        if let Some(me) = self.index(&self.me) {
+            self.link_is_up(me, medium, now);
         }
     }
 

@@ -14,7 +14,7 @@
 //! * `probe`: detects the return of a dead node between heartbeats; `late`: probes for a late heartbeat
 //! * `relay`: nodes that are reachable only through others; `restored`: nodes that reuse old numbers
 //! * `quorum`: leases and self-fencing for `witness` and `quorum on`; `voting`: their place in this layer
-//! * `ping`: ping nodes outside the cluster; `isolation`: whether this node is cut off
+//! * `ping`: ping nodes outside the cluster; `isolation`: whether this node is cut off; `lost_networks`: whether it is on one network
 //! * `node`, `window`, `tally`, `history`: a node's state, sequence numbers and packet loss, and our sent messages
 //! * `flow`: flow control for clients; `tail`: retransmits a client's last message
 //! * `guard`: flood detection and the kernel's packet filter
@@ -33,6 +33,7 @@ mod late;
 pub mod layer;
 mod line;
 mod links;
+mod lost_networks;
 mod membership;
 pub mod node;
 pub mod ping;

@@ -110,6 +110,8 @@ pub struct Node {
     pub speaks_protocol: bool,
     /// Its latest heartbeat says that it reassembles fragments.
     pub reads_fragments: bool,
+    /// Its latest heartbeat has [`super::lost_networks::CONNECTED`].
+    pub is_connected: bool,
     /// We acknowledge its sequence numbers that end in this digit.
     pub ack_digit: u64,
     pub(super) acks: super::acks::Acks,
@@ -175,6 +177,7 @@ impl Node {
             longest_interval: Duration::ZERO,
             speaks_protocol: false,
             reads_fragments: false,
+            is_connected: false,
             ack_digit: digit,
             acks: super::acks::Acks::default(),
             late_beats: 0,

@@ -4,7 +4,8 @@
 //! * A voter that votes for a node's stamp *promises* not to declare that node expired for the fencing delay. A voter that
 //!   has just started assumes that it has made such a promise to every node.
 //! * A node has a *lease* while a majority has voted for stamps that it made less than deadtime ago.
-//! * If the lease of a node with resources expires, the node *self-fences*: it stops them, or is reset.
+//! * If the lease of a node with resources expires, the node *self-fences*: it stops them, or is reset. The votes of
+//!   all nodes that are not fenced cancel the reset. Leased addresses alone need no reset, because they expire with the lease.
 //! * A node counts another as *fenced* when its own promise and those of a majority have expired. A promise does not expire
 //!   while its node may not self-fence under these settings.
 //! * One of two nodes that shuts down cleanly stores a *leave marker* and says goodbye. That gives its peer a *waiver*.
@@ -22,7 +23,9 @@ mod ballot;
 pub(super) mod change;
 mod leaving;
 mod peer;
+pub(super) mod proposal;
 pub mod record;
+mod self_fencing;
 mod status;
 mod witness;
 
@@ -31,7 +34,6 @@ pub(super) use status::not_in_force;
 use agreement::{Agreement, Change, Terms};
 use ballot::{Ballot, Entry, Flags};
 use ha_base::ids::NodeName;
-use ha_base::problem::{EVENT, IN_STATE};
 use ha_base::quorum::{Holdings, PeerStanding, Standing};
 use ha_base::sorted;
 use ha_base::time::{Duration, Instant};
@@ -40,12 +42,12 @@ use ha_conf::ha_cf::Quorum as Settings;
 use leaving::Leaving;
 use peer::{Heartbeat, Peer};
 use record::{Guard, Record, Waiver};
+use self_fencing::SelfFencing;
 use witness::WitnessLink;
 
 /// The heartbeat field with the ballot.
 pub(super) const FIELD: &str = "hb_vote";
-/// How long a node that is shutting down waits for its disk, and then for its peers.
-const LEAVE_WITHIN: Duration = Duration::from_secs(1);
+const SHORTEST_RETRY: Duration = Duration::from_millis(4);
 
 /// What a new core learns from its predecessors.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -100,10 +102,10 @@ pub struct Quorum {
     record: Record,
     /// The record as it was last stored.
     stored_record: Record,
-    /// Why this node is self-fencing.
-    reason: String,
-    /// When the machine is reset, unless that has already been ordered.
-    reset_at: Instant,
+    self_fencing: Option<SelfFencing>,
+    /// This node has a service, but the settings are still those for addresses alone.
+    pub(super) awaits_settings: bool,
+    is_shutting_down: bool,
     is_marked: bool,
     last_reset: Option<String>,
     /// `None` until the master has reported.
@@ -120,7 +122,7 @@ pub struct Quorum {
 
 /// The interval at which unanswered requests are repeated.
 fn retry_interval(lease: Duration) -> Duration {
-    (lease / 20).max(Duration::from_millis(4))
+    (lease / 20).max(SHORTEST_RETRY)
 }
 
 fn has_bit(bits: u128, position: usize) -> bool {
@@ -132,6 +134,7 @@ impl Quorum {
         let settings = &terms.settings;
         let index = settings.nodes.iter().position(|node| *node == me.name).unwrap_or(0);
         let mut record = inherited.record;
+        record.is_for_addresses = settings.is_for_addresses();
         if record.settings != terms.checksum {
             record.settings = terms.checksum;
             record.waiver = Waiver::None;
@@ -155,7 +158,7 @@ impl Quorum {
             peers.push(peer);
         }
 
-        Self {
+        let mut quorum = Self {
             index,
             life: me.life,
             peers,
@@ -167,11 +170,9 @@ impl Quorum {
             },
             record,
             stored_record: inherited.record,
-            reason: "the previous core process had started self-fencing".to_owned(),
-            reset_at: match record.guard {
-                Guard::SelfFencing => record.until + settings.stop_within,
-                Guard::Idle | Guard::Unprotected | Guard::Protected => Instant::NEVER,
-            },
+            self_fencing: None,
+            awaits_settings: false,
+            is_shutting_down: false,
             is_marked: inherited.is_marked && settings.witness.is_some(),
             last_reset: inherited.last_reset.clone(),
             watchdog: None,
@@ -182,11 +183,23 @@ impl Quorum {
             must_send: false,
             out: Vec::new(),
             terms,
+        };
+        if record.guard == Guard::SelfFencing {
+            quorum.self_fencing = Some(quorum.final_self_fencing("the previous core process had started self-fencing"));
         }
+        quorum
+    }
+
+    /// Whether this node needs no votes, and would need none under `terms`.
+    pub(super) fn keeps_waiver(&self, terms: &Terms) -> bool {
+        let has_same_voters =
+            terms.settings.nodes == self.settings().nodes && terms.settings.witness == self.settings().witness;
+        self.record.waiver != Waiver::None && self.record.is_for_addresses && has_same_voters
     }
 
     /// Continues under other settings. No peer counts on this node to self-fence, so a lease lasts until they have voted.
     pub(super) fn with_terms(self, now: Instant, terms: Terms, me: &Identity) -> Self {
+        let keeps_waiver = self.keeps_waiver(&terms);
         let inherited = Inherited {
             record: self.record,
             agreement: None,
@@ -197,6 +210,9 @@ impl Quorum {
         if self.record.has_lease(now) {
             new.record.until = now + new.settings().lease;
         }
+        if keeps_waiver {
+            new.record.waiver = self.record.waiver;
+        }
         for old in self.peers {
             if let Some(peer) = new.peers.iter_mut().find(|peer| peer.name == old.name) {
                 peer.promised_until = old.promised_until;
@@ -206,6 +222,7 @@ impl Quorum {
         }
         new.holdings = self.holdings;
         new.leaving = self.leaving;
+        new.is_shutting_down = self.is_shutting_down;
         new.stored_record = self.stored_record;
         new.out = self.out;
         new.update(now);
@@ -214,6 +231,10 @@ impl Quorum {
 
     pub fn terms(&self) -> &Terms {
         &self.terms
+    }
+
+    pub fn record(&self) -> Record {
+        self.record
     }
 
     fn settings(&self) -> &Settings {
@@ -285,15 +306,23 @@ impl Quorum {
     }
 
     fn watchdog_fault(&self) -> Option<&String> {
+        if self.record.is_for_addresses {
+            return None;
+        }
         self.watchdog.as_ref()?.fault.as_ref()
     }
 
-    fn has_watchdog(&self) -> bool {
-        self.watchdog.is_some() && self.watchdog_fault().is_none()
+    /// Whether something would end the resources of this node if its daemon died.
+    fn can_protect(&self) -> bool {
+        self.watchdog.is_some() && self.watchdog_fault().is_none() && !self.awaits_settings
     }
 
     fn would_self_fence(&self) -> bool {
-        self.record.guard != Guard::Unprotected && !self.holdings.is_unmanaged && self.watchdog_fault().is_none()
+        let may_outlast_lease = self.awaits_settings && self.record.is_for_addresses && self.holdings.runs;
+        self.record.guard != Guard::Unprotected
+            && !self.holdings.is_unmanaged
+            && self.watchdog_fault().is_none()
+            && !may_outlast_lease
     }
 
     /// The votes that a majority needs besides this node's own.
@@ -310,6 +339,11 @@ impl Quorum {
         self.holdings.runs || self.holdings.claims
     }
 
+    /// Whether this node sends its heartbeats right after those of `name`, so that the votes in them are as fresh as possible.
+    pub(super) fn follows(&self, name: &NodeName) -> bool {
+        !self.holds() && self.peers.iter().any(|peer| peer.name == *name && peer.flags.holds)
+    }
+
     fn is_fenced(&self, now: Instant, peer: &Peer) -> bool {
         let is_known_off = peer.is_confirmed || self.record.waiver != Waiver::None;
         if is_known_off && !peer.is_unreliable {
@@ -319,18 +353,24 @@ impl Quorum {
     }
 
     /// The number of other voters that report that their promise to the peer has expired.
+    ///
+    /// A report counts only if it was made after the end of this node's last vote for the peer, which otherwise may have
+    /// had a lease throughout. Only the delay for addresses is so short that an earlier report can still be valid.
     fn expired_promises(&self, now: Instant, peer: &Peer) -> usize {
+        let Settings { lease, delay, .. } = *self.settings();
+        let counts =
+            |until: Instant| now < until && until + delay.saturating_sub(lease) / 2 >= peer.promised_until + lease;
         let by_nodes = self
             .peers
             .iter()
             .filter(|voter| voter.index != peer.index)
             .filter_map(|voter| voter.vote(now))
-            .filter(|vote| vote.entries[peer.index].is_expired)
+            .filter(|vote| vote.entries[peer.index].is_expired && counts(vote.until))
             .count();
         let by_witness = self
             .witness
             .as_ref()
-            .is_some_and(|witness| now < witness.peer_expired_until);
+            .is_some_and(|witness| counts(witness.peer_expired_until));
         by_nodes + usize::from(by_witness)
     }
 
@@ -367,13 +407,14 @@ impl Quorum {
             is_ready: peer.flags.is_ready,
             report: peer.vote(now).map(|vote| vote.report.clone()),
         });
-        let voters = self.peers.iter().filter(|peer| peer.vote(now).is_some()).count();
+        let voters = self.peers.iter().filter(|peer| peer.keeps_voting(now)).count();
         Standing {
             round: self.holdings.round,
             runs: self.holdings.runs,
             has_lease,
-            may_start: has_lease && !self.is_marked && self.has_watchdog() && self.leaving == Leaving::No,
-            is_self_fencing: self.is_self_fencing(),
+            may_start: has_lease && !self.is_marked && self.can_protect() && self.leaving == Leaving::No,
+            is_self_fencing: self.self_fencing.as_ref().is_some_and(|state| now >= state.stop_at),
+            stop_within_ms: self.settings().stop_within.as_millis() as u64,
             has_rival: self.peer_wish(now) == Some(Wish::VoteIfFree),
             is_essential: voters + usize::from(self.witness_responds(now)) <= self.votes_needed(),
             peers: peers.collect(),
@@ -493,66 +534,6 @@ impl Quorum {
         Some(Ok(()))
     }
 
-    /// Begins the last step of a clean shutdown.
-    pub fn leave(&mut self, now: Instant) {
-        if self.leaving != Leaving::No {
-            return;
-        }
-        let until = now + LEAVE_WITHIN;
-        // A peer whose vote has not arrived yet may already have given up its waiver.
-        let is_alone = self.record.waiver != Waiver::None || !self.hears_any_peer(now);
-        self.leaving = if self.holdings.is_unmanaged && self.record.guard == Guard::Protected {
-            Leaving::Abandoning { until }
-        } else if self.holds() || is_alone {
-            Leaving::Left { after_goodbye: false }
-        } else if self.has_witness() {
-            self.out.push(QuorumAction::Mark(true));
-            Leaving::Marking { until }
-        } else {
-            Leaving::Lingering { until }
-        };
-    }
-
-    /// The leave marker is on disk.
-    pub fn marked(&mut self, now: Instant) {
-        if let Leaving::Marking { .. } = self.leaving {
-            let until = now + LEAVE_WITHIN;
-            self.leaving = Leaving::Goodbye { until };
-            self.must_send = true;
-        }
-    }
-
-    pub fn has_left(&self) -> bool {
-        matches!(self.leaving, Leaving::Left { .. })
-    }
-
-    /// Detects an expired lease. Call this before any packet is handled, so that a late vote cannot hide the expiry.
-    pub(super) fn check_clock(&mut self, now: Instant) {
-        if self.record.guard == Guard::Protected && !self.record.has_lease(now) {
-            self.self_fence("its quorum lease has expired".to_owned());
-        }
-    }
-
-    /// Makes a node with resources self-fence despite its lease.
-    pub fn condemn(&mut self, now: Instant, reason: &str) {
-        if self.record.guard == Guard::Protected {
-            self.record.until = now;
-            self.self_fence(reason.to_owned());
-        }
-    }
-
-    fn self_fence(&mut self, reason: String) {
-        let seconds = self.settings().stop_within.as_secs();
-        log::error!(
-            target: IN_STATE,
-            "CRIT: this node is self-fencing because {reason}; it will be reset unless all resources stop within {seconds} s"
-        );
-        self.record.guard = Guard::SelfFencing;
-        self.reset_at = self.record.until + self.settings().stop_within;
-        self.out.push(QuorumAction::Explain(Some(reason.clone())));
-        self.reason = reason;
-    }
-
     /// Copies the state of the peers into the record.
     fn record_peers(&mut self) {
         self.record.confirmed = 0;
@@ -568,12 +549,17 @@ impl Quorum {
         }
     }
 
-    /// Extends the lease to the last moment at which a majority of the votes is valid.
     fn extend_lease(&mut self, now: Instant) {
-        let needed = self.votes_needed();
-        if self.is_self_fencing() || needed == 0 {
-            return;
+        if !self.is_self_fencing() {
+            self.record.until = self.record.until.max(self.majority_until(now));
         }
+    }
+
+    /// The last moment at which a majority of the votes is valid.
+    fn majority_until(&self, now: Instant) -> Instant {
+        let Some(last_needed) = self.votes_needed().checked_sub(1) else {
+            return Instant::default();
+        };
         let mut expiries: Vec<Instant> = self
             .peers
             .iter()
@@ -584,9 +570,7 @@ impl Quorum {
             expiries.push(witness.vote_until);
         }
         sorted::sort_by(&mut expiries, |a, b| b.cmp(a));
-        if let Some(&until) = expiries.get(needed - 1) {
-            self.record.until = self.record.until.max(until);
-        }
+        expiries.get(last_needed).copied().unwrap_or_default()
     }
 
     /// Whether the peer knows that it must not take over this node's unmanaged resources. A live peer must have voted in the
@@ -609,12 +593,13 @@ impl Quorum {
         self.record_peers();
         self.extend_lease(now);
         self.update_guard(now);
-        if matches!(self.leaving, Leaving::Abandoning { .. }) && self.record.guard != Guard::Protected {
-            self.leaving.finish();
-        }
+        self.continue_leaving(now);
         let wish = self.wish(now);
         if let Some(witness) = &mut self.witness {
             witness.set_wish(now, wish);
+            for peer in self.peers.iter().filter(|peer| now < peer.promised_until) {
+                witness.ask_at = witness.ask_at.min(peer.promised_until);
+            }
         }
     }
 
@@ -624,8 +609,7 @@ impl Quorum {
         } else if !self.holdings.runs {
             self.record.guard = Guard::Idle;
         } else if let Some(fault) = self.holdings.fault.clone() {
-            self.record.until = now;
-            self.self_fence(fault);
+            self.self_fence_for(now, &fault);
         } else if self.record.guard == Guard::Protected && !self.is_released(now) {
             self.check_clock(now);
         } else if self.record.has_lease(now) && !self.holdings.is_unmanaged {
@@ -635,21 +619,10 @@ impl Quorum {
         }
     }
 
-    fn continue_self_fencing(&mut self, now: Instant) {
-        if !self.holdings.runs {
-            log::warn!(target: EVENT, "self-fencing is complete: all resources have stopped");
-            self.record.guard = Guard::Idle;
-            self.reset_at = Instant::NEVER;
-            self.out.push(QuorumAction::Explain(None));
-        } else if now >= self.reset_at {
-            self.reset_at = Instant::NEVER;
-            self.out.push(QuorumAction::Reset);
-        }
-    }
-
     /// Whether the peers must answer before their next regular heartbeat, whatever the lease.
-    fn needs_prompt_reply(&self) -> bool {
-        if matches!(self.leaving, Leaving::Goodbye { .. } | Leaving::Abandoning { .. }) {
+    fn needs_prompt_reply(&self, now: Instant) -> bool {
+        if self.seeks_cancellation(now) || matches!(self.leaving, Leaving::Goodbye { .. } | Leaving::Abandoning { .. })
+        {
             return true;
         }
         let is_changing = self.peers.iter().any(|peer| peer.party_since.is_some());
@@ -658,8 +631,10 @@ impl Quorum {
 
     /// A node that would not use a vote does not ask for it, because the witness's promise would block the peer.
     fn wish(&self, now: Instant) -> Wish {
-        let would_start = self.holdings.is_eager && !self.is_marked && self.has_watchdog();
-        if !self.asks() || self.holdings.is_unreachable {
+        let would_start = self.holdings.is_eager && !self.is_marked && self.can_protect();
+        if self.seeks_cancellation(now) && !self.hears_any_peer(now) {
+            Wish::VoteIfFree
+        } else if !self.asks() || self.holdings.is_unreachable {
             Wish::Probe
         } else if self.holds() {
             Wish::Vote
@@ -681,14 +656,15 @@ impl Quorum {
         let needs_votes = now >= self.renewal_due() || lacks_vote;
         let says_goodbye = self.leaving.says_goodbye();
         Flags {
-            asks: self.asks(),
-            is_urgent: says_goodbye || self.needs_prompt_reply() || (self.asks() && needs_votes),
+            asks: self.asks() || self.seeks_cancellation(now),
+            is_urgent: says_goodbye || self.needs_prompt_reply(now) || (self.asks() && needs_votes),
             holds: self.holds(),
             is_ready: self.standing(now).is_ready(),
             would_self_fence: self.would_self_fence(),
             says_goodbye,
             has_waiver: self.record.waiver == Waiver::Goodbye,
             is_changing: false,
+            is_shutting_down: self.is_shutting_down,
         }
     }
 
@@ -723,24 +699,27 @@ impl Quorum {
             return Instant::NEVER;
         }
         let has_changed = self.sent_flags.is_ready != self.standing(now).is_ready()
-            || self.sent_flags.would_self_fence != self.would_self_fence();
+            || self.sent_flags.would_self_fence != self.would_self_fence()
+            || self.sent_flags.asks != self.flags(now).asks;
         let retry_at = self.sent_at + retry_interval(self.settings().lease);
         if has_changed {
             now
-        } else if self.needs_prompt_reply() {
+        } else if self.needs_prompt_reply(now) {
             retry_at
         } else if self.asks() && now < self.record.until {
-            retry_at.max(self.renewal_due())
+            // The last attempts are closer together, so that little of the lease goes unused.
+            let halfway = self.sent_at + ((self.record.until - self.sent_at) / 2).max(SHORTEST_RETRY);
+            retry_at.min(halfway).max(self.renewal_due())
         } else {
             Instant::NEVER
         }
     }
 
     pub(super) fn timer(&mut self, now: Instant) {
+        self.update(now);
         if now >= self.leaving.ends_at() {
             self.leaving.finish();
         }
-        self.update(now);
         let stamp = self.stamp(now);
         if let Some(witness) = &mut self.witness
             && now >= witness.ask_at
@@ -751,7 +730,14 @@ impl Quorum {
 
     /// The next time at which something must be sent, or the standing changes without an event.
     pub(super) fn deadline(&self, now: Instant) -> Instant {
-        let mut deadline = self.ballot_due(now).min(self.leaving.ends_at()).min(self.reset_at);
+        let mut deadline = self.ballot_due(now).min(self.leaving.ends_at());
+        if let Some(state) = &self.self_fencing {
+            deadline = deadline.min(if now < state.stop_at {
+                state.stop_at
+            } else {
+                state.reset_at
+            });
+        }
         if let Some(witness) = &self.witness {
             deadline = deadline.min(witness.ask_at);
         }

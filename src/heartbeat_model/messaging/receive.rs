@@ -387,6 +387,7 @@ impl Messaging {
         let is_latest_status = is_status && seq >= self.nodes[i].last_heartbeat;
         if is_status {
             if newest {
+                self.nodes[i].is_connected = message.get(super::lost_networks::CONNECTED).is_some();
                 self.take_ballot(now.mono, &name, &message);
             }
             self.take_carried_acknowledgement(now, i, &message);

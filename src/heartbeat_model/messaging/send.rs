@@ -63,6 +63,7 @@ impl Messaging {
         }
         self.add_relay_request(now.mono, &mut message);
         self.add_acknowledgements(&mut message);
+        self.add_connectivity(now.mono, &mut message);
         self.add_ballot(now.mono, &mut message);
         let message = self.complete(now, message);
         self.transmit(now, &message, Transmission::Heartbeat);

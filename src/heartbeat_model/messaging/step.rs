@@ -1,5 +1,7 @@
 //! Heartbeat synchronisation: a node that holds address leases sends its heartbeat when it receives a peer's. One
 //! wake-up then serves both, and wake-ups account for most of a heartbeat's cost.
+//!
+//! Under the quorum protocol, an owner that followed would wait a whole keepalive for each vote, so its peers follow it.
 
 use super::layer::Messaging;
 use super::membership::Phase;
@@ -28,7 +30,11 @@ impl Messaging {
     /// Handles a heartbeat from node `i`.
     pub(super) fn keep_step(&mut self, now: Now, i: usize) {
         let keepalive = self.cf.keepalive;
-        if !self.step.follows || !KEEPALIVES.contains(&keepalive) || self.nodes[i].ours != Some(true) {
+        let follows = match self.quorum() {
+            Some(quorum) => self.phase == Phase::Active && quorum.follows(&self.nodes[i].name),
+            None => self.step.follows,
+        };
+        if !follows || !KEEPALIVES.contains(&keepalive) || self.nodes[i].ours != Some(true) {
             return;
         }
         let is_due = now.mono + keepalive / 8 >= self.next_heartbeat;

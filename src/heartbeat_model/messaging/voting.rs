@@ -3,6 +3,7 @@
 use super::layer::Messaging;
 use super::quorum::agreement::{Agreement, Terms};
 use super::quorum::change::{self, Negotiation, Position, Step};
+use super::quorum::proposal::{self, Proposal};
 use super::quorum::record::{Guard, Record};
 use super::quorum::{FIELD, Identity, Inherited, Quorum, QuorumAction, WatchdogState};
 use ha_base::ids::NodeName;
@@ -16,6 +17,7 @@ pub(super) struct Voting {
     /// Present while settings are in force.
     quorum: Option<Quorum>,
     negotiation: Negotiation,
+    proposal: Proposal,
     /// The field about a change in the last heartbeat.
     sent: Option<String>,
     watchdog: Option<WatchdogState>,
@@ -44,19 +46,29 @@ impl Messaging {
         let agreed = inherited.agreement.as_ref();
         let terms = agreed.map(|agreement| agreement.in_force(inherited.record.settings).clone());
         self.voting.negotiation = Negotiation::new(agreed.cloned());
-        if let Some(terms) = terms.or_else(|| self.cf.quorum.as_ref().map(Terms::of)) {
+        self.set_only_addresses(self.cf.has_only_addresses);
+        if let Some(terms) = terms.or_else(|| self.voting.negotiation.wanted.clone()) {
             let quorum = Quorum::new(now, terms, &self.identity(), inherited);
             self.install(now, quorum);
         } else if inherited.record != Record::default() {
             self.voting.out.push(QuorumAction::Keep(Record::default()));
         }
-        self.propose_settings();
         self.voting.sent = self.change_field();
     }
 
     /// Call this when `cf` has changed.
     pub(super) fn propose_settings(&mut self) {
-        self.voting.negotiation.wanted = self.cf.quorum.as_ref().map(Terms::of);
+        self.voting.negotiation.wanted = self
+            .voting
+            .proposal
+            .terms(&self.cf, self.voting.negotiation.agreement());
+    }
+
+    /// Records whether everything that this node runs or may start is a leased address.
+    pub fn set_only_addresses(&mut self, has_only_addresses: bool) {
+        if self.voting.proposal.report(&self.me, has_only_addresses) {
+            self.propose_settings();
+        }
     }
 
     fn install(&mut self, now: Instant, mut quorum: Quorum) {
@@ -76,6 +88,11 @@ impl Messaging {
                 Step::Store(agreement) => self.voting.out.push(QuorumAction::Store(agreement)),
                 Step::Obey(terms) => self.obey(now, terms.map(|terms| *terms)),
             }
+        }
+        if let Some(quorum) = &mut self.voting.quorum {
+            let has_address_terms =
+                quorum.terms().settings.is_for_addresses() || self.voting.negotiation.has_address_terms();
+            quorum.awaits_settings = has_address_terms && !self.voting.proposal.has_only_addresses(&self.me);
         }
     }
 
@@ -105,6 +122,7 @@ impl Messaging {
         if !self.voting.negotiation.stored(agreement) {
             return;
         }
+        self.propose_settings();
         match (self.voting.negotiation.agreement(), &mut self.voting.quorum) {
             (Some(agreement), Some(quorum)) => quorum.set_change(now, agreement.change.as_ref()),
             _ => self.obey(now, None),
@@ -115,6 +133,13 @@ impl Messaging {
     pub(super) fn take_ballot(&mut self, now: Instant, from: &NodeName, heartbeat: &Message) {
         if *from == self.me {
             return;
+        }
+        if self
+            .voting
+            .proposal
+            .report(from, heartbeat.get(proposal::FIELD).is_some())
+        {
+            self.propose_settings();
         }
         let position = Position::read(heartbeat.get(FIELD), heartbeat.get(change::FIELD));
         self.voting.negotiation.hear(from, position, now + self.cf.deadtime);
@@ -130,6 +155,9 @@ impl Messaging {
     pub(super) fn add_ballot(&mut self, now: Instant, heartbeat: &mut Message) {
         if let Some(quorum) = self.quorum_mut() {
             heartbeat.set(FIELD, quorum.ballot(now));
+        }
+        if self.has_voters() && self.voting.proposal.has_only_addresses(&self.me) {
+            heartbeat.set(proposal::FIELD, "1");
         }
         self.voting.sent = self.change_field();
         if let Some(field) = &self.voting.sent {
@@ -150,6 +178,11 @@ impl Messaging {
             Some(agreement) => agreement.watchdog(),
             None => watchdog_timeout(self.cf.deadtime),
         }
+    }
+
+    /// Under the protocol, the watchdog runs only while other nodes rely on it.
+    pub fn needs_watchdog(&self) -> bool {
+        self.quorum().is_none_or(|quorum| quorum.record().needs_watchdog())
     }
 
     pub fn may_feed(&self, now: Instant) -> bool {

@@ -27,6 +27,8 @@ record! {
         pub accounts: String,
         /// The message types that have a script in rc.d.
         pub rc_scripts: Vec<String>,
+        /// See [`HaCf::has_only_addresses`], which depends on the scripts in resource.d.
+        pub has_only_addresses: bool,
     }
 }
 
@@ -73,6 +75,7 @@ impl Configuration {
         let mut cf = self.texts.parse_ha_cf(me)?;
         cf.accounts = Accounts::read(&self.accounts);
         cf.has_lease_filter = has_lease_filter;
+        cf.has_only_addresses = self.has_only_addresses;
         let nodes: Vec<NodeName> = cf.normal_nodes().cloned().collect();
         let haresources = match cf.crm {
             true => Haresources::default(),

@@ -62,7 +62,7 @@ enum What {
         node: usize,
         life: u64,
     },
-    FenceEnds {
+    JobEnds {
         node: usize,
         life: u64,
         job: JobId,
@@ -303,6 +303,10 @@ impl Sim {
         for machine in &mut self.machines {
             machine.unstoppable = resource.parse().ok();
         }
+    }
+
+    pub fn set_stop_time(&mut self, node: usize, time: Duration) {
+        self.machines[node].stop_time = Some(time);
     }
 
     /// From now on only this resource cannot be started on the node.
@@ -624,7 +628,7 @@ impl Sim {
                     self.suffer(Fault::Start(node));
                 }
             }
-            What::FenceEnds {
+            What::JobEnds {
                 node,
                 life,
                 job,

@@ -1,7 +1,7 @@
 //! The generator of random sites, and of the times of their incidents.
 
 use super::incident::{self, Incident};
-use super::plan::{Config, Fault, MONITORS, Plan};
+use super::plan::{Config, Fault, MONITORS, Plan, is_address};
 use super::storage::KNOWN_DISK;
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat_model::messaging::random::Random;
@@ -163,6 +163,13 @@ impl Draft {
         }
         if kinds == incident::ALL_KINDS {
             add_storage(&mut config, &mut r, seed);
+        }
+        // A cluster of addresses alone, until a reload adds a service.
+        if config.quorum && config.has_leases && seed % 11 < 3 {
+            for (_, resources) in &mut config.groups {
+                let addresses = resources.iter().take_while(|resource| is_address(resource)).count();
+                *resources = &resources[..addresses];
+            }
         }
         let mut incidents = Vec::new();
         let mut t = Instant::from_millis(20_000);

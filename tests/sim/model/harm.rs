@@ -27,6 +27,8 @@ enum Cause {
     Sibling,
     /// An interface of the group or of a sibling has had no carrier for half a deadtime.
     Link,
+    /// The node receives from no peer on the first network, but may on another.
+    LostNetwork,
     /// The ping node has been silent for `deadping`.
     Ping,
     /// The node is not sure of a majority, or has been unable to stop a resource.
@@ -38,13 +40,14 @@ enum Cause {
 }
 
 /// The commonest cause comes first: most nodes do not have most groups.
-const CAUSES: [Cause; 10] = [
+const CAUSES: [Cause; 11] = [
     Cause::Unhealthy,
     Cause::Command,
     Cause::Failback,
     Cause::Conflict,
     Cause::Sibling,
     Cause::Link,
+    Cause::LostNetwork,
     Cause::Ping,
     Cause::Quorum,
     Cause::HungMaster,
@@ -198,6 +201,7 @@ impl Harm {
                     .any(|g| world.dark_addresses(node, &self.groups[g]).0 > 0);
                 is_dark && world.now - m.dark_since >= deadtime / 2
             }
+            Cause::LostNetwork => world.has_lost_network(node),
             // The node's clock may be fast.
             Cause::Ping => config.ping && world.now - m.echoed_at >= deadtime * 98 / 100,
             Cause::Quorum => {

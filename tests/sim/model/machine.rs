@@ -119,6 +119,8 @@ pub struct Machine {
     pub watched: Vec<String>,
     /// Every `stop` of this resource fails and has no effect.
     pub unstoppable: Option<ResourceName>,
+    /// The time that the stop of a running service takes, instead of the usual one.
+    pub stop_time: Option<Duration>,
     /// Every `start` of these resources fails and has no effect.
     pub unstartable: Vec<ResourceName>,
     /// When one of its service interfaces lost its carrier while the others had one.
@@ -153,6 +155,7 @@ pub struct Machine {
     pub is_leaving: bool,
     /// The heartbeat after which the watchdog was last considered, and when it fires.
     pub fed: u64,
+    pub has_stopped_watchdog: bool,
     pub reset_at: Instant,
     /// The last pause, death or failed stop, each of which may justify a reset.
     pub excused_at: Option<Instant>,
@@ -186,6 +189,7 @@ impl Machine {
             held: Vec::new(),
             watched: Vec::new(),
             unstoppable: None,
+            stop_time: None,
             unstartable: Vec::new(),
             dark_since: Instant::default(),
             echoed_at: Instant::default(),
@@ -205,6 +209,7 @@ impl Machine {
             has_dead_watchdog: false,
             is_leaving: false,
             fed: 0,
+            has_stopped_watchdog: false,
             reset_at: Instant::NEVER,
             excused_at: None,
         }
@@ -347,6 +352,14 @@ impl Machine {
         }
         // The master handles addresses itself.
         let needs_process = !is_address(command.resource.name.as_str());
+        if let Some(time) = self.stop_time
+            && needs_process
+            && resource.occupied
+            && command.verb == Verb::Stop
+        {
+            took = time;
+            self.excused_at = Some(now);
+        }
         if needs_process && self.forks_fail {
             took = Duration::from_millis(1);
             exit = Exit::NotStarted("no more processes".to_owned());

@@ -39,6 +39,18 @@ impl World<'_> {
         (addresses().filter(is_dark).count(), addresses().count())
     }
 
+    /// Whether a third host can show that the node is cut off on the first network, which the clients use.
+    pub fn has_lost_network(&self, node: usize) -> bool {
+        let net = self.net;
+        let is_heard = |peer: usize| {
+            let has_link = !net.is_broken(0, peer) && !net.is_broken(0, node) && !net.path(0, peer, node).cut;
+            peer != node && self.machines[peer].listens() && has_link
+        };
+        let lacks_third_host = self.config.nodes > 2 || (self.config.quorum && net.witness_loss(node).is_none());
+        let has_peer = self.nodes().any(|peer| peer != node && self.machines[peer].listens());
+        net.nets() > 1 && lacks_third_host && has_peer && !self.nodes().any(is_heard)
+    }
+
     /// Whether the node's file of marks has it in standby.
     pub fn is_in_standby(&self, node: usize) -> bool {
         let standbys = &self.machines[node].marks.standby;

@@ -5,14 +5,13 @@ use crate::Event;
 use crate::groups::readiness;
 use crate::messaging::quorum::agreement::Agreement;
 use crate::process::link::ToCore;
-use crate::process::watchdog;
 use crate::supervisor::Configuration;
 use ha_base::record::Record;
 use ha_base::time::Duration;
 use ha_ipc::log_pipe;
 use ha_sys::pair::Got;
 use std::io;
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::OwnedFd;
 
 /// hb_monitor starts when the node becomes active, and runs its checks immediately. If it does not report, the node
 /// counts as ready after this time.
@@ -81,11 +80,8 @@ impl Driver {
             }
             ToCore::Scripts { types } => self.feed(Event::Scripts { types }),
             ToCore::Watchdog => {
-                // Each feed revokes the permission to close the device, so the process that feeds it must disarm it
-                // last.
-                if let Some(old) = std::mem::replace(&mut self.watchdog, fd) {
-                    watchdog::let_go(old.as_fd());
-                }
+                self.watchdog.replace(fd);
+                self.feed_watchdog();
             }
             ToCore::Renewed { number, found } => {
                 self.awaited.take_if(|newest| *newest == number);

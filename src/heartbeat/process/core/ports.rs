@@ -8,6 +8,7 @@ use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 use ha_conf::{MediumKind, MediumSpec};
 use ha_sys::poll::{Want, wait};
+use ha_sys::udp;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
@@ -38,6 +39,9 @@ struct Medium {
     slot: Slot,
     /// The number of failed attempts to open it.
     tries: u32,
+    /// Whether its destination is an address of this host, and until when that is assumed.
+    is_own: bool,
+    is_own_until: Instant,
 }
 
 impl Medium {
@@ -46,6 +50,8 @@ impl Medium {
             spec,
             slot: Slot::Opening,
             tries: 0,
+            is_own: false,
+            is_own_until: Instant::default(),
         }
     }
 }
@@ -230,6 +236,26 @@ impl Ports {
             moved.into_iter().for_each(|to| port.send_also(bytes, to));
             port.send(bytes)
         })
+    }
+
+    /// Whether this is the ucast line for this node itself, and sending on it would show nothing that another line does not.
+    pub fn is_redundant(&mut self, now: Instant, medium: MediumId) -> bool {
+        let Some(to) = self.port(medium).and_then(|port| port.to()) else {
+            return false;
+        };
+        let own = &mut self.media[medium.0];
+        if one_to_one(&own.spec.kind).is_some() && now >= own.is_own_until {
+            // The kernel chooses a local address as its own source.
+            own.is_own = udp::source_for(to).is_ok_and(|source| source == to.ip());
+            own.is_own_until = now + self.deadtime / 2;
+        }
+        let own = &self.media[medium.0];
+        let tests_interface = |other: &Medium| {
+            !other.is_own
+                && matches!(other.slot, Slot::Open(_))
+                && one_to_one(&other.spec.kind) == one_to_one(&own.spec.kind)
+        };
+        own.is_own && self.media.iter().any(tests_interface) && !self.moved.keys().any(|(_, used)| *used == medium)
     }
 
     /// Where to reply to a sender at `from` that is not in the ucast lines for its interface.

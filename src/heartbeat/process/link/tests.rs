@@ -26,6 +26,7 @@ fn every_message_round_trips() {
         texts,
         accounts: "group b 2 3\n".into(),
         rc_scripts: vec!["status".into()],
+        has_only_addresses: true,
     };
     let key: ResourceName = "10.0.0.1/24".parse().unwrap();
     let outcome = |exit| Outcome {

@@ -154,7 +154,7 @@ impl Interfaces {
         if !self.is_set {
             return Ok(events);
         }
-        let state = vec![self.without_carrier(), self.stranded(), self.cards()];
+        let state = vec![self.without_carrier(), self.stranded(), self.cards(), self.placed()];
         events.extend(state.iter().filter(|event| !self.sent.contains(event)).cloned());
         self.sent = state;
         Ok(events)
@@ -203,6 +203,16 @@ impl Interfaces {
             .chain(missing.map(|(_, name)| name).collect::<Set<_>>())
             .collect();
         AddressEvent::Stranded { addresses, down }
+    }
+
+    fn placed(&self) -> AddressEvent {
+        let mut addresses = Vec::new();
+        for (word, index) in &self.placements {
+            if let Some(link) = self.links.iter().find(|link| link.index == *index) {
+                addresses.push((word.clone(), link.name.clone()));
+            }
+        }
+        AddressEvent::Placed { addresses }
     }
 
     fn cards(&self) -> AddressEvent {

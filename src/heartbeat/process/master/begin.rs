@@ -204,6 +204,7 @@ pub(super) fn configuration(cf: &HaCf, texts: Texts) -> Configuration {
         texts,
         accounts: access::accounts(&cf.apiauth).to_string(),
         rc_scripts: rc::installed(),
+        has_only_addresses: cf.has_only_addresses,
     }
 }
 

@@ -40,7 +40,7 @@ impl Master {
             self.fail_start(&format!("the core process exited immediately ({status}); see the log"));
             self.leases.finish();
             // The next core does not wait for this core's requests.
-            self.fences.forget();
+            self.fences.forget(ha_sys::now());
             self.orders.disown();
             self.feed(Input::Disowned(self.orders.disowned()));
         }
@@ -121,7 +121,10 @@ impl Master {
                 }
                 self.feed(Input::Core(FromCore::Remember(groups)));
             }
-            Task::Abort { job } => self.orders.abort(job),
+            Task::Abort { job } => {
+                self.orders.abort(job);
+                self.fences.abort(ha_sys::now(), job);
+            }
             Task::Fence { job, command } => self.fences.order(ha_sys::now(), &self.cf.fencing, job, command),
             // These use a separate link.
             Task::Renew { .. } | Task::Keep { .. } => {}

@@ -2,7 +2,8 @@
 //! `IPaddr` itself, and runs scripts for the rest.
 
 use super::children::Children;
-use crate::groups::group::ADDRESS_SCRIPTS;
+use super::quorum::QuorumFiles;
+use crate::built_in;
 use crate::process::lease_thread::LeaseThread;
 use crate::process::link::ToCore;
 use ha_address::agent::{Action, Agent, LEASE_SECONDS};
@@ -79,7 +80,7 @@ impl Orders {
     }
 
     pub fn add(&mut self, job: JobId, command: Command) {
-        match (self.own_address(&command), command.verb) {
+        match (built_in::address(&self.resident, &command.resource), command.verb) {
             // Go backwards, because removing the first address of a subnet makes the kernel rebuild the routes of all
             // the others.
             (Some(spec), Verb::Stop) => self.addresses.push_front((job, command, spec)),
@@ -146,17 +147,14 @@ impl Orders {
         }
     }
 
-    /// Invalid arguments are left to the IPaddr binary, which reports them.
-    fn own_address(&self, command: &Command) -> Option<Spec> {
-        let (script, [address]) = (command.resource.script.as_str(), &command.resource.args[..]) else {
-            return None;
-        };
-        let is_ours = ADDRESS_SCRIPTS.contains(&script) && self.resident.stands_for(&paths::resource_d().join(script));
-        address.parse().ok().filter(|_| is_ours)
-    }
-
     /// `lifetime` is that of a lease.
-    pub fn run_addresses(&mut self, lifetime: Option<Duration>, leases: &LeaseThread, children: &mut Children) {
+    pub fn run_addresses(
+        &mut self,
+        lifetime: Option<Duration>,
+        quorum: &QuorumFiles,
+        leases: &LeaseThread,
+        children: &mut Children,
+    ) {
         let mut survey = Survey::new(&mut self.netlink);
         let stops = self
             .addresses
@@ -168,6 +166,7 @@ impl Orders {
         while ha_sys::now() < begun + AT_A_STRETCH
             && let Some((job, command, spec)) = self.addresses.pop_front()
         {
+            let lifetime = lifetime.map(|full| quorum.record().address_lifetime(ha_sys::now(), full));
             let outcome = act(&mut self.resident, begun, &mut survey, &command, &spec, lifetime);
             if command.verb == Verb::Stop {
                 leases.wait_for_renewal();
@@ -198,6 +197,13 @@ fn act(
     spec: &Spec,
     lifetime: Option<Duration>,
 ) -> Outcome {
+    if command.verb == Verb::Start && lifetime == Some(Duration::ZERO) {
+        return Outcome {
+            exit: Exit::NotStarted("the quorum lease is ending".to_owned()),
+            output: String::new(),
+            took: Duration::ZERO,
+        };
+    }
     let begun = ha_sys::now();
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let mut agent = Agent {

@@ -2,7 +2,7 @@
 
 use super::resets::{self, Note};
 use crate::messaging::quorum::agreement::{Agreement, Terms};
-use crate::messaging::quorum::record::Guard;
+use crate::messaging::quorum::record::{Guard, Record as LeaseRecord};
 use crate::process::file_faults::FileFaults;
 use crate::process::link::ToCore;
 use crate::process::quorum_files;
@@ -72,6 +72,10 @@ impl QuorumFiles {
         self.lease.as_fd()
     }
 
+    pub fn record(&self) -> LeaseRecord {
+        quorum_files::read(&self.lease)
+    }
+
     pub fn is_marked(&self) -> bool {
         self.is_marked
     }
@@ -85,7 +89,7 @@ impl QuorumFiles {
 
     /// The settings that the core obeys, or would obey.
     fn in_force(&self, cf: &HaCf) -> Option<Terms> {
-        let recorded = quorum_files::read(&self.lease).settings;
+        let recorded = self.record().settings;
         if let Some(agreement) = lock(&self.agreement).as_ref() {
             return Some(agreement.in_force(recorded).clone());
         }
@@ -137,7 +141,7 @@ impl QuorumFiles {
 
     /// The core is exposed to the network, so its request alone does not reset the machine.
     pub fn reset_if_self_fencing(&self) {
-        if quorum_files::read(&self.lease).guard == Guard::SelfFencing {
+        if self.record().guard == Guard::SelfFencing {
             log::error!(
                 "CRIT: self-fencing has not stopped all resources in time; resetting this node. \
                  If they are merely slow, increase stop_within"
@@ -182,7 +186,7 @@ impl QuorumFiles {
     /// Tells the next boot whether the protocol has relied on the watchdog. The reason for self-fencing is kept.
     pub fn note_watchdog(&self, cf: &HaCf, is_armed: bool) {
         let is_used = is_armed && self.in_force(cf).is_some();
-        if quorum_files::read(&self.lease).guard != Guard::SelfFencing {
+        if self.record().guard != Guard::SelfFencing {
             let note = if is_used { Note::WatchdogIsArmed } else { Note::Nothing };
             resets::leave(&self.state_writer, note);
         }

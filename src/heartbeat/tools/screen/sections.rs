@@ -35,6 +35,9 @@ fn bad_if(is_bad: bool) -> Style {
 fn self_fencing(status: &Status) -> Section {
     let rows = status.quorum.iter().filter(|quorum| quorum.enforced).map(|quorum| {
         let (stop, delay) = (span(quorum.stop_within_ms), span(quorum.fencing_delay_ms));
+        if quorum.stop_within_ms == 0 {
+            return Row::new(bad_if(false), ["not needed", "-", &delay]);
+        }
         let device = quorum.watchdog.as_deref().unwrap_or("NONE");
         Row::new(bad_if(quorum.watchdog_fault.is_some()), [device, &stop, &delay])
     });

@@ -65,6 +65,7 @@ impl Group {
         {
             let verb = if verb == Verb::Stop { job.stopping.verb() } else { verb };
             job.ordered(scripts.order(resource, verb));
+            self.stop_times.script_ordered(scripts.now.mono, verb);
         }
     }
 
@@ -127,6 +128,7 @@ impl Group {
             return None;
         };
         let goal = goal.clone();
+        self.stop_times.script_ended(scripts.now.mono);
         if !job.ended() {
             // It may have been a start.
             self.members.note_complaint(Verb::Start, Complaint::of(outcome));

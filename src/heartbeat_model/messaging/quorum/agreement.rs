@@ -75,7 +75,11 @@ impl Terms {
             nodes: parse_names(nodes.iter().copied())?,
             lease: parse_millis(lease)?,
             watchdog: parse_millis(watchdog)?,
-            stop_within: parse_millis(stop_within)?,
+            stop_within: if *stop_within == "0" {
+                Duration::ZERO
+            } else {
+                parse_millis(stop_within)?
+            },
             delay: parse_millis(delay)?,
         };
         let count = settings.nodes.len();
@@ -84,7 +88,8 @@ impl Terms {
         } else {
             (3..=128).contains(&count)
         };
-        if !has_voters || settings.watchdog > settings.stop_within || !settings.nodes.contains(me) {
+        let stops_in_time = settings.is_for_addresses() || settings.watchdog <= settings.stop_within;
+        if !has_voters || !stops_in_time || !settings.nodes.contains(me) {
             return None;
         }
         Some(Self::of(&settings))
@@ -190,7 +195,8 @@ mod tests {
     fn the_format_is_stable() {
         let settled = format!("settings 2000 3000 4000 10000 w.example 6940 {} a b\n", "5a".repeat(32));
         let changing = format!("{settled}next 1000 2000 2000 6000 - - - a b c\nparties b\n");
-        for text in [&settled, &changing, &format!("{settled}unreliable b\n")] {
+        let for_addresses = "settings 5000 6000 0 6000 - - - a b c\n".to_owned();
+        for text in [&settled, &changing, &for_addresses, &format!("{settled}unreliable b\n")] {
             assert_eq!(parse(text).unwrap().to_string(), *text);
         }
         let agreement = parse(&changing).unwrap();

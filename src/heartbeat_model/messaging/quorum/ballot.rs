@@ -21,6 +21,7 @@ pub struct Flags {
     pub has_waiver: bool,
     /// The sender runs version 0.2.0, and stops obeying its settings as soon as its peers have heard this.
     pub is_changing: bool,
+    pub is_shutting_down: bool,
 }
 
 /// What the sender reports about one node.
@@ -102,6 +103,7 @@ impl Ballot {
             says_goodbye,
             has_waiver,
             is_changing,
+            is_shutting_down,
         ] = parse_flags(flags)?;
         let (stamp, round) = parse_stamp(stamp)?;
         Some(Self {
@@ -115,6 +117,7 @@ impl Ballot {
                 says_goodbye,
                 has_waiver,
                 is_changing,
+                is_shutting_down,
             },
             digest: parse_number(digest)?,
             stamp,
@@ -135,6 +138,7 @@ impl fmt::Display for Ballot {
             self.flags.says_goodbye,
             self.flags.has_waiver,
             self.flags.is_changing,
+            self.flags.is_shutting_down,
         ]);
         let stamp = format_stamp(self.stamp, self.round);
         write!(f, "{:x} {flags:x} {:x} {stamp}", self.settings, self.digest)?;

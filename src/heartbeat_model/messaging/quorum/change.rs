@@ -106,6 +106,14 @@ impl Negotiation {
         self.agreement.as_ref()
     }
 
+    /// Whether settings for addresses are on disk, or on their way there.
+    pub fn has_address_terms(&self) -> bool {
+        let pending = self.storing.iter().filter_map(|(agreement, _)| agreement.as_deref());
+        pending.chain(&self.agreement).any(|agreement| {
+            agreement.terms.settings.is_for_addresses() || agreement.goal().settings.is_for_addresses()
+        })
+    }
+
     /// This node's [`FIELD`].
     pub fn field(&self, quorum: Option<&Quorum>) -> Option<String> {
         let in_force = checksum(quorum.map(Quorum::terms));
@@ -220,7 +228,7 @@ impl Negotiation {
         let Some(terms) = wanted else {
             return Some(Step::Store(None));
         };
-        if !self.has_majority(now, terms, |position| position.wanted == terms.checksum) {
+        if !quorum.keeps_waiver(terms) && !self.has_majority(now, terms, |position| position.wanted == terms.checksum) {
             return None;
         }
         // A party is present until it is known to start nothing, so an earlier change loses none of its parties.
@@ -248,7 +256,7 @@ impl Negotiation {
                 return None;
             }
         }
-        if !self.has_majority(now, terms, |position| position.goal == terms.checksum) {
+        if !quorum.keeps_waiver(terms) && !self.has_majority(now, terms, |position| position.goal == terms.checksum) {
             return None;
         }
         Some(Step::Obey(Some(Box::new(terms.clone()))))

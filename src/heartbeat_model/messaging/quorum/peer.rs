@@ -75,6 +75,11 @@ impl Peer {
         self.vote.as_ref().filter(|vote| now < vote.until)
     }
 
+    /// A peer that has left has a valid vote for a while, but no longer asks for one.
+    pub fn keeps_voting(&self, now: Instant) -> bool {
+        self.vote(now).is_some() && self.flags.asks
+    }
+
     /// The round of this node in the peer's last vote, even if that is no longer valid.
     pub fn voted_round(&self) -> Option<u64> {
         self.vote.as_ref().map(|vote| vote.report.round)

@@ -1,6 +1,6 @@
 //! The part of the protocol's state that outlives a process, but not the machine. It is kept in /run.
 
-use ha_base::time::Instant;
+use ha_base::time::{Duration, Instant};
 use ha_base::words;
 
 words! {
@@ -37,6 +37,8 @@ pub struct Record {
     pub confirmed: u128,
     /// Likewise, the nodes that may not self-fence.
     pub unreliable: u128,
+    /// The settings rely on the lifetimes of the addresses, and not on the watchdog.
+    pub is_for_addresses: bool,
 }
 
 impl Record {
@@ -49,7 +51,24 @@ impl Record {
 
     /// Whether other nodes rely on the watchdog of this one.
     pub fn needs_watchdog(&self) -> bool {
-        matches!(self.guard, Guard::Protected | Guard::SelfFencing)
+        matches!(self.guard, Guard::Protected | Guard::SelfFencing) && !self.is_for_addresses
+    }
+
+    /// The lifetime that an address may be given now, in whole seconds. It is zero if the address must be left to expire.
+    pub fn address_lifetime(&self, now: Instant, full: Duration) -> Duration {
+        if !self.is_for_addresses {
+            return full;
+        }
+        match self.guard {
+            Guard::Idle | Guard::SelfFencing => Duration::ZERO,
+            Guard::Unprotected => full,
+            Guard::Protected if self.waiver != Waiver::None => full,
+            Guard::Protected => {
+                // The kernel's lateness uses up the margin of the fencing delay, so the drift of the clocks is deducted here.
+                let left = (self.until - now).saturating_sub(full / 40);
+                full.min(Duration::from_secs(left.as_secs()))
+            }
+        }
     }
 
     /// Whether a new daemon must reset the machine, because opening the watchdog would postpone the reset.
@@ -66,15 +85,18 @@ impl Record {
             waiver,
             confirmed,
             unreliable,
+            is_for_addresses,
         } = self;
+        let version = if *is_for_addresses { 3 } else { 2 };
         let line = format!(
-            "2 {settings:x} {guard} {} {waiver} {confirmed:x} {unreliable:x}",
+            "{version} {settings:x} {guard} {} {waiver} {confirmed:x} {unreliable:x}",
             until.as_millis()
         );
         format!("{line:<0$}\n", Self::LENGTH - 1)
     }
 
-    /// Version 1 uses another clock, which `from_boot_time` converts, and its last word is obsolete.
+    /// Version 1 uses another clock, which `from_boot_time` converts, and its last word is obsolete. Version 3 is
+    /// version 2 under settings for addresses.
     pub fn parse(text: &str, from_boot_time: impl Fn(Instant) -> Instant) -> Option<Self> {
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
         let [version, settings, guard, until, waiver, rest @ ..] = &words[..] else {
@@ -87,10 +109,11 @@ impl Record {
             waiver: Waiver::parse(waiver)?,
             confirmed: 0,
             unreliable: 0,
+            is_for_addresses: *version == "3",
         };
         match (*version, rest) {
             ("1", [_]) => record.until = from_boot_time(record.until),
-            ("2", [confirmed, unreliable]) => {
+            ("2" | "3", [confirmed, unreliable]) => {
                 record.confirmed = u128::from_str_radix(confirmed, 16).ok()?;
                 record.unreliable = u128::from_str_radix(unreliable, 16).ok()?;
             }
@@ -106,10 +129,27 @@ mod tests {
 
     #[test]
     fn a_record_of_version_1_is_converted() {
-        let record = Record::parse("1 7 protected 1000 manual 1   \n", |at| {
-            at + ha_base::time::Duration::from_secs(1)
-        });
+        let record = Record::parse("1 7 protected 1000 manual 1   \n", |at| at + Duration::from_secs(1));
         assert_eq!(record.unwrap().to_text().trim_end(), "2 7 protected 2000 manual 0 0");
+    }
+
+    #[test]
+    fn an_address_does_not_outlive_a_lease_that_relies_on_its_lifetime() {
+        #[rustfmt::skip]
+        let table = [
+            ("3 7 protected 5500 none 0 0",    4),
+            ("3 7 protected 5050 none 0 0",    3),
+            ("3 7 protected 2000 none 0 0",    0),
+            ("3 7 protected 0 goodbye 0 0",    4),
+            ("3 7 self-fencing 5500 none 0 0", 0),
+            ("3 7 idle 5500 none 0 0",         0),
+            ("2 7 protected 2000 none 0 0",    4),
+        ];
+        for (text, seconds) in table {
+            let record = Record::parse(text, |at| at).unwrap();
+            let lifetime = record.address_lifetime(Instant::from_millis(1000), Duration::from_secs(4));
+            assert_eq!(lifetime, Duration::from_secs(seconds), "{text}");
+        }
     }
 
     #[test]
@@ -122,6 +162,7 @@ mod tests {
             ("2 7 protected 0 goodbye 1 0",       false),
             ("2 7 self-fencing 1001 goodbye 1 0", true),
             ("2 7 unprotected 0 none 0 0",        false),
+            ("3 7 protected 1000 none 0 0",       false),
             ("2 7 idle 0 none 0 0",               false),
         ];
         for (text, expected) in table {

@@ -30,11 +30,6 @@ impl Quorum {
             self.peer_names(|peer| peer.is_heard(now) && !peer.is_different && !peer.flags.would_self_fence);
         let witness = self.witness_status(now);
         let essential = self.essential_voters(now, witness.as_ref());
-        let self_fencing = if self.is_self_fencing() {
-            Some(self.reason.clone())
-        } else {
-            None
-        };
         let peers = self.peers.iter().map(|peer| shown::Peer {
             node: peer.name.to_string(),
             in_contact: self.in_contact(now, peer),
@@ -46,7 +41,8 @@ impl Quorum {
             enforced: true,
             in_force: self.would_self_fence() && unconfirmed.is_empty() && self.peers.iter().all(Peer::self_fences),
             lease: self.record.has_lease(now),
-            self_fencing,
+            self_fencing: self.self_fencing.as_ref().map(|state| state.reason.clone()),
+            awaits_settings: self.awaits_settings,
             stop_within_ms: self.settings().stop_within.as_millis() as u64,
             fencing_delay_ms: self.settings().delay.as_millis() as u64,
             witness,
@@ -91,7 +87,7 @@ impl Quorum {
 
     /// The voters whose failure would end this node's lease.
     fn essential_voters(&self, now: Instant, witness: Option<&shown::Witness>) -> Vec<String> {
-        let mut voters = self.peer_names(|peer| peer.vote(now).is_some());
+        let mut voters = self.peer_names(|peer| peer.keeps_voting(now));
         if let Some(witness) = witness
             && witness.responds
             && !witness.refuses

@@ -7,6 +7,7 @@ use ha_conf::ha_cf::Quorum as Settings;
 #[derive(Debug)]
 pub(super) struct WitnessLink {
     key: Key,
+    lease: Duration,
     /// The next request, without its stamp.
     request: Request,
     pub ask_at: Instant,
@@ -25,13 +26,15 @@ impl WitnessLink {
     pub fn new(now: Instant, settings: &Settings, is_second: bool, asker: Asker) -> Option<Self> {
         Some(Self {
             key: settings.witness.as_ref()?.key.clone()?,
+            lease: settings.lease,
             request: Request {
                 asker: Some(asker),
                 is_second,
                 wish: Wish::Probe,
                 stamp: Stamp::default(),
                 quote: Stamp::default(),
-                lease: settings.lease,
+                // The witness uses this only to judge freshness, and requires less than half of the delay.
+                lease: settings.lease.min(settings.delay * 49 / 100),
                 delay: settings.delay,
             },
             ask_at: now,
@@ -53,7 +56,7 @@ impl WitnessLink {
 
     /// An unanswered request is repeated quickly, unless the witness has been silent for a long time.
     pub fn ask(&mut self, stamp: Stamp) -> [u8; SIZE] {
-        let lease = self.request.lease;
+        let lease = self.lease;
         let is_recent = self.answered.is_some_and(|at| stamp.at - at < lease * 2);
         let interval = if is_recent {
             super::retry_interval(lease)
@@ -72,7 +75,7 @@ impl WitnessLink {
         let Some(reply) = Reply::open(packet, &self.key, self.request.asker) else {
             return;
         };
-        let lease = self.request.lease;
+        let lease = self.lease;
         let is_for_this_node = reply.is_second == self.request.is_second;
         let is_fresh = reply.quote.is_fresh(life & Asker::LIFE, now, lease);
         let is_overtaken = self.answered.is_some_and(|at| reply.quote.at < at);
@@ -80,7 +83,10 @@ impl WitnessLink {
             return;
         }
 
-        let had_fresh_quote = self.request.quote.is_fresh(reply.stamp.life, reply.stamp.at, lease);
+        let had_fresh_quote = self
+            .request
+            .quote
+            .is_fresh(reply.stamp.life, reply.stamp.at, self.request.lease);
         self.answered = Some(reply.quote.at);
         self.request.quote = reply.stamp;
         self.peer_expires = now + reply.other_promise;
@@ -103,7 +109,7 @@ impl WitnessLink {
     }
 
     pub fn responds_until(&self) -> Instant {
-        self.answered.map_or(Instant::default(), |at| at + self.request.lease)
+        self.answered.map_or(Instant::default(), |at| at + self.lease)
     }
 
     /// What the peer is currently asking of the witness, if that is known.

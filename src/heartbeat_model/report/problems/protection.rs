@@ -2,7 +2,7 @@
 
 use super::Found;
 use ha_base::status::quorum::{Awaited, Quorum};
-use ha_base::status::{LinkState, Node, NodeState, ProblemKind as Kind, Status};
+use ha_base::status::{NodeState, ProblemKind as Kind, Status};
 
 /// The reason for a reset is listed as a problem for this long after the start.
 const RESET_LISTED_FOR_MS: u64 = 3_600_000;
@@ -42,6 +42,11 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
         );
         bad(Kind::Protection, text);
     }
+    if quorum.awaits_settings {
+        let text = "this node has a service or a permanent address, so it starts nothing until the cluster uses its watchdogs; \
+            each node needs a watchdog line, and must be running or confirmed to be off (meatclient -c NODE)";
+        bad(Kind::Protection, text.to_owned());
+    }
     if let Some(why) = &quorum.watchdog_fault {
         bad(
             Kind::Protection,
@@ -59,14 +64,6 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
             Kind::Protection,
             format!("witness {} is not responding: {effect}", witness.host),
         );
-        let has_dead_link = |node: &Node| node.links.iter().any(|link| link.status == LinkState::Dead);
-        let has_ping_nodes = status.members().count() < status.nodes.len();
-        if !has_ping_nodes
-            && (status.members()).any(|n| n.name != status.node && n.status == NodeState::Active && has_dead_link(n))
-        {
-            let text = "this node may have lost the clients' network, and without ping nodes it keeps its resources; see ipfail(8)";
-            bad(Kind::Network, text.to_owned());
-        }
     } else if !quorum.essential.is_empty() {
         let voters = quorum.essential.join(" or ");
         bad(

@@ -57,7 +57,7 @@ impl Sim {
         };
         let life = self.machines[by].life;
         let outcome = Outcome { exit, output, took };
-        let end = What::FenceEnds {
+        let end = What::JobEnds {
             node: by,
             life,
             job,

@@ -1,7 +1,7 @@
 //! Machine faults, network faults and administrator actions.
 
 use super::{SICK_FOR, Sim};
-use crate::model::plan::{ALL_KILLED, Config, Fault, QuorumEdit};
+use crate::model::plan::{ALL_KILLED, Config, Fault, QuorumEdit, is_address};
 use crate::model::storage;
 use ha_base::ids::{MediumId, ResourceName};
 use ha_base::msg::{Message, fields};
@@ -191,8 +191,8 @@ impl Sim {
     fn stop_manually(&mut self, group: usize) {
         let key = self.config.groups[group].1[0].parse().expect("a resource of ours");
         let name = self.last_resource(group);
-        // A careful administrator does not unmount a disk that another line uses.
-        if storage::is_storage(name.as_str()) {
+        // A careful administrator does not unmount a disk that another line uses. An address is restored despite a pause.
+        if storage::is_storage(name.as_str()) || is_address(name.as_str()) {
             return;
         }
         for machine in &mut self.machines {

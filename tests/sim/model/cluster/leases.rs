@@ -69,6 +69,11 @@ impl Sim {
         };
         let addresses: Vec<_> = watched.iter().filter_map(stranded).collect();
         let unplugged = self.net.unplugged[node] && addresses.len() == watched.len();
+        let interface = |address: &String| links[usize::from(is_on_side_link(address))].0.to_owned();
+        let placed = watched
+            .iter()
+            .map(|address| (address.clone(), interface(address)))
+            .collect();
         let macs = vec![Mac([2, 0, 0, 0, 0, node as u8])];
         for seen in [
             AddressEvent::NoCarrier { interfaces },
@@ -76,6 +81,7 @@ impl Sim {
                 addresses,
                 down: Vec::new(),
             },
+            AddressEvent::Placed { addresses: placed },
             AddressEvent::Cards { macs, unplugged },
         ] {
             self.push(self.now, What::Observed { node, life, seen });
@@ -123,6 +129,22 @@ impl Sim {
     fn lease(&self, node: usize) -> Option<Lease> {
         let m = &self.machines[node];
         self.files[&m.variant].0[node].lease().filter(|_| !m.hb3)
+    }
+
+    /// By how much the master shortens the lifetime of an address that it adds now. `None` if it refuses the start.
+    pub(super) fn shortening(&self, node: usize) -> Option<Duration> {
+        let Some(Lease { lifetime, .. }) = self.lease(node) else {
+            return Some(Duration::ZERO);
+        };
+        let allowed = self.machines[node]
+            .quorum
+            .record
+            .address_lifetime(self.clock(node).mono, lifetime);
+        if allowed.is_zero() {
+            None
+        } else {
+            Some(lifetime - allowed)
+        }
     }
 
     /// How long an address remains after its lease filter has closed.

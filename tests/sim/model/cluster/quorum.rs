@@ -53,7 +53,12 @@ impl Sim {
     pub(super) fn perform_for_quorum(&mut self, node: usize, action: QuorumAction) -> Option<Event> {
         let machine = &mut self.machines[node];
         match action {
-            QuorumAction::Keep(record) => machine.quorum.record = record,
+            QuorumAction::Keep(record) => {
+                machine.quorum.record = record;
+                if record.needs_watchdog() && std::mem::take(&mut machine.has_stopped_watchdog) {
+                    self.feed(node);
+                }
+            }
             QuorumAction::Mark(_) | QuorumAction::Store(_) if machine.disk_fails => {}
             QuorumAction::Store(agreement) => {
                 machine.quorum.is_marked &= agreement.is_some();
@@ -113,7 +118,13 @@ impl Sim {
             return;
         };
         let (heartbeats, may_feed) = (daemon.heartbeats(), daemon.may_feed(now));
-        if std::mem::replace(&mut self.machines[node].fed, heartbeats) != heartbeats && may_feed {
+        let is_stopped = !daemon.needs_watchdog();
+        let machine = &mut self.machines[node];
+        let was_stopped = std::mem::replace(&mut machine.has_stopped_watchdog, is_stopped);
+        let has_sent = std::mem::replace(&mut machine.fed, heartbeats) != heartbeats;
+        if is_stopped {
+            machine.reset_at = Instant::NEVER;
+        } else if was_stopped || (has_sent && may_feed) {
             self.feed(node);
         }
     }
@@ -146,7 +157,7 @@ impl Sim {
     }
 
     pub(super) fn feed(&mut self, node: usize) {
-        if !self.config.quorum || self.machines[node].has_dead_watchdog {
+        if !self.config.quorum || self.machines[node].has_dead_watchdog || self.machines[node].has_stopped_watchdog {
             return;
         }
         let at = undrifted(self.clock(node).mono + self.timeout(node), self.machines[node].drift);
@@ -175,6 +186,10 @@ impl Sim {
         let terms = self.terms(node);
         let quorum = terms.as_ref().map(|terms| &terms.settings).or(self.quorum());
         let quorum = quorum.expect("only then is there a watchdog");
+        if self.machines[node].quorum.record.is_for_addresses {
+            self.broken(format!("{} is reset although it has only addresses", self.names[node]));
+            return;
+        }
         let is_excused = (self.machines[node].excused_at)
             .is_some_and(|at| self.now <= at + quorum.delay + self.config.resource_timeout);
         // Allow for an aborted script, and a stop for each resource of the longest group.
@@ -231,6 +246,7 @@ impl Sim {
             self.reset(node);
             return false;
         }
+        self.machines[node].has_stopped_watchdog = false;
         self.feed(node);
         true
     }

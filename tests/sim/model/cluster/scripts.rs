@@ -2,11 +2,12 @@
 
 use super::{Sim, What};
 use crate::model::machine::{instance, script_of};
+use crate::model::plan::is_address;
 use crate::model::trace::Line;
 use ha_base::ids::JobId;
 use ha_base::time::Duration;
 use ha_heartbeat_model::Event;
-use ha_scripts::job::{Command, Exit, Verb};
+use ha_scripts::job::{Command, Exit, Outcome, Verb};
 
 /// The time that an aborted script takes to end.
 const ABORTED_AFTER: Duration = Duration::from_millis(10);
@@ -19,6 +20,29 @@ impl Sim {
     }
 
     pub(super) fn begin_script(&mut self, node: usize, job: JobId, command: Command) {
+        let shortening = self.shortening(node);
+        if command.verb == Verb::Start && self.machines[node].quorum.record.is_for_addresses {
+            if !is_address(command.resource.name.as_str()) {
+                self.broken(format!("{} starts a service without a watchdog", self.names[node]));
+            } else if shortening.is_none() {
+                let life = self.machines[node].life;
+                let outcome = Outcome {
+                    exit: Exit::NotStarted("the quorum lease is ending".to_owned()),
+                    output: String::new(),
+                    took: Duration::ZERO,
+                };
+                self.push(
+                    self.now,
+                    What::JobEnds {
+                        node,
+                        life,
+                        job,
+                        outcome,
+                    },
+                );
+                return;
+            }
+        }
         if let Err(why) = self.observe(|watch, world| watch.script_begins(world, node, &command)) {
             self.broken(why);
         }
@@ -38,7 +62,7 @@ impl Sim {
             self.watch.progress.wait_until(self.now, end);
         }
         if let Some(name) = started {
-            self.set_lease(node, &name, Duration::ZERO);
+            self.set_lease(node, &name, shortening.unwrap_or_default());
         }
         self.push(end, What::ScriptEnds { node, number });
         self.watch.changed();
@@ -51,8 +75,11 @@ impl Sim {
         let (name, verb) = (&script.command.resource.name, script.command.verb);
         let line = Line::Ended(name.clone(), verb, outcome.exit.clone());
         self.trace.add(self.now, Some(node), line);
-        if verb == Verb::Start && outcome.exit == Exit::Code(0) {
-            self.set_lease(node, name, Duration::ZERO);
+        if verb == Verb::Start
+            && outcome.exit == Exit::Code(0)
+            && let Some(shortening) = self.shortening(node)
+        {
+            self.set_lease(node, name, shortening);
         }
         self.observe(|watch, world| watch.script_ended(world, node, &script.command, &outcome));
         match script.job {

@@ -1,0 +1,34 @@
+//! How long the stop scripts of a group take on this node.
+
+use ha_base::time::{Duration, Instant};
+use ha_scripts::job::Verb;
+
+#[derive(Debug, Default)]
+pub struct StopTimes {
+    /// When the running stop script was ordered.
+    pub running_since: Option<Instant>,
+    /// The time in stop scripts since the group last reached a goal.
+    spent: Duration,
+    pub last_release: Duration,
+}
+
+impl StopTimes {
+    pub fn script_ordered(&mut self, now: Instant, verb: Verb) {
+        if verb == Verb::Stop {
+            self.running_since = Some(now);
+        }
+    }
+
+    pub fn script_ended(&mut self, now: Instant) {
+        if let Some(since) = self.running_since.take() {
+            self.spent += now - since;
+        }
+    }
+
+    pub fn goal_reached(&mut self, is_release: bool) {
+        let spent = std::mem::take(&mut self.spent);
+        if is_release {
+            self.last_release = spent;
+        }
+    }
+}
