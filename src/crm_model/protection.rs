@@ -142,6 +142,11 @@ impl Protection {
         unknown.map(|p| p.name.clone()).collect()
     }
 
+    /// Whether recording in the CIB that the node is down would not be enough to take over its resources.
+    pub fn needs_override(&self, node: &str) -> bool {
+        self.unreachable().iter().any(|name| name.eq_ignore_ascii_case(node))
+    }
+
     /// Returns the holdings if heartbeat must be told.
     pub fn update(
         &mut self,

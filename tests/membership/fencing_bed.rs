@@ -300,6 +300,8 @@ impl FencingBed {
     fn perform(&mut self, n: usize, action: Action) {
         match action {
             Action::Send { to, message } => self.bed.send(n, to, &message),
+            // These devices have always received their command already.
+            Action::Cancel { .. } => {}
             Action::Ask(request) => self.ask_device(n, &request),
             Action::Record { id, edits } => drop(self.records.insert(self.bed.submit(n, edits), id)),
             Action::Withdraw { id } => {

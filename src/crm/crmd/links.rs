@@ -1,4 +1,4 @@
-//! Publishes the virtual IPs whose interface is down or has no carrier on this node, in the attribute [`NO_LINK`].
+//! Publishes the virtual IPs whose interface is down, has no carrier or is cut off on this node, in [`NO_LINK`].
 //! Those whose link has only just returned are in [`UNSTABLE_LINK`].
 
 use super::rested;
@@ -137,6 +137,8 @@ pub(super) struct Links {
     /// The virtual IPs by resource. `None` after a change of the configuration.
     addresses: Option<BTreeMap<String, VirtualIp>>,
     states: BTreeMap<String, LinkState>,
+    /// The interfaces on which heartbeat has found this node to be cut off, separated by spaces.
+    lost_networks: String,
     /// The attributes' values as last written. `None` in a new view, which may have dropped it.
     written: [Option<String>; 2],
     /// The revision of the executor at the last check.
@@ -153,6 +155,7 @@ impl Links {
             deadtime,
             addresses: None,
             states: BTreeMap::new(),
+            lost_networks: String::new(),
             written: [None, None],
             revision: 0,
             due: Instant::NEVER,
@@ -175,6 +178,13 @@ impl Links {
     pub fn view_changed(&mut self) {
         (self.written, self.pause_until) = ([None, None], Instant::default());
         self.configuration_changed();
+    }
+
+    pub fn set_lost_networks(&mut self, interfaces: &str) {
+        if self.lost_networks != interfaces {
+            interfaces.clone_into(&mut self.lost_networks);
+            self.due = Instant::default();
+        }
     }
 
     pub fn address_lost(&mut self, rsc: &str) {
@@ -246,7 +256,7 @@ impl Links {
         let addresses = self.addresses.get_or_insert_with(|| virtual_ips(controller));
         let running: BTreeSet<&String> = controller.executor().addresses().values().collect();
         let in_use = controller.executor().in_use();
-        let faults = faults(addresses)?;
+        let faults = faults(addresses, &self.lost_networks)?;
         self.states.retain(|rsc, _| addresses.contains_key(rsc));
         let mut avoided = [Vec::new(), Vec::new()];
         for (rsc, address) in addresses.iter() {
@@ -321,13 +331,17 @@ fn spec_of(primitive: &Primitive) -> Option<Spec> {
     }
 }
 
-fn faults(addresses: &BTreeMap<String, VirtualIp>) -> io::Result<BTreeMap<&str, Fault>> {
+fn faults<'a>(addresses: &'a BTreeMap<String, VirtualIp>, lost_networks: &str) -> io::Result<BTreeMap<&'a str, Fault>> {
     if addresses.is_empty() {
         return Ok(BTreeMap::new());
     }
     let mut netlink = Netlink::open()?;
     let links = netlink.links()?;
-    let dead: BTreeSet<u32> = links.iter().filter(|l| l.is_dead(&links)).map(|l| l.index).collect();
+    let dead: BTreeSet<u32> = links
+        .iter()
+        .filter(|l| l.is_dead(&links) || lost_networks.split(' ').any(|name| name == l.name))
+        .map(|l| l.index)
+        .collect();
     let (mut routes, mut local) = (Vec::new(), Vec::new());
     for family in [Family::V4, Family::V6] {
         if !dead.is_empty()

@@ -292,6 +292,10 @@ impl Crmd {
     }
 
     fn message(&mut self, message: Message) {
+        if message.kind() == request::STANDING && message.get(fields::SRC).is_none() {
+            self.links
+                .set_lost_networks(message.get(field::LOST_NETWORKS).unwrap_or_default());
+        }
         if message.kind() == request::ADDRESS_GONE {
             let Some(rsc) = self.leases.address_gone(&message) else {
                 return;

@@ -4,6 +4,7 @@ use super::addresses::Addresses;
 use super::devices::{self, Devices};
 use super::misspelt;
 use super::places::Surroundings;
+use super::upgrades::Upgrades;
 use ha_base::ids::{ClientId, JobId};
 use ha_base::problem::{Condition, EVENT};
 use ha_base::secret;
@@ -81,6 +82,7 @@ pub struct Calls {
     described: BTreeMap<Agent, Described>,
     /// The resources for which an unknown parameter has been reported.
     misspelt: BTreeSet<String>,
+    upgrades: Upgrades,
     addresses: Addresses,
     /// Finished operations that are waiting for their agent's meta-data.
     late: Vec<(JobId, LrmOrder, Ended)>,
@@ -101,6 +103,7 @@ impl Calls {
             last_check: 0,
             described: BTreeMap::new(),
             misspelt: BTreeSet::new(),
+            upgrades: Upgrades::default(),
             addresses: Addresses::default(),
             late: Vec::new(),
             devices: Devices::new(env),
@@ -191,6 +194,10 @@ impl Calls {
 
     pub fn fence(&mut self, now: Instant, client: ClientId, fencing: Fencing) {
         self.devices.fence(now, client, fencing);
+    }
+
+    pub fn cancel_fencing(&mut self, now: Instant, client: ClientId, id: u64) {
+        self.devices.cancel(now, client, id);
     }
 
     /// Handles a client's request for an agent's meta-data.
@@ -342,7 +349,9 @@ impl Calls {
         if order.op == "stop" {
             ha_address::renewal_lock::wait_for_renewal();
         }
-        let ended = told(&order, outcome);
+        let has_timed_out = outcome.exit == Exit::TimedOut;
+        let mut ended = told(&order, outcome);
+        ended.is_withheld = self.upgrades.withholds(&order, &ended, has_timed_out);
         if order.op == "monitor" && ended.is_inconclusive() {
             log::warn!(
                 target: EVENT,
@@ -475,6 +484,7 @@ fn told(order: &LrmOrder, outcome: Outcome) -> Ended {
         reason: secret::scrub(&reason),
         restart: None,
         was_hindered: outcome.was_hindered(),
+        is_withheld: false,
     }
 }
 

@@ -169,6 +169,14 @@ impl Devices {
         }
     }
 
+    pub fn cancel(&mut self, now: Instant, asker: ha_base::ids::ClientId, id: u64) {
+        for (job, what) in &self.asked {
+            if matches!(what, For::Fencing { client, fencing } if *client == asker && fencing.id == id) {
+                self.fences.abort(now, *job);
+            }
+        }
+    }
+
     fn ask(
         &mut self,
         now: Instant,
@@ -283,6 +291,7 @@ fn told(outcome: Outcome) -> Ended {
         reason,
         restart: None,
         was_hindered: outcome.was_hindered(),
+        is_withheld: false,
     }
 }
 

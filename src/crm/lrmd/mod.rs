@@ -16,6 +16,7 @@ pub mod devices;
 mod log_relay;
 mod misspelt;
 pub mod places;
+mod upgrades;
 
 use calls::{Calls, Over};
 use ha_base::ids::ClientId;
@@ -239,6 +240,7 @@ impl Lrmd {
                 return self.reply(client, &Report::Listed { more });
             }
             Request::Meta { id, agent } => return self.calls.meta(ha_sys::now(), client, id, &agent),
+            Request::CancelFencing { id } => return self.calls.cancel_fencing(ha_sys::now(), client, id),
             Request::Fence(fencing) => return self.calls.fence(ha_sys::now(), client, fencing),
         };
         self.event(event, Some(client));

@@ -330,9 +330,13 @@ impl Access {
 
     /// Applies the edits that declare a node down, and adds that to the fencing history, which the DLM depends on.
     pub fn confirm_down(&mut self, node: String, edits: &[Edit]) -> Result<(), AccessError> {
+        // Other errors do not matter: a file has no history, and an older crmd does not know the request.
+        if let Err(refusal @ AccessError::Refused { code: code::UNSAFE, .. }) =
+            self.order(&Request::Confirmed { node }, ANSWER, "fencing")
+        {
+            return Err(refusal);
+        }
         self.apply(edits)?;
-        // A file has no history, and an older crmd does not know the request. The edits are in force regardless.
-        let _ = self.order(&Request::Confirmed { node }, ANSWER, "fencing");
         Ok(())
     }
 

@@ -76,6 +76,8 @@ pub struct Ended {
     pub restart: Option<Vec<String>>,
     /// The agent or its commands could not run, for lack of processes, memory or descriptors.
     pub was_hindered: bool,
+    /// A recurring operation keeps its previous result, if it has one.
+    pub is_withheld: bool,
 }
 
 impl Ended {

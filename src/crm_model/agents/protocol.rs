@@ -36,6 +36,10 @@ pub enum Request {
         agent: Agent,
     },
     Fence(Fencing),
+    /// Ends the agent of that request, which then fails.
+    CancelFencing {
+        id: u64,
+    },
 }
 
 /// A request to a `stonith` device. The device need not have been started on this node.
@@ -169,6 +173,7 @@ const FAIL: &str = "lrm-fail";
 const LIST: &str = "lrm-list";
 const META: &str = "lrm-meta";
 const FENCE: &str = "lrm-fence";
+const CANCEL_FENCING: &str = "lrm-cancel-fencing";
 const PENDING: &str = "lrm-pending";
 const REFUSED: &str = "lrm-refused";
 const RESULT: &str = "lrm-result";
@@ -215,6 +220,7 @@ impl Request {
                 None => Message::new(LIST),
             },
             Self::Meta { id, agent } => put_agent(Message::new(META).with("id", id.to_string()), agent),
+            Self::CancelFencing { id } => Message::new(CANCEL_FENCING).with("request", id.to_string()),
             Self::Fence(f) => {
                 let m = Message::new(FENCE).with("id", f.id.to_string()).with("rsc", &*f.rsc);
                 let m = put_agent(m, &f.agent).with("params", parameters(&f.params));
@@ -261,6 +267,9 @@ impl Request {
             META => Self::Meta {
                 id: number(m, "id")?,
                 agent: agent(m)?,
+            },
+            CANCEL_FENCING => Self::CancelFencing {
+                id: number(m, "request")?,
             },
             FENCE => Self::Fence(Fencing {
                 id: number(m, "id")?,

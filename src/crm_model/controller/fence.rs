@@ -2,7 +2,7 @@
 
 use super::changes::Submitter;
 use super::{Controller, Work};
-use crate::agents::protocol::Fencing;
+use crate::agents::protocol::{Fencing, Request};
 use crate::alerts::Alert;
 use crate::fencing::machine::{Action, Event, Fencer, Reaction, Requester};
 use crate::membership;
@@ -39,6 +39,7 @@ impl Controller {
         match action {
             Action::Send { to, message } => self.send(to.as_ref(), message),
             Action::Ask(request) => self.ask_device(request),
+            Action::Cancel { id } => self.cancel_device(id),
             Action::Record { id, edits } => self.submit(edits, Submitter::Fencing { id }),
             Action::Withdraw { id } => self.withdraw(|why| matches!(why, Submitter::Fencing { id: own } if *own == id)),
             Action::Answer { to, good } => match to {
@@ -61,6 +62,12 @@ impl Controller {
                 let result = Err("lrmd is not running".to_owned());
                 self.feed_fencer(Event::Answered { id: own, result });
             }
+        }
+    }
+
+    fn cancel_device(&mut self, own: u64) {
+        if let Some((&id, _)) = self.fence.asked.iter().find(|(_, asked)| **asked == own) {
+            self.out.push(super::Action::Lrm(Request::CancelFencing { id }));
         }
     }
 

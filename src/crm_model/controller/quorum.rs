@@ -288,6 +288,13 @@ impl Controller {
         }
         let recorded = migration_log::incoming(self.membership.cib(), self.me.as_str());
         quorum.incoming.extend(recorded.map(str::to_owned));
+        if quorum.protection.is_self_fencing()
+            && let Some(id) = quorum.incoming.first()
+        {
+            quorum
+                .protection
+                .condemn(format!("it has lost its quorum lease while {id} may be migrating here"));
+        }
     }
 
     fn local_activity(&self, configured: &Configured) -> Activity {

@@ -97,6 +97,13 @@ impl Controller {
                 return Err(Answer::denied("users restricted by ACLs cannot fence nodes"));
             }
             ToolRequest::Fence(order) => self.fence_for_tool(tool, order)?,
+            ToolRequest::Confirmed { node } if self.quorum.protection.needs_override(&node) => {
+                let why = format!(
+                    "the quorum protocol is still waiting for {node}, and only the emergency override ends that; if {node} \
+                     is powered off and will stay off, run meatclient -c {node} on each remaining node"
+                );
+                return Err(refused(code::UNSAFE, why));
+            }
             ToolRequest::Confirmed { node } => {
                 let client = crate::fencing::BY_CONFIRMATION.to_owned();
                 self.feed_fencer(fencing::Event::Confirmed { node, client });

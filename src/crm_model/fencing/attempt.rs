@@ -20,6 +20,7 @@ pub(super) enum Progress {
     Wait,
     Succeeded,
     Failed(String),
+    Cancelled,
 }
 
 #[derive(Debug)]
@@ -41,6 +42,10 @@ pub(super) struct Attempt {
     asked: Option<u64>,
     /// A device has been told to switch the node.
     pub has_acted: bool,
+    /// One has done so.
+    has_switched: bool,
+    /// The node has rejoined, so nothing follows a failure.
+    is_cancelled: bool,
     has_succeeded: bool,
     failure: String,
 }
@@ -67,6 +72,8 @@ impl Attempt {
             tried: (now.mono, 0),
             asked: None,
             has_acted: false,
+            is_cancelled: false,
+            has_switched: false,
             has_succeeded: false,
             failure: "no suitable device".to_owned(),
         }
@@ -87,6 +94,9 @@ impl Attempt {
         }
         if now < self.deadline() {
             return Progress::Wait;
+        }
+        if self.is_cancelled {
+            return Progress::Cancelled;
         }
         while self.steps.is_empty() {
             let Some(level) = self.levels.pop_front() else {
@@ -117,6 +127,16 @@ impl Attempt {
         })
     }
 
+    /// Returns the request whose agent is to be ended. A level that switches several devices off and on again is completed.
+    pub fn cancel(&mut self) -> Option<u64> {
+        let is_only_step = self.steps.len() == 1 && self.steps[0].how != How::On;
+        if !is_only_step || self.has_switched || self.is_cancelled {
+            return None;
+        }
+        self.is_cancelled = true;
+        self.asked
+    }
+
     /// Handles the result of a request. Results of other attempts are ignored.
     pub fn answered(&mut self, now: Instant, id: u64, result: &Result<String, String>) {
         if self.asked.take_if(|asked| *asked == id).is_none() {
@@ -129,7 +149,10 @@ impl Attempt {
                 .split_whitespace()
                 .any(|host| host.eq_ignore_ascii_case(&self.node))
         };
-        if let Err(why) = result {
+        self.has_switched |= result.is_ok() && step.how != How::Hosts;
+        if let Err(why) = result
+            && !self.is_cancelled
+        {
             log::error!("fencing node {}: {why}", self.node);
             // The failure of a device that was told to act is the more useful reason.
             if step.how != How::Hosts || !self.has_acted {

@@ -75,6 +75,10 @@ pub enum Action {
     },
     /// Pass a request to a device.
     Ask(Fencing),
+    /// End the agent of that request. It is still answered.
+    Cancel {
+        id: u64,
+    },
     /// Submit a change of the CIB.
     Record {
         id: u64,

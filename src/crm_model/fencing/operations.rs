@@ -15,6 +15,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 const REACTS_WITHIN: Duration = Duration::from_millis(500);
 /// A fenced DC is detected as lost within this time plus twice the deadtime.
 const LEAVES_WITHIN: Duration = Duration::from_secs(5);
+const REJOINED: &str = "cancelled: the node rejoined";
 
 #[derive(Debug)]
 enum Stage {
@@ -159,6 +160,10 @@ impl Fencer {
                     self.report(operation, State::Failed(why));
                     return Some(false);
                 }
+                Progress::Cancelled => {
+                    self.report(operation, State::Failed(REJOINED.to_owned()));
+                    return Some(false);
+                }
                 Progress::Succeeded => self.devices_succeeded(operation),
             }
         }
@@ -248,11 +253,26 @@ impl Fencer {
                 view.members.contains(from) && (ticket.transition == 0 || *from == view.dc)
             };
             operation.requesters.retain(is_waiting);
+            // A node with a new life was reset, and an administrator gets the requested action.
+            let has_survived = view.joined.iter().any(is_same_life);
+            let is_manual = operation.requesters.iter().any(|(_, ticket)| ticket.transition == 0);
+            if let Stage::Devices(attempt) = &mut operation.stage
+                && attempt.has_acted
+                && has_survived
+                && !is_manual
+                && let Some(id) = attempt.cancel()
+            {
+                log::warn!(
+                    "node {} has rejoined; ending the fence agent, although the device may still reset the node",
+                    operation.report.node
+                );
+                self.out.push(Action::Cancel { id });
+            }
             let cancelled = match &operation.stage {
                 Stage::Devices(attempt) if attempt.has_acted => None,
                 Stage::Devices(_) if is_back => {
                     log::warn!("node {} has rejoined; fencing cancelled", operation.report.node);
-                    Some("cancelled: the node rejoined")
+                    Some(REJOINED)
                 }
                 Stage::Devices(_) if has_lost_quorum => Some("cancelled: quorum was lost"),
                 Stage::Devices(_) if operation.requesters.is_empty() => Some("another node has become the DC"),

@@ -128,6 +128,7 @@ impl Cluster {
         if self.controller(node).is_some() {
             self.machines[node].then = Some(then);
             self.observer.departed.insert(node);
+            self.vote(node, Input::Stop);
             self.feed(node, Event::Shutdown);
         }
     }

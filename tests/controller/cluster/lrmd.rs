@@ -83,9 +83,23 @@ impl Cluster {
                 self.machines[node].fencings += 1;
                 return self.soon(node, 3000, Due::DeviceActs(lrmd, request));
             }
+            Request::CancelFencing { id } => return self.cancel_fencing(node, id),
             Request::List { .. } | Request::Meta { .. } => unreachable!("no tool asks for this"),
         };
         self.feed_lrmd(node, event);
+    }
+
+    fn cancel_fencing(&mut self, node: usize, id: u64) {
+        let lrmd = self.machines[node].lrmd.as_ref().map(|lrmd| lrmd.0);
+        let before = self.queue.len();
+        self.queue.retain(|_, (at, _, due)| {
+            !matches!(due, Due::DeviceActs(of, request) if *at == node && Some(*of) == lrmd && request.id == id)
+        });
+        if self.queue.len() < before {
+            self.machines[node].fencings -= 1;
+            let result = Err("it was cancelled".to_owned());
+            self.tell_crmd(node, LrmEvent::Fenced { id, result });
+        }
     }
 
     pub(super) fn feed_lrmd(&mut self, node: usize, event: executor::Event) {

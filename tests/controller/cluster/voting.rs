@@ -27,6 +27,7 @@ pub enum Input {
     FromWitness(Vec<u8>),
     Holdings(Holdings),
     Reload,
+    Stop,
     Leave,
 }
 
@@ -223,7 +224,8 @@ impl Cluster {
             }
             (Input::FromWitness(bytes), Some(quorum)) => quorum.hear_witness(now.mono, &bytes),
             (Input::Holdings(holdings), Some(quorum)) => quorum.set_holdings(now.mono, holdings),
-            (Input::FromWitness(_) | Input::Holdings(_), None) => {}
+            (Input::Stop, Some(quorum)) => quorum.begin_shutdown(),
+            (Input::FromWitness(_) | Input::Holdings(_) | Input::Stop, None) => {}
         }
         if !self.perform_for_quorum(node, &mut core.messaging) {
             return self.self_reset(node);
@@ -311,7 +313,9 @@ impl Cluster {
     fn feed_watchdog(&mut self, node: usize, core: &mut Core) {
         let (now, voter) = (self.clock(node).mono, &mut self.voters[node]);
         let is_new = std::mem::replace(&mut core.heartbeats, core.messaging.heartbeats()) != core.heartbeats;
-        if is_new && !voter.lacks_watchdog && core.messaging.may_feed(now) {
+        if !core.messaging.needs_watchdog() {
+            voter.fires_at = None;
+        } else if (is_new || voter.fires_at.is_none()) && !voter.lacks_watchdog && core.messaging.may_feed(now) {
             let usual = watchdog_timeout(core.messaging.cf().deadtime);
             let at = (now + voter.files.agreement.as_ref().map_or(usual, Agreement::watchdog)).as_millis();
             voter.fires_at = Some(at);

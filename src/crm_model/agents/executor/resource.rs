@@ -143,6 +143,9 @@ impl Resource {
             return;
         };
         again.call.due = now + interval;
+        if ended.is_withheld && again.last.is_some() {
+            return;
+        }
         // No recovery could run either while the agent cannot even be started. But the DC waits for a first result.
         let is_unstartable = ended.status == Some(Status::Failed) && again.last.is_some();
         if ended.is_inconclusive() && (now < again.call.expires || is_unstartable) {
