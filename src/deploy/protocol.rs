@@ -75,6 +75,8 @@ json_structs! {
         /// There is no watchdog, or it would be missing after a boot.
         pub needs_softdog: bool,
         pub watchdog_is_busy: bool,
+        /// It is known to be neither a virtual machine nor a container.
+        pub is_physical: bool,
         /// The path of hb_monitor.
         pub monitor: String,
     }

@@ -85,6 +85,7 @@ impl Agent {
                 .map(|e| e.to_string()),
             services: wishes.services.iter().map(|name| system::service(name)).collect(),
             needs_softdog: system::needs_softdog(),
+            is_physical: system::is_physical(),
             watchdog_is_busy: system::is_watchdog_busy(),
             monitor: system::monitor().display().to_string(),
         })

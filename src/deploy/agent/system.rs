@@ -9,6 +9,7 @@ use ha_scripts::unit;
 use ha_sys::files;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 const UNIT: &str = "systemd::";
 
@@ -133,6 +134,16 @@ pub fn needs_softdog() -> bool {
 
 pub fn is_watchdog_busy() -> bool {
     fs::read_to_string("/sys/class/watchdog/watchdog0/state").is_ok_and(|state| state.trim() == "active")
+}
+
+pub fn is_physical() -> bool {
+    if let Ok(output) = Command::new("systemd-detect-virt").output() {
+        return output.stdout.trim_ascii() == b"none";
+    }
+    // Only x86 has these flags.
+    let cpus = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    cpus.lines()
+        .any(|line| line.starts_with("flags") && !line.contains(" hypervisor"))
 }
 
 pub fn load_softdog() -> Result<(), String> {

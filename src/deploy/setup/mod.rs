@@ -1,8 +1,9 @@
 //! hb_setup: examines the nodes, writes their files, and starts the cluster. Every step is skipped if it has been done.
 //!
-//! * `wanted`: the arguments; `site`: the conclusions and the files; `witness`: the third host.
+//! * `wanted`: the arguments; `site`: the conclusions and the files; `timers`: their timers; `witness`: the third host.
 
 mod site;
+mod timers;
 mod wanted;
 mod witness;
 
@@ -61,6 +62,7 @@ pub fn run(mut wanted: Wanted, mode: Mode) -> Result<(), Failure> {
         say(&format!("  {line}"));
     }
     say("  show the status");
+    setup.show_timers();
     for warning in dead_links.iter().chain(&setup.site.warnings(&setup.protection)) {
         say(&format!("Warning: {warning}"));
     }
@@ -71,7 +73,8 @@ pub fn run(mut wanted: Wanted, mode: Mode) -> Result<(), Failure> {
     setup.perform(&preparations)?;
     setup.prepare_protection()?;
     let unfinished = |why| Failure::Incomplete(format!("{why}\nFix the cause, then run the same command again."));
-    setup.perform(&stops).map_err(unfinished)?;
+    let stop_time = setup.perform(&stops).map_err(unfinished)?;
+    setup.allow_for(stop_time);
     rollout::apply(&mut setup.targets).map_err(|failure| match failure {
         Failure::Refused(why) if !stops.is_empty() => unfinished(why),
         other => other,
@@ -81,7 +84,14 @@ pub fn run(mut wanted: Wanted, mode: Mode) -> Result<(), Failure> {
     if wanted.tests_switchover
         || terminal::agrees(mode, "Move the service to another node and back, as a test?") == Some(true)
     {
-        setup.switch_over(&status).map_err(unfinished)?;
+        let stop_time = setup.switch_over(&status).map_err(unfinished)?;
+        // A second write would replace the saved copy of the site's own ha.cf. The status has a warning instead.
+        if !mode.is_forced && setup.allow_for(stop_time) {
+            for Target { session, .. } in &mut setup.targets {
+                session.before = session.state().map_err(unfinished)?;
+            }
+            rollout::apply(&mut setup.targets)?;
+        }
     }
     Ok(())
 }
@@ -224,7 +234,7 @@ impl Setup {
                 with: with.to_owned(),
                 text: format!("{}: {text}", state.name),
             };
-            if facts.needs_softdog && self.protection != Protection::None {
+            if facts.needs_softdog && self.site.names_watchdog(&self.protection) {
                 preparations.push(step(
                     Verb::LoadSoftdog,
                     "",
@@ -258,12 +268,44 @@ impl Setup {
         ))
     }
 
-    fn perform(&mut self, steps: &[Step]) -> Result<(), String> {
+    /// Returns the longest time that the stops on one node have taken.
+    fn perform(&mut self, steps: &[Step]) -> Result<Duration, String> {
+        let mut stop_times = vec![Duration::ZERO; self.targets.len()];
         for step in steps {
             say(&step.text);
+            let begun = ha_sys::now();
             self.targets[step.node].session.ask(step.verb, step.with.to_json())?;
+            if step.verb == Verb::Stop {
+                stop_times[step.node] += ha_sys::now() - begun;
+            }
         }
-        Ok(())
+        Ok(stop_times.into_iter().max().unwrap_or_default())
+    }
+
+    fn show_timers(&self) {
+        if let Some(text) = self.site.consequences(&self.protection) {
+            say(&text);
+        }
+    }
+
+    /// Returns true if this measurement has changed ha.cf.
+    fn allow_for(&mut self, stop_time: Duration) -> bool {
+        let before = self.site.timers();
+        self.site.measured_stop = self.site.measured_stop.max(stop_time);
+        if self.site.timers() == before || !self.site.names_watchdog(&self.protection) {
+            return false;
+        }
+        for (i, target) in self.targets.iter_mut().enumerate() {
+            let [(name, text), ..] = self.site.texts(i, &self.protection);
+            target.files.set_text(name, &text);
+        }
+        say(&format!(
+            "The services took {:.1} s to stop, so stop_within is raised to {}.",
+            stop_time.as_secs_f64(),
+            self.site.timers().stop_within.as_secs()
+        ));
+        self.show_timers();
+        true
     }
 
     /// The files are written only when every node has a watchdog and a reply from the witness.
@@ -326,7 +368,8 @@ impl Setup {
         }
     }
 
-    fn switch_over(&mut self, status: &Status) -> Result<(), String> {
+    /// Returns the time that the owner took to stop its services.
+    fn switch_over(&mut self, status: &Status) -> Result<Duration, String> {
         let is_owner = |t: &Target| {
             status
                 .groups
@@ -343,6 +386,12 @@ impl Setup {
             owner.session.ask(verb, Json::Null)?;
             say(&format!("The service {text} {}.", owner.session.name()));
         }
-        Ok(())
+        let groups = owner
+            .session
+            .state()?
+            .status
+            .into_iter()
+            .flat_map(|status| status.groups);
+        Ok(Duration::from_millis(groups.map(|group| group.release_ms).sum()))
     }
 }

@@ -1,7 +1,9 @@
 //! What hb_setup concludes from the facts about the nodes: their links, their faults and their files.
 
+use super::timers::{self, Timers};
 use crate::protocol::{Address, Facts, PORT, State, WATCHDOG};
 use ha_address::place::same_network;
+use ha_base::time::Duration;
 use std::net::IpAddr;
 
 #[derive(Debug)]
@@ -28,6 +30,8 @@ pub struct Site {
     /// The virtual IP as written in haresources.
     pub resource: String,
     pub links: Vec<Link>,
+    /// The longest time that the services of a node have taken to stop.
+    pub measured_stop: Duration,
 }
 
 fn contains(network: &Address, ip: &str) -> bool {
@@ -61,6 +65,7 @@ impl Site {
             vip,
             resource,
             links,
+            measured_stop: Duration::ZERO,
         }
     }
 
@@ -104,6 +109,27 @@ impl Site {
         })
     }
 
+    pub fn has_services(&self) -> bool {
+        !self.nodes[0].facts.services.is_empty()
+    }
+
+    pub fn timers(&self) -> Timers {
+        Timers::choose(&self.nodes, self.links.len()).allowing(self.measured_stop)
+    }
+
+    /// An address alone needs no watchdog. One that is available is named anyway, for services that are added later.
+    pub fn names_watchdog(&self, protection: &Protection) -> bool {
+        let is_named = self
+            .nodes
+            .iter()
+            .any(|node| timers::existing(node, "watchdog").is_some());
+        let is_available = self
+            .nodes
+            .iter()
+            .all(|node| !node.facts.needs_softdog && !node.facts.watchdog_is_busy);
+        *protection != Protection::None && (self.has_services() || is_named || is_available)
+    }
+
     /// Why the cluster would not work.
     pub fn faults(&self, protection: &Protection) -> Vec<String> {
         let (mut all, vip) = (Vec::new(), self.vip.to_string());
@@ -141,7 +167,7 @@ impl Site {
                     )),
                 }
             }
-            if *protection != Protection::None && facts.watchdog_is_busy && state.status.is_none() {
+            if self.names_watchdog(protection) && facts.watchdog_is_busy && state.status.is_none() {
                 fault(format!(
                     "{WATCHDOG} is in use; disable sbd, the watchdog daemon or systemd's RuntimeWatchdogSec"
                 ));
@@ -158,6 +184,12 @@ impl Site {
         let mut all: Vec<_> = dynamic
             .map(|a| format!("{} was assigned dynamically, and must never change.", a.ip))
             .collect();
+        if self.links.len() == 1 {
+            all.push(
+                "The nodes share only one network, so a switch reboot disrupts the cluster. Add a second link."
+                    .to_owned(),
+            );
+        }
         if !self.has_common_names() {
             all.push(
                 "The interface names differ, so each node has its own ha.cf. Do not copy it between them.".to_owned(),
@@ -190,12 +222,23 @@ impl Site {
             .collect()
     }
 
+    pub fn consequences(&self, protection: &Protection) -> Option<String> {
+        let [(name, text), ..] = self.texts(0, protection);
+        let cf = ha_conf::ha_cf::parse(name.as_ref(), &text, &self.nodes[0].state.name.parse().ok()?).value?;
+        Some(timers::consequences(&cf, self.has_services()))
+    }
+
     /// The files of a node, except for the keys.
     pub fn texts(&self, node: usize, protection: &Protection) -> [(&'static str, String); 3] {
         let names: Vec<&str> = self.nodes.iter().map(|node| &*node.state.name).collect();
+        let timers = self.timers();
         let self_fencing = |line: &str| {
+            if !self.names_watchdog(protection) {
+                return format!("# Add a watchdog line before you add a service; see hb_quorum(7).\n{line}\n");
+            }
             format!(
-                "# An isolated node stops its services in time, or is reset; see hb_quorum(7).\n{line}\nwatchdog {WATCHDOG}\nstop_within 10\n"
+                "# An isolated node stops its services in time, or is reset; see hb_quorum(7).\n{line}\nwatchdog {WATCHDOG}\nstop_within {}\n",
+                timers::word(timers.stop_within)
             )
         };
         let protection = match protection {
@@ -210,10 +253,12 @@ impl Site {
         let ha_cf = format!(
             "# See ha.cf(5). {advice}\n\
              node {}\n{}\
-             keepalive 500ms\ndeadtime 5\ninitdead 30\nauto_failback off\n\
+             keepalive {}\ndeadtime {}\ninitdead 30\nauto_failback off\n\
              respawn root {}\n{protection}",
             names.join(" "),
             self.media(node),
+            timers::word(timers.keepalive),
+            timers::word(timers.deadtime),
             self.nodes[node].facts.monitor
         );
         let services: String = self.nodes[0]
@@ -282,6 +327,35 @@ mod tests {
             site.media(1),
             "ucast ens3 192.168.1.11\nucast ens3 192.168.1.12\nucast6 eth2 fd77::1\nucast6 eth2 fd77::2\n"
         );
+    }
+
+    #[test]
+    fn the_timers_follow_from_the_links_the_hosts_and_the_stop() {
+        const OLD: &str = "keepalive 500ms\ndeadtime 5\nstop_within 10\n";
+        #[rustfmt::skip]
+        let table = [
+            // links, is physical, stop, has a service, existing ha.cf; survives, takes over
+            (2, true,  1,  true,  "",  2, 11),
+            (2, false, 1,  true,  "",  4, 18),
+            (1, true,  1,  true,  "",  4, 18),
+            (1, true,  20, true,  "",  4, 44),
+            (1, true,  0,  false, "",  4, 6),
+            (2, true,  1,  true,  OLD, 4, 22),
+        ];
+        for (links, is_physical, stop, has_service, ha_cf, survives, takeover) in table {
+            let mut site = site(["eth0=192.168.1.11 eth1=10.0.0.1", "eth0=192.168.1.12 eth1=10.0.0.2"]);
+            site.links.truncate(links);
+            site.measured_stop = Duration::from_secs(stop);
+            site.nodes[0].facts.is_physical = true;
+            site.nodes[0].facts.services.truncate(usize::from(has_service));
+            site.nodes[1].facts.is_physical = is_physical;
+            site.nodes[1].state.on_disk.set_text("ha.cf", ha_cf);
+            assert_eq!(
+                site.consequences(&Protection::Witness([192, 168, 1, 13].into()))
+                    .unwrap(),
+                format!("The cluster survives {survives} s without a network; it takes over after {takeover} s.")
+            );
+        }
     }
 
     #[test]

@@ -1,0 +1,90 @@
+//! The timers that hb_setup chooses for a site, and what they mean for it.
+
+use super::site::Node;
+use ha_base::time::{Duration, parse_time};
+use ha_conf::HaCf;
+use ha_conf::ha_cf::quorum::watchdog_timeout;
+use ha_heartbeat::check::edits;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Timers {
+    pub keepalive: Duration,
+    pub deadtime: Duration,
+    /// In whole seconds.
+    pub stop_within: Duration,
+}
+
+/// For physical hosts with two links, where neither a switch nor a hypervisor can interrupt the heartbeats.
+const FAST: Timers = Timers {
+    keepalive: Duration::from_millis(300),
+    deadtime: Duration::from_millis(2500),
+    stop_within: Duration::from_secs(4),
+};
+const TOLERANT: Timers = Timers {
+    keepalive: Duration::from_millis(500),
+    deadtime: Duration::from_secs(5),
+    stop_within: Duration::from_secs(6),
+};
+
+/// The first argument of a directive in the ha.cf that the node already has.
+pub fn existing(node: &Node, directive: &str) -> Option<String> {
+    let text = node.state.on_disk.text("ha.cf");
+    let words = edits::statements(&text).find(|words| words[0] == directive)?;
+    words.get(1).map(|word| (*word).to_owned())
+}
+
+/// The timers of an earlier run, so that a repetition changes nothing.
+fn earlier(node: &Node) -> Option<Timers> {
+    let time = |directive| parse_time(&existing(node, directive)?).ok();
+    let mut timers = [FAST, TOLERANT]
+        .into_iter()
+        .find(|timers| time("keepalive") == Some(timers.keepalive) && time("deadtime") == Some(timers.deadtime))?;
+    if let Some(stop_within) = time("stop_within") {
+        timers.stop_within = stop_within.max(watchdog_timeout(timers.deadtime));
+    }
+    Some(timers)
+}
+
+impl Timers {
+    pub fn choose(nodes: &[Node], links: usize) -> Self {
+        if let Some(timers) = nodes.iter().find_map(earlier) {
+            timers
+        } else if links > 1 && nodes.iter().all(|node| node.facts.is_physical) {
+            FAST
+        } else {
+            TOLERANT
+        }
+    }
+
+    /// Leaves room for a stop that is half as long again, because the services were probably idle.
+    #[must_use]
+    pub fn allowing(self, measured_stop: Duration) -> Self {
+        let needed = Duration::from_secs((measured_stop * 3 / 2).as_secs() + 2);
+        Self {
+            stop_within: self.stop_within.max(needed),
+            ..self
+        }
+    }
+}
+
+/// A time as ha.cf has it.
+pub fn word(time: Duration) -> String {
+    if time.subsec_millis() == 0 {
+        time.as_secs().to_string()
+    } else {
+        format!("{}ms", time.as_millis())
+    }
+}
+
+pub fn consequences(cf: &HaCf, has_services: bool) -> String {
+    let takeover = match &cf.quorum {
+        Some(quorum) if has_services => quorum.delay,
+        Some(quorum) => quorum.for_addresses().delay,
+        None => cf.deadtime,
+    };
+    format!(
+        "The cluster survives {} s without a network; it takes over after {} s.",
+        (cf.deadtime * 4 / 5).as_secs_f64(),
+        takeover.as_millis().div_ceil(1000)
+    )
+}
