@@ -10,7 +10,7 @@ const NODES: [&str; 2] = ["hello", "web"];
 const LONG: Duration = Duration::from_secs(5);
 
 /// Makes eth0 the only port of br0. Setting eth0 down then takes the carrier from br0.
-const BRIDGE: &str = "a=$(ip -o -4 addr show eth0 | awk '{print $4}'); ip addr flush eth0; ip link add br0 type bridge; \
+pub const BRIDGE: &str = "a=$(ip -o -4 addr show eth0 | awk '{print $4}'); ip addr flush eth0; ip link add br0 type bridge; \
                       ip link set eth0 master br0; ip addr add $a brd + dev br0; ip link set br0 up";
 
 /// `db` runs on hello. The heartbeats use br0, and eth1 too if `second_link` is set.

@@ -42,12 +42,14 @@ mod manual;
 mod media;
 mod monitor;
 mod moves;
+mod needless;
 mod nodes;
 #[path = "../common/observer.rs"]
 mod observer;
 mod old_machines;
 mod old_sites;
 mod oracle;
+mod ordinary_days;
 mod packets;
 mod pages;
 mod partitions;

@@ -78,17 +78,17 @@ enum Why {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Shortage {
+pub enum Shortage {
     Processes,
     Descriptors,
     Memory,
 }
 
 /// A control group for the processes of one node.
-struct Group(PathBuf);
+pub struct Group(PathBuf);
 
 impl Group {
-    fn new(node: &str) -> Option<Self> {
+    pub fn new(node: &str) -> Option<Self> {
         let name = format!("ha-test-{}-{node}", std::process::id());
         let places = ["/sys/fs/cgroup/pids", "/sys/fs/cgroup"];
         places.iter().find_map(|place| {
@@ -127,7 +127,7 @@ fn prlimit(pid: u32, limit: &str) {
 }
 
 /// Makes a node run out of a resource for a while. `runner` is part of the title of the process that runs its scripts.
-fn shortage(c: &Cluster, node: &str, runner: &str, group: &Group, what: Shortage, spare: u64, lasts: Duration) {
+pub fn shortage(c: &Cluster, node: &str, runner: &str, group: &Group, what: Shortage, spare: u64, lasts: Duration) {
     let all = processes(c, node);
     let runner = all.iter().copied().find(|p| title(*p).contains(runner));
     let Some(runner) = runner else { return };

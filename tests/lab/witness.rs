@@ -39,7 +39,7 @@ in_both_modes!(
     the_loss_of_the_witness_alone_changes_nothing,
     a_partition_in_which_both_nodes_reach_the_witness_stops_nothing,
     an_isolated_owner_stops_before_the_standby_starts,
-    an_owner_whose_stop_hangs_is_reset_even_if_its_votes_return,
+    an_owner_whose_stop_hangs_is_reset_even_if_the_witness_returns,
     a_frozen_or_killed_owner_is_reset,
     an_owner_whose_stop_fails_is_reset,
     maintenance_does_not_depend_on_the_witness,
@@ -260,16 +260,18 @@ fn an_isolated_owner_stops_before_the_standby_starts(mode: Mode) {
     );
 }
 
-fn an_owner_whose_stop_hangs_is_reset_even_if_its_votes_return(mode: Mode) {
+fn an_owner_whose_stop_hangs_is_reset_even_if_the_witness_returns(mode: Mode) {
     let Some(c) = started("hangs", mode, &["a", "b"]) else {
         return;
     };
     break_stop(&c, "a", "sleep 600");
-    c.lab.cut_node("a").expect("cut");
+    c.lab.cut("a", "b").expect("cut");
+    c.shell(WITNESS, "ip route add blackhole 10.77.0.1").good("ip");
     c.wait_log("a", "this node is self-fencing");
-    c.lab.heal().expect("heal");
+    c.shell(WITNESS, "ip route del blackhole 10.77.0.1").good("ip");
     assert_turns(&c, &["a", "b"]);
     assert!(was_reset(&c, "a"));
+    c.lab.heal().expect("heal");
     c.start("a");
     wait_problem(
         &c,

@@ -130,6 +130,8 @@ def all_forms() -> list[Form]:
              [Test("lab", history, {"HA_TEST_SEED": 0x5EED_CAFE + n, "CRM_HISTORY": 300}, load=0.8) for n in range(6)], ("lab",)),
         Form("cleanups", "50 cleanups during starts, stops and moves", [Test("lab", cleanups, {"CRM_CLEANUPS": 50})], ("lab",)),
         Form("junk", "a flood of random packets", [Test("lab", "storms::random_junk_moves_nothing")], ("lab",)),
+        Form("ordinary-days", "22 disturbances in each mode, judged by an open connection",
+             [Test("lab", "ordinary_days::no_disturbance_does_needless_harm")], ("lab",)),
         Form("oracle", "the status during 68 faults in each mode", random_walks(oracle, range(1, 3), 34), ("lab",)),
         Form("shortage", "50 moves on a node that is short of resources", random_walks(shortage, range(2, 3), 50), ("lab",)),
         Form("scripts", "each resource script monitored for a minute", [Test("lab", scripts, {"HA_TEST_COUNT": 60})], ("lab",)),

@@ -1,0 +1,108 @@
+//! Disturbances that must cause no needless restart, move or reset. A client's open TCP connection is the judge.
+
+mod disturbance;
+pub mod site;
+
+use crate::cluster::skipped;
+use crate::shortage::Group;
+use crate::witness::{Mode, was_reset};
+use disturbance::Disturbance::{self, *};
+use site::{Connection, NODES};
+use std::thread;
+use std::time::Duration;
+
+/// The manager, and whether there is a witness.
+const SITES: [(Mode, bool); 4] = [
+    (Mode::Haresources, false),
+    (Mode::Haresources, true),
+    (Mode::Crm, false),
+    (Mode::Crm, true),
+];
+/// Longer than deadtime and the interval of the checks together.
+const AFTERMATH: Duration = Duration::from_secs(12);
+const OWNER: &[&str] = &["a"];
+const STANDBY: &[&str] = &["b"];
+
+/// For each of the [`SITES`]: `k` if the connection is kept, and `-` if the service may be restarted or moved.
+/// Deadtime is 5 s. In every row with a `-`, Pacemaker 2.1.5 restarts the service too.
+#[rustfmt::skip]
+const TABLE: [(Disturbance, &str); 22] = [
+    (Pause(OWNER, 4),       "kkkk"),
+    (Cut(&NODES, 4),        "kkkk"),
+    (Pause(&NODES, 4),      "kkkk"),
+    (Pause(OWNER, 6),       "-k-k"),
+    (Pause(&NODES, 10),     "kkkk"),
+    (Pause(STANDBY, 10),    "kkkk"),
+    (Cut(&NODES, 6),        "k---"),
+    (Cut(&NODES, 60),       "k---"),
+    (NoCarrier(&NODES, 15), "--k-"),
+    (SpanningTree,          "----"),
+    (Cut(STANDBY, 30),      "kk-k"),
+    (NoCarrier(OWNER, 1),   "kkkk"),
+    (NoCarrier(OWNER, 3),   "kkkk"),
+    (DeletedAddress,        "kk--"),
+    (FlushedAddresses,      "kk--"),
+    (FirewallReload,        "kkkk"),
+    (FrozenDisk,            "kkkk"),
+    (FullDisk,              "kkkk"),
+    (BlockedSyslog,         "kkkk"),
+    (NoForks,               "kkkk"),
+    (HungCheck,             "kk--"),
+    (ClockSteps,            "kkkk"),
+];
+
+fn judge_cell(row: usize, column: usize) {
+    let (disturbance, results) = TABLE[row];
+    let (mode, has_witness) = SITES[column];
+    let name = format!("day-{row}-{column}");
+    let Some(control_group) = Group::new(&name) else {
+        return skipped("ordinary days: no control group can limit processes");
+    };
+    let Some(c) = site::start(&name, mode, has_witness, disturbance.preparation()) else {
+        return;
+    };
+    let connection = Connection::open(&c, "old");
+    disturbance.cause(&c, &control_group);
+    thread::sleep(AFTERMATH);
+
+    let what = format!("{disturbance:?}, column {column}");
+    assert!(
+        !NODES.iter().any(|node| was_reset(&c, node)),
+        "{what}: a reset\n{}",
+        c.lab.logs()
+    );
+    if results.as_bytes()[column] == b'k' {
+        assert!(
+            connection.is_alive(&c),
+            "{what}: the connection was lost\n{}",
+            c.lab.logs()
+        );
+    }
+    Connection::open(&c, "new");
+    if has_witness {
+        assert!(c.turns("db").len() <= 2, "{what}: two writers\n{}", c.lab.logs());
+    }
+}
+
+fn judge_row(row: usize) {
+    thread::scope(|scope| {
+        for column in 0..SITES.len() {
+            scope.spawn(move || judge_cell(row, column));
+        }
+    });
+}
+
+#[test]
+fn a_pause_of_both_nodes_keeps_the_connection() {
+    judge_row(4);
+}
+
+/// `HA_TEST_SEED` selects one row.
+#[test]
+#[ignore = "long: about 40 s for each row"]
+fn no_disturbance_does_needless_harm() {
+    match std::env::var("HA_TEST_SEED") {
+        Ok(row) => judge_row(row.parse().expect("the number of a row")),
+        Err(_) => (0..TABLE.len()).for_each(judge_row),
+    }
+}
