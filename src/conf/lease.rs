@@ -35,9 +35,11 @@ impl HaCf {
     }
 
     /// Whether the lifetimes of addresses can take the watchdog's place in the quorum protocol. The crm's agents add their
-    /// addresses without a lifetime, and a lease filter can be flushed.
+    /// addresses without a lifetime, and a lease filter can be flushed. What is left of a vote must last for some heartbeats.
     pub fn can_do_without_watchdog(&self) -> bool {
-        !self.crm && self.wanted_lease().is_some_and(|lease| lease.lease_filter.is_none())
+        !self.crm
+            && self.deadtime >= self.keepalive * 5
+            && self.wanted_lease().is_some_and(|lease| lease.lease_filter.is_none())
     }
 
     /// Returns the lease to use if nf_tables is available.

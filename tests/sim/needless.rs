@@ -188,3 +188,21 @@ fn the_status_warns_of_a_release_that_took_longer_than_stop_within() {
         );
     }
 }
+
+#[test]
+fn a_line_is_not_passed_back_and_forth_between_two_failed_siblings() {
+    let family = Config {
+        groups: vec![(0, &["10.0.0.1", "web"]), (0, &["10.0.0.2"]), (0, &["10.0.0.3", "db"])],
+        ..config(2)
+    };
+    let mut sim = settled(1, family);
+    sim.set_unstartable(0, Some("db"));
+    sim.set_unstartable(1, Some("web"));
+    sim.fault(Fault::Sick {
+        node: 0,
+        group: 2,
+        restarts: 1,
+    });
+    wait(&mut sim, LONG);
+    assert!(sim.stops_of("10.0.0.2") < 10, "{}", sim.state());
+}

@@ -57,8 +57,14 @@ pub(super) fn target<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer>
     } else {
         Fitness::ANY_DEGRADED
     };
-    candidates::best(cluster, &lines, |_, fitness| {
-        fitness <= worst.min(Fitness::ANY_DEGRADED)
+    // So would a node where a sibling that is down has failed.
+    let family = siblings::family_of(cluster, line);
+    let would_return = |peer: &Peer| {
+        siblings::members(cluster, &family)
+            .any(|other| other.place.unserved.is_some() && peer.failure(other.key()).is_some())
+    };
+    candidates::best(cluster, &lines, |peer, fitness| {
+        fitness <= worst.min(Fitness::ANY_DEGRADED) && !(line.failures.has_moved_family && would_return(peer))
     })
 }
 

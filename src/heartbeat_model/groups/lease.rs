@@ -95,6 +95,7 @@ pub(super) struct Leases {
     /// The number of the last renewal.
     number: u64,
     asked_at: Option<Instant>,
+    was_shortened: bool,
     /// When the last answered renewal was requested.
     renewed_at: Instant,
     /// The renewals that the master has not answered yet, oldest first. Any other reply is outdated.
@@ -121,7 +122,8 @@ impl Leases {
     /// `of_clients` are the addresses that were added for clients rather than groups.
     pub fn renew(&mut self, cluster: &mut Cluster, now: Now, of_clients: &[IpAddr], record: &Record) {
         let pause = self.length.map_or(OFF_AGAIN, |length| length.served() / 4);
-        let due = self.asked_at.is_none_or(|at| now.mono - at >= pause);
+        // A lifetime that the quorum lease has cut short may not last for another pause.
+        let due = self.was_shortened || self.asked_at.is_none_or(|at| now.mono - at >= pause);
         if !due {
             return;
         }
@@ -149,6 +151,7 @@ impl Leases {
         }
         let full = self.length.map_or(Duration::ZERO, |length| length.lifetime);
         let allowed = record.address_lifetime(now.mono, full);
+        self.was_shortened = allowed < full && !addresses.is_empty();
         if renewing && allowed.is_zero() && !addresses.is_empty() {
             return;
         }

@@ -3,10 +3,11 @@
 use super::clients::Clients;
 use super::restarts::Children;
 use crate::Settings;
-use crate::groups::inheritance::Inheritance;
+use crate::groups::inheritance::{HeldGroup, Inheritance};
 use crate::messaging::Table;
 use crate::messaging::quorum::Inherited;
 use crate::messaging::quorum::agreement::Agreement;
+use crate::messaging::quorum::record::{Guard, Record};
 use crate::texts::Texts;
 use ha_base::auth::Keyring;
 use ha_base::ids::{Generation, NodeName};
@@ -108,15 +109,20 @@ impl Checkpoint {
     }
 
     /// The settings of a new core. The quorum `record` is separate, because the core itself writes it.
-    pub fn settings(
-        &self,
-        circumstances: &Circumstances,
-        record: crate::messaging::quorum::record::Record,
-    ) -> Option<Settings> {
+    pub fn settings(&self, circumstances: &Circumstances, record: Record) -> Option<Settings> {
         let (cf, haresources, keys) = self.configuration.parse(&self.me, circumstances.has_lease_filter)?;
         // The master has already reported any corrupt entries.
         let hosts = |name, text: &str| hostcache::parse(Path::new(name), text).value.unwrap_or_default();
         let peers = lives::parse(Path::new("hb_peers"), &self.nodes.peers);
+        let mut groups = self.groups.clone();
+        // No reset has followed the loss of these groups, which a hung master may not have recorded.
+        if record.is_for_addresses && record.guard == Guard::Idle {
+            groups.held = groups
+                .held
+                .into_iter()
+                .map(|group| HeldGroup::leftover(group.resources))
+                .collect();
+        }
         Some(Settings {
             me: self.me.clone(),
             uuid: self.uuid,
@@ -126,7 +132,7 @@ impl Checkpoint {
             keys,
             seed: circumstances.seed,
             is_replacement: circumstances.is_replacement,
-            groups: self.groups.clone(),
+            groups,
             quorum: Inherited {
                 record,
                 agreement: Agreement::parse(&circumstances.agreement, &self.me),

@@ -1,6 +1,7 @@
 //! The *pause* invariant: a paused group is not repaired in place, and is not retried after a failed start.
 
 use super::harm::Harm;
+use super::plan::is_address;
 use super::world::World;
 use ha_base::ids::ResourceName;
 
@@ -26,7 +27,9 @@ impl Pause {
     }
 
     pub fn start_failed(&mut self, world: &World, node: usize, resource: &ResourceName) {
-        if world.is_paused(node, resource) {
+        // A lost address is restored despite a pause, with several attempts.
+        let is_restored = is_address(resource.as_str()) && world.machines[node].cannot_start(resource);
+        if world.is_paused(node, resource) && !is_restored {
             self.failed.push((node, resource.clone()));
         }
     }

@@ -193,6 +193,11 @@ impl Config {
         (0..self.groups.len()).filter(move |other| *other == group || is_sibling(*other))
     }
 
+    pub fn has_only_addresses(&self, variant: usize) -> bool {
+        let text = self.haresources(variant);
+        self.has_leases && text.lines().flat_map(|line| line.split(' ').skip(1)).all(is_address)
+    }
+
     pub fn node_name(i: usize) -> String {
         format!("n{}", i + 1)
     }

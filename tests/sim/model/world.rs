@@ -111,6 +111,17 @@ impl World<'_> {
     /// Whether all voters have the same quorum settings in ha.cf, and have stored the same completed change.
     fn is_agreed(&self) -> bool {
         let first = &self.machines[0];
+        // One of two nodes cannot add the first service alone.
+        let wants_watchdog = |node: usize| {
+            let machine = &self.machines[node];
+            machine.quorum.record.is_for_addresses && !self.config.has_only_addresses(machine.variant)
+        };
+        if self.config.nodes == 2
+            && self.nodes().any(wants_watchdog)
+            && !self.machines.iter().all(|machine| machine.listens())
+        {
+            return false;
+        }
         let removed = self.config.omitted_node(first.settings);
         if self.nodes().any(|node| self.is_voter(node) == (removed == Some(node))) {
             return false;

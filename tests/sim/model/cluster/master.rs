@@ -4,7 +4,7 @@ use super::quorum::{KEY, OTHER_KEY, undrifted};
 use super::{Sim, What};
 use crate::model::hb3::Hb3;
 use crate::model::machine::{Master, Resource};
-use crate::model::plan::{QuorumEdit, Victim, is_address};
+use crate::model::plan::{QuorumEdit, Victim};
 use crate::model::program::Program;
 use crate::model::trace::Line;
 use ha_base::ids::{Generation, MediumId};
@@ -79,9 +79,8 @@ impl Sim {
             authkeys: self.config.keys.get(variant).unwrap_or(&"auth 1\n1 crc\n").to_string(),
             witness_key: key.map(|byte| format!("{byte:02x}")).concat(),
         };
-        let mut resources = texts.haresources.lines().flat_map(|line| line.split(' ').skip(1));
         Configuration {
-            has_only_addresses: self.config.has_leases && resources.all(is_address),
+            has_only_addresses: self.config.has_only_addresses(variant),
             texts,
             ..Configuration::default()
         }

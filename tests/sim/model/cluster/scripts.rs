@@ -81,6 +81,17 @@ impl Sim {
         {
             self.set_lease(node, name, shortening);
         }
+        // The master adds an address in one step, so the end of its start does not bring back one that has expired.
+        let machine = &mut self.machines[node];
+        if machine.quorum.record.is_for_addresses
+            && verb == Verb::Start
+            && let Some(address) = machine
+                .resources
+                .get_mut(name)
+                .filter(|address| address.lease.is_none())
+        {
+            address.vanish();
+        }
         self.observe(|watch, world| watch.script_ended(world, node, &script.command, &outcome));
         match script.job {
             Some(job) => self.send_result(node, Event::JobEnded { job, outcome }),
