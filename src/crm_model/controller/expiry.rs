@@ -10,7 +10,7 @@ use crate::agents::protocol::{LrmEvent, Request};
 use crate::agents::{Finished, Status};
 use crate::policy::plan::Task;
 use crate::policy::{history, managed, unpack};
-use crate::protection::Permit;
+use crate::protection::{Mode, Permit};
 use crate::protocol::Attribute;
 use crate::transition::Operation;
 use ha_base::time::{Duration, Instant};
@@ -27,6 +27,11 @@ enum Loss {
     /// A monitor has missed the address. Its result is held back.
     Unexplained {
         result: Box<Finished>,
+        until: Instant,
+    },
+    /// The lease has expired while the view was changing. The quorum protocol has kept the other nodes from taking over,
+    /// so the confirmation is sought again in the next view, if there is one by this time.
+    Deferred {
         until: Instant,
     },
     /// The lease has expired, and the change with this id is on its way to the other members.
@@ -62,7 +67,7 @@ impl Losses {
 
     pub fn deadline(&self) -> Instant {
         let until = |loss: &Loss| match loss {
-            Loss::Unexplained { until, .. } => *until,
+            Loss::Unexplained { until, .. } | Loss::Deferred { until } => *until,
             Loss::Confirming(_) | Loss::Confirmed | Loss::Restoring => Instant::NEVER,
         };
         self.by_resource.values().map(until).min().unwrap_or(Instant::NEVER)
@@ -121,22 +126,42 @@ impl Controller {
         } else {
             log::warn!("{rsc}: its address has disappeared; another process has removed it");
         }
-        if !self.is_active() {
+        if has_expired && !self.local.has_failed(rsc) && !self.is_active() {
+            self.defer_or_probe(rsc);
+        } else if !self.is_active() {
             // The resource may be elsewhere by now, so the next DC probes for it.
             self.probe_again(rsc);
         } else if !has_expired || self.local.has_failed(rsc) {
             self.release_result(rsc);
             self.fail_address(rsc, "its address disappeared");
         } else {
-            let id = self.next_id();
-            self.losses.by_resource.insert(rsc.to_owned(), Loss::Confirming(id));
-            let attribute = Attribute {
-                name: EXPIRED.to_owned(),
-                value: Some(format!("{}.{id}", self.now.wall.0)),
-                ..Attribute::default()
-            };
-            let rsc = rsc.to_owned();
-            self.write_attribute(&self.me.to_string(), &attribute, Submitter::Expiry { rsc, id });
+            self.seek_confirmation(rsc);
+        }
+    }
+
+    fn seek_confirmation(&mut self, rsc: &str) {
+        let id = self.next_id();
+        self.losses.by_resource.insert(rsc.to_owned(), Loss::Confirming(id));
+        let attribute = Attribute {
+            name: EXPIRED.to_owned(),
+            value: Some(format!("{}.{id}", self.now.wall.0)),
+            ..Attribute::default()
+        };
+        let rsc = rsc.to_owned();
+        self.write_attribute(&self.me.to_string(), &attribute, Submitter::Expiry { rsc, id });
+    }
+
+    fn defer_or_probe(&mut self, rsc: &str) {
+        if self
+            .quorum
+            .protection
+            .mode()
+            .is_some_and(|mode| mode != Mode::SelfFence)
+        {
+            let until = self.now.mono + self.losses.deadtime;
+            self.losses.by_resource.insert(rsc.to_owned(), Loss::Deferred { until });
+        } else {
+            self.probe_again(rsc);
         }
     }
 
@@ -157,15 +182,24 @@ impl Controller {
         if good && (self.membership.has_quorum() || self.planning.was_idle) {
             self.losses.by_resource.insert(rsc, Loss::Confirmed);
         } else {
-            self.probe_again(&rsc);
+            self.defer_or_probe(&rsc);
         }
     }
 
-    /// After a change of the view, the DC decides where the expired addresses belong.
+    /// Call this when a view has become active.
+    pub(super) fn resume_restores(&mut self) {
+        for rsc in self.losses.by_resource.keys().cloned().collect::<Vec<_>>() {
+            if matches!(self.losses.by_resource[&rsc], Loss::Deferred { .. }) {
+                self.seek_confirmation(&rsc);
+            }
+        }
+    }
+
+    /// After a change of the view, no confirmation is valid.
     pub(super) fn abandon_restores(&mut self) {
         for rsc in self.losses.by_resource.keys().cloned().collect::<Vec<_>>() {
             if matches!(self.losses.by_resource[&rsc], Loss::Confirming(_) | Loss::Confirmed) {
-                self.probe_again(&rsc);
+                self.defer_or_probe(&rsc);
             }
         }
     }
@@ -176,7 +210,8 @@ impl Controller {
                 _ if !self.holds_address(&rsc) => self.losses.forget(&rsc),
                 Loss::Unexplained { until, .. } if self.now.mono >= until => self.release_result(&rsc),
                 Loss::Confirmed => self.restore(rsc),
-                Loss::Unexplained { .. } | Loss::Confirming(_) | Loss::Restoring => {}
+                Loss::Deferred { until } if self.now.mono >= until => self.probe_again(&rsc),
+                Loss::Unexplained { .. } | Loss::Deferred { .. } | Loss::Confirming(_) | Loss::Restoring => {}
             }
         }
     }

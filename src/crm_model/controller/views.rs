@@ -58,6 +58,7 @@ impl Controller {
         self.feed_fencer(fencing::Event::Active);
         self.repeat_requests();
         self.resubmit_history();
+        self.resume_restores();
         self.repeat_shutdown_request();
     }
 
