@@ -38,6 +38,7 @@
 //! | `deploy::propagate::hazards` | yes | changes that need several steps |
 //! | `deploy::propagate::outcome` | yes | whether a change has worked |
 //! | `deploy::setup::site` | yes | the links, faults and files of a new cluster |
+//! | `deploy::setup::timers` | yes | its timers |
 //! | `drbd` | yes | DRBD states, promotion, split-brain recovery and the fence-peer protocol |
 //! | `drbd::dopd::outdater` | no | the program drbd-peer-outdater |
 //! | `drbd::dopd::run` | no | the program dopd |

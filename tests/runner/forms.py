@@ -71,7 +71,8 @@ def all_forms() -> list[Form]:
     upgrades.append("releases::a_large_family_stays_together_beside_the_last_release")
     handlers = [f"fence_peer::the_handler_of_{version}_places_and_removes_its_constraint" for version in (8, 9)]
     resets = [f"witness::an_isolated_owner_is_reset_in_time_{case}" for case in (
-        "with_the_itco_watchdog", "with_the_ipmi_watchdog", "by_ipmi_if_its_daemon_is_frozen", "while_chrony_slews_its_clock")]
+        "with_the_itco_watchdog", "with_the_ipmi_watchdog", "by_ipmi_if_its_daemon_is_frozen",
+        "by_itco_if_its_daemon_is_frozen", "by_softdog_if_its_daemon_is_frozen", "while_chrony_slews_its_clock")]
     drbd = ["agent::the_agent_has_the_codes_and_scores_of_a_resource_with_two_roles",
             "devices::s4_04_a_device_from_create_md_to_a_switch_of_roles",
             "split_brain::s4_05_a_split_brain_is_named_and_healed_by_one_command_and_nothing_is_lost_unasked"]

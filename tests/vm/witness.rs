@@ -142,6 +142,15 @@ fn the_owner_is_reset_before_the_standby_starts(case: Case) {
     let Some(mut lab) = cluster(case) else {
         return;
     };
+    if case.fault == Fault::FrozenDaemon {
+        // The standby's device is stopped, so it survives more than its timeout.
+        lab.good(2, &format!("{FREEZE}; sleep 10; kill -CONT $pids"));
+        lab.until(
+            2,
+            "the standby is back",
+            "cl_status status --prometheus | grep 'quorum_redundant 1'",
+        );
+    }
     if case.fault == Fault::SlewedClock {
         lab.good(1, SLEW);
         lab.until(1, "chronyd is slewing the clock", IS_SLEWED);
@@ -201,6 +210,24 @@ fn an_isolated_owner_is_reset_in_time_with_the_ipmi_watchdog() {
 #[ignore = "long: it takes over a minute"]
 fn an_isolated_owner_is_reset_in_time_by_ipmi_if_its_daemon_is_frozen() {
     the_owner_is_reset_before_the_standby_starts(FROZEN);
+}
+
+#[test]
+#[ignore = "long: it takes over a minute"]
+fn an_isolated_owner_is_reset_in_time_by_itco_if_its_daemon_is_frozen() {
+    the_owner_is_reset_before_the_standby_starts(Case {
+        fault: Fault::FrozenDaemon,
+        ..ITCO
+    });
+}
+
+#[test]
+#[ignore = "long: it takes over a minute"]
+fn an_isolated_owner_is_reset_in_time_by_softdog_if_its_daemon_is_frozen() {
+    the_owner_is_reset_before_the_standby_starts(Case {
+        fault: Fault::FrozenDaemon,
+        ..SOFTDOG
+    });
 }
 
 #[test]

@@ -3,7 +3,7 @@
 //! * `wanted`: the arguments; `site`: the conclusions and the files; `timers`: their timers; `witness`: the third host.
 
 mod site;
-mod timers;
+pub mod timers;
 mod wanted;
 mod witness;
 

@@ -4,7 +4,6 @@ use super::site::Node;
 use ha_base::time::{Duration, parse_time};
 use ha_conf::HaCf;
 use ha_conf::ha_cf::quorum::watchdog_timeout;
-use ha_heartbeat::check::edits;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Timers {
@@ -15,22 +14,27 @@ pub struct Timers {
 }
 
 /// For physical hosts with two links, where neither a switch nor a hypervisor can interrupt the heartbeats.
-const FAST: Timers = Timers {
+pub const FAST: Timers = Timers {
     keepalive: Duration::from_millis(300),
     deadtime: Duration::from_millis(2500),
     stop_within: Duration::from_secs(4),
 };
-const TOLERANT: Timers = Timers {
+pub const TOLERANT: Timers = Timers {
     keepalive: Duration::from_millis(500),
     deadtime: Duration::from_secs(5),
     stop_within: Duration::from_secs(6),
 };
 
 /// The first argument of a directive in the ha.cf that the node already has.
-pub fn existing(node: &Node, directive: &str) -> Option<String> {
+pub(super) fn existing(node: &Node, directive: &str) -> Option<String> {
     let text = node.state.on_disk.text("ha.cf");
-    let words = edits::statements(&text).find(|words| words[0] == directive)?;
-    words.get(1).map(|word| (*word).to_owned())
+    for line in text.lines() {
+        let mut words = line.split_whitespace();
+        if words.next() == Some(directive) {
+            return words.next().map(str::to_owned);
+        }
+    }
+    None
 }
 
 /// The timers of an earlier run, so that a repetition changes nothing.
@@ -46,7 +50,7 @@ fn earlier(node: &Node) -> Option<Timers> {
 }
 
 impl Timers {
-    pub fn choose(nodes: &[Node], links: usize) -> Self {
+    pub(super) fn choose(nodes: &[Node], links: usize) -> Self {
         if let Some(timers) = nodes.iter().find_map(earlier) {
             timers
         } else if links > 1 && nodes.iter().all(|node| node.facts.is_physical) {
