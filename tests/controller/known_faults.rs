@@ -57,7 +57,7 @@ fn a_block_is_lifted_if_first_lrmd_and_then_crmd_dies() {
     );
 }
 
-/// Issue 84. Without stickiness, a resource that has not been probed does not count as load.
+/// Issue 88. Without stickiness, a resource that has not been probed does not count as load.
 #[test]
 fn a_missing_history_restarts_an_unrelated_resource() {
     let site = Site::new(2)
@@ -84,7 +84,7 @@ fn a_missing_history_restarts_an_unrelated_resource() {
     );
 }
 
-/// Issue 84. The survivor waits for the lost node to complete the change.
+/// The survivor waits for the lost node to complete the change. hb_quorum(7) states this limit.
 #[test]
 fn an_owner_that_dies_during_a_change_of_the_quorum_settings_is_not_taken_over() {
     let steps = [(0, SetEverywhere(Setting::LongerDeadtime)), (0, Destroy(Owner("fs")))];
@@ -94,19 +94,7 @@ fn an_owner_that_dies_during_a_change_of_the_quorum_settings_is_not_taken_over()
     );
 }
 
-/// Issue 84. A frozen survivor stops a resource for new parameters. Now empty, it leaves the witness's vote to its dead
-/// peer, so that the fencing delay begins again. Random schedules do not set this aside; about one in 3,000 meets it.
-#[test]
-fn a_change_of_parameters_during_the_fencing_delay_postpones_the_takeover() {
-    let site = single("fs")
-        .with_resources(&[("app", "restart", "")])
-        .with_preferences(&[("fs", 0, 50), ("app", 1, 50)])
-        .protect(90, false);
-    let steps = [(0, PowerOff(Node(0))), (1000, Cleanup), (1000, ChangeParameter("app"))];
-    assert!(matches!(run(&site, 1, &steps), Err(Violation::StaysDown { .. })));
-}
-
-/// Issue 84. vm2 is down for the whole fencing delay, and then starts where it was.
+/// Issue 88. vm2 is down for the whole fencing delay, and then starts where it was.
 #[test]
 fn a_resource_stops_for_a_rival_that_cannot_start_yet() {
     let site = Site::new(3)
@@ -121,7 +109,7 @@ fn a_resource_stops_for_a_rival_that_cannot_start_yet() {
     );
 }
 
-/// Issue 84. A node reboots so quickly that it is fenced while it joins. The other two then lose quorum.
+/// Issue 88. A node reboots so quickly that it is fenced while it joins. The other two then lose quorum.
 #[test]
 fn a_node_that_dies_while_joining_makes_the_others_stop_their_resources() {
     let site = Site::new(3)

@@ -1,5 +1,6 @@
 //! Rare races that random schedules have found. The seed determines only the delays of the network and the agents.
 
+use crate::execution::single;
 use crate::judge::run;
 use crate::schedule::Step::*;
 use crate::schedule::Who::*;
@@ -482,4 +483,22 @@ fn a_start_that_was_planned_in_the_previous_view_gets_no_grant() {
     for seed in crate::random::seeds(30) {
         assert_eq!(run(&site, seed, &steps), Ok(()), "{seed}");
     }
+}
+
+/// The survivor is empty for a moment, but has no reason to leave the witness's vote to its dead peer.
+#[test]
+fn a_change_of_parameters_during_the_fencing_delay_does_not_postpone_the_takeover() {
+    let site = single("fs")
+        .with_resources(&[("app", "restart", "")])
+        .with_preferences(&[("fs", 0, 50), ("app", 1, 50)])
+        .protect(90, false);
+    let steps = [(0, PowerOff(Node(0))), (1000, Cleanup), (1000, ChangeParameter("app"))];
+    assert_eq!(run(&site, 1, &steps), Ok(()));
+}
+
+#[test]
+fn a_change_of_the_view_does_not_cut_a_long_shutdown_short() {
+    let site = Site::new(3).with_resources(&[("fs", "restart", "")]).with_preferences(&[("fs", 0, 50)]).protect(90, false);
+    let steps = [(0, StallLrmd(Node(0), 45_000)), (0, RestartHeartbeat(Node(0))), (0, StallCrmd(Node(2), 35_000))];
+    assert_eq!(run(&site, 1, &steps), Ok(()));
 }

@@ -246,14 +246,14 @@ fn the_status_explains_a_reset_by_the_watchdog_but_not_a_clean_reboot() {
     let Some(c) = started("unexplained", Mode::Haresources, &NODES) else {
         return;
     };
-    c.lab.freeze("b").expect("freeze");
-    c.wait("b is reset although it runs nothing", || was_reset(&c, "b"));
-    c.start("b");
-    wait_problem(&c, "b", TEXT);
-    c.stop("b");
-    c.lab.power_off("b").expect("off");
-    boot(&c, Mode::Haresources, "b");
-    let problems = status(&c, "b").problems;
+    c.lab.freeze("a").expect("freeze");
+    c.wait("a is reset", || was_reset(&c, "a"));
+    c.start("a");
+    wait_problem(&c, "a", TEXT);
+    c.stop("a");
+    c.lab.power_off("a").expect("off");
+    boot(&c, Mode::Haresources, "a");
+    let problems = status(&c, "a").problems;
     assert!(problems.iter().all(|p| !p.text.contains(TEXT)), "{problems:?}");
 }
 

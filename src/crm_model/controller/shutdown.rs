@@ -26,6 +26,7 @@ pub(super) enum Shutdown {
     No,
     /// The request has been sent to the DC. The node leaves anyway at `until`.
     Requested {
+        /// The request, or the last time after it at which the node was in a partition.
         since: Instant,
         until: Instant,
     },
@@ -108,6 +109,11 @@ impl Controller {
     /// Advances the shutdown, if possible.
     pub(super) fn advance_shutdown(&mut self) {
         let now = self.now.mono;
+        if let Shutdown::Requested { since, .. } = &mut self.shutdown
+            && self.membership.is_active()
+        {
+            *since = now;
+        }
         match self.shutdown {
             Shutdown::Requested { until, .. } if now >= until => {
                 log::error!(

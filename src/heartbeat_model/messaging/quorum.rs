@@ -428,7 +428,8 @@ impl Quorum {
     }
 
     pub fn set_holdings(&mut self, now: Instant, holdings: Holdings) {
-        if self.holdings.runs && !holdings.runs {
+        let is_peer_gone = self.witness_responds(now) && self.peer_wish(now).is_none() && !self.hears_any_peer(now);
+        if self.holdings.runs && !holdings.runs && !is_peer_gone {
             self.yields_until = now + self.settings().delay + self.settings().lease;
         }
         self.must_send |= holdings.round != self.holdings.round;
