@@ -166,6 +166,7 @@ fn a_repair_waits_for_dpkg(mode: Mode) {
     start(&c, mode, "property stonith-enabled=false");
     let mut dpkg = c.spawn("a", &["sh", "-c", UPGRADE]);
     wait_problem(&c, "a", "waiting for the package manager (dpkg)");
+    assert_eq!(c.shell("a", "cl_status check").code, Some(2));
     c.wait_writers("db", &[]);
     let written = c.writes("db").len();
     stays("the service stays down", Duration::from_secs(3), || {
@@ -237,6 +238,15 @@ fn addresses_alone_need_no_watchdog_until_a_service_is_added() {
         "{refused:?}"
     );
     c.change_ha_cf("#watchdog", "watchdog");
+    c.lab.cut_node("a").expect("cut");
+    c.wait("a is dead", || c.node_status("b", "a") == "dead");
+    let refused = c.run("b", &["heartbeat", "-r"]);
+    assert!(
+        refused.code != Some(0) && refused.err.contains("meatclient -c a"),
+        "{refused:?}"
+    );
+    c.lab.heal().expect("heal");
+    c.all_active(&NODES);
     for node in NODES {
         c.reload(node).good("reload");
     }

@@ -8,6 +8,15 @@ use ha_heartbeat_model::groups::{Set, repair};
 
 const SLOW_STOP: Duration = Duration::from_secs(12);
 
+/// With the default timeout for scripts.
+fn patient() -> Config {
+    Config {
+        resource_timeout: Duration::from_secs(300),
+        auto_failback: "off",
+        ..config(2)
+    }
+}
+
 fn cut_off_owner(sim: &mut Sim, nodes: usize) {
     apply(sim, isolate(0));
     for other in 2..nodes {
@@ -147,15 +156,29 @@ fn an_owner_without_carrier_keeps_its_service_if_its_peer_is_in_standby() {
 }
 
 #[test]
-fn a_slow_stop_of_a_repair_causes_a_reset_only_after_a_check_has_timed_out() {
-    for (has_timed_out, owner, resets) in [(true, 1, 1), (false, 0, 0)] {
-        let patient = Config {
-            resource_timeout: Duration::from_secs(300),
-            auto_failback: "off",
-            ..config(2)
-        };
-        let mut sim = settled(1, patient);
-        sim.set_stop_time(0, SLOW_STOP);
+fn a_stop_that_hangs_after_a_cancelled_reset_still_ends_with_a_takeover() {
+    let mut sim = settled(1, patient());
+    sim.set_stop_time(0, LONG * 4);
+    cut_off_owner(&mut sim, 2);
+    wait(&mut sim, T * 3 / 2);
+    sim.heal();
+    wait(&mut sim, LONG + E);
+    assert_eq!((sim.owners(0).len(), sim.resets()), (1, 1), "{}", sim.state());
+}
+
+#[test]
+fn the_stop_of_a_repair_gets_less_time_after_a_check_has_timed_out() {
+    #[rustfmt::skip]
+    let table = [
+        // has timed out, seconds to stop, seconds until the result; resets
+        (true,  15,  30, 0),
+        (true,  240, 30, 1),
+        (false, 50,  70, 0),
+        (false, 240, 70, 1),
+    ];
+    for (has_timed_out, stop_time, within, resets) in table {
+        let mut sim = settled(1, patient());
+        sim.set_stop_time(0, Duration::from_secs(stop_time));
         let mut message = repair::request(
             &"10.0.0.1".parse().unwrap(),
             &"db".parse().unwrap(),
@@ -166,8 +189,8 @@ fn a_slow_stop_of_a_repair_causes_a_reset_only_after_a_check_has_timed_out() {
             message.set(repair::TIMED_OUT, "1");
         }
         sim.event(0, Event::Local { message });
-        wait(&mut sim, E + T * 2);
-        assert_eq!((sim.owners(0), sim.resets()), (vec![owner], resets), "{}", sim.state());
+        wait(&mut sim, Duration::from_secs(within));
+        assert_eq!((sim.owners(0).len(), sim.resets()), (1, resets), "{}", sim.state());
     }
 }
 

@@ -63,7 +63,7 @@ pub fn watchdog_timeout(deadtime: Duration) -> Duration {
 /// The second watchdog timeout covers a pause between the check of the lease and the feeding.
 ///
 /// The death of all processes also feeds the watchdog, by closing it. The delay covers that or the pause, but not both.
-pub fn fencing_delay(lease: Duration, stop_within: Duration, watchdog: Duration) -> Duration {
+fn fencing_delay(lease: Duration, stop_within: Duration, watchdog: Duration) -> Duration {
     with_margin(lease + stop_within + watchdog)
 }
 

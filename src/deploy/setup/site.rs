@@ -341,6 +341,7 @@ mod tests {
             (1, true,  20, true,  "",  4, 44),
             (1, true,  0,  false, "",  4, 6),
             (2, true,  1,  true,  OLD, 4, 22),
+            (1, true,  1,  true,  "deadtime 8\nstop_within 14\n", 4, 26),
         ];
         for (links, is_physical, stop, has_service, ha_cf, survives, takeover) in table {
             let mut site = site(["eth0=192.168.1.11 eth1=10.0.0.1", "eth0=192.168.1.12 eth1=10.0.0.2"]);

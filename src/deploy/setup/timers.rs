@@ -3,13 +3,11 @@
 use super::site::Node;
 use ha_base::time::{Duration, parse_time};
 use ha_conf::HaCf;
-use ha_conf::ha_cf::quorum::watchdog_timeout;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Timers {
     pub keepalive: Duration,
     pub deadtime: Duration,
-    /// In whole seconds.
     pub stop_within: Duration,
 }
 
@@ -37,27 +35,31 @@ pub(super) fn existing(node: &Node, directive: &str) -> Option<String> {
     None
 }
 
-/// The timers of an earlier run, so that a repetition changes nothing.
+fn existing_time(node: &Node, directive: &str) -> Option<Duration> {
+    parse_time(&existing(node, directive)?).ok()
+}
+
+/// The choice of an earlier run, so that a repetition changes nothing.
 fn earlier(node: &Node) -> Option<Timers> {
-    let time = |directive| parse_time(&existing(node, directive)?).ok();
-    let mut timers = [FAST, TOLERANT]
-        .into_iter()
-        .find(|timers| time("keepalive") == Some(timers.keepalive) && time("deadtime") == Some(timers.deadtime))?;
-    if let Some(stop_within) = time("stop_within") {
-        timers.stop_within = stop_within.max(watchdog_timeout(timers.deadtime));
-    }
-    Some(timers)
+    [FAST, TOLERANT].into_iter().find(|timers| {
+        existing_time(node, "keepalive") == Some(timers.keepalive)
+            && existing_time(node, "deadtime") == Some(timers.deadtime)
+    })
 }
 
 impl Timers {
     pub(super) fn choose(nodes: &[Node], links: usize) -> Self {
-        if let Some(timers) = nodes.iter().find_map(earlier) {
+        let mut timers = if let Some(timers) = nodes.iter().find_map(earlier) {
             timers
         } else if links > 1 && nodes.iter().all(|node| node.facts.is_physical) {
             FAST
         } else {
             TOLERANT
-        }
+        };
+        // The services stop no faster than they did before.
+        let known = nodes.iter().filter_map(|node| existing_time(node, "stop_within"));
+        timers.stop_within = known.fold(timers.stop_within, Duration::max);
+        timers
     }
 
     /// Leaves room for a stop that is half as long again, because the services were probably idle.

@@ -50,7 +50,9 @@ pub(super) fn has_only_addresses(cf: &HaCf, groups: &Haresources) -> bool {
 
 pub(super) fn watchdog_line(file: &Path, cf: &HaCf, all: &mut Vec<Complaint>) {
     if cf.quorum.is_some() && cf.watchdog.is_none() && !cf.has_only_addresses {
-        let message = format!("unless all resources are virtual IPs, the quorum protocol {NEEDS_WATCHDOG}");
+        let message = format!(
+            "unless all resources are virtual IPs that use heartbeat's own IPaddr script, the quorum protocol {NEEDS_WATCHDOG}"
+        );
         complain(all, file, 0, Severity::Error, message);
     }
 }

@@ -9,6 +9,7 @@ use ha_address::lease_filter::LeaseFilter;
 use ha_base::ids::NodeName;
 use ha_base::json::Json;
 use ha_base::paths;
+use ha_base::status::NodeState;
 use ha_base::text::count;
 use ha_base::time::Duration;
 use ha_conf::{Complaint, Severity, ha_cf};
@@ -185,7 +186,7 @@ pub fn stop(is_forced: bool) -> ExitCode {
         }
         while !process::wait_gone(pid, PATIENCE) {
             complain(&format!(
-                "heartbeat: pid {pid} is still releasing its resources; see the log\n"
+                "heartbeat: pid {pid} is still releasing its resources, or voting for a node that is; see the log\n"
             ));
         }
         // A clean shutdown removes the pid file. A killed master leaves it, and the heir process writes a new one.
@@ -238,6 +239,13 @@ pub fn reload(is_forced: bool) -> ExitCode {
         ));
         return ExitCode::from(FAILED);
     }
+    if !is_forced && let Some(node) = node_needed_for_first_service(&loaded) {
+        complain(&format!(
+            "heartbeat: not reloaded: the first service changes the quorum settings, and this node would start nothing until \
+             {node} agrees; start {node}, or if it is powered off, run meatclient -c {node}; or undo the edit\n"
+        ));
+        return ExitCode::from(FAILED);
+    }
     let old = check::edits::loaded_haresources();
     match process::signal(pid, true) {
         Ok(()) => {
@@ -265,14 +273,34 @@ fn bad_replacements(loaded: &check::Loaded) -> Vec<Complaint> {
     find().unwrap_or_default()
 }
 
-/// The missing device that would replace a working watchdog under the quorum protocol.
+/// The unreachable one of two nodes, if the new files end the settings for addresses alone.
+fn node_needed_for_first_service(loaded: &check::Loaded) -> Option<String> {
+    let cf = loaded.cf.as_ref()?;
+    if cf.quorum.as_ref()?.witness.is_none() || cf.has_only_addresses {
+        return None;
+    }
+    let status = reload_report::ask_status()?;
+    let quorum = status.quorum.as_ref()?;
+    if quorum.stop_within_ms > 0 || quorum.waiver {
+        return None;
+    }
+    let dead = status.members().find(|node| node.status == NodeState::Dead)?;
+    Some(dead.name.clone())
+}
+
+/// The missing device that the quorum protocol would need, on a node that is protected so far.
 fn lost_watchdog(loaded: &check::Loaded) -> Option<&Path> {
     let cf = loaded
         .cf
         .as_ref()
         .filter(|cf| cf.quorum.is_some() && !cf.has_only_addresses)?;
     let device = cf.watchdog.as_deref().filter(|device| !device.exists())?;
-    reload_report::ask_status()?.quorum?.watchdog.and(Some(device))
+    let quorum = reload_report::ask_status()?.quorum?;
+    if quorum.watchdog.is_some() || quorum.stop_within_ms == 0 {
+        Some(device)
+    } else {
+        None
+    }
 }
 
 /// Whether the running daemon has groups, according to its saved state.

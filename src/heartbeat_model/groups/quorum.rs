@@ -117,6 +117,7 @@ impl QuorumState {
 
 fn self_fence(cluster: &mut Cluster) {
     for group in cluster.groups.iter_mut().filter(|group| !group.is_stopped()) {
+        group.stop_times.has_self_fenced = true;
         group.abort_start(&mut cluster.scripts);
         group.release(&mut cluster.scripts, SELF_FENCING);
         group.place.wants_failback = group.spec.node == cluster.me;

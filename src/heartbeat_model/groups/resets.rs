@@ -8,6 +8,10 @@ use ha_base::ids::ResourceName;
 use ha_base::status::Notice;
 use ha_base::time::Duration;
 
+const UNPLANNED_STOP: Duration = Duration::from_secs(60);
+/// A service whose check has timed out has used up most of that time.
+const STOP_AFTER_TIMEOUT: Duration = Duration::from_secs(20);
+
 #[derive(Debug, Default)]
 pub(super) struct Resets {
     /// The groups for which this node has been reset, or is about to be.
@@ -23,15 +27,23 @@ fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
     !group.removed && (cluster.has_rival() || (is_spare && has_target()))
 }
 
-/// A service that answers neither its check nor its stop, for example on a hung disk, does not get all of `resource_timeout`.
+/// An unplanned stop, for example on a hung disk, does not get all of `resource_timeout` while the clients are waiting.
 fn is_hung(cluster: &Cluster, group: &Group, stop_within: Duration) -> bool {
     let Some(since) = group.stop_times.running_since else {
         return false;
     };
     // The later lines are stopped first, and may use the same disk.
-    let has_timed_out = |line: &Group| line.trouble.as_ref().is_some_and(|trouble| trouble.has_timed_out);
-    siblings::members(cluster, &siblings::family_of(cluster, group)).any(has_timed_out)
-        && cluster.clock.has_passed(since + stop_within)
+    let family = siblings::family_of(cluster, group);
+    let troubles = || siblings::members(cluster, &family).filter_map(|line| line.trouble.as_ref());
+    let least = if troubles().any(|trouble| trouble.has_timed_out) {
+        STOP_AFTER_TIMEOUT
+    } else if group.stop_times.has_self_fenced || troubles().next().is_some() {
+        UNPLANNED_STOP
+    } else {
+        return false;
+    };
+    let limit = least.max(stop_within).max(group.stop_times.last_release * 2);
+    cluster.clock.has_passed(since + limit)
 }
 
 /// Warns of the families whose last release was too slow for self-fencing. Their lines stop one after another.

@@ -247,6 +247,10 @@ impl Quorum {
 
     /// Marks the peers that are known to obey other settings.
     pub(super) fn distrust(&mut self, differs: impl Fn(&NodeName) -> bool) {
+        // The last heartbeats of a peer that has left say nothing about resources.
+        if self.record.waiver != Waiver::None {
+            return;
+        }
         for peer in &mut self.peers {
             peer.is_unreliable |= differs(&peer.name);
         }

@@ -44,12 +44,17 @@ impl Findings {
         for row in self.logged.iter().filter(|row| now.mono < row.until) {
             let (text, since) = (row.text.clone(), now.mono - row.since);
             let Some(Subject(Condition::OtherPort, name)) = &row.subject else {
+                let is_down = matches!(row.subject, Some(Subject(Condition::PostponedRepair, _)));
                 status.reported.push(Reported {
                     client: LOG.to_owned(),
                     text,
-                    bad: false,
+                    bad: is_down,
                     since: Some(now.wall.0.saturating_sub(since.as_secs())),
-                    kind: ProblemKind::Logged,
+                    kind: if is_down {
+                        ProblemKind::ServiceDown
+                    } else {
+                        ProblemKind::Logged
+                    },
                 });
                 continue;
             };

@@ -1,4 +1,6 @@
-"""`echo.py serve` is a TCP echo service. `echo.py ADDRESS FILE` keeps one connection to it, and adds a dot to FILE for each reply."""
+"""`echo.py serve` is a TCP echo service.
+
+`echo.py ADDRESS FILE` keeps one connection to it, and adds a dot to FILE for each reply."""
 
 import select
 import socket

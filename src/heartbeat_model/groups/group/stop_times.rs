@@ -9,6 +9,8 @@ pub struct StopTimes {
     pub running_since: Option<Instant>,
     /// The time in stop scripts since the group last reached a goal.
     spent: Duration,
+    /// Self-fencing has begun the current release, even if it has been cancelled since.
+    pub has_self_fenced: bool,
     pub last_release: Duration,
 }
 
@@ -26,6 +28,7 @@ impl StopTimes {
     }
 
     pub fn goal_reached(&mut self, is_release: bool) {
+        self.has_self_fenced = false;
         let spent = std::mem::take(&mut self.spent);
         if is_release {
             self.last_release = spent;

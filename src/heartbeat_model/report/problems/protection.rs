@@ -43,8 +43,9 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
         bad(Kind::Protection, text);
     }
     if quorum.awaits_settings {
-        let text = "this node has a service or a permanent address, so it starts nothing until the cluster uses its watchdogs; \
-            each node needs a watchdog line, and must be running or confirmed to be off (meatclient -c NODE)";
+        let text = "this node starts nothing until the cluster uses its watchdogs, because it has a service, or a virtual IP \
+            without a lease (see the log); each node needs a watchdog line, and must be running or confirmed to be off \
+            (meatclient -c NODE)";
         bad(Kind::Protection, text.to_owned());
     }
     if let Some(why) = &quorum.watchdog_fault {
@@ -115,7 +116,7 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
 }
 
 fn settings(quorum: &Quorum, name: &str, bad: &mut impl FnMut(Kind, String)) {
-    const WHICH: &str = "(deadtime, stop_within, witness, witness.key or nodes)";
+    const WHICH: &str = "(deadtime, stop_within, watchdog, witness, witness.key or nodes)";
     for node in &quorum.different {
         let text = match quorum.enforced {
             true => format!(
@@ -124,6 +125,10 @@ fn settings(quorum: &Quorum, name: &str, bad: &mut impl FnMut(Kind, String)) {
             false => format!("{name} NOT IN FORCE: node {node} has different settings {WHICH}, or an older heartbeat"),
         };
         bad(Kind::Protection, text);
+    }
+    // That has its own message.
+    if quorum.awaits_settings {
+        return;
     }
     let pending: Vec<&str> = (quorum.pending.iter().filter(|node| !quorum.different.contains(node)))
         .map(String::as_str)

@@ -246,7 +246,6 @@ impl Sim {
             self.reset(node);
             return false;
         }
-        self.machines[node].has_stopped_watchdog = false;
         self.feed(node);
         true
     }
