@@ -502,3 +502,15 @@ fn a_change_of_the_view_does_not_cut_a_long_shutdown_short() {
     let steps = [(0, StallLrmd(Node(0), 45_000)), (0, RestartHeartbeat(Node(0))), (0, StallCrmd(Node(2), 35_000))];
     assert_eq!(run(&site, 1, &steps), Ok(()));
 }
+
+#[test]
+fn a_resource_that_is_stopping_when_the_protocol_comes_into_force_is_held() {
+    let site = single("vm1").with_preferences(&[("vm1", 0, 50)]).protect(90, false);
+    let steps = [
+        (0, RestartHeartbeat(Node(1))), (28, Set(Node(0), Off, true)), (37, Split(Dc)), (100, RestartHeartbeat(Node(0))),
+    ];
+    for seed in 0..40 {
+        let result = run(&site, seed, &steps);
+        assert!(!matches!(result, Err(crate::violation::Violation::RunsTwice { .. })), "{seed}");
+    }
+}

@@ -251,6 +251,10 @@ impl Controller {
                 Some(true) if !active.contains(history.id()) => {
                     active.insert(history.id().to_owned());
                 }
+                // The protocol may have come into force during this stop.
+                None if self.local.is_stopping(history.id()) => {
+                    active.insert(history.id().to_owned());
+                }
                 Some(false) => stopped.extend(active.take(history.id())),
                 Some(true) | None => {}
             }
