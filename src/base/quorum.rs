@@ -26,6 +26,8 @@ json_structs! {
         pub is_eager: bool,
         /// Clients cannot reach this node, so the witness should prefer the other one.
         pub is_unreachable: bool,
+        /// Addresses have been left to expire, and a hung master may still have orders to add them. Nothing may be granted.
+        pub has_abandoned: bool,
         /// A reason to self-fence despite a valid lease.
         pub fault: Option<String>,
     }

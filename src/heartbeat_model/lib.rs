@@ -269,9 +269,9 @@ impl Daemon {
         std::mem::take(&mut self.out)
     }
 
-    /// Returns true after a stall, until this node knows what its peers hold.
+    /// Returns true after a stall, until this node knows what its peers hold, and while it has abandoned addresses.
     pub fn is_withdrawn(&self) -> bool {
-        self.groups.is_withdrawn()
+        self.groups.is_withdrawn() || self.groups.has_abandoned()
     }
 
     /// Returns true after a stall, until [`Event::CaughtUp`]. The sockets must be drained first.

@@ -135,3 +135,23 @@ fn a_new_core_does_not_restore_addresses_that_were_lost_while_the_master_hung() 
     wait(&mut sim, LONG);
     assert_eq!(sim.owners(0), [1], "{}", sim.state());
 }
+
+#[test]
+fn a_node_whose_master_is_still_hung_gets_no_other_address() {
+    let mut sim = cluster(1, 2);
+    sim.fault(Fault::Move {
+        node: 0,
+        group: 1,
+        takes: false,
+    });
+    wait(&mut sim, TAKEOVER);
+    sim.fault(Fault::MasterStalls(1));
+    wait(&mut sim, LONG);
+    sim.fault(Fault::Move {
+        node: 0,
+        group: 0,
+        takes: false,
+    });
+    wait(&mut sim, TAKEOVER / 4);
+    assert_eq!([sim.owners(0), sim.owners(1)], [[0], [0]], "{}", sim.state());
+}

@@ -217,6 +217,7 @@ fn an_isolated_owner_is_reset_in_time_by_ipmi_if_its_daemon_is_frozen() {
 fn an_isolated_owner_is_reset_in_time_by_itco_if_its_daemon_is_frozen() {
     the_owner_is_reset_before_the_standby_starts(Case {
         fault: Fault::FrozenDaemon,
+        model: generic("-M q35,usb=off -global ICH9-LPC.noreboot=false"),
         ..ITCO
     });
 }

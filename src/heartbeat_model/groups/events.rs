@@ -366,6 +366,10 @@ impl Groups {
         self.contact.withdrawal().is_some()
     }
 
+    pub fn has_abandoned(&self) -> bool {
+        self.cluster.groups.iter().any(Group::is_abandoned)
+    }
+
     pub fn must_catch_up(&self) -> bool {
         self.contact.withdrawal() == Some(CutOff::Stalled)
     }

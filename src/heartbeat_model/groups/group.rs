@@ -388,6 +388,11 @@ impl Group {
         matches!(self.state, State::Busy(Goal::Release(Some(_)), _)) && self.lease == AddressLease::Renewed
     }
 
+    /// Whether its addresses were left to expire, and the master has yet to confirm their stop.
+    pub fn is_abandoned(&self) -> bool {
+        !self.is_stopped() && self.lease != AddressLease::Renewed
+    }
+
     pub fn is_blocked(&self) -> bool {
         matches!(self.state, State::Blocked)
     }

@@ -109,6 +109,7 @@ impl QuorumState {
             round: cluster.scripts.round,
             is_eager: is_available && cluster.groups.iter().any(|group| would_start(cluster, group)),
             is_unreachable: is_unplugged,
+            has_abandoned: cluster.groups.iter().any(Group::is_abandoned),
             fault: self.resets.fault(),
             ..Holdings::default()
         });

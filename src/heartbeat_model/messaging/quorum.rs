@@ -318,7 +318,10 @@ impl Quorum {
 
     /// Whether something would end the resources of this node if its daemon died.
     fn can_protect(&self) -> bool {
-        self.watchdog.is_some() && self.watchdog_fault().is_none() && !self.awaits_settings
+        self.watchdog.is_some()
+            && self.watchdog_fault().is_none()
+            && !self.awaits_settings
+            && !self.holdings.has_abandoned
     }
 
     fn would_self_fence(&self) -> bool {

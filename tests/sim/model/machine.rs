@@ -155,6 +155,8 @@ pub struct Machine {
     pub is_leaving: bool,
     /// The heartbeat after which the watchdog was last considered, and when it fires.
     pub fed: u64,
+    /// A core that has withdrawn does not record its heartbeats for its successor.
+    pub withdrawn_since: Option<Instant>,
     pub has_stopped_watchdog: bool,
     pub reset_at: Instant,
     /// The last pause, death or failed stop, each of which may justify a reset.
@@ -209,6 +211,7 @@ impl Machine {
             has_dead_watchdog: false,
             is_leaving: false,
             fed: 0,
+            withdrawn_since: None,
             has_stopped_watchdog: false,
             reset_at: Instant::NEVER,
             excused_at: None,

@@ -112,14 +112,15 @@ impl World<'_> {
     fn is_agreed(&self) -> bool {
         let first = &self.machines[0];
         // One of two nodes cannot add the first service alone.
+        let has_contact = || {
+            self.machines.iter().all(|machine| machine.listens())
+                && self.net.best_loss(0, 1).and(self.net.best_loss(1, 0)).is_some()
+        };
         let wants_watchdog = |node: usize| {
             let machine = &self.machines[node];
             machine.quorum.record.is_for_addresses && !self.config.has_only_addresses(machine.variant)
         };
-        if self.config.nodes == 2
-            && self.nodes().any(wants_watchdog)
-            && !self.machines.iter().all(|machine| machine.listens())
-        {
+        if self.config.nodes == 2 && self.nodes().any(wants_watchdog) && !has_contact() {
             return false;
         }
         let removed = self.config.omitted_node(first.settings);

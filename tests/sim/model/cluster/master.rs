@@ -201,7 +201,10 @@ impl Sim {
     fn begin_core(&mut self, node: usize, checkpoint: &Checkpoint, is_replacement: bool) {
         let now = self.clock(node);
         let m = &mut self.machines[node];
-        let silent = m.silent.take().map_or(Duration::ZERO, |at| self.now - at);
+        let silent = m
+            .silent
+            .take()
+            .map_or(Duration::ZERO, |at| self.now - m.withdrawn_since.unwrap_or(at));
         m.life += 1;
         m.started_at = self.now;
         let circumstances = Circumstances {

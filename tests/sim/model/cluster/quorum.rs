@@ -119,7 +119,13 @@ impl Sim {
         };
         let (heartbeats, may_feed) = (daemon.heartbeats(), daemon.may_feed(now));
         let is_stopped = !daemon.needs_watchdog();
+        let is_withdrawn = daemon.is_withdrawn();
         let machine = &mut self.machines[node];
+        machine.withdrawn_since = if is_withdrawn {
+            machine.withdrawn_since.or(Some(self.now))
+        } else {
+            None
+        };
         let was_stopped = std::mem::replace(&mut machine.has_stopped_watchdog, is_stopped);
         let has_sent = std::mem::replace(&mut machine.fed, heartbeats) != heartbeats;
         if is_stopped {
