@@ -3,7 +3,7 @@
 use ha_base::time::{Duration, Instant};
 use ha_conf::lease::Lease;
 
-/// A renewal that follows its heartbeat or advert within this time still gets the full lifetime.
+/// This much of a renewal's delay is not deducted, or the rounding to whole seconds would always cost one.
 const PROMPT: Duration = Duration::from_millis(100);
 
 /// The state of an address in the kernel.
@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn a_late_renewal_gets_only_the_rest_of_the_lease() {
-        for (age, want) in [(0, 4000), (100, 4000), (101, 3899), (3500, 500), (9000, 0)] {
+        for (age, want) in [(0, 4000), (100, 4000), (101, 3999), (3500, 600), (9000, 0)] {
             assert_eq!(lifetime(PLAIN, Duration::from_millis(age)).as_millis(), want);
         }
     }

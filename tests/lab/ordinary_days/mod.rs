@@ -5,7 +5,7 @@ pub mod site;
 
 use crate::cluster::skipped;
 use crate::shortage::Group;
-use crate::witness::{Mode, was_reset};
+use crate::witness::{Mode, was_reset, writer};
 use disturbance::Disturbance::{self, *};
 use site::{Connection, NODES};
 use std::thread;
@@ -24,6 +24,7 @@ const OWNER: &[&str] = &["a"];
 const STANDBY: &[&str] = &["b"];
 
 /// For each of the [`SITES`]: `k` if the connection is kept, and `-` if the service may be restarted or moved.
+/// With `s`, the owner's service keeps running, but the standby has the address too, and may reset the connection.
 /// Deadtime is 5 s. In every row with a `-`, Pacemaker 2.1.5 restarts the service too.
 #[rustfmt::skip]
 const TABLE: [(Disturbance, &str); 22] = [
@@ -33,11 +34,11 @@ const TABLE: [(Disturbance, &str); 22] = [
     (Pause(OWNER, 6),       "-k-k"),
     (Pause(&NODES, 10),     "kkkk"),
     (Pause(STANDBY, 10),    "kkkk"),
-    (Cut(&NODES, 6),        "k---"),
-    (Cut(&NODES, 60),       "k---"),
+    (Cut(&NODES, 6),        "s---"),
+    (Cut(&NODES, 60),       "s---"),
     (NoCarrier(&NODES, 15), "--k-"),
     (SpanningTree,          "----"),
-    (Cut(STANDBY, 30),      "kk-k"),
+    (Cut(STANDBY, 30),      "sk-k"),
     (NoCarrier(OWNER, 1),   "kkkk"),
     (NoCarrier(OWNER, 3),   "kkkk"),
     (DeletedAddress,        "kk--"),
@@ -62,6 +63,7 @@ fn judge_cell(row: usize, column: usize) {
         return;
     };
     let connection = Connection::open(&c, "old");
+    let service = writer(&c, "a", "echo");
     disturbance.cause(&c, &control_group);
     thread::sleep(AFTERMATH);
 
@@ -71,6 +73,9 @@ fn judge_cell(row: usize, column: usize) {
         "{what}: a reset\n{}",
         c.lab.logs()
     );
+    if results.as_bytes()[column] != b'-' {
+        assert_eq!(writer(&c, "a", "echo"), service, "{what}: a restart\n{}", c.lab.logs());
+    }
     if results.as_bytes()[column] == b'k' {
         assert!(
             connection.is_alive(&c),
