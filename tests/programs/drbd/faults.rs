@@ -196,3 +196,24 @@ fn all_resources_are_not_stopped_while_one_is_primary() {
     node.expect("drbddisk stop", 0);
     node.expect("drbddisk status", 3);
 }
+
+#[test]
+fn the_agent_waits_for_a_device_that_is_briefly_held_open() {
+    const BUSY: &str = "case $1 in secondary | down)\n\
+        echo >>attempts\n\
+        [ $(wc -l <attempts) -gt 2 ] || { echo '(-12) Device is held open by someone' >&2; exit 11; } ;;\nesac";
+    if !can_run() {
+        return;
+    }
+    for (line, role) in [
+        ("agent demote", "Secondary"),
+        ("agent stop", "down"),
+        ("agent start", "Secondary"),
+    ] {
+        let node = Node::new(8, "Primary");
+        node.write("always.drbdadm", BUSY);
+        node.write("always.drbdsetup", BUSY);
+        node.expect(line, 0);
+        assert_eq!(node.read("role"), role, "{line}");
+    }
+}
