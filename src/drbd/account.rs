@@ -1,5 +1,5 @@
 //! One node's report on a resource: its states, its generation identifiers, and the information needed to choose a
-//! split-brain victim, such as the amount of changed data, the time of the last write and any mounts.
+//! split-brain victim, such as the amount of changed data and any mounts.
 
 use super::generations::{Generations, Kinship};
 use super::row::Row;
@@ -7,7 +7,6 @@ use super::words::{Connection, Disk, Role};
 use crate::dopd::DrbdName;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
-use ha_base::time::Wall;
 
 /// The maximum number of volumes that fit in one message.
 pub const MOST_VOLUMES: usize = 8;
@@ -29,8 +28,6 @@ pub struct Volume {
     pub mounted: Option<Mounted>,
     /// Other users of the device, such as processes and stacked block devices.
     pub held_by: String,
-    /// The last write time recorded by the file system (ext2, ext3 and ext4 only).
-    pub written: Option<Wall>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -172,7 +169,6 @@ impl Volume {
         add("done", row.progress.as_ref().map(|p| p.done.to_string()));
         add("gi", self.generations.map(|g| g.to_string()));
         add("size", self.size_kib.map(|n| n.to_string()));
-        add("written", self.written.map(|w| w.0.to_string()));
         add("held", Some(escaped(&self.held_by)).filter(|h| !h.is_empty()));
         if let Some(m) = &self.mounted {
             add("mounted", Some(escaped(&m.place)));
@@ -213,7 +209,6 @@ impl Volume {
             size_kib: number("size"),
             mounted,
             held_by: unescaped(get("held").unwrap_or("")),
-            written: number("written").map(Wall),
         })
     }
 }
@@ -233,7 +228,6 @@ pub(crate) mod tests {
             size_kib: None,
             mounted: None,
             held_by: String::new(),
-            written: None,
         }
     }
 
@@ -248,7 +242,6 @@ pub(crate) mod tests {
             ..Default::default()
         });
         full.size_kib = Some(65496);
-        full.written = Some(Wall(1_790_000_000));
         full.held_by = "mysqld (77) dm-0".to_owned();
         full.mounted = Some(Mounted {
             place: "/mnt/my data".into(),

@@ -164,7 +164,7 @@ pub fn status(volumes: &[Volume]) -> String {
 }
 
 /// Formats the information that an administrator needs to choose a split-brain victim.
-pub fn side(account: &Account, local_time: &dyn Fn(u64) -> String) -> String {
+pub fn side(account: &Account) -> String {
     let mut text = format!("{}\n", account.node);
     if account.volumes.is_empty() {
         text += "  the resource is not up there\n";
@@ -184,10 +184,6 @@ pub fn side(account: &Account, local_time: &dyn Fn(u64) -> String) -> String {
         if let Some(kib) = v.size_kib {
             line("size", size(kib));
         }
-        line(
-            "last written",
-            v.written.map_or("not known".to_owned(), |w| local_time(w.0)),
-        );
         line(
             "in use",
             match (&v.mounted, v.held_by.as_str()) {
@@ -227,7 +223,8 @@ fn row_json(v: &Volume) -> Vec<(&'static str, Json)> {
         ("finish_seconds", p.and_then(|p| p.finish_seconds).into()),
         ("kib_a_second", p.and_then(|p| p.kib_a_second).into()),
         ("size_kib", v.size_kib.into()),
-        ("written", v.written.map(|w| w.0).into()),
+        // The time is unknown, but scripts may expect the key.
+        ("written", Json::Null),
         ("generations", v.generations.map(|g| g.to_string()).as_deref().into()),
         ("open_by", Some(v.held_by.as_str()).filter(|h| !h.is_empty()).into()),
         (

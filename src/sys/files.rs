@@ -133,17 +133,6 @@ pub fn write_as(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     file.write_all(content)
 }
 
-/// Reads from a block device after dropping its cached pages, so that changes made by other writers are visible.
-pub fn read_fresh(path: &Path, offset: u64, length: usize) -> io::Result<Vec<u8>> {
-    use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
-    use std::os::unix::fs::FileExt;
-    let file = File::open(path)?;
-    posix_fadvise(&file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED)?;
-    let mut bytes = vec![0; length];
-    file.read_exact_at(&mut bytes, offset)?;
-    Ok(bytes)
-}
-
 /// Sets the mode of a file, regardless of the umask.
 pub fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(mode))

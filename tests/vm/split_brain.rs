@@ -81,13 +81,13 @@ fn s4_05_a_split_brain_is_named_and_healed_by_one_command_and_nothing_is_lost_un
         "r0: split brain: both nodes have written",
         "mounted on /mnt (ext4",
         "mounted on /other (ext4",
-        "last written",
         "changed alone",
         "drbdctl recover r0 --victim node1    loses ",
         "drbdctl recover r0 --victim node2    loses ",
     ] {
         assert!(told.text.contains(words), "{words}: {}", told.text);
     }
+    assert!(!told.text.contains("last written"), "{}", told.text);
     let json = lab.run(2, "drbdctl recover r0 --json").text;
     assert!(json.contains(r#""situation":"split-brain""#), "{json}");
     // A device that is in use is not touched, even on the victim.

@@ -11,18 +11,15 @@ use crate::generations::Generations;
 use crate::promotion::last_reason;
 use crate::{Row, events, proc_file};
 use ha_base::ids::NodeName;
-use ha_base::time::{Duration, Wall};
+use ha_base::time::Duration;
 use ha_sys::files;
 use std::fs;
 use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 const PROC: &str = "/proc/drbd";
 /// The maximum number of processes and devices listed as users of a device.
 const MOST_HOLDERS: usize = 4;
-/// The offset and size of the ext2, ext3 and ext4 superblock.
-const SUPERBLOCK: u64 = 1024;
-const EXT_MAGIC: [u8; 2] = [0x53, 0xef];
 
 fn proc_drbd() -> io::Result<String> {
     let mut text = String::new();
@@ -187,7 +184,6 @@ pub fn with_users(row: Row) -> Volume {
         size_kib,
         mounted,
         held_by,
-        written: None,
     }
 }
 
@@ -203,7 +199,6 @@ pub fn account(node: &NodeName, resource: &DrbdName) -> Result<Account, Fault> {
         let mut volume = with_users(row);
         let told = programs::run("drbdadm", &["get-gi", &which], QUESTION)?;
         volume.generations = told.text.lines().find_map(|l| l.parse::<Generations>().ok());
-        volume.written = written(&volume, &which);
         volumes.push(volume);
     }
     Ok(Account {
@@ -211,31 +206,6 @@ pub fn account(node: &NodeName, resource: &DrbdName) -> Result<Account, Fault> {
         resource: resource.clone(),
         volumes,
     })
-}
-
-/// Returns the last write time recorded by the file system. A secondary's DRBD device cannot be opened, so this reads
-/// the backing device instead, on which the file system starts at offset 0.
-fn written(volume: &Volume, which: &str) -> Option<Wall> {
-    let path = match (volume.row.role, volume.row.minor) {
-        (crate::Role::Primary, Some(minor)) => PathBuf::from(format!("/dev/drbd{minor}")),
-        _ => {
-            let told = programs::good("drbdadm", &["sh-ll-dev", which], QUESTION).ok()?;
-            PathBuf::from(told.lines().last()?.trim())
-        }
-    };
-    let block = files::read_fresh(&path, SUPERBLOCK, 1024).ok()?;
-    last_written(&block)
-}
-
-/// Parses an ext2, ext3 or ext4 superblock: the magic number is at offset 56, the write time at 48, and its high byte
-/// at 0x274.
-fn last_written(block: &[u8]) -> Option<Wall> {
-    if block.get(56..58)? != EXT_MAGIC {
-        return None;
-    }
-    let low = u32::from_le_bytes(block.get(48..52)?.try_into().ok()?);
-    let high = *block.get(0x274)?;
-    Some(Wall(u64::from(low) | u64::from(high) << 32)).filter(|w| w.0 > 0)
 }
 
 /// Returns the device's mount points, most recent first.
@@ -351,19 +321,6 @@ mod tests {
         assert_eq!(mount(line, "147:0"), Some(("/mnt/my data".into(), "ext4".into())));
         assert_eq!(mount(line, "147:1"), None);
         assert_eq!(mount("rubbish", "147:0"), None);
-    }
-
-    #[test]
-    fn the_last_write_time_is_read_from_the_superblock() {
-        let mut block = vec![0; 1024];
-        assert_eq!(last_written(&block), None);
-        block[56..58].copy_from_slice(&EXT_MAGIC);
-        assert_eq!(last_written(&block), None, "never");
-        block[48..52].copy_from_slice(&1_790_000_000u32.to_le_bytes());
-        assert_eq!(last_written(&block), Some(Wall(1_790_000_000)));
-        block[0x274] = 1;
-        assert_eq!(last_written(&block), Some(Wall(1_790_000_000 + (1 << 32))));
-        assert_eq!(last_written(&block[..100]), None);
     }
 
     #[test]

@@ -15,7 +15,7 @@ use ha_base::time::Duration;
 use ha_ipc::client::{Client, Filter};
 use ha_ipc::command::send_command;
 use ha_sys::poll::wait;
-use ha_sys::{clock, now, process, terminal};
+use ha_sys::{now, process, terminal};
 use std::io::Write;
 
 const SIGN_ON: Duration = Duration::from_secs(5);
@@ -241,7 +241,7 @@ pub fn run(options: &Options, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
     }
     let _ = writeln!(out, "{}", situation(&pair).1);
     for account in [&pair.ours, &pair.theirs] {
-        let _ = write!(out, "{}", show::side(account, &clock::local_time));
+        let _ = write!(out, "{}", show::side(account));
     }
     let Some(victim) = &options.victim else {
         return offer(&pair, out);
