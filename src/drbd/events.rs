@@ -104,10 +104,12 @@ fn towards(mut row: Row, connection: &Fields<'_>, device: Option<&Fields<'_>>) -
     let Some(device) = device else { return row };
     row.peer_disk = Disk::parse(field(device, "peer-disk")).unwrap_or(Disk::DUnknown);
     row.peer_client = field(device, "peer-client") == "yes";
-    if row.connection == Connection::Connected
-        && let Some(replication) = Connection::parse_any_version(field(device, "replication"))
-    {
-        row.connection = replication;
+    if row.connection == Connection::Connected {
+        row.connection = match field(device, "replication") {
+            // The nodes are still comparing their data, and may yet find a split brain.
+            "Off" => Connection::WFReportParams,
+            word => Connection::parse_any_version(word).unwrap_or(Connection::Connected),
+        };
     }
     row.out_of_sync_kib = parsed(device, "out-of-sync");
     if row.connection.is_sync()
