@@ -16,6 +16,11 @@ groups:
         expr: heartbeat_split_brain_unacknowledged == 1
         labels: {severity: critical}
         annotations: {summary: "A service ran on several nodes at once; run cl_status status on {{ $labels.instance }}, and check the data"}
+      - alert: HeartbeatNotMirrored
+        expr: min without (node) (heartbeat_drbd_in_sync unless changes(heartbeat_drbd_resync_ratio[10m]) > 0) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "DRBD {{ $labels.resource }} is neither mirrored nor catching up; cl_status status on {{ $labels.instance }} has the remedy"}
       - alert: HeartbeatCritical
         expr: heartbeat_problems{severity="bad"} > 0
         for: 1m

@@ -84,6 +84,7 @@
 //! | Source addresses in the flood filter | `heartbeat_model::messaging` | 32 | Packets are not filtered by source address. |
 //! | Join and leave events that wait for a missing message | `heartbeat_model::api` | 500 | Events are delivered out of order. |
 //! | Recorded TCP connections per node | `heartbeat_model::groups` | 512 | The other connections get no tickle ACK. |
+//! | Commands that wait for the state of DRBD | `heartbeat_model::groups` | 64 | The last known state is used. |
 //! | Paused groups | `heartbeat_model::groups` | 64 | The pause is refused. |
 //! | Marks of ended standbys and of ended pauses | `heartbeat_model::groups` | 32 each | The oldest is removed. |
 //! | Split-brain records | `heartbeat_model::groups` | 16 | The oldest is removed. |

@@ -236,6 +236,11 @@ pub fn loaded_files() -> PathBuf {
     run().join("heartbeat.loaded")
 }
 
+/// Which nodes have DRBD data that others lack.
+pub fn drbd_leads() -> PathBuf {
+    state().join("hb_drbd")
+}
+
 /// The standbys, pauses and split brains of the cluster.
 pub fn marks() -> PathBuf {
     state().join("hb_marks")

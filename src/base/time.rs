@@ -44,6 +44,17 @@ impl AddAssign<Duration> for Instant {
     }
 }
 
+impl Sub<Duration> for Instant {
+    type Output = Self;
+    /// Saturates at the beginning of time.
+    fn sub(self, time: Duration) -> Self {
+        Self(
+            self.0
+                .saturating_sub(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)),
+        )
+    }
+}
+
 impl Sub for Instant {
     type Output = Duration;
     /// Saturates at zero if `earlier` is later than `self`.

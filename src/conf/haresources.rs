@@ -69,6 +69,14 @@ impl ResourceSpec {
         }
     }
 
+    /// The DRBD resource that this promotes.
+    pub fn drbd_resource(&self) -> Option<&str> {
+        if self.script != "drbddisk" {
+            return None;
+        }
+        Some(self.args.first().map_or(ha_base::status::drbd::ALL, String::as_str))
+    }
+
     /// Returns the virtual IP, if this resource is one.
     pub fn address(&self) -> Option<IpAddr> {
         let written = match self.script.as_str() {

@@ -7,6 +7,7 @@
 //! * [`generations`]: comparing data generation identifiers;
 //! * [`account`]: a node's report on a resource, for its peer and for the administrator;
 //! * [`assessment`]: a resource's health and its fitness for promotion;
+//! * [`replica`]: its summary for the daemon;
 //! * [`promotion`]: when drbddisk retries, and when it fails;
 //! * [`recovery`]: the steps of split-brain recovery;
 //! * [`tools`]: the drbddisk and drbdctl programs; [`dopd`]: the dopd program;
@@ -26,6 +27,7 @@ pub mod generations;
 pub mod proc_file;
 pub mod promotion;
 pub mod recovery;
+pub mod replica;
 pub mod row;
 pub mod show;
 pub mod tools;

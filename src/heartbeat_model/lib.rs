@@ -428,6 +428,11 @@ impl Daemon {
         let answers = self.clients.request(now, client, who, message, &context, room);
         self.answer(now, seen);
         self.answer(now, answers);
+        if message.get(field::CRM).is_some()
+            && let Some(crm) = self.clients.crm(now.mono)
+        {
+            self.groups.follow_crm(&crm);
+        }
         if message.get(field::REQTYPE) == Some(request::SIGNON) && message.get(fields::FROM_ID) == Some("crmd") {
             self.send_standing(now);
         }

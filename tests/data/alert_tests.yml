@@ -16,6 +16,12 @@ tests:
       - {series: 'heartbeat_group_failovers_total{instance="b", group="once"}', values: "0x5 1x20"}
       - {series: 'heartbeat_group_failovers_total{instance="b", group="often"}', values: "0x5 1+1x20"}
       - {series: 'heartbeat_split_brain_unacknowledged{instance="b"}', values: "0x23 1"}
+      - {series: 'heartbeat_drbd_in_sync{instance="b", node="a", resource="cut"}', values: "1x5 0x20"}
+      - {series: 'heartbeat_drbd_in_sync{instance="b", node="b", resource="cut"}', values: "1x5 0x20"}
+      - {series: 'heartbeat_drbd_in_sync{instance="b", node="b", resource="stalled"}', values: "1x5 0x20"}
+      - {series: 'heartbeat_drbd_resync_ratio{instance="b", node="b", resource="stalled"}', values: "_x6 0.5x20"}
+      - {series: 'heartbeat_drbd_in_sync{instance="b", node="b", resource="syncing"}', values: "1x5 0x20"}
+      - {series: 'heartbeat_drbd_resync_ratio{instance="b", node="b", resource="syncing"}', values: "_x6 0+0.01x20"}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 5m, exp_samples: []}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -27,3 +33,4 @@ tests:
           - {labels: '{alertname="HeartbeatWarning"}', value: 1}
           - {labels: '{alertname="HeartbeatFlapping"}', value: 2}
           - {labels: '{alertname="HeartbeatSplitBrain"}', value: 1}
+          - {labels: '{alertname="HeartbeatNotMirrored"}', value: 2}

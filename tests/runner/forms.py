@@ -75,6 +75,8 @@ def all_forms() -> list[Form]:
         "by_itco_if_its_daemon_is_frozen", "by_softdog_if_its_daemon_is_frozen", "while_chrony_slews_its_clock")]
     drbd = ["agent::the_agent_has_the_codes_and_scores_of_a_resource_with_two_roles",
             "devices::s4_04_a_device_from_create_md_to_a_switch_of_roles",
+            "replication::after_a_split_brain_a_restart_of_both_nodes_returns_to_the_newer_disk",
+            "replication::a_late_disk_is_brought_up_and_a_failed_one_can_be_left",
             "split_brain::s4_05_a_split_brain_is_named_and_healed_by_one_command_and_nothing_is_lost_unasked"]
     serial = "media::s4_06_a_serial_cable_holds_the_cluster_together_and_the_watchdog_ends_a_hung_node"
     ipvs = ["balancer::connections_are_routed_directly_as_by_keepalived",
@@ -119,6 +121,8 @@ def all_forms() -> list[Form]:
         Form("spin", "the quorum protocol in the spin model checker", list(map(spin_job, spin_variants())), ("spin",)),
         Form("month", "a simulated month on an unreliable network",
              [Test("sim", "seeds::a_month_of_two_and_of_three_nodes_on_a_bad_network")]),
+        Form("older-disks", "3,000 schedules of planned work on a simulated DRBD",
+             [Test("sim", "replication::much_random_planned_work_loses_no_rows")]),
         Form("edits", "20,000 more random haresources edits",
              [Test("sim", edits, {"SIM_FIRST": first, "SIM_COUNT": 1000}) for first in range(150, 20_150, 1000)]),
         Form("routine-edits", "20,000 schedules with small edits, pauses and dependent lines",

@@ -23,6 +23,7 @@ mod quorum_settings;
 mod regressions;
 mod relay;
 mod replay;
+mod replication;
 mod restarts;
 mod retries;
 mod routine_edits;

@@ -47,8 +47,8 @@ fn every_acknowledged_record_survives_the_death_of_the_primary() {
 
     // The failed machine returns, resynchronizes and stays secondary.
     lab.switch_on(&[1]);
-    lab.good(1, "drbdadm up r0 && drbdctl wait r0 --timeout 60");
     lab.heartbeat(1);
+    lab.good(2, "drbdctl wait r0 --timeout 120");
     lab.until(
         1,
         "it is a member again",

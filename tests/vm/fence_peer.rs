@@ -47,6 +47,13 @@ fn old_data_are_not_promoted(ending: &str, told: [&str; 2]) {
         "sleep 1; grep ds:UpToDate/Outdated /proc/drbd",
     );
     lab.good(2, CONSTRAINT);
+    for n in [1, 2] {
+        lab.until(
+            n,
+            "the cut is reported",
+            "cl_status status | grep 'DRBD r0 is NOT MIRRORED'",
+        );
+    }
     lab.good(1, "echo newest | dd of=/dev/drbd0 conv=fsync");
     lab.good(1, "crm_resource -B --master -r disks -N node1 && crm_resource --wait");
     lab.good(1, "grep ro:Secondary/ /proc/drbd");

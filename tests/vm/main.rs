@@ -17,6 +17,7 @@ mod guest;
 mod image;
 mod lab;
 mod media;
+mod replication;
 mod split_brain;
 #[path = "../common/wait.rs"]
 mod wait;

@@ -140,7 +140,7 @@ fn s4_05_a_split_brain_is_named_and_healed_by_one_command_and_nothing_is_lost_un
         "{serving:?}"
     );
     lab.good(2, "umount /other");
-    lab.good(1, "hb_standby");
+    lab.good(1, "! hb_standby && hb_standby --force");
     lab.until_serving(2);
     let healed = lab.good(1, "drbdctl recover r0 --victim node1");
     for words in [

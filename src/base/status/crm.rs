@@ -43,6 +43,8 @@ json_structs! {
         pub wanted: bool,
         /// It is in maintenance mode.
         pub paused: bool,
+        /// The DRBD resource that it manages.
+        pub drbd: Option<String>,
         pub on: Vec<Place>,
         pub fail_counts: Vec<FailCount>,
         /// The longest start or stop in its history.

@@ -2,6 +2,7 @@
 //! times without a unit are seconds since 1970.
 
 pub mod crm;
+pub mod drbd;
 pub mod quorum;
 mod split_brain;
 pub mod vrrp;
@@ -59,6 +60,9 @@ words! {
         Network = "network",
         Program = "program",
         Disk = "disk",
+        /// A DRBD resource is not mirrored.
+        Replication = "replication",
+        Resynchronization = "resynchronization",
         Configuration = "configuration",
         VrrpStopped = "vrrp_stopped",
         VrrpFault = "vrrp_fault",
@@ -217,6 +221,7 @@ json_structs! {
         pub scripts_differ: Vec<String>,
         /// Why a failover to it would not work, according to its own checks.
         pub faults: Vec<String>,
+        pub drbd: Vec<drbd::Replica>,
         /// It has yet to confirm the last command of hb_maintenance.
         pub marks_differ: bool,
         /// When it was put into standby. The crm has its own list.
@@ -273,6 +278,8 @@ json_structs! {
         /// The time after the last heartbeat at which nf_tables blocks the addresses, if it does.
         pub gate_ms: Option<u64>,
         pub failed: Vec<Failure>,
+        /// The nodes to which the owner would not move it, because their DRBD data is not current.
+        pub older_disks: Vec<String>,
         /// The state on the first owner.
         pub owner_state: Option<GroupState>,
         /// Present while the group has an owner but is failing its checks or cannot be stopped.
@@ -361,6 +368,12 @@ impl Status {
     /// The cluster nodes, without the ping nodes.
     pub fn members(&self) -> impl Iterator<Item = &Node> {
         self.nodes.iter().filter(|node| node.kind == NodeKind::Normal)
+    }
+
+    /// The copies of all DRBD resources, each with its node.
+    pub fn replicas(&self) -> impl Iterator<Item = (&Node, &drbd::Replica)> {
+        self.members()
+            .flat_map(|node| node.drbd.iter().map(move |replica| (node, replica)))
     }
 
     pub fn is_in_standby(&self, node: &Node) -> bool {

@@ -71,7 +71,9 @@ fn resource(view: &View<'_>, r: ResourceIndex) -> Resource {
             count: count.value().unsigned_abs().into(),
         })
     });
+    let drbd = view.input.primitive(r).filter(|primitive| primitive.kind == "drbd");
     Resource {
+        drbd: drbd.and_then(|primitive| primitive.params.get("drbd_resource").cloned()),
         id: rsc.plain.clone(),
         wanted: view.is_wanted(r),
         paused: rsc.maintenance,

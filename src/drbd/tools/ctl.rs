@@ -1,12 +1,13 @@
 //! The drbdctl program: device status as text or JSON, role changes, waiting, and split-brain recovery.
 
 use super::recover::{self, Bar, pause};
-use super::{answer, disk, inspect};
+use super::{answer, disk, inspect, survey};
 use crate::account::Volume;
 use crate::dopd::DrbdName;
 use crate::{Row, assessment, show};
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 use ha_base::ids::NodeName;
+use ha_base::json::Typed;
 use ha_base::time::{Duration, Instant};
 use ha_sys::{files, now};
 use std::io::Write;
@@ -110,6 +111,13 @@ pub fn command() -> Command {
         )
         .subcommand(Command::new("answer").hide(true).about("For rc.d/drbdctl"))
         .subcommand(simple("assess", "For the OCF agent").hide(true))
+        .subcommand(
+            Command::new("survey")
+                .hide(true)
+                .about("For the daemon")
+                .arg(Arg::new("up").long("up").action(ArgAction::Append))
+                .arg(Arg::new("names").action(ArgAction::Append)),
+        )
 }
 
 /// Runs the command and returns its exit status.
@@ -142,6 +150,18 @@ pub fn run(matches: &ArgMatches, out: &mut dyn Write, err: &mut dyn Write) -> u8
         "assess" => inspect::rows_of(&resource())
             .map_err(|e| e.to_string())
             .and_then(|rows| print(out, &format!("{}\n", assessment::assess(&rows)))),
+        "survey" => {
+            let list = |id| {
+                args.get_many(id)
+                    .into_iter()
+                    .flatten()
+                    .cloned()
+                    .collect::<Vec<String>>()
+            };
+            survey::run(&list("names"), &list("up"))
+                .map_err(|e| e.to_string())
+                .and_then(|replicas| print(out, &format!("{}\n", replicas.to_json())))
+        }
         "wait" => {
             let connected = args.get_one::<String>("for").is_some_and(|w| w == "connected");
             wait_for(&resource(), connected, seconds(), out)

@@ -193,11 +193,15 @@ fn tell_of_peer(resource: &DrbdName, rows: &[Row], out: &mut dyn Write) {
 /// Brings the resource up, and waits briefly for the peer to connect.
 fn bring_up(resource: &DrbdName) -> Result<(), Fault> {
     programs::good("drbdadm", &["adjust", resource.as_str()], CHANGE)?;
+    await_peers(std::slice::from_ref(resource))
+}
+
+pub fn await_peers(resources: &[DrbdName]) -> Result<(), Fault> {
     let until = ha_sys::now() + FIND_PEER;
     while ha_sys::now() < until {
-        let rows = inspect::rows_of(resource)?;
-        let checks = |r: &Row| !r.connection.is_up() && r.connection != Connection::StandAlone;
-        if !rows.iter().any(checks) {
+        let all = inspect::rows()?;
+        let mut rows = resources.iter().flat_map(|resource| inspect::select(&all, resource));
+        if rows.all(|row| row.connection.is_up() || row.connection == Connection::StandAlone) {
             break;
         }
         sleep(CHECK);

@@ -118,22 +118,31 @@ pub fn configured() -> Result<Vec<DrbdName>, Fault> {
     ask_drbdadm(resources)
 }
 
-fn resources(limit: Duration) -> Result<Vec<DrbdName>, Fault> {
+/// The same with a single attempt.
+pub fn resources(limit: Duration) -> Result<Vec<DrbdName>, Fault> {
     let text = programs::good("drbdadm", &["sh-resources"], limit)?;
     Ok(configured::resources(&text))
 }
 
 /// Whether drbd.conf defines the resource for this host.
 pub fn is_defined(resource: &DrbdName) -> Result<bool, Fault> {
-    ask_drbdadm(|limit| {
-        let ran = programs::run("drbdadm", &["sh-dev", resource.as_str()], limit)?;
-        let title = format!("drbdadm sh-dev {resource}");
-        match ran.good() {
-            true if !ran.text.trim().is_empty() => Ok(true),
-            false if configured::says_undefined(&ran.text) => Ok(false),
-            true | false => Err(Fault::Refused(title, ran.code, last_reason(&ran.text))),
-        }
-    })
+    ask_drbdadm(|limit| look_up(resource, limit))
+}
+
+/// The same with a single attempt.
+pub fn look_up(resource: &DrbdName, limit: Duration) -> Result<bool, Fault> {
+    let ran = programs::run("drbdadm", &["sh-dev", resource.as_str()], limit)?;
+    if ran.good() && !ran.text.trim().is_empty() {
+        Ok(true)
+    } else if !ran.good() && configured::says_undefined(&ran.text) {
+        Ok(false)
+    } else {
+        Err(Fault::Refused(
+            format!("drbdadm sh-dev {resource}"),
+            ran.code,
+            last_reason(&ran.text),
+        ))
+    }
 }
 
 /// Returns the number and minor of each of the resource's volumes in drbd.conf.
@@ -142,12 +151,16 @@ fn volumes(resource: &DrbdName, limit: Duration) -> Result<Vec<(u32, u32)>, Faul
     Ok(configured::volumes(&ask("sh-minor")?, &ask("dump-xml")?))
 }
 
-/// Returns the rows of one resource, or none if it is not up. Like drbdadm, this accepts `minor-N` as a name.
+/// Returns the rows of one resource, or none if it is not up.
 pub fn rows_of(resource: &DrbdName) -> Result<Vec<Row>, Fault> {
+    Ok(select(&rows()?, resource))
+}
+
+/// Like drbdadm, this accepts `minor-N` as a name.
+pub fn select(rows: &[Row], resource: &DrbdName) -> Vec<Row> {
     let minor = resource.as_str().strip_prefix("minor-").and_then(|n| n.parse().ok());
-    let mut rows = rows()?;
-    rows.retain(|r| r.resource == resource.as_str() || minor.is_some() && r.minor == minor);
-    Ok(rows)
+    let is_selected = |row: &&Row| row.resource == resource.as_str() || minor.is_some() && row.minor == minor;
+    rows.iter().filter(is_selected).cloned().collect()
 }
 
 /// Returns the rows of all resources, including those that are configured but down.

@@ -5,6 +5,7 @@
 //! * [`inspect`]: the state and users of local devices;
 //! * [`disk`]: the drbddisk program;
 //! * [`ctl`]: the drbdctl program;
+//! * [`survey`]: the daemon's regular query;
 //! * [`perform`]: one recovery step on this node;
 //! * [`answer`]: one recovery step requested by another node;
 //! * [`recover`]: a complete recovery on both nodes.
@@ -16,3 +17,4 @@ pub mod inspect;
 pub mod perform;
 pub mod programs;
 pub mod recover;
+pub mod survey;

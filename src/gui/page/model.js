@@ -48,7 +48,7 @@ function groups(heartbeat) {
     const starting = group.here === "starting" || !heartbeat.active;
     const isLate = group.unserved_ms != null && (group.unserved_ms >= heartbeat.deadtime_ms || group.owner_state === "blocked");
     return {
-      key, name, kind: "group", maintenance: !!group.paused,
+      key, name, kind: "group", maintenance: !!group.paused, olderDisks: group.older_disks,
       detail: (group.resources.at(-1).includes(name) ? group.resources.slice(0, -1) : group.resources).join(" → "),
       members: group.resources, preferred: group.preferred, last: group.last, failed: [...group.failed, ...(group.trouble ? [group.trouble] : [])],
       places: group.owners.map((node) => ({ node, since: group.owner_since })),

@@ -27,6 +27,7 @@ function verdict(m) {
   if (!wanted && !off.length) text = "No services are configured.";
   if (dead.length) text = `${text.slice(0, -1)}, but ${are(dead, "dead")}`;
   else if (stopped.length) text = `${text.slice(0, -1)}, but ${are(stopped, "stopped")}`;
+  else if (m.problems.some((p) => p.kind === "replication" && p.severity === "bad")) [tone, text] = ["bad", `${text.slice(0, -1)}, but the data is not mirrored.`];
   if (of("starting").length) [tone, text] = ["warn", are(of("starting"), "starting")];
   if (vrrp.text) ({ tone, text } = vrrp);
   if (splits.length) [tone, text] = ["bad", `${affected(splits)} ran on two nodes at once.`];
@@ -149,5 +150,6 @@ function cell(m, s, n) {
     return draw("runs", word, place.since && !m.silent && `for ${span(m.now - place.since)}`);
   }
   if (failed) return draw(s.state === "ok" ? "once" : "failed", "failed", `${span(m.now - failed.time)} ago`);
+  if (s.olderDisks?.includes(n.name) && !m.silent) return draw("once", "older data");
   return draw("idle", null, s.preferred === n.name && "preferred");
 }

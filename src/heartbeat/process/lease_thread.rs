@@ -85,6 +85,7 @@ fn answer(link: &mut End, leases: &mut Leases) -> bool {
         Task::Run { .. }
         | Task::Abort { .. }
         | Task::Fence { .. }
+        | Task::Survey { .. }
         | Task::Remember { .. }
         | Task::Drop { .. }
         | Task::Lookout { .. } => {

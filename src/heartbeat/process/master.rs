@@ -6,11 +6,12 @@
 //! * `orders`: resource scripts and addresses; `media`: sockets and serial lines; `quorum`: self-fencing
 //! * `watching`: the watchdog; `resets`: what the next boot learns about a reset
 //! * `run_files`: the lists in /run; `edit_watch`: files that were edited and not reloaded
-//! * `inspector`: whether a failover to this node would work
+//! * `inspector`: whether a failover to this node would work; `drbd`: the state of the replication
 
 mod begin;
 mod children;
 mod clients;
+mod drbd;
 mod edit_watch;
 mod inspector;
 mod marks_file;

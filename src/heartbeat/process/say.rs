@@ -56,7 +56,11 @@ fn for_master(said: &ToMaster) -> Waits {
             Task::Drop { .. } => Waits::Once,
             // The held groups are sent before the script that they are held for, and do not change until that script
             // has finished, so this order is preserved.
-            Task::Remember { .. } | Task::Run { .. } | Task::Abort { .. } | Task::Fence { .. } => Waits::Each,
+            Task::Remember { .. }
+            | Task::Run { .. }
+            | Task::Abort { .. }
+            | Task::Fence { .. }
+            | Task::Survey { .. } => Waits::Each,
         },
         // The node tables and the status are always complete.
         ToMaster::Nodes { .. } => Waits::Newest("nodes"),

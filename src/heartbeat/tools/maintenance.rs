@@ -2,6 +2,7 @@
 
 use super::host_status;
 use super::mover::PHASE;
+use crate::groups::by_name;
 use crate::groups::maintenance::{COMMAND, OBJECT, Verb};
 use crate::report::evacuation::{self, Progress};
 use ha_base::msg::request::field;
@@ -55,7 +56,12 @@ fn entries(status: &Status) -> Vec<String> {
 
 /// Returns the lines to print. The default `object` is this node.
 pub fn run(verb: Verb, object: Option<&str>, is_forced: bool) -> Outcome<Vec<String>> {
-    let before = status()?;
+    let mut before = status()?;
+    if verb == Verb::Standby && before.replicas().next().is_some() {
+        // The daemon queries DRBD before it answers a dry run.
+        ask(Message::new(by_name::MOVE).with(by_name::DRY, "1"))?;
+        before = status()?;
+    }
     let object = match (verb, object) {
         (Verb::Standby | Verb::Online, Some(node)) => node.to_ascii_lowercase(),
         (_, object) => object.unwrap_or(&before.node).to_owned(),
@@ -160,17 +166,25 @@ fn await_crm(before: &Status) -> Outcome<()> {
 
 /// Returns the proper name of the object.
 fn send(verb: Verb, object: &str) -> Outcome<String> {
-    let (mut client, id) = (Client::connect(REPLY_WITHIN)?, std::process::id().to_string());
+    let reply = ask(Message::new(COMMAND)
+        .with(fields::INFO, verb.as_str())
+        .with(OBJECT, object))?;
+    let info = reply.get(fields::INFO).unwrap_or_default();
+    if reply.get(field::PHASE) != Some("done") {
+        return Err(format!("refused: {info}").into());
+    }
+    Ok(info.to_owned())
+}
+
+fn ask(command: Message) -> Outcome<Message> {
+    let mut client = Client::connect(REPLY_WITHIN)?;
+    let id = std::process::id().to_string();
     client.set_filter(Filter::NEWS)?;
-    let command = Message::new(COMMAND).with(fields::INFO, verb.as_str());
-    send_command(&command.with(OBJECT, object).with(field::REQID, id.as_str()))?;
+    send_command(&command.with(field::REQID, id.as_str()))?;
     let deadline = ha_sys::now() + REPLY_WITHIN;
     while let Some(event) = client.next_event(deadline)? {
-        let info = event.get(fields::INFO).unwrap_or_default();
-        match event.get(field::PHASE) {
-            _ if event.kind() != PHASE || event.get(field::REQID) != Some(&id) => {}
-            Some("done") => return Ok(info.to_owned()),
-            _ => return Err(format!("refused: {info}").into()),
+        if event.kind() == PHASE && event.get(field::REQID) == Some(&id) {
+            return Ok(event);
         }
     }
     Err("the running heartbeat does not support this command; restart it after an upgrade".into())

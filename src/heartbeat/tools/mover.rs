@@ -61,7 +61,8 @@ Arguments:
 
 Options:
       --dry-run          Show what would move, without moving it
-      --force            Move even to a node that is not ready or has failed
+      --force            Move even to a node that is not ready, has failed,
+                         or has older DRBD data
       --json             With --dry-run, print JSON
       --no-wait          Send the request and exit, like heartbeat 3.0.6
       --timeout SECONDS  Stop waiting after this time [default: 0, no limit]

@@ -3,7 +3,7 @@
 
 use ha_base::status::crm::{Crm, Resource, Role};
 use ha_base::status::quorum::Quorum;
-use ha_base::status::{Group, GroupState, Link, LinkState, Node, NodeState, Severity, Status, vrrp};
+use ha_base::status::{Group, GroupState, Link, LinkState, Node, NodeState, Severity, Status, drbd, vrrp};
 use ha_heartbeat_model::report::counted::COUNTED;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -117,6 +117,7 @@ pub fn text(status: &Status, is_up: bool) -> String {
         links(&mut page, status);
         media(&mut page, status);
         groups(&mut page, status);
+        replication(&mut page, status);
         counters(&mut page, status);
         status.quorum.iter().for_each(|quorum| protection(&mut page, quorum));
         status.crm.iter().for_each(|crm| resources(&mut page, crm));
@@ -154,6 +155,34 @@ fn protection(page: &mut Page, quorum: &Quorum) {
         .iter()
         .map(|w| (vec![("witness", &*w.host)], flag(w.responds)));
     page.gauge("witness_up", "Whether the witness is responding.", witness);
+}
+
+fn replication(page: &mut Page, status: &Status) {
+    let each = |value: fn(&drbd::Replica) -> Option<String>| {
+        let defined = status
+            .replicas()
+            .filter(|(_, replica)| replica.state != drbd::State::Undefined);
+        defined.filter_map(move |(node, replica)| {
+            Some((
+                vec![("node", &*node.name), ("resource", &*replica.resource)],
+                value(replica)?,
+            ))
+        })
+    };
+    page.gauge(
+        "drbd_in_sync",
+        "Whether a DRBD resource is connected, and all its disks are up to date.",
+        each(|replica| Some(flag(replica.state == drbd::State::InSync))),
+    );
+    page.gauge(
+        "drbd_resync_ratio",
+        "The completed part of a running resynchronization.",
+        each(|replica| {
+            replica
+                .done_permille
+                .map(|done| format!("{}.{:03}", done / 1000, done % 1000))
+        }),
+    );
 }
 
 fn nodes(page: &mut Page, status: &Status) {

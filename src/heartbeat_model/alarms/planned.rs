@@ -24,7 +24,10 @@ pub(super) fn cause(problem: &Problem, status: &Status) -> Cause {
         Kind::ServiceInTransition => MOVE,
         Kind::ServiceDown if is_moving(status) => MOVE,
         Kind::NodeStopped | Kind::Configuration | Kind::CheckPending => REBOOT_OR_EDIT,
-        Kind::NotReady if status.members().any(|node| status.is_in_standby(node)) => REBOOT_OR_EDIT,
+        // If a fault has made it necessary, that was a problem of its own.
+        Kind::Resynchronization => REBOOT_OR_EDIT,
+        Kind::Replication if is_rebooting(status) => REBOOT_OR_EDIT,
+        Kind::NotReady | Kind::Replication if status.members().any(|node| status.is_in_standby(node)) => REBOOT_OR_EDIT,
         Kind::Protection
             if status
                 .quorum

@@ -16,6 +16,7 @@ use super::marks::MARKS;
 use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, TO, UNHEARD, UNREADY, words};
 use super::moves::Moves;
 use super::peer::{Claim, write_claims};
+use super::replication::{self, DRBD};
 use super::set::Set;
 use super::strays::{STRAYS, Strays};
 use ha_base::ids::{NodeName, ResourceName};
@@ -70,6 +71,7 @@ struct Summary {
     leased_at: Option<String>,
     files_revision: u64,
     inspection: Arc<Inspection>,
+    disks: String,
     marks: String,
     fitness: String,
     reasons: Vec<Reason>,
@@ -187,6 +189,7 @@ impl Announcer<'_> {
             leased_at: self.leased_at.map(str::to_owned),
             files_revision: self.files.revision(),
             inspection: Arc::clone(&self.cluster.inspection),
+            disks: replication::field(&self.cluster.disks.replicas),
             marks: self.cluster.marks.digests().to_owned(),
             fitness: fitness::write(self.cluster),
             reasons: health::reasons(self.cluster),
@@ -270,6 +273,9 @@ impl Announcer<'_> {
             .with(MARKS, cluster.marks.digests())
             .with(SETTINGS, cluster.settings.field())
             .with(HEARS, words(heard.map(|p| p.name.as_str())));
+        if !cluster.disks.replicas.is_empty() {
+            message.set(DRBD, replication::field(&cluster.disks.replicas));
+        }
         let strays = self.strays.field();
         if !strays.is_empty() {
             message.set(STRAYS, strays);

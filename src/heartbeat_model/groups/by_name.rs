@@ -140,7 +140,7 @@ pub(super) fn tell_plan(cluster: &mut Cluster, fencing: &Fencing, request: &Requ
     for groups in request.lists(cluster, |g| {
         !takes && g.is_wanted_here() && request.selects(&cluster.me, g)
     }) {
-        let taker = candidates::successor(cluster, &groups, request.accepts).map(|p| &p.name);
+        let taker = candidates::successor(cluster, &groups, request.accepts, request.accepted_lag).map(|p| &p.name);
         let taker = taker.ok_or_else(|| candidates::why_no_successor(cluster, &groups));
         takers.extend(groups.iter().map(|g| (g.key(), taker.clone())));
     }

@@ -70,6 +70,16 @@ impl Cables {
         self.find_stranded(now);
     }
 
+    /// The earliest time at which the fault may have begun. Only missing heartbeats reveal a lost network, whereas the kernel
+    /// reports a lost carrier within a second.
+    pub fn onset(&self, fault: &LinkFault, deadtime: Duration) -> Instant {
+        if self.lost_networks.contains(&fault.interface) {
+            fault.since - deadtime * 2
+        } else {
+            fault.since - Duration::from_secs(1)
+        }
+    }
+
     fn find_stranded(&mut self, now: Instant) {
         let cut_off = self
             .interfaces

@@ -6,6 +6,7 @@ use super::fitness::Fitness;
 use super::group::Group;
 use super::peer::Peer;
 use super::place::NextOwner;
+use super::replication::{Lag, lag};
 use super::siblings;
 
 /// The fittest of the suitable peers for groups that move as one. Among equals, that is their preferred node, or else the
@@ -13,20 +14,27 @@ use super::siblings;
 pub(super) fn best<'a>(
     cluster: &'a Cluster,
     groups: &[&Group],
+    accepted_lag: Lag,
     is_suitable: impl Fn(&Peer, Fitness) -> bool,
 ) -> Option<&'a Peer> {
     let peers = cluster.order.iter().filter_map(|node| cluster.peers.get(node));
     let able = peers.filter(|p| p.can_serve() && !groups.iter().any(|g| keeps_away(cluster, p, g)));
-    let rated = able.filter_map(|p| Some((p, groups.iter().map(|g| Fitness::of_peer(cluster, p, g.key())).max()?)));
+    let current = able.filter(|p| groups.iter().all(|g| lag::of_peer(cluster, p, g) <= accepted_lag));
+    let rated = current.filter_map(|p| Some((p, groups.iter().map(|g| Fitness::of_peer(cluster, p, g.key())).max()?)));
     let suitable = rated.filter(|(p, fitness)| *fitness != Fitness::Barred && is_suitable(p, *fitness));
     let best = suitable.min_by_key(|(p, fitness)| (*fitness, p.name != groups[0].spec.node));
     best.map(|(peer, _)| peer)
 }
 
 /// The taker of a planned move. It is at least as fit as this node, or as the request `accepts`.
-pub(super) fn successor<'a>(cluster: &'a Cluster, groups: &[&Group], accepts: Fitness) -> Option<&'a Peer> {
+pub(super) fn successor<'a>(
+    cluster: &'a Cluster,
+    groups: &[&Group],
+    accepts: Fitness,
+    accepted_lag: Lag,
+) -> Option<&'a Peer> {
     let worst = groups.iter().map(|g| Fitness::here(g)).fold(accepts, Fitness::max);
-    best(cluster, groups, |_, fitness| fitness <= worst)
+    best(cluster, groups, accepted_lag, |_, fitness| fitness <= worst)
 }
 
 /// Why a planned move has no taker.
@@ -36,8 +44,12 @@ pub(super) fn why_no_successor(cluster: &Cluster, groups: &[&Group]) -> String {
     if let Some(peer) = cluster.peers.values().find(is_outdated) {
         return format!("{NONE}: node {} has a different haresources", peer.name);
     }
+    let mut able = cluster.peers.values().filter(|peer| peer.can_serve());
+    if let Some(why) = able.find_map(|peer| lag::objection(cluster, peer, groups)) {
+        return why;
+    }
     let is_unfit = |p: &&Peer| p.can_serve() && groups.iter().any(|g| p.failed(g.key()));
-    let (peer, remedy) = match best(cluster, groups, |_, _| true) {
+    let (peer, remedy) = match best(cluster, groups, Lag::None, |_, _| true) {
         Some(peer) => (Some(peer), "; use --force to move it anyway"),
         None => (cluster.peers.values().find(is_unfit), ""),
     };
@@ -63,13 +75,13 @@ pub(super) fn why_no_successor(cluster: &Cluster, groups: &[&Group]) -> String {
 pub(super) fn after_release<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
     let accepts = |peer: &Peer, fitness| fitness < Fitness::Dark && peer.failure(group.key()).is_none();
     let is_chosen = |peer: &Peer| matches!(&group.place.next_owner, Some(NextOwner::Peer(to)) if *to == peer.name);
-    best(cluster, &[group], |peer, fitness| {
+    best(cluster, &[group], group.place.accepted_lag, |peer, fitness| {
         is_chosen(peer) && accepts(peer, fitness)
     })
     .or_else(|| {
         for_whole_family(cluster, group).filter(|peer| accepts(peer, Fitness::of_peer(cluster, peer, group.key())))
     })
-    .or_else(|| best(cluster, &[group], accepts))
+    .or_else(|| best(cluster, &[group], group.place.accepted_lag, accepts))
 }
 
 /// If there are several peers, the lines of a family must not choose different ones.
@@ -79,7 +91,7 @@ fn for_whole_family<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer>
     }
     let family = siblings::family_of(cluster, group);
     let lines: Vec<&Group> = siblings::members(cluster, &family).collect();
-    best(cluster, &lines, |_, _| true)
+    best(cluster, &lines, group.place.accepted_lag, |_, _| true)
 }
 
 /// The node that would get a single group that does not work here.

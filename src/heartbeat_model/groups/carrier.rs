@@ -15,6 +15,7 @@ use super::moves::{Moves, names};
 use super::peer::Peer;
 use super::place::NextOwner;
 use super::readiness::{self, Cause};
+use super::replication::{Lag, lag};
 use super::{repair, siblings};
 use ha_base::ids::NodeName;
 use ha_base::link_health::{LISTEN_FOR, Link, LinkHealth, SETTLE, Usage};
@@ -67,6 +68,7 @@ struct Damage {
     fitness: Fitness,
     /// One of the groups that are running here has no link at all.
     has_dark_group: bool,
+    accepted_lag: Lag,
 }
 
 fn assess(cluster: &mut Cluster, cables: &Cables, family: &[usize]) -> Option<Damage> {
@@ -105,8 +107,15 @@ fn assess(cluster: &mut Cluster, cables: &Cables, family: &[usize]) -> Option<Da
             first_fault = first_fault.or(fault);
         }
     }
+    let fault = first_fault?;
+    let accepted_lag = if has_dark_group {
+        lag::after_network_loss(cluster, Some(cables.onset(&fault, cluster.deadtime)))
+    } else {
+        Lag::None
+    };
     Some(Damage {
-        why: first_fault?.to_string(),
+        why: fault.to_string(),
+        accepted_lag,
         fitness: Fitness::of_links(
             dark,
             siblings::members(cluster, family).flat_map(Group::addresses).count(),
@@ -163,7 +172,7 @@ fn hand_over_when_due(cluster: &mut Cluster, moves: &mut Moves, family: &[usize]
     if let Some((to, due)) = to.zip(due).filter(|(_, due)| cluster.clock.has_passed(*due))
         && is_ready_to_take(cluster, &held, &to, due)
     {
-        hand_over(cluster, moves, &held, to, &damage.why);
+        hand_over(cluster, moves, &held, to, damage);
     }
 }
 
@@ -174,7 +183,7 @@ fn fitter_node<'a>(cluster: &'a Cluster, groups: &[&Group], damage: &Damage) -> 
     let is_harmless = groups.len() == 1 || damage.fitness == Fitness::Dark;
     let is_due =
         |g: &Group| g.failures.is_retry_due(&cluster.clock) && (is_harmless || !g.failures.has_retried_twice());
-    candidates::best(cluster, groups, |peer, fitness| {
+    candidates::best(cluster, groups, damage.accepted_lag, |peer, fitness| {
         let mut failed = groups.iter().filter(|g| peer.failure(g.key()).is_some()).peekable();
         let is_fitter = match failed.peek() {
             None => fitness < damage.fitness,
@@ -205,15 +214,17 @@ fn is_ready_to_take(cluster: &mut Cluster, held: &[usize], to: &NodeName, due: I
     false
 }
 
-fn hand_over(cluster: &mut Cluster, moves: &mut Moves, held: &[usize], to: NodeName, why: &str) {
+fn hand_over(cluster: &mut Cluster, moves: &mut Moves, held: &[usize], to: NodeName, damage: &Damage) {
+    let why = &damage.why;
     let keys: Vec<_> = siblings::members(cluster, held).map(|g| g.key().clone()).collect();
     log::warn!("group {}: {why}; moving the group to node {to}", names(&keys));
     held.iter().for_each(|i| cluster.groups[*i].carrier.hand_over_at = None);
     if cluster.peers.get(&to).is_some_and(|p| !p.can(Ability::ReadClaims)) {
-        return moves.give(cluster, keys, Some(to), why);
+        return moves.give(cluster, keys, Some(to), damage.accepted_lag, why);
     }
     for &i in held {
         cluster.groups[i].release(&mut cluster.scripts, why);
+        cluster.groups[i].place.accepted_lag = damage.accepted_lag;
         cluster.groups[i].place.next_owner = Some(NextOwner::Peer(to.clone()));
     }
 }

@@ -9,6 +9,7 @@ use super::inspection::Inspection;
 use super::marks::{Marks, Replica};
 use super::pace::Pace;
 use super::peer::{ClaimState, Peer};
+use super::replication::Disks;
 use super::scripts::ScriptQueue;
 use super::set::Set;
 use super::siblings::{self, Family};
@@ -63,6 +64,7 @@ pub(super) struct Cluster {
     pub has_crm: bool,
     pub mode: AutoFailback,
     pub deadtime: Duration,
+    pub deadping: Duration,
     initdead: Duration,
     pub phase: Phase,
     /// When this node became active.
@@ -76,6 +78,7 @@ pub(super) struct Cluster {
     pub split_brains: u64,
     pub settings: CommonSettings,
     pub inspection: Arc<Inspection>,
+    pub disks: Disks,
     /// All normal nodes in the order of ha.cf.
     pub order: Vec<NodeName>,
     pub peers: Map<NodeName, Peer>,
@@ -111,6 +114,7 @@ impl Cluster {
             has_crm: cf.crm,
             mode: cf.auto_failback,
             deadtime: cf.deadtime,
+            deadping: cf.deadping,
             initdead: cf.initdead,
             phase: Phase::Waiting,
             serving_since: now.mono,
@@ -120,6 +124,7 @@ impl Cluster {
             split_brains: 0,
             settings: CommonSettings::default(),
             inspection: Arc::default(),
+            disks: Disks::default(),
             order: Vec::new(),
             peers: Map::new(),
             groups: Vec::new(),
@@ -147,6 +152,7 @@ impl Cluster {
             self.ask_again(|peer| peer.can(Ability::SendClaims));
         }
         self.has_independent_groups = cf.independent_groups;
+        self.deadping = cf.deadping;
         self.settings.configure(cf);
         self.scripts.limit = cf.resource_timeout;
         // Only the message layer removes a node.

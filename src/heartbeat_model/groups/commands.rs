@@ -5,6 +5,8 @@ use super::fitness::Fitness;
 use super::gate::{self, Intent};
 use super::manager::Groups;
 use super::moves::{Progress, Request};
+use super::replication::survey::Deferred;
+use super::replication::{Lag, lag};
 use super::set::Set;
 use super::{health, maintenance, readiness, repair, split_brain};
 use ha_base::json::{Json, Typed};
@@ -18,10 +20,29 @@ impl Groups {
     pub fn local(&mut self, now: Now, message: Message) -> Option<Message> {
         self.cluster.set_time(now);
         self.cluster.touch();
+        let is_move = matches!(
+            (message.kind(), message.get(fields::INFO)),
+            ("ask_resources", Some("me")) | ("hb_takeover" | MOVE, _)
+        );
+        if is_move && self.surveys.can_defer_command() {
+            self.surveys.defer(&self.cluster, Deferred::Command(message));
+            return None;
+        }
+        self.obey(message)
+    }
+
+    pub(super) fn obey(&mut self, message: Message) -> Option<Message> {
+        let is_failover = message.get(fields::FROM_ID) == Some("ipfail");
+        let accepted_lag = if is_failover {
+            lag::after_network_loss(&self.cluster, self.cluster.disks.ping_lost_at)
+        } else {
+            Lag::accepted_by(&message)
+        };
         let request = |set| Request {
             id: message.get(field::REQID).map(str::to_owned),
             accepts: Fitness::accepted_by(&message),
-            is_failover: message.get(fields::FROM_ID) == Some("ipfail"),
+            accepted_lag,
+            is_failover,
             ..Request::of_set(set)
         };
         let (cluster, fencing) = (&mut self.cluster, &self.fencing);
@@ -71,7 +92,7 @@ impl Groups {
             (repair::REPAIR, ..) => {
                 let i = repair::repair(cluster, fencing, &mut self.moves, &self.losses, &message)?;
                 let permit = gate::permit(self, &self.cluster.groups[i], Intent::Extend).ok()?;
-                self.cluster.groups[i].failures.count_retry(now.mono);
+                self.cluster.groups[i].failures.count_retry(self.cluster.clock.now());
                 self.cluster.groups[i].start_incoming(permit, &mut self.cluster.scripts);
             }
             (maintenance::COMMAND, ..) => maintenance::command(cluster, &request(Set::NONE), &message),

@@ -4,7 +4,7 @@ use super::cluster::Cluster;
 use super::contact::Contact;
 use super::hb3::{self, Ability, Event, Stance};
 use super::peer::{ClaimState, Hears};
-use super::{place, siblings, split_brain};
+use super::{place, replication, siblings, split_brain};
 use ha_base::problem::IN_STATE;
 use ha_conf::AutoFailback;
 
@@ -54,6 +54,8 @@ pub(super) fn resolve(cluster: &mut Cluster, contact: &Contact) {
                 Stance::Keeps => true,
                 Stance::Releases => false,
                 Stance::Negotiates => {
+                    // A failback now would go to a disk that lacks the writes of the older claim.
+                    let fails_back = fails_back && !replication::is_shared_with(peer, &cluster.groups[i]);
                     *place::keeper(preferred, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
                 }
             };

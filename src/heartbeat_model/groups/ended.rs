@@ -8,6 +8,7 @@ use super::hb3::Ability;
 use super::health::Trouble;
 use super::moves::Moves;
 use super::place::{MOVING_FOR, NextOwner};
+use super::replication::{Lag, lag};
 use super::report::Counts;
 use super::{candidates, failover, legacy, siblings};
 use crate::transitions::Kind;
@@ -65,12 +66,13 @@ pub(super) fn released(cluster: &mut Cluster, moves: &Moves, i: usize) -> Option
         (_, _) if moves.taker_of_set(cluster, &cluster.groups[i]).is_some() => None,
         (_, None | Some(NextOwner::WithSiblings)) => moves.taker_of(cluster.groups[i].key()).cloned(),
     };
+    let asker = cluster.groups[i].place.asked_by.take();
+    let to = asker.clone().or(to).and_then(|to| lag::confirm_taker(cluster, i, to));
     let until_taken = |to: &NodeName| if *to == cluster.me { Instant::NEVER } else { until };
-    cluster.groups[i].place.moving = to.map(|to| (to.clone(), until_taken(&to)));
     let group = &mut cluster.groups[i];
-    let asker = group.place.asked_by.take()?;
-    group.place.moving = Some((asker.clone(), until));
-    Some(legacy::reply(group, &asker, true))
+    group.place.moving = to.map(|to| (to.clone(), until_taken(&to)));
+    group.place.accepted_lag = Lag::None;
+    Some(legacy::reply(group, &asker?, true))
 }
 
 /// Puts this node last in the order of the retries.

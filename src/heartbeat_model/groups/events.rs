@@ -50,6 +50,9 @@ impl Groups {
                 node,
                 status: NodeStatus::Dead,
             } => {
+                if !self.cluster.order.contains(node) {
+                    self.cluster.disks.ping_lost_at = Some(now.mono - self.cluster.deadping);
+                }
                 self.cluster.hurry();
                 self.peer_died(node);
             }

@@ -11,6 +11,7 @@ use super::hb3::Ability;
 use super::moves::Moves;
 use super::peer::Peer;
 use super::place::{HEARD_WITHIN, NextOwner};
+use super::replication::{Lag, lag};
 use super::{candidates, repair, siblings};
 use ha_base::ids::NodeName;
 
@@ -63,7 +64,7 @@ pub(super) fn target<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer>
         siblings::members(cluster, &family)
             .any(|other| other.place.unserved.is_some() && peer.failure(other.key()).is_some())
     };
-    candidates::best(cluster, &lines, |peer, fitness| {
+    candidates::best(cluster, &lines, Lag::None, |peer, fitness| {
         fitness <= worst.min(Fitness::ANY_DEGRADED) && !(line.failures.has_moved_family && would_return(peer))
     })
 }
@@ -73,7 +74,9 @@ pub(super) fn is_alone(cluster: &Cluster, fencing: &Fencing, line: &Group) -> bo
     let has_taker =
         target(cluster, line).is_some_and(|p| cluster.is_informed_by(p)) && fencing.obstacle(cluster).is_none();
     // An unreachable peer gets the group through the witness if this node holds nothing else.
-    let has_rival = cluster.has_rival() && cluster.groups.iter().all(|g| g.key() == line.key() || g.is_stopped());
+    let has_rival = cluster.has_rival()
+        && !lag::is_only_here(cluster, line)
+        && cluster.groups.iter().all(|g| g.key() == line.key() || g.is_stopped());
     !has_taker && !has_rival
 }
 
@@ -149,6 +152,7 @@ fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
     }
     let is_hopeful = |peer: &&Peer| {
         peer.can_serve()
+            && lag::of_peer(cluster, peer, line) == Lag::None
             && lines
                 .iter()
                 .all(|line| Fitness::of_peer(cluster, peer, line.key()) <= Fitness::Doubtful)

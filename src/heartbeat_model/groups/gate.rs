@@ -11,8 +11,9 @@ use super::inquiry::Probe;
 use super::manager::Groups;
 use super::peer::{ClaimState, Hears, Peer};
 use super::placement::{self, Candidate};
-use super::{failover, files, siblings, turns};
+use super::{failover, files, replication, siblings, turns};
 use ha_base::ids::{NodeName, ResourceName};
+use ha_conf::AutoFailback;
 use std::fmt;
 
 /// Why something is to be started. The order is that of the columns of [`RULES`].
@@ -38,7 +39,7 @@ const X: bool = true;
 const O: bool = false;
 
 #[rustfmt::skip]
-const RULES: [(Rule, [bool; 6]); 21] = [
+const RULES: [(Rule, [bool; 6]); 23] = [
     //                Orphan  Handover  Manual  Extend  Restore  Script
     (other_owner,     [X,     X,        X,      O,      O,       O]),
     (not_serving,     [X,     X,        X,      X,      X,       O]),
@@ -54,7 +55,9 @@ const RULES: [(Rule, [bool; 6]); 21] = [
     (no_grant,        [O,     O,        O,      O,      O,       X]),
     (earlier_line,    [O,     O,        O,      O,      O,       X]),
     (missing_line,    [X,     X,        O,      O,      O,       O]),
+    (line_on_its_way, [O,     X,        O,      O,      O,       O]),
     (other_files,     [X,     X,        X,      X,      O,       O]),
+    (older_disk,      [X,     X,        X,      O,      O,       O]),
     (failed_here,     [O,     X,        O,      O,      O,       O]),
     (in_transit,      [X,     O,        O,      O,      O,       O]),
     (other_candidate, [X,     O,        O,      O,      O,       O]),
@@ -99,6 +102,9 @@ pub enum Obstacle {
     Reloading,
     /// This lasts until the files are the same.
     FileConflict(String),
+    DiskPending,
+    /// The DRBD resource, and the node that has newer data.
+    OlderDisk(String, NodeName),
     FailedHere,
     InTransit,
     OtherCandidate(NodeName),
@@ -132,6 +138,11 @@ impl fmt::Display for Obstacle {
             Self::EarlierLine(key) => write!(f, "waiting for group {key}, which precedes it in haresources"),
             Self::Reloading => f.write_str("a reload is in progress"),
             Self::FileConflict(why) => f.write_str(why),
+            Self::DiskPending => f.write_str("waiting for DRBD to come up"),
+            Self::OlderDisk(resource, node) => write!(
+                f,
+                "node {node} has newer data on DRBD {resource}; run the group there, or abandon that data with hb_takeover --force"
+            ),
             Self::FailedHere => f.write_str("the group has failed on this node"),
             Self::InTransit => f.write_str("waiting in case another node is starting the group"),
             Self::OtherCandidate(node) => write!(f, "waiting for node {node} to start the group"),
@@ -293,6 +304,25 @@ fn missing_line(_: &Groups, group: &Group) -> Option<Obstacle> {
     group.place.missing_line.clone().map(Obstacle::EarlierLine)
 }
 
+/// In legacy mode, each line is handed over in a message of its own.
+fn line_on_its_way(groups: &Groups, group: &Group) -> Option<Obstacle> {
+    let cluster = &groups.cluster;
+    if cluster.mode != AutoFailback::Legacy || !group.takes_turns() {
+        return None;
+    }
+    let giver = cluster.peers.get(cluster.giver_of(group)?)?;
+    let is_stopping = |line: &Group| {
+        giver
+            .claims
+            .get(line.key())
+            .is_some_and(|claim| claim.state == ClaimState::Stopping)
+    };
+    if siblings::members(cluster, &siblings::family_of(cluster, group)).any(is_stopping) {
+        return Some(Obstacle::SiblingsMoving);
+    }
+    None
+}
+
 /// While the files differ, a resource may be running in another group.
 fn other_files(groups: &Groups, group: &Group) -> Option<Obstacle> {
     if group.is_stopped() || group.is_leftover() {
@@ -300,6 +330,19 @@ fn other_files(groups: &Groups, group: &Group) -> Option<Obstacle> {
     } else {
         groups.files.obstacle(&groups.cluster, group, group.change().incoming())
     }
+}
+
+fn older_disk(groups: &Groups, group: &Group) -> Option<Obstacle> {
+    if group.family_disks.is_empty() {
+        return None;
+    }
+    if let Some((resource, peer)) = replication::newer_data(&groups.cluster, group) {
+        return Some(Obstacle::OlderDisk(resource.to_owned(), peer.name.clone()));
+    }
+    if replication::is_pending(&groups.cluster, group) || groups.surveys.is_bringing_up(group) {
+        return Some(Obstacle::DiskPending);
+    }
+    None
 }
 
 /// The giver ends its reservation when it learns of the failure.

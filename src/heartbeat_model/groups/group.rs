@@ -33,6 +33,7 @@ use ha_base::ids::ResourceName;
 use ha_base::problem::IN_STATE;
 use ha_base::time::{Instant, Now};
 use ha_conf::{GroupSpec, ResourceSpec};
+use std::rc::Rc;
 
 /// Scripts that manage an address. Running `start` on an existing address announces it again.
 pub const ADDRESS_SCRIPTS: [&str; 3] = ["IPaddr", "IPaddr2", "IPv6addr"];
@@ -175,6 +176,8 @@ pub struct Group {
     pub is_paused: bool,
     pub ordering: Ordering,
     pub position: Position,
+    /// The DRBD resources of this line and its siblings.
+    pub family_disks: Rc<[String]>,
     lease: AddressLease,
     /// The round and the time of a claim that the quorum protocol has not granted yet.
     awaited_grant: Option<(u64, Instant)>,
@@ -209,6 +212,7 @@ impl Group {
             removed: false,
             is_paused: false,
             ordering: Ordering::None,
+            family_disks: Rc::default(),
             lease: AddressLease::Renewed,
             awaited_grant: None,
         }

@@ -10,7 +10,7 @@ use super::cluster::Cluster;
 use super::group::Group;
 use super::set::Set;
 use super::shared::SharedResources;
-use super::{hb3, reload, split_brain};
+use super::{hb3, reload, replication, split_brain};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::record;
 use ha_base::sorted::{self, Map};
@@ -88,6 +88,8 @@ record! {
         pub reset_for: Vec<ResourceName>,
         /// The text of the [`super::marks`], which survive a boot too.
         pub marks: String,
+        /// So do the leads on DRBD resources.
+        pub drbd_leads: String,
     }
 }
 
@@ -168,6 +170,7 @@ pub(super) fn inherit(
             cluster.groups[i].inherit_failure(failed);
         }
     }
+    replication::restore(cluster, &inheritance.drbd_leads);
     for (node, set) in &inheritance.unreported {
         hb3::gave(cluster, node, *set);
     }
@@ -192,6 +195,7 @@ pub(super) fn current(cluster: &Cluster, open_move: Option<OpenMove>, reset_for:
             .collect(),
         open_move,
         reset_for: reset_for.to_vec(),
+        drbd_leads: replication::stored(cluster),
         marks: cluster.marks.text().to_owned(),
     }
 }

@@ -445,7 +445,11 @@ mod tests {
                         | GroupOrder::SendAside(_)
                         | GroupOrder::Tell(_)
                         | GroupOrder::Do(
-                            Task::Lookout { .. } | Task::Fence { .. } | Task::Remember { .. } | Task::Abort { .. },
+                            Task::Lookout { .. }
+                            | Task::Fence { .. }
+                            | Task::Survey { .. }
+                            | Task::Remember { .. }
+                            | Task::Abort { .. },
                         )
                         | GroupOrder::Stopped => {}
                     }

@@ -4,6 +4,9 @@
 use super::announcer::Say;
 use super::cluster::{Cluster, GroupOrder};
 use super::group::Group;
+use super::hb3::Ability;
+use super::replication::{Lag, lag};
+use super::siblings;
 use ha_base::ids::NodeName;
 use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
@@ -42,6 +45,44 @@ pub(super) fn make_way_for(cluster: &mut Cluster, node: &NodeName) {
 /// Handles `ip-request`. The reply waits until the group is stopped.
 pub(super) fn requested(cluster: &mut Cluster, from: &NodeName, message: &Message) -> Option<Say> {
     let i = cluster.group_index(message.get(fields::IPADDR))?;
+    let group = &cluster.groups[i];
+    // A node that cannot read our claims would start the group anyway.
+    let can_wait = cluster
+        .peers
+        .get(from)
+        .is_some_and(|peer| peer.can(Ability::ReadClaims));
+    if can_wait && group.is_wanted_here() && (group.takes_turns() || !group.family_disks.is_empty()) {
+        // The lines are requested one by one, but must stop in order.
+        for j in siblings::family_of(cluster, group).iter() {
+            cluster.groups[*j].place.promised_to = Some(from.clone());
+        }
+        return None;
+    }
+    give(cluster, i, from)
+}
+
+/// Releases the requested groups whose DRBD disks are up to date on the requester.
+pub(super) fn keep_promises(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        let Some(node) = cluster.groups[i].place.promised_to.take() else {
+            continue;
+        };
+        let group = &cluster.groups[i];
+        let Some(peer) = cluster.peers.get(&node).filter(|peer| peer.alive && !peer.leaving) else {
+            continue;
+        };
+        if !group.is_wanted_here() {
+            continue;
+        }
+        if lag::of_peer(cluster, peer, group) == Lag::None {
+            give(cluster, i, &node);
+        } else {
+            cluster.groups[i].place.promised_to = Some(node);
+        }
+    }
+}
+
+fn give(cluster: &mut Cluster, i: usize, from: &NodeName) -> Option<Say> {
     let group = &mut cluster.groups[i];
     let was_here = group.is_wanted_here();
     if was_here || group.is_leftover() {

@@ -20,6 +20,7 @@ use super::gate::{self, Intent};
 use super::group::{DueCheck, Group};
 use super::losses::{LOSSES_WITHIN, MOST_LOSSES};
 use super::manager::Groups;
+use super::replication::Lag;
 use super::task::Task;
 use super::{candidates, siblings};
 use ha_base::ids::NodeName;
@@ -272,7 +273,7 @@ impl Groups {
         let family = siblings::family_of(&self.cluster, &self.cluster.groups[i]);
         let held = siblings::members(&self.cluster, &family).filter(|g| g.is_wanted_here());
         let held: Vec<&Group> = held.collect();
-        if candidates::successor(&self.cluster, &held, Fitness::Ready).is_none() {
+        if candidates::successor(&self.cluster, &held, Fitness::Ready, Lag::None).is_none() {
             return;
         }
         let keys = held.iter().map(|g| g.key().clone()).collect();
@@ -287,6 +288,7 @@ impl Groups {
             &mut self.cluster,
             keys,
             None,
+            Lag::None,
             "its address keeps being removed from this node",
         );
     }

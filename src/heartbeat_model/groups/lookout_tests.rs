@@ -163,6 +163,7 @@ impl Node {
                     | GroupOrder::Do(
                         Task::Renew { .. }
                         | Task::Keep { .. }
+                        | Task::Survey { .. }
                         | Task::Drop { .. }
                         | Task::Remember { .. }
                         | Task::Abort { .. },

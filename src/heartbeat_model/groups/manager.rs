@@ -20,6 +20,8 @@ use super::marks::{self, Marks, Replica};
 use super::moves::{Moves, Request};
 use super::peer::Peer;
 use super::quorum::{QuorumState, SELF_FENCING};
+use super::replication::leads;
+use super::replication::survey::{Deferred, Surveys};
 use super::report::Counts;
 use super::resets::Resets;
 use super::set::Set;
@@ -28,10 +30,11 @@ use super::shutdown::Shutdown;
 use super::strays::Strays;
 use super::task::Task;
 use super::tickle::Connections;
-use super::{carrier, conflicts, maintenance, orphans, readiness, reload, repair, turns};
+use super::{carrier, conflicts, legacy, maintenance, orphans, readiness, reload, repair, turns};
 use crate::transitions::Transition;
 use ha_base::ids::NodeName;
 use ha_base::quorum::Holdings;
+use ha_base::status::crm::Crm;
 use ha_base::time::{Instant, Now};
 use ha_conf::{HaCf, Haresources, ResourceSpec};
 use std::net::IpAddr;
@@ -61,6 +64,7 @@ pub struct Groups {
     pub(super) isolation: IsolationPolicy,
     pub(super) contact: Contact,
     pub(super) strays: Strays,
+    pub(super) surveys: Surveys,
     pub(super) quorum: QuorumState,
     /// This node is active, and waits for the state of its interfaces until this time at the latest.
     pub(super) serve_by: Option<Instant>,
@@ -96,6 +100,7 @@ impl Groups {
             isolation: IsolationPolicy::default(),
             contact: Contact::default(),
             strays: Strays::default(),
+            surveys: Surveys::default(),
             quorum: QuorumState::default(),
             serve_by: None,
         };
@@ -205,6 +210,7 @@ impl Groups {
     fn evaluate(&mut self, now: Now) {
         self.cluster.set_time(now);
         maintenance::apply(&mut self.cluster);
+        self.follow_disks();
         for group in &mut self.cluster.groups {
             group.timer(&mut self.cluster.scripts, &self.cluster.clock);
         }
@@ -279,7 +285,21 @@ impl Groups {
         self.remember();
     }
 
+    fn follow_disks(&mut self) {
+        self.surveys.begin_if_due(&mut self.cluster);
+        leads::compare(&mut self.cluster);
+        for deferred in self.surveys.take_due(&self.cluster) {
+            match deferred {
+                Deferred::Result(job, outcome) => self.script_ended(job, &outcome),
+                Deferred::Command(message) => drop(self.obey(message)),
+            }
+            leads::compare(&mut self.cluster);
+            self.cluster.touch();
+        }
+    }
+
     fn move_groups(&mut self) {
+        legacy::keep_promises(&mut self.cluster);
         let say = self.moves.go_on_giving(&mut self.cluster);
         self.say(say);
         let say = self.moves.go_on_taking(&mut self.cluster);
@@ -336,6 +356,16 @@ impl Groups {
     pub fn set_inspection(&mut self, inspection: Inspection) {
         self.cluster.inspection = inspection.into();
         self.cluster.touch();
+    }
+
+    /// Watches the DRBD resources that the crm is running.
+    pub fn follow_crm(&mut self, crm: &Crm) {
+        let running = crm.resources.iter().filter(|resource| !resource.on.is_empty());
+        let names: Vec<String> = running.filter_map(|resource| resource.drbd.clone()).collect();
+        if names != self.surveys.of_crm {
+            self.surveys.of_crm = names;
+            self.cluster.touch();
+        }
     }
 
     pub fn take_orders(&mut self) -> Vec<GroupOrder> {

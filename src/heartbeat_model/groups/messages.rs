@@ -12,6 +12,7 @@ use super::layout::ResourceId;
 use super::marks::MARKS;
 use super::peer::{ClaimState, Claims, Hears, read_claims};
 use super::repair;
+use super::replication::DRBD;
 use super::set::Set;
 use super::strays::STRAYS;
 use crate::transitions::Kind;
@@ -105,6 +106,8 @@ pub(super) fn take_claims(
     let fitness_before = std::mem::replace(&mut peer.fitness, message.get(FITNESS).map(fitness::read));
     peer.take_reasons(message);
     peer.inspection = Inspection::read(message);
+    peer.disks
+        .read(message.get(DRBD).unwrap_or_default(), cluster.clock.now());
     peer.strays = ResourceId::read_all(message.get(STRAYS).unwrap_or_default());
     peer.marks = message.get(MARKS).map(str::to_owned);
     message.get(SETTINGS).unwrap_or_default().clone_into(&mut peer.settings);

@@ -32,6 +32,7 @@
 //! * `fencing`: powering off a dead node before its groups are taken over
 //! * `quorum`: claims that need a grant, and self-fencing
 //! * `readiness`: why this node could not serve a peer's groups; `fitness`: how the nodes compare
+//! * `replication`: DRBD, and which nodes have the latest data
 //! * `repair`: restarting a failing group in place, or failing it over
 //! * `lease`: addresses that expire unless this node sends heartbeats and its master responds
 //! * `inquiry`: probing the addresses of an unowned group
@@ -98,6 +99,7 @@ mod quorum;
 pub mod readiness;
 mod reload;
 pub mod repair;
+mod replication;
 pub mod report;
 mod resets;
 mod scripts;

@@ -80,7 +80,7 @@ pub(super) fn why_orphan(cluster: &Cluster, group: &Group) -> String {
     match (&group.place.had_by, failed_on) {
         _ if group.is_leftover() => LEFT_RUNNING.to_owned(),
         _ if group.place.is_reserved_for(&cluster.me) => {
-            "this node released it while isolated, and no other node has it".to_owned()
+            "this node released it, and no other node has taken it".to_owned()
         }
         _ if group.has_failed() => "no node could start it; trying again".to_owned(),
         (Some(node), _) if cluster.peers.get(node).is_some_and(|p| !p.alive) => {

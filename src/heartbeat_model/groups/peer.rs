@@ -5,6 +5,7 @@ use super::fitness::Fitness;
 use super::hb3::{Ability, Dialect};
 use super::inspection::Inspection;
 use super::layout::ResourceId;
+use super::replication::PeerDisks;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::sorted::{Map, Set};
 use ha_base::time::{Instant, Wall};
@@ -132,6 +133,7 @@ pub struct Peer {
     /// See [`super::common_settings`].
     pub settings: String,
     pub inspection: Inspection,
+    pub disks: PeerDisks,
     /// When it was last declared dead.
     pub died_at: Option<Wall>,
     /// When it completed a clean shutdown, unless it has started again.
@@ -194,6 +196,7 @@ impl Peer {
             marks: None,
             settings: String::new(),
             inspection: Inspection::default(),
+            disks: PeerDisks::default(),
             died_at: None,
             stopped_at: None,
             hears: Hears::Us,

@@ -4,6 +4,7 @@
 use super::clock::Clock;
 use super::peer::{Claim, ClaimState};
 use super::placement::Candidate;
+use super::replication::Lag;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::time::{Duration, Instant};
 
@@ -51,6 +52,10 @@ pub struct Placement {
     pub moving: Option<(NodeName, Instant)>,
     /// Legacy mode: the node to notify when the group has been released.
     pub asked_by: Option<NodeName>,
+    /// Legacy mode: the node that has requested the group, and gets it when its disk is up to date.
+    pub promised_to: Option<NodeName>,
+    /// What the current release accepts of the next owner's disk.
+    pub accepted_lag: Lag,
     /// The group prefers this node, which has just become ready for it.
     pub wants_failback: bool,
     /// A command has moved the group away from this node.
@@ -77,6 +82,7 @@ impl Placement {
         (self.moving, self.next_owner, self.claimed_at) = (None, None, at);
         (self.sent_away, self.wants_failback) = (false, false);
         self.is_requested = false;
+        self.accepted_lag = Lag::None;
         self.joins_siblings = false;
     }
 

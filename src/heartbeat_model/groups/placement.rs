@@ -12,7 +12,7 @@ use super::fitness::Fitness;
 use super::group::Group;
 use super::hb3::{self, Ability};
 use super::peer::{Claim, ClaimState, Peer};
-use super::{place, readiness, siblings};
+use super::{place, readiness, replication, siblings};
 use ha_base::ids::NodeName;
 use ha_base::sorted;
 use ha_base::time::Instant;
@@ -107,7 +107,15 @@ fn can_go_first(line: &Group) -> bool {
 }
 
 fn place_together(cluster: &Cluster, unowned: &Group, lines: &[&Group]) -> Candidate {
-    host(cluster, lines).unwrap_or_else(|| choose(cluster, unowned, lines))
+    match host(cluster, lines) {
+        Some(Candidate::Node(node)) if has_older_disk(cluster, &node, unowned) => choose(cluster, unowned, lines),
+        Some(candidate) => candidate,
+        None => choose(cluster, unowned, lines),
+    }
+}
+
+fn has_older_disk(cluster: &Cluster, node: &NodeName, line: &Group) -> bool {
+    !line.family_disks.is_empty() && replication::is_behind(replication::on(cluster, node), line)
 }
 
 fn is_unowned(cluster: &Cluster, line: &Group) -> bool {
@@ -204,7 +212,11 @@ fn peer_record<'a>(cluster: &Cluster, peer: &'a Peer, lines: &[&Group]) -> Recor
 /// holder has failed again, so two nodes never think that they have it. `unowned` is one of the `lines`.
 fn choose(cluster: &Cluster, unowned: &Group, lines: &[&Group]) -> Candidate {
     let mut records = Vec::new();
-    for node in &cluster.order {
+    for node in cluster
+        .order
+        .iter()
+        .filter(|node| !has_older_disk(cluster, node, unowned))
+    {
         let Some(peer) = cluster.peers.get(node) else {
             records.push(own_record(cluster, lines));
             continue;

@@ -5,6 +5,7 @@ use super::gate::{self, Intent, Obstacle};
 use super::group::Group;
 use super::manager::Groups;
 use super::peer::{Claim, ClaimState};
+use super::replication::{self, Lag, lag};
 use super::{by_name, holdings, maintenance, marks, reload, siblings, split_brain};
 use ha_base::ids::NodeName;
 use ha_base::status::{self, Failure, GroupState, Notice, millis};
@@ -78,7 +79,14 @@ pub fn node(groups: &Groups, name: &NodeName) -> status::Node {
     } else {
         running.map(|p| p.inspection.faults.clone()).unwrap_or_default()
     };
+    let has_report = *name == cluster.me || running.is_some();
+    let replicas = if has_report {
+        replication::on(cluster, name)
+    } else {
+        &[]
+    };
     status::Node {
+        drbd: replicas.to_vec(),
         haresources_differ: peer.map(|p| p.differs.clone()).unwrap_or_default(),
         settings_differ: running.map(|p| cluster.settings.differences(p)).unwrap_or_default(),
         scripts_differ: running.map(|p| cluster.inspection.differences(p)).unwrap_or_default(),
@@ -166,11 +174,24 @@ fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
         gate_ms: (lease.filter(|lease| !lease.is_zero()))
             .and_then(|_| groups.leases.length()?.lease_filter.map(millis)),
         failed: failures(groups, group),
+        older_disks: owners
+            .first()
+            .map(|(owner, _)| older_disks(cluster, group, owner))
+            .unwrap_or_default(),
         trouble: trouble_here.or(trouble_there),
         changing: group.is_busy() && group.change().is_pending(),
         change_failure: group.change_failure.as_ref().map(|(_, why)| why.clone()),
         obstacle: obstacle(groups, group).map(|obstacle| obstacle.to_string()),
     }
+}
+
+fn older_disks(cluster: &Cluster, group: &Group, owner: &NodeName) -> Vec<String> {
+    let lag_of = |node| lag::between(replication::on(cluster, owner), replication::on(cluster, node), group).0;
+    let older = cluster
+        .order
+        .iter()
+        .filter(|node| *node != owner && lag_of(node) != Lag::None);
+    older.map(NodeName::to_string).collect()
 }
 
 /// Why this node is not starting a group that no live node runs, or is not continuing to start its own.

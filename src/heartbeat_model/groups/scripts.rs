@@ -30,13 +30,18 @@ pub struct ScriptQueue {
 }
 
 impl ScriptQueue {
+    pub fn new_job(&mut self) -> JobId {
+        self.next_job += 1;
+        JobId(self.next_job)
+    }
+
     pub fn order(&mut self, resource: &ResourceSpec, verb: Verb) -> JobId {
         let limit = match verb {
             Verb::Status => STATUS_LIMIT.min(self.limit),
             Verb::Start | Verb::Stop => self.limit,
         };
-        self.next_job += 1;
-        let (job, resource) = (JobId(self.next_job), resource.clone());
+        let job = self.new_job();
+        let resource = resource.clone();
         self.orders.push((job, Command { resource, verb, limit }));
         job
     }

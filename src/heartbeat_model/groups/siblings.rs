@@ -13,6 +13,7 @@ use super::hb3::Ability;
 use super::moves::{Moves, names};
 use super::peer::{Hears, Peer};
 use super::place::{MOVING_FOR, NextOwner};
+use super::replication;
 use super::turns::Ordering;
 use ha_base::ids::NodeName;
 use ha_base::sorted::{self, Map};
@@ -44,6 +45,15 @@ pub(super) fn find_families(cluster: &mut Cluster) {
     }
     for family in &mut families {
         family.retain(|i| !cluster.groups[*i].removed);
+    }
+    for family in &families {
+        let disks: Rc<[String]> = members(cluster, family)
+            .flat_map(replication::names)
+            .map(str::to_owned)
+            .collect();
+        for i in family {
+            cluster.groups[*i].family_disks = Rc::clone(&disks);
+        }
     }
     families.retain(|family| !family.is_empty());
     sorted::sort_by_key(&mut families, |family| family[0]);

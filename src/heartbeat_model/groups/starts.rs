@@ -8,6 +8,7 @@ use super::hb3::Ability;
 use super::manager::Groups;
 use super::moves::Moves;
 use super::orphans::{LEFT_RUNNING, why_orphan};
+use super::replication::survey::Deferred;
 use super::scripts::was_kept_from_running;
 use super::turns::{self, Ordering, Turns};
 use super::{ended, failover, maintenance, placement, reload, repair, siblings};
@@ -193,9 +194,24 @@ impl Groups {
         self.shared.job_ended(job);
         if self.strays.job_ended(&mut self.cluster, job, outcome)
             || self.fencing.job_ended(&mut self.cluster, job, outcome)
+            || self.surveys.job_ended(&mut self.cluster, job, outcome)
         {
             return;
         }
+        if self
+            .cluster
+            .groups
+            .iter()
+            .any(|group| !group.family_disks.is_empty() && group.waits_for(job) && group.changes_drbd_role())
+        {
+            self.surveys
+                .defer(&self.cluster, Deferred::Result(job, outcome.clone()));
+        } else {
+            self.script_ended(job, outcome);
+        }
+    }
+
+    pub(super) fn script_ended(&mut self, job: JobId, outcome: &Outcome) {
         let patient = matches!(self.cluster.phase, Phase::Stopping);
         let Some(i) = self.cluster.groups.iter().position(|g| g.waits_for(job)) else {
             log::debug!("job {job}: its result is no longer needed");

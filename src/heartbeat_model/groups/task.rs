@@ -6,7 +6,7 @@ use super::lease::Leased;
 use super::lookout::AddressRequest;
 use ha_base::ids::JobId;
 use ha_base::record;
-use ha_base::time::Instant;
+use ha_base::time::{Duration, Instant};
 use ha_scripts::job::{Command, FenceCommand};
 use std::net::IpAddr;
 
@@ -19,6 +19,8 @@ record! {
         Abort { job: JobId },
         /// Run a STONITH device. It completes like a script.
         Fence { job: JobId, command: FenceCommand },
+        /// Bring up some DRBD resources, and query all. It completes like a script, whose output is a JSON list of replicas.
+        Survey { job: JobId, names: Vec<String>, to_bring_up: Vec<String>, limit: Duration },
         /// Save this for the process that takes over if this one dies.
         Remember { groups: Inheritance },
         /// Renew the leases of these addresses, counting from the heartbeat at `at`. The reply is a

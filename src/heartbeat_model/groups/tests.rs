@@ -138,7 +138,13 @@ fn a_set_is_offered_once_however_many_of_its_groups_ask_for_it() {
     bed.holds("local", false, "");
     for key in ["web", "db"] {
         let keys = vec![key.parse().unwrap()];
-        (bed.groups.moves).give(&mut bed.groups.cluster, keys, Some(name("b")), "no carrier");
+        (bed.groups.moves).give(
+            &mut bed.groups.cluster,
+            keys,
+            Some(name("b")),
+            Default::default(),
+            "no carrier",
+        );
     }
     assert_eq!(bed.holds("local", true, ""), ["> ask_resources local me"]);
     assert_eq!(bed.wait(Duration::from_secs(60)), NOTHING);

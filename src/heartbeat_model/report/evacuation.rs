@@ -43,6 +43,11 @@ pub fn progress(status: &Status, node: &str, keys: &[String]) -> Progress {
                 group.owners.join(", ")
             ));
         }
+        let is_here = group.owners.iter().any(|owner| owner == node);
+        if is_here && takers().all(|taker| group.older_disks.contains(&taker.name)) {
+            let nodes = group.older_disks.join(", ");
+            return Some(format!("the DRBD data of {} is not up to date on {nodes}", group.key));
+        }
         let failures = takers().map(|taker| group.failed.iter().find(|f| f.node == taker.name));
         let failure = *failures.collect::<Option<Vec<_>>>()?.first()?;
         let why = failure.why.as_deref().unwrap_or("see its log");

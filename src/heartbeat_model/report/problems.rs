@@ -2,6 +2,7 @@
 
 mod other_modes;
 mod protection;
+mod replication;
 
 use ha_base::sorted;
 use ha_base::status::{
@@ -73,6 +74,7 @@ pub fn problems(status: &Status) -> Vec<Problem> {
     status.nodes.iter().for_each(|n| fencing(status, n, &mut found));
     status.members().for_each(|n| links(status, n, &mut found));
     media(status, &mut found);
+    replication::drbd(status, &mut found);
     programs(status, &mut found);
     for fault in &status.file_faults {
         found.bad(Kind::Disk, fault.clone(), None);
@@ -109,7 +111,13 @@ pub fn problems(status: &Status) -> Vec<Problem> {
 
 /// The problems, with texts that stay the same while they last. An outage is not resolved when its obstacle changes.
 pub fn steady(mut status: Status) -> Vec<Problem> {
-    if status.groups.iter_mut().filter_map(|g| g.obstacle.take()).count() > 0 {
+    let mut has_changed = status.groups.iter_mut().filter_map(|g| g.obstacle.take()).count() > 0;
+    let replicas = status.nodes.iter_mut().flat_map(|node| &mut node.drbd);
+    for done in replicas.flat_map(|replica| &mut replica.done_permille) {
+        *done = 0;
+        has_changed = true;
+    }
+    if has_changed {
         return problems(&status);
     }
     status.problems

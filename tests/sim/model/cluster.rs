@@ -11,6 +11,7 @@ mod scripts;
 pub(super) mod stall;
 
 use self::quorum::{drifted, undrifted};
+use super::drbd::Drbd;
 use super::machine::Machine;
 use super::net::Net;
 use super::plan::{Config, Fault, Plan, Victim};
@@ -167,6 +168,8 @@ pub struct Sim {
     resets: u64,
     kills: u64,
     saves: u64,
+    /// It replicates through the first network.
+    pub drbd: Option<Drbd>,
     witness: Option<ha_witness::Witness>,
 }
 
@@ -229,6 +232,7 @@ impl Sim {
             resets: 0,
             kills: 0,
             saves: 0,
+            drbd: None,
             witness: None,
         };
         for (machine, drift) in sim.machines.iter_mut().zip(&sim.config.drift) {
@@ -407,6 +411,7 @@ impl Sim {
     }
 
     fn check(&mut self) {
+        self.advance_drbd();
         if self.config.keeps_trace {
             self.trace_resources();
         }
@@ -555,6 +560,7 @@ impl Sim {
             Task::Run { job, command } => return self.tell_master(node, FromCore::Run(job, command)),
             Task::Abort { job } => self.abort_script(node, job),
             Task::Fence { job, command } => self.fence(node, job, &command),
+            Task::Survey { job, to_bring_up, .. } => self.survey(node, job, !to_bring_up.is_empty()),
             Task::Remember { groups } => return self.tell_master(node, FromCore::Remember(groups)),
             Task::Renew { number, at, addresses } => return vec![self.renew(node, number, at, addresses)],
             Task::Keep { .. } => unreachable!("no client of the simulator has addresses"),

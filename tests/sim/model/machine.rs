@@ -62,7 +62,7 @@ pub struct Script {
     pub job: Option<JobId>,
     pub command: Command,
     pub begun: Instant,
-    exit: Exit,
+    pub exit: Exit,
 }
 
 #[derive(Debug)]
@@ -144,6 +144,7 @@ pub struct Machine {
     /// The files of the quorum protocol.
     pub quorum: Inherited,
     pub reset_for: Vec<ResourceName>,
+    pub drbd_leads: String,
     /// The file of hb_maintenance.
     pub marks: Marks,
     /// The quorum settings in ha.cf.
@@ -205,6 +206,7 @@ impl Machine {
             drift: 0,
             quorum: Inherited::default(),
             reset_for: Vec::new(),
+            drbd_leads: String::new(),
             marks: Marks::default(),
             settings: QuorumEdit::Original,
             is_kept_off: false,

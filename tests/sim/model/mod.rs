@@ -8,7 +8,7 @@
 //! * `draft`, `incident`: the sites of random plans, and their kinds of incident, each with its end
 //! * `schedule`: numbered random plans, and the shrinking of failing ones; `ending`: their quiet periods
 //! * `net`: connectivity, with loss, delay, reordering, duplication and cuts
-//! * `machine`: one machine with its daemon, scripts and resources
+//! * `machine`: one machine with its daemon, scripts and resources; `drbd`: a mirrored disk
 //! * `program`, `hb3`: the daemon on a machine, either ours or a model of heartbeat 3.0.6
 //! * `cluster`: the clock and the event queue, with submodules for faults, scripts, clients, devices, leases, quorum and queries
 //! * `watch`, `progress`, `harm`, `storage`, `pause`: the invariants; `world`: the facts that they share
@@ -23,6 +23,7 @@
 
 pub mod cluster;
 pub mod draft;
+pub mod drbd;
 mod ending;
 pub mod evidence;
 mod harm;

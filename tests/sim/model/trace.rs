@@ -190,6 +190,9 @@ fn line_of_task(task: &Task) -> Option<Line> {
             Line::Routine(format!("renews [{}] from {} ms", list(addresses), at.as_millis()))
         }
         Task::Keep { addresses, .. } => Line::Note(format!("keeps [{}]", list(addresses))),
+        Task::Survey { to_bring_up, .. } => {
+            Line::Routine(format!("surveys DRBD, and brings up [{}]", list(to_bring_up)))
+        }
         Task::Drop { addresses } => Line::Note(format!("drops [{}]", list(addresses))),
         Task::Lookout { ask } => Line::Routine(match ask {
             AddressRequest::Watch { held, all, connections } => {

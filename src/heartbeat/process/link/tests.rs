@@ -164,6 +164,7 @@ fn every_message_round_trips() {
             groups: Inheritance {
                 marks: "{}".to_owned(),
                 reset_for: Vec::new(),
+                drbd_leads: "a r0 1\n".to_owned(),
                 held: vec![HeldGroup::leftover(vec![key])],
                 failed: Vec::new(),
                 unreported: vec![("node2".parse().unwrap(), crate::groups::Set::LOCAL)],

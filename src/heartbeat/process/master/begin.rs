@@ -229,6 +229,7 @@ fn first_checkpoint(me: NodeName, cf: &HaCf, texts: Texts) -> io::Result<Checkpo
         groups: Inheritance {
             held: leftovers(cf, &texts),
             reset_for: resets::culprits(),
+            drbd_leads: super::drbd::read_leads(),
             marks: super::marks_file::read(),
             ..Inheritance::default()
         },

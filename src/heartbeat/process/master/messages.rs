@@ -1,7 +1,7 @@
 //! Handles the messages and the deaths of the master's children.
 
 use super::resets::{self, Note};
-use super::{Master, marks_file, media};
+use super::{Master, drbd, marks_file, media};
 use crate::check;
 use crate::groups::Task;
 use crate::groups::lookout::AddressEvent;
@@ -121,6 +121,9 @@ impl Master {
                 if groups.marks != self.supervisor.checkpoint().groups.marks {
                     marks_file::store(&self.state_writer, &groups.marks);
                 }
+                if groups.drbd_leads != self.supervisor.checkpoint().groups.drbd_leads {
+                    drbd::store_leads(&self.state_writer, groups.drbd_leads.clone());
+                }
                 self.feed(Input::Core(FromCore::Remember(groups)));
             }
             Task::Abort { job } => {
@@ -128,6 +131,12 @@ impl Master {
                 self.fences.abort(ha_sys::now(), job);
             }
             Task::Fence { job, command } => self.fences.order(ha_sys::now(), &self.cf.fencing, job, command),
+            Task::Survey {
+                job,
+                names,
+                to_bring_up,
+                limit,
+            } => self.orders.start_program(job, drbd::survey(names, &to_bring_up, limit)),
             // These use a separate link.
             Task::Renew { .. } | Task::Keep { .. } => {}
             Task::Drop { addresses } => self.orders.drop_addresses(&self.leases, addresses),

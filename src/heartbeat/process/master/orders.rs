@@ -15,6 +15,7 @@ use ha_base::time::{Duration, Instant};
 use ha_scripts::Jobs;
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 use ha_scripts::left::{Left, Notes};
+use ha_scripts::runner::Program;
 use ha_sys::netlink::Netlink;
 use std::collections::VecDeque;
 use std::io;
@@ -87,6 +88,10 @@ impl Orders {
             (Some(spec), Verb::Start | Verb::Status) => self.addresses.push_back((job, command, spec)),
             (None, _) => self.scripts.push_back((job, command)),
         }
+    }
+
+    pub fn start_program(&mut self, job: JobId, program: Program) {
+        self.jobs.start_program(ha_sys::now(), job, program);
     }
 
     pub fn abort(&mut self, job: JobId) {

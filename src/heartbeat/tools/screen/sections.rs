@@ -3,6 +3,7 @@
 use super::{Face, LAST, Section, span};
 use crate::tools::table::{Row, Style};
 use ha_base::status::crm::{Crm, Role};
+use ha_base::status::drbd;
 use ha_base::status::vrrp::{RealServer, State};
 use ha_base::status::{FencingState, Group, GroupState, LinkState, NodeKind, NodeState, ProgramState, Status};
 
@@ -15,6 +16,7 @@ pub(super) fn all(status: &Status, face: &Face) -> Vec<Section> {
             .flat_map(|crm| [crm_resources(status, crm), crm_nodes(crm)]),
     );
     all.extend([
+        replicas(status),
         instances(status),
         real_servers(status.vrrp_daemon.as_ref().map_or(&[], |daemon| &daemon.real_servers)),
         nodes(status),
@@ -42,6 +44,33 @@ fn self_fencing(status: &Status) -> Section {
         Row::new(bad_if(quorum.watchdog_fault.is_some()), [device, &stop, &delay])
     });
     Section::of(["WATCHDOG", "TIME TO STOP", "FENCING DELAY"], rows.collect(), 1)
+}
+
+fn replicas(status: &Status) -> Section {
+    let defined = status
+        .replicas()
+        .filter(|(_, replica)| replica.state != drbd::State::Undefined);
+    let rows = defined.map(|(node, replica)| {
+        if replica.connection.is_empty() {
+            return Row::new(
+                Style::Warning,
+                [&replica.resource, &node.name, "-", replica.state.as_str(), "-"],
+            );
+        }
+        let role = if replica.primary { "Primary" } else { "Secondary" };
+        let mut connection = replica.connection.clone();
+        let mut style = bad_if(replica.state != drbd::State::InSync);
+        if let Some(done) = replica.done_permille {
+            connection += &format!(" {}", drbd::percent(done));
+            style = Style::Warning;
+        }
+        let mut disk = replica.disk.clone();
+        if replica.behind {
+            disk += " (OLDER DATA)";
+        }
+        Row::new(style, [&replica.resource, &node.name, role, &connection, &disk])
+    });
+    Section::of(["DRBD", "NODE", "ROLE", "CONNECTION", "DISK"], rows.collect(), 2)
 }
 
 fn groups(status: &Status, face: &Face) -> Section {

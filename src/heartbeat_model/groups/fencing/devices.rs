@@ -3,7 +3,7 @@
 use super::{ASK_WITHIN, CHECK_EVERY, Device, Due, Fencing, REMIND, RESET_WITHIN, RETRY, State, Step, reason};
 use crate::groups::cluster::{Cluster, GroupOrder};
 use crate::groups::task::Task;
-use ha_base::ids::{JobId, NodeName};
+use ha_base::ids::NodeName;
 use ha_base::problem::EVENT;
 use ha_base::problem::IN_STATE;
 use ha_base::time::Instant;
@@ -56,8 +56,7 @@ impl Fencing {
             } else {
                 continue;
             };
-            cluster.scripts.next_job += 1;
-            let job = JobId(cluster.scripts.next_job);
+            let job = cluster.scripts.new_job();
             device.job = Some((job, verb));
             let command = FenceCommand {
                 device: i,
@@ -114,8 +113,7 @@ impl Fencing {
             due.step = Step::Pause(now + RETRY);
             return;
         };
-        cluster.scripts.next_job += 1;
-        let job = JobId(cluster.scripts.next_job);
+        let job = cluster.scripts.new_job();
         due.step = Step::Running { job, device };
         if node.failures == 0 {
             log::info!("Resetting node {name} with [{title}]");

@@ -90,6 +90,12 @@ impl Group {
         self.job().and_then(Job::script) == Some(script)
     }
 
+    /// Whether the current script promotes or demotes DRBD.
+    pub fn changes_drbd_role(&self) -> bool {
+        let job = self.members.next_job();
+        job.is_some_and(|(resource, verb)| verb != Verb::Status && resource.drbd_resource().is_some())
+    }
+
     /// Terminates a running start or status script, because the stop cannot begin before it has ended.
     pub fn abort_start(&mut self, scripts: &mut ScriptQueue) {
         if let State::Busy(_, job) = &mut self.state

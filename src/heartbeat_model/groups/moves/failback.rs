@@ -9,6 +9,7 @@ use crate::groups::files::{has_other_file, keeps_away};
 use crate::groups::group::Group;
 use crate::groups::hb3::{self, Ability};
 use crate::groups::peer::{Hears, Peer};
+use crate::groups::replication::{Lag, lag};
 use crate::groups::set::Set;
 use crate::groups::siblings;
 use ha_conf::AutoFailback;
@@ -23,33 +24,38 @@ fn awaits_reload(cluster: &Cluster, peer: &Peer) -> bool {
 }
 
 pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
-    loop {
-        let is_due = |p: &&Peer| {
-            p.failback_due && p.can_serve() && p.has_reported && !p.has_gap && !cluster.marks.standbys_differ_on(p)
-        };
-        let peer = cluster
-            .peers
-            .values()
-            .filter(is_due)
-            .find(|peer| !awaits_reload(cluster, peer))?;
+    let is_due = |p: &&Peer| {
+        p.failback_due && p.can_serve() && p.has_reported && !p.has_gap && !cluster.marks.standbys_differ_on(p)
+    };
+    let due = cluster
+        .peers
+        .values()
+        .filter(is_due)
+        .filter(|peer| !awaits_reload(cluster, peer));
+    for to in due.map(|peer| peer.name.clone()).collect::<Vec<_>>() {
+        let peer = cluster.peers.get(&to)?;
         if cluster.mode != AutoFailback::On
             || !hb3::accepts_failback(peer)
             || is_blocked_for(cluster, &peer.name, Set::FOREIGN)
         {
             return None;
         }
-        let to = peer.name.clone();
         let mut lists = siblings::together(cluster, |g| g.spec.node == to && g.is_wanted_here() && !g.removed);
         lists.retain(|groups| {
             !siblings::is_stuck(cluster, groups[0]) && !groups.iter().any(|g| g.is_paused || peer.failed(g.key()))
         });
+        let awaits_disks = lists
+            .extract_if(.., |groups| lag::of_peer(cluster, peer, groups[0]) != Lag::None)
+            .count()
+            > 0;
         let keys: Vec<_> = lists.iter().flatten().map(|g| g.key().clone()).collect();
         if !keys.is_empty() {
             let (to, request, why) = (Some(to), Request::of_set(Set::FOREIGN), "auto_failback".to_owned());
             return Some(Move { keys, to, request, why });
         }
-        cluster.peers.get_mut(&to)?.failback_due = false;
+        cluster.peers.get_mut(&to)?.failback_due = awaits_disks;
     }
+    None
 }
 
 /// Whether every line of the group's family is either running or down. A failback would leave any other behind.
@@ -84,6 +90,10 @@ pub fn to_this_node(cluster: &mut Cluster, fencing: &Fencing) -> Option<Request>
         false => return None,
     };
     lists.retain(|groups| is_at_rest(cluster, groups[0]) && !groups.iter().any(|g| g.place.sent_away));
+    lists.retain(|groups| {
+        let mut owners = cluster.peers.values().filter(|peer| peer.runs(groups[0]));
+        owners.all(|owner| lag::between(&owner.disks.replicas, &cluster.disks.replicas, groups[0]).0 == Lag::None)
+    });
     lists.retain(|groups| groups.iter().any(|g| wants_failback(g)) && groups.iter().all(is_ready));
     let keys: Vec<_> = lists.iter().flatten().map(|g| g.key().clone()).collect();
     for key in &keys {

@@ -7,6 +7,7 @@ use crate::groups::cluster::Cluster;
 use crate::groups::group::Group;
 use crate::groups::hb3::{self, Ability};
 use crate::groups::peer::ClaimState;
+use crate::groups::replication::{Lag, lag};
 use crate::groups::set::Set;
 use crate::groups::{candidates, siblings};
 use crate::transitions::Kind;
@@ -111,9 +112,14 @@ impl Giving {
         let keys: sorted::Set<ResourceName> = keys.into_iter().collect();
         let lists = request.lists(cluster, |g| keys.contains(g.key()) && is_given(g));
         let taker_of = |groups: &Vec<&Group>| {
+            let is_current = |peer| {
+                groups
+                    .iter()
+                    .all(|group| lag::of_peer(cluster, peer, group) <= request.accepted_lag)
+            };
             let peer = match to {
-                Some(_) => chosen.filter(|p| p.can_serve())?,
-                None => candidates::successor(cluster, groups, request.accepts)?,
+                Some(_) => chosen.filter(|p| p.can_serve() && is_current(p))?,
+                None => candidates::successor(cluster, groups, request.accepts, request.accepted_lag)?,
             };
             (request.named.is_none() || peer.can(Ability::MoveSingleGroups)).then_some(&peer.name)
         };
@@ -220,6 +226,11 @@ impl Giving {
             add_siblings(cluster, &mut self.keys);
         }
         add_blocked_followers(cluster, &mut self.keys);
+        for group in cluster.groups.iter_mut().filter(|group| !group.family_disks.is_empty()) {
+            if self.includes(group.key()) {
+                group.place.accepted_lag = self.request.accepted_lag;
+            }
+        }
         let batches = BatchedRelease::begin(cluster, self.keys.clone(), format!("handed over to {to}"));
         (self.step, self.until) = (Step::Releasing(batches), cluster.clock.now() + MOVE_WITHIN);
         Some(Say::Report(Some("standby")))
@@ -265,6 +276,11 @@ impl Giving {
                 // A group may have failed there and been acquired here again, while others are still being stopped.
                 if !groups().all(|g| g.is_stopped() || g.is_wanted_here()) {
                     return Continue(None);
+                }
+                if self.request.accepted_lag < Lag::Older && groups().any(|group| lag::is_only_here(cluster, group)) {
+                    return Break(Err(format!(
+                        "DRBD was disconnected during the move, so {to} has older data; restarting the resources here"
+                    )));
                 }
                 self.step = Step::Given;
                 hb3::gave(cluster, &to, set);

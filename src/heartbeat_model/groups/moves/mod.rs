@@ -23,6 +23,7 @@ use super::hb3::{self, Ability, Event};
 use super::inheritance::{OpenMove, Stage};
 use super::messages::TO;
 use super::peer::Peer;
+use super::replication::Lag;
 use super::set::Set;
 use giving::Giving;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
@@ -203,6 +204,7 @@ impl Moves {
             let why = format!("node {from} requested it with hb_takeover");
             let to = Some(from.clone());
             let request = Request {
+                accepted_lag: Lag::accepted_by(message),
                 may_separate: message.get(GROUPS).is_some() && message.get(WHOLE).is_none(),
                 ..Request::of_set(covering_set(cluster, &keys))
             };
@@ -211,8 +213,16 @@ impl Moves {
     }
 
     /// Queues a move that a fault has made necessary.
-    pub fn give(&mut self, cluster: &mut Cluster, keys: Vec<ResourceName>, to: Option<NodeName>, why: &str) {
+    pub fn give(
+        &mut self,
+        cluster: &mut Cluster,
+        keys: Vec<ResourceName>,
+        to: Option<NodeName>,
+        accepted_lag: Lag,
+        why: &str,
+    ) {
         let request = Request {
+            accepted_lag,
             is_failover: true,
             ..Request::of_set(covering_set(cluster, &keys))
         };
@@ -227,7 +237,7 @@ impl Moves {
         log::error!(target: IN_STATE, "CRIT: group {}: Giving up resources due to failure: {why}", group.key());
         group.failures.set_pending(Some(why));
         let keys = vec![group.key().clone()];
-        self.give(cluster, keys, Some(to), "it has failed on this node");
+        self.give(cluster, keys, Some(to), Lag::None, "it has failed on this node");
     }
 
     /// Offers group `i`, which could not be started, to a peer that does not notice that by itself. The scripts of
@@ -238,7 +248,7 @@ impl Moves {
         cluster.groups[i].place.is_unoffered = to.is_none();
         if to.is_some() && cluster.phase == Phase::Serving && cluster.mode != AutoFailback::Legacy {
             let keys = vec![cluster.groups[i].key().clone()];
-            self.give(cluster, keys, to, "it cannot be started here");
+            self.give(cluster, keys, to, Lag::None, "it cannot be started here");
         }
     }
 

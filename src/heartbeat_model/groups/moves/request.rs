@@ -5,6 +5,7 @@ use crate::groups::fencing::Fencing;
 use crate::groups::fitness::Fitness;
 use crate::groups::gate::Obstacle;
 use crate::groups::group::Group;
+use crate::groups::replication::{self, Lag, lag};
 use crate::groups::set::Set;
 use crate::groups::siblings;
 use ha_base::ids::{NodeName, ResourceName};
@@ -24,6 +25,7 @@ pub struct Request {
     pub may_separate: bool,
     /// The worst fitness that the taker may have, however fit the owner is.
     pub accepts: Fitness,
+    pub accepted_lag: Lag,
     /// A fault is the cause. Only the giver knows that.
     pub is_failover: bool,
 }
@@ -47,6 +49,7 @@ impl Request {
             set,
             named,
             accepts,
+            accepted_lag: Lag::None,
             may_separate: false,
             is_failover: false,
         }
@@ -79,6 +82,9 @@ impl Request {
         if cluster.is_in_standby {
             return Some(Obstacle::Standby.to_string());
         }
+        if let Some(why) = self.objection_to_disk(cluster, group) {
+            return Some(why);
+        }
         let unready = group.unready.as_ref().filter(|_| group.place.unserved.is_none())?;
         let owners = cluster.peers.values().filter(|p| p.runs(group));
         let worst = owners
@@ -88,6 +94,24 @@ impl Request {
             Fitness::Barred => Some(unready.why().to_owned()),
             here => (here > worst).then(|| format!("{}; use --force to move it anyway", unready.why())),
         }
+    }
+
+    fn objection_to_disk(&self, cluster: &Cluster, group: &Group) -> Option<String> {
+        if self.accepted_lag == Lag::Older {
+            return lag::unusable(&cluster.disks.replicas, group);
+        }
+        if let Some(owner) = cluster
+            .peers
+            .values()
+            .find(|peer| peer.alive && peer.holds(group.key()))
+        {
+            return lag::explain(
+                lag::between(&owner.disks.replicas, &cluster.disks.replicas, group),
+                &cluster.me,
+            );
+        }
+        let (resource, peer) = replication::newer_data(cluster, group)?;
+        Some(Obstacle::OlderDisk(resource.to_owned(), peer.name.clone()).to_string())
     }
 
     pub fn report(

@@ -3,6 +3,7 @@
 use super::{Move, Request};
 use crate::groups::cluster::Cluster;
 use crate::groups::fitness::Fitness;
+use crate::groups::replication::Lag;
 use crate::groups::set::Set;
 use crate::groups::{candidates, siblings};
 
@@ -12,7 +13,7 @@ pub fn next(cluster: &Cluster) -> Option<Move> {
     }
     let mut lists = siblings::together(cluster, |g| g.is_wanted_here() && !g.removed);
     lists.retain(|groups| {
-        let taker = candidates::successor(cluster, groups, Fitness::Ready);
+        let taker = candidates::successor(cluster, groups, Fitness::Ready, Lag::None);
         !siblings::is_stuck(cluster, groups[0])
             && taker.is_some_and(|peer| peer.has_reported && !cluster.marks.standbys_differ_on(peer))
     });

@@ -53,6 +53,7 @@ impl Sim {
             groups: Inheritance {
                 held: m.held.clone(),
                 reset_for: m.reset_for.clone(),
+                drbd_leads: m.drbd_leads.clone(),
                 marks: m.marks.to_json().to_string(),
                 ..Inheritance::default()
             },
@@ -152,6 +153,7 @@ impl Sim {
                 master.saved = checkpoint.encode();
                 m.heir.iter_mut().for_each(|kept| kept.clone_from(&master.saved));
                 m.reset_for.clone_from(&checkpoint.groups.reset_for);
+                m.drbd_leads.clone_from(&checkpoint.groups.drbd_leads);
                 m.marks = Marks::parse(&checkpoint.groups.marks).unwrap_or_default();
                 let held = checkpoint.groups.held.iter();
                 m.held = held.map(|group| HeldGroup::leftover(group.resources.clone())).collect();

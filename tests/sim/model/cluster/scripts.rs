@@ -1,18 +1,51 @@
 //! Resource scripts, as the master runs them. A script outlives the core that asked for it.
 
 use super::{Sim, What};
+use crate::model::drbd;
 use crate::model::machine::{instance, script_of};
 use crate::model::plan::is_address;
 use crate::model::trace::Line;
 use ha_base::ids::JobId;
+use ha_base::json::Typed;
 use ha_base::time::Duration;
 use ha_heartbeat_model::Event;
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 
 /// The time that an aborted script takes to end.
 const ABORTED_AFTER: Duration = Duration::from_millis(10);
+const SURVEYED_AFTER: Duration = Duration::from_millis(30);
 
 impl Sim {
+    pub(super) fn advance_drbd(&mut self) {
+        if let Some(drbd) = &mut self.drbd {
+            let has_network = (0..2).all(|node| !self.net.is_broken(0, node) && !self.net.path(0, node, 1 - node).cut);
+            drbd.advance(self.now, &self.machines, has_network);
+        }
+    }
+
+    pub(super) fn survey(&mut self, node: usize, job: JobId, brings_up: bool) {
+        if let Some(drbd) = &mut self.drbd {
+            drbd.sides[node].is_up |= brings_up;
+        }
+        self.advance_drbd();
+        let replicas: Vec<_> = self.drbd.iter().map(|drbd| drbd.survey(self.now, node)).collect();
+        let outcome = Outcome {
+            exit: Exit::Code(0),
+            output: replicas.to_json().to_string(),
+            took: SURVEYED_AFTER,
+        };
+        let life = self.machines[node].life;
+        self.push(
+            self.now + SURVEYED_AFTER,
+            What::JobEnds {
+                node,
+                life,
+                job,
+                outcome,
+            },
+        );
+    }
+
     pub(super) fn abort_script(&mut self, node: usize, job: JobId) {
         if let Some(number) = self.machines[node].abort(job) {
             self.push(self.now + ABORTED_AFTER, What::ScriptEnds { node, number });
@@ -69,6 +102,14 @@ impl Sim {
     }
 
     pub(super) fn end_script(&mut self, node: usize, number: u64) {
+        if self.drbd.as_ref().is_some_and(|drbd| !drbd.can_promote(node))
+            && let Some(script) = self.machines[node].scripts.get_mut(&number)
+            && script.command.verb == Verb::Start
+            && script.command.resource.name == *drbd::RESOURCE
+        {
+            // Unlike a failure with an exit code, this never takes effect.
+            script.exit = Exit::NotStarted("DRBD refuses the promotion".to_owned());
+        }
         let Some((script, outcome)) = self.machines[node].end(number, self.now, &mut self.random) else {
             return;
         };

@@ -1,0 +1,82 @@
+//! A node's copy of a DRBD resource.
+
+use crate::{json_structs, words};
+
+/// In place of a name, this stands for every resource in drbd.conf.
+pub const ALL: &str = "all";
+
+words! {
+    pub enum State {
+        Unknown = "unknown",
+        /// The node has yet to query it.
+        Pending = "pending",
+        /// It is not in the node's drbd.conf, or the tools are not installed.
+        Undefined = "undefined",
+        Down = "down",
+        /// It is disconnected, and will not reconnect by itself.
+        StandAlone = "standalone",
+        Connecting = "connecting",
+        /// It is connected, but this disk is not up to date.
+        Target = "target",
+        /// It is connected, but the peer's disk is not up to date.
+        Source = "source",
+        /// It is in sync with only some of its peers.
+        Partial = "partial",
+        InSync = "in_sync",
+    }
+}
+
+impl State {
+    pub fn is_connected(self) -> bool {
+        matches!(self, Self::Target | Self::Source | Self::Partial | Self::InSync)
+    }
+
+    /// An unknown state is neither connected nor disconnected.
+    pub fn is_disconnected(self) -> bool {
+        matches!(self, Self::Down | Self::StandAlone | Self::Connecting)
+    }
+}
+
+json_structs! {
+    pub struct Replica {
+        pub resource: String,
+        pub state: State,
+        pub primary: bool,
+        /// DRBD's words for the worst volume.
+        pub connection: String,
+        pub disk: String,
+        /// The progress of a resynchronization.
+        pub done_permille: Option<u64>,
+        /// Why it cannot be queried or brought up. Only the node itself has this.
+        pub error: Option<String>,
+        /// Not 0 if this disk may have writes that another lacks. The node that last served them has the highest value.
+        pub lead: u64,
+        /// Another node has newer data, which this one cannot reach.
+        pub behind: bool,
+    }
+}
+
+impl Replica {
+    pub fn new(resource: &str, state: State) -> Self {
+        Self {
+            resource: resource.to_owned(),
+            state,
+            ..Self::default()
+        }
+    }
+
+    /// DRBD also says this of a disconnected disk that has missed writes.
+    pub fn is_up_to_date(&self) -> bool {
+        self.disk == "UpToDate"
+    }
+
+    /// Whether this argument of drbddisk selects it.
+    pub fn is_called(&self, name: &str) -> bool {
+        name == ALL || name == self.resource
+    }
+}
+
+/// For example, `12.5%`.
+pub fn percent(permille: u64) -> String {
+    format!("{}.{}%", permille / 10, permille % 10)
+}

@@ -1,0 +1,108 @@
+//! Summarizes the volumes and peers of a resource for the daemon.
+
+use super::row::Row;
+use super::words::{Connection, Disk, Role};
+use ha_base::status::drbd::{Replica, State};
+
+pub fn summarize(resource: &str, rows: &[Row]) -> Replica {
+    // A diskless client, such as a tiebreaker, has no copy of the data.
+    let mut mirrors: Vec<&Row> = rows.iter().filter(|row| !row.peer_client).collect();
+    if mirrors.is_empty() {
+        mirrors.extend(rows);
+    }
+    let Some(worst) = mirrors.iter().min_by_key(|row| state(row)) else {
+        return Replica::new(resource, State::Down);
+    };
+    let state_towards = |peer: &str| {
+        mirrors
+            .iter()
+            .filter(|row| row.peer == peer)
+            .map(|row| state(row))
+            .min()
+    };
+    let best = mirrors.iter().filter_map(|row| state_towards(&row.peer)).max();
+    let mut replica = Replica::new(resource, best.unwrap_or_default());
+    if replica.state == State::InSync && state(worst) != State::InSync {
+        replica.state = State::Partial;
+    }
+    replica.primary = rows.iter().any(|row| row.role == Role::Primary);
+    replica.connection = worst.connection.to_string();
+    replica.disk = rows.iter().map(|row| row.disk).fold(worst.disk, Disk::min).to_string();
+    let syncing = mirrors.iter().filter(|row| row.connection.is_sync());
+    replica.done_permille = syncing
+        .map(|row| row.progress.as_ref().map_or(0, |p| p.done.into()))
+        .min();
+    replica
+}
+
+fn state(row: &Row) -> State {
+    if row.connection <= Connection::Disconnecting {
+        State::StandAlone
+    } else if !row.connection.is_up() || row.peer_disk == Disk::DUnknown {
+        State::Connecting
+    } else if row.disk != Disk::UpToDate && !row.client {
+        State::Target
+    } else if row.peer_disk != Disk::UpToDate || row.connection.is_sync() {
+        State::Source
+    } else {
+        State::InSync
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `PEER CONNECTION DISK PEER-DISK`
+    fn row(text: &str) -> Row {
+        let words: Vec<&str> = text.split(' ').collect();
+        Row {
+            peer: words[0].to_owned(),
+            peer_client: words[0] == "client",
+            connection: Connection::parse(words[1]).unwrap(),
+            disk: Disk::parse(words[2]).unwrap(),
+            peer_disk: Disk::parse(words[3]).unwrap(),
+            ..Row::unconfigured("r0", 0, Some(0))
+        }
+    }
+
+    #[test]
+    fn a_handshake_is_not_a_connection() {
+        let dump = "exists resource name:r0 role:Secondary\nexists connection name:r0 connection:Connected role:Unknown\n\
+                    exists device name:r0 volume:0 minor:0 disk:UpToDate\n\
+                    exists peer-device name:r0 volume:0 replication:Off peer-disk:DUnknown\nexists -\n";
+        let replica = summarize("r0", &crate::events::rows(dump).unwrap());
+        assert_eq!(
+            (replica.state, &*replica.connection),
+            (State::Connecting, "WFReportParams")
+        );
+    }
+
+    #[test]
+    fn the_worst_volume_and_the_best_peer_decide() {
+        const GOOD: &str = "a Connected UpToDate UpToDate";
+        #[rustfmt::skip]
+        let table: [(&[&str], State, bool); 11] = [
+            (&[],                                              State::Down,       false),
+            (&[GOOD],                                          State::InSync,     false),
+            (&["a VerifyS UpToDate UpToDate"],                 State::InSync,     false),
+            (&["a StandAlone UpToDate DUnknown"],              State::StandAlone, false),
+            (&["a NetworkFailure UpToDate DUnknown"],          State::Connecting, false),
+            (&["a Connected UpToDate Diskless"],               State::Source,     false),
+            (&["a Connected Diskless UpToDate"],               State::Target,     false),
+            (&["a PausedSyncT Inconsistent UpToDate"],         State::Target,     true),
+            (&[GOOD, "a SyncSource UpToDate Inconsistent"],    State::Source,     true),
+            (&[GOOD, "b WFConnection UpToDate DUnknown"],      State::Partial,    false),
+            (&[GOOD, "client WFConnection UpToDate DUnknown"], State::InSync,     false),
+        ];
+        for (lines, state, has_progress) in table {
+            let rows: Vec<Row> = lines.iter().copied().map(row).collect();
+            let replica = summarize("r0", &rows);
+            assert_eq!(
+                (replica.state, replica.done_permille.is_some()),
+                (state, has_progress),
+                "{lines:?}"
+            );
+        }
+    }
+}

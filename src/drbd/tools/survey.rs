@@ -1,0 +1,73 @@
+//! `drbdctl survey`, with which the daemon queries its resources and brings them up.
+
+use super::programs::{self, Fault, QUESTION};
+use super::{disk, inspect};
+use crate::dopd::DrbdName;
+use crate::{Role, replica};
+use ha_base::paths;
+use ha_base::status::drbd::{ALL, Replica, State};
+use ha_sys::files;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Both lists are arguments of drbddisk.
+pub fn run(names: &[String], to_bring_up: &[String]) -> Result<Vec<Replica>, Fault> {
+    if is_rehearsal() {
+        return Ok(Vec::new());
+    }
+    let mut errors = bring_up(expand(to_bring_up)?)?;
+    let rows = inspect::rows()?;
+    let mut replicas = Vec::new();
+    for name in expand(names)? {
+        let mut replica = replica::summarize(name.as_str(), &inspect::select(&rows, &name));
+        if replica.state == State::Down {
+            match inspect::look_up(&name, QUESTION) {
+                Ok(true) => replica.error = errors.remove(&name),
+                Ok(false) | Err(Fault::Missing(_)) => replica.state = State::Undefined,
+                Err(fault) => replica.error = Some(fault.to_string()),
+            }
+        }
+        replicas.push(replica);
+    }
+    Ok(replicas)
+}
+
+/// The nodes of a lab share the kernel with their host, whose devices they must leave alone.
+fn is_rehearsal() -> bool {
+    files::read_plain(&paths::resource_d().join("drbddisk"), 4096).is_ok_and(|text| text.contains(paths::LAB_STUB))
+}
+
+/// Invalid names are omitted, because drbddisk reports them.
+fn expand(names: &[String]) -> Result<BTreeSet<DrbdName>, Fault> {
+    let mut expanded: BTreeSet<DrbdName> = names.iter().filter_map(|name| name.parse().ok()).collect();
+    if names.iter().any(|name| name == ALL) {
+        match inspect::resources(QUESTION) {
+            Ok(configured) => expanded.extend(configured),
+            Err(_) => expanded.extend(inspect::rows()?.iter().filter_map(|row| row.resource.parse().ok())),
+        }
+    }
+    Ok(expanded)
+}
+
+/// Returns the reasons for the failures. A resource that is up is not touched, because it may have been disconnected on purpose.
+fn bring_up(names: BTreeSet<DrbdName>) -> Result<BTreeMap<DrbdName, String>, Fault> {
+    let mut errors = BTreeMap::new();
+    let mut started = Vec::new();
+    for name in names {
+        if !inspect::rows_of(&name)?.is_empty() {
+            continue;
+        }
+        let Err(fault) = programs::good("drbdadm", &["adjust", name.as_str()], QUESTION) else {
+            started.push(name);
+            continue;
+        };
+        // The backing device may appear later, and only a resource that is down is brought up again.
+        if inspect::rows_of(&name)?.iter().any(|row| row.role == Role::Secondary) {
+            programs::run("drbdadm", &["down", name.as_str()], QUESTION)?;
+        }
+        errors.insert(name, fault.to_string());
+    }
+    if !started.is_empty() {
+        disk::await_peers(&started)?;
+    }
+    Ok(errors)
+}

@@ -1,0 +1,124 @@
+//! Keeps groups away from DRBD disks that lack their latest writes.
+//!
+//! DRBD calls a disconnected disk up to date, and after a split brain it cannot tell which disk the clients have used. So an
+//! owner whose writes are not mirrored takes the *lead*, and keeps it until the disks are in sync. A node that cannot reach
+//! the data of a higher lead is *behind*, and starts no line of that family. Both facts are sent with the claims.
+//!
+//! The lead of a node that was stopped stays in force. That of a dead node does not: only DRBD's fencing prevents a failover.
+//!
+//! * `survey`: when DRBD is queried and brought up, and what waits for the answer
+//! * `leads`: who has the lead, and who is behind; `formats`: the message field and the file
+//! * `lag`: the consequences for a move
+
+mod formats;
+pub(super) mod lag;
+pub(super) mod leads;
+pub(super) mod survey;
+
+pub(super) use formats::{DRBD, field, restore, stored};
+pub use lag::Lag;
+
+use super::cluster::Cluster;
+use super::group::Group;
+use super::peer::Peer;
+use ha_base::ids::NodeName;
+use ha_base::sorted::Map;
+use ha_base::status::drbd::{Replica, State};
+use ha_base::time::{Duration, Instant};
+
+/// DRBD notices a lost connection within this time. With its default timers, it takes 11 s.
+const NOTICED_WITHIN: Duration = Duration::from_secs(30);
+
+/// The DRBD resources of this node.
+#[derive(Debug, Default)]
+pub struct Disks {
+    pub replicas: Vec<Replica>,
+    histories: Map<String, History>,
+    /// When the ping node that last died had stopped responding.
+    pub ping_lost_at: Option<Instant>,
+}
+
+/// What this node remembers about a resource.
+#[derive(Debug, Default)]
+struct History {
+    lead: u64,
+    /// At the last successful survey, it was primary for a group.
+    was_in_use: bool,
+    was_in_sync: bool,
+    /// When a survey first found that it was no longer in sync.
+    parted_at: Option<Instant>,
+}
+
+/// The DRBD resources of a peer, as it has last reported them.
+#[derive(Debug, Default)]
+pub struct PeerDisks {
+    pub replicas: Vec<Replica>,
+    leads_changed_at: Instant,
+    /// The peer is stopping, or was stopped.
+    has_left: bool,
+}
+
+impl PeerDisks {
+    pub fn read(&mut self, field: &str, now: Instant) {
+        let replicas = formats::parse(field);
+        if !replicas.iter().map(|r| r.lead).eq(self.replicas.iter().map(|r| r.lead)) {
+            self.leads_changed_at = now;
+        }
+        self.replicas = replicas;
+    }
+}
+
+/// The replicas of this node or of a peer.
+pub(super) fn on<'a>(cluster: &'a Cluster, node: &NodeName) -> &'a [Replica] {
+    cluster
+        .peers
+        .get(node)
+        .map_or(&cluster.disks.replicas, |peer| &peer.disks.replicas)
+}
+
+fn find<'a>(replicas: &'a [Replica], resource: &str) -> Option<&'a Replica> {
+    replicas.iter().find(|replica| replica.resource == resource)
+}
+
+/// The replicas that the group or its siblings use.
+fn used_by<'a>(replicas: &'a [Replica], group: &'a Group) -> impl Iterator<Item = &'a Replica> {
+    replicas
+        .iter()
+        .filter(|replica| group.family_disks.iter().any(|name| replica.is_called(name)))
+}
+
+/// The DRBD resources on the group's own line.
+pub(super) fn names(group: &Group) -> impl Iterator<Item = &str> {
+    group
+        .spec
+        .resources
+        .iter()
+        .filter_map(|resource| resource.drbd_resource())
+}
+
+/// Whether the node with these replicas refuses to start the group.
+pub(super) fn is_behind(replicas: &[Replica], group: &Group) -> bool {
+    used_by(replicas, group).any(|replica| replica.behind)
+}
+
+/// The resource on which this node is behind, and the node that has the newer data.
+pub(super) fn newer_data<'a>(cluster: &'a Cluster, group: &'a Group) -> Option<(&'a str, &'a Peer)> {
+    let ours = used_by(&cluster.disks.replicas, group).find(|replica| replica.behind)?;
+    Some((&ours.resource, leads::leader(cluster, ours)?))
+}
+
+/// Whether a node that has just started has yet to query the group's resources. It may have the newer data.
+pub(super) fn is_pending(cluster: &Cluster, group: &Group) -> bool {
+    let has_pending = |replicas| used_by(replicas, group).any(|replica| replica.state == State::Pending);
+    let is_awaited = |peer: &Peer| peer.alive && !cluster.clock.has_passed(peer.silent_since + survey::BRING_UP_WITHIN);
+    has_pending(&cluster.disks.replicas)
+        || cluster
+            .peers
+            .values()
+            .any(|peer| has_pending(&peer.disks.replicas) && is_awaited(peer))
+}
+
+/// Whether both nodes know that the group has its data on DRBD.
+pub(super) fn is_shared_with(peer: &Peer, group: &Group) -> bool {
+    used_by(&peer.disks.replicas, group).next().is_some()
+}

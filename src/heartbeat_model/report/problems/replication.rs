@@ -1,0 +1,92 @@
+//! One problem for each DRBD resource that is not mirrored.
+
+use crate::report::problems::{Found, because};
+use ha_base::sorted::Map;
+use ha_base::status::drbd::{Replica, State, percent};
+use ha_base::status::{Node, ProblemKind as Kind, Status};
+
+type Copies<'a> = [(&'a Node, &'a Replica)];
+
+pub(super) fn drbd(status: &Status, found: &mut Found) {
+    let mut resources: Map<&str, Vec<_>> = Map::new();
+    for (node, replica) in status.replicas().filter(|(_, replica)| replica.state != State::Pending) {
+        resources.entry(&replica.resource).or_default().push((node, replica));
+    }
+    for (resource, copies) in &resources {
+        // If no node knows the resource, drbddisk either fails or is the site's own script.
+        if copies.iter().any(|(_, replica)| replica.state != State::Undefined) {
+            of_resource(status, resource, copies, found);
+        }
+    }
+}
+
+fn of_resource(status: &Status, resource: &str, copies: &Copies<'_>, found: &mut Found) {
+    for (node, replica) in copies.iter().filter(|(_, replica)| replica.state == State::Unknown) {
+        let why = because(replica.error.as_deref());
+        let text = format!(
+            "the state of DRBD {resource} on {} is unknown{why}; run drbdctl status there",
+            node.name
+        );
+        found.warning(Kind::Replication, text, None);
+    }
+    // A node that is down or undefined in spite of this has no disk in the resource.
+    let has_mirror = copies.iter().any(|(_, replica)| replica.state == State::InSync);
+    let is_faulty = |state| match state {
+        State::Unknown | State::Pending | State::InSync => false,
+        State::Undefined | State::Down => !has_mirror,
+        State::StandAlone | State::Connecting | State::Target | State::Source | State::Partial => true,
+    };
+    let faulty = copies.iter().filter(|(_, replica)| is_faulty(replica.state));
+    let Some((node, worst)) = faulty.min_by_key(|(_, replica)| replica.state) else {
+        return;
+    };
+    if let Some(permille) = worst.done_permille {
+        let direction = if worst.state == State::Target { "to" } else { "from" };
+        let progress = if permille > 0 {
+            format!(" ({} done)", percent(permille))
+        } else {
+            String::new()
+        };
+        let text = format!(
+            "DRBD {resource} is resynchronizing {direction} {}{progress}; keep both nodes running",
+            node.name
+        );
+        return found.warning(Kind::Resynchronization, text, None);
+    }
+    let older = copies.iter().find(|(_, replica)| replica.behind);
+    let older = older
+        .map(|(node, _)| format!(", and {} has older data", node.name))
+        .unwrap_or_default();
+    let text = format!("DRBD {resource} is NOT MIRRORED{older}: {}", cause(status, node, worst));
+    found.add(!is_planned(status), Kind::Replication, text, None);
+}
+
+/// The crm stops DRBD on a node in standby.
+fn is_planned(status: &Status) -> bool {
+    status
+        .members()
+        .any(|node| status.is_in_standby(node) && (node.stopped.is_some() || status.crm.is_some()))
+}
+
+fn cause(status: &Status, node: &Node, replica: &Replica) -> String {
+    let Replica { resource, disk, .. } = replica;
+    let name = &node.name;
+    let absent = status.members().find(|node| !node.is_running());
+    match (replica.state, absent) {
+        (State::Undefined, _) => {
+            format!("it is not configured on {name}; install drbd-utils and the resource's file there")
+        }
+        (State::Down, _) if status.crm.is_some() => format!("it is down on {name}; see crm status"),
+        (State::Down, _) => format!(
+            "it is down on {name}{}; run drbdadm adjust {resource} there",
+            because(replica.error.as_deref())
+        ),
+        (State::StandAlone, _) => {
+            format!("it is StandAlone on {name}, possibly after a split brain; run drbdctl recover {resource}")
+        }
+        (State::Target, _) => format!("its disk on {name} is {disk}; see the kernel log there, and hb_troubleshoot(7)"),
+        (State::Source, _) => format!("the peer of {name} has no up-to-date disk; see the kernel log there"),
+        (_, Some(absent)) => format!("it is not connected; bring {} back", absent.name),
+        (_, None) => "it is not connected; check the replication link and the firewall".to_owned(),
+    }
+}

@@ -1,0 +1,136 @@
+//! The DRBD resource r0 on two machines, without a fencing policy. A primary is always being written to. tests/vm/replication.rs
+//! runs the main cases on the real module.
+
+use super::machine::Machine;
+use ha_base::status::drbd::{Replica, State};
+use ha_base::time::{Duration, Instant};
+
+pub const RESOURCE: &str = "drbddisk::r0";
+const PRIMARY_NOTICES: Duration = Duration::from_secs(6);
+const SECONDARY_NOTICES: Duration = Duration::from_secs(10);
+const RESYNC: Duration = Duration::from_secs(40);
+
+#[derive(Debug, Default)]
+pub struct Side {
+    pub is_up: bool,
+    is_primary: bool,
+    /// It reports a connection until this time.
+    connected_until: Instant,
+    /// It has writes that the other disk lacks.
+    has_more: bool,
+    is_inconsistent: bool,
+}
+
+#[derive(Debug, Default)]
+pub struct Drbd {
+    pub sides: [Side; 2],
+    pub is_cut: bool,
+    /// The promotions after which the clients missed rows.
+    pub losses: u32,
+    connected_at: Option<Instant>,
+    last_primary: usize,
+}
+
+impl Drbd {
+    pub fn is_split(&self) -> bool {
+        self.sides.iter().all(|side| side.has_more)
+    }
+
+    pub fn discard(&mut self, victim: usize) {
+        self.sides[victim].has_more = false;
+    }
+
+    pub fn can_promote(&self, node: usize) -> bool {
+        if self.connected_at.is_some() {
+            !self.sides[1 - node].is_primary
+        } else {
+            !self.sides[node].is_inconsistent
+        }
+    }
+
+    /// Follows the machines and their scripts.
+    pub fn advance(&mut self, now: Instant, machines: &[Machine], has_network: bool) {
+        for (side, machine) in self.sides.iter_mut().zip(machines) {
+            side.is_up &= machine.powered;
+            side.is_primary &= machine.powered;
+        }
+        let has_link = has_network && !self.is_cut && self.sides.iter().all(|side| side.is_up);
+        if has_link && !self.is_split() {
+            self.connect(now);
+        } else if self.connected_at.take().is_some() {
+            for side in &mut self.sides {
+                side.connected_until = now
+                    + if side.is_primary {
+                        PRIMARY_NOTICES
+                    } else {
+                        SECONDARY_NOTICES
+                    };
+            }
+        }
+        let resource = RESOURCE.parse().expect("a resource name");
+        for (node, machine) in machines.iter().enumerate() {
+            self.set_role(now, node, machine.runs(&resource));
+        }
+    }
+
+    fn connect(&mut self, now: Instant) {
+        let is_complete = now >= *self.connected_at.get_or_insert(now) + RESYNC;
+        for node in 0..2 {
+            self.sides[node].connected_until = Instant::NEVER;
+            self.sides[node].has_more &= !is_complete;
+            self.sides[1 - node].is_inconsistent = self.sides[node].has_more;
+        }
+    }
+
+    fn set_role(&mut self, now: Instant, node: usize, is_primary: bool) {
+        let is_alone = self.connected_at.is_none();
+        let has_changed = is_primary != self.sides[node].is_primary;
+        if has_changed && is_primary {
+            let misses_rows = is_alone && self.last_primary != node && self.sides[1 - node].has_more;
+            self.losses += u32::from(misses_rows);
+            self.last_primary = node;
+        }
+        let side = &mut self.sides[node];
+        // A mount or an unmount waits until DRBD has given up on the peer.
+        if is_alone && (has_changed || (is_primary && now >= side.connected_until)) {
+            side.connected_until = now;
+            side.has_more = !side.is_inconsistent;
+        }
+        side.is_primary = is_primary;
+        side.is_up |= is_primary;
+    }
+
+    pub fn survey(&self, now: Instant, node: usize) -> Replica {
+        let side = &self.sides[node];
+        if !side.is_up {
+            return Replica::new("r0", State::Down);
+        }
+        let state = if now >= side.connected_until {
+            if self.is_split() {
+                State::StandAlone
+            } else {
+                State::Connecting
+            }
+        } else if side.is_inconsistent {
+            State::Target
+        } else if side.has_more {
+            State::Source
+        } else {
+            State::InSync
+        };
+        let mut replica = Replica::new("r0", state);
+        replica.primary = side.is_primary;
+        replica.disk = if side.is_inconsistent {
+            "Inconsistent"
+        } else {
+            "UpToDate"
+        }
+        .to_owned();
+        if matches!(state, State::Source | State::Target) {
+            replica.done_permille = self
+                .connected_at
+                .map(|at| (now - at).as_secs() * 1000 / RESYNC.as_secs());
+        }
+        replica
+    }
+}
