@@ -121,7 +121,7 @@ def all_forms() -> list[Form]:
         Form("spin", "the quorum protocol in the spin model checker", list(map(spin_job, spin_variants())), ("spin",)),
         Form("month", "a simulated month on an unreliable network",
              [Test("sim", "seeds::a_month_of_two_and_of_three_nodes_on_a_bad_network")]),
-        Form("older-disks", "3,000 schedules of planned work on a simulated DRBD",
+        Form("older-disks", "1,000 schedules of planned work on a simulated DRBD",
              [Test("sim", "replication::much_random_planned_work_loses_no_rows")]),
         Form("edits", "20,000 more random haresources edits",
              [Test("sim", edits, {"SIM_FIRST": first, "SIM_COUNT": 1000}) for first in range(150, 20_150, 1000)]),

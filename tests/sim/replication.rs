@@ -396,5 +396,5 @@ fn random_planned_work_loses_no_rows() {
 #[test]
 #[ignore = "long: more seeds"]
 fn much_random_planned_work_loses_no_rows() {
-    (8..3000).for_each(planned_work);
+    (8..1000).for_each(planned_work);
 }

@@ -40,7 +40,7 @@ impl Drbd {
         self.sides[victim].has_more = false;
     }
 
-    pub fn can_promote(&self, node: usize) -> bool {
+    fn can_promote(&self, node: usize) -> bool {
         if self.connected_at.is_some() {
             !self.sides[1 - node].is_primary
         } else {
@@ -49,8 +49,8 @@ impl Drbd {
     }
 
     /// Follows the machines and their scripts.
-    pub fn advance(&mut self, now: Instant, machines: &[Machine], has_network: bool) {
-        for (side, machine) in self.sides.iter_mut().zip(machines) {
+    pub fn advance(&mut self, now: Instant, machines: &mut [Machine], has_network: bool) {
+        for (side, machine) in self.sides.iter_mut().zip(machines.iter()) {
             side.is_up &= machine.powered;
             side.is_primary &= machine.powered;
         }
@@ -70,6 +70,12 @@ impl Drbd {
         let resource = RESOURCE.parse().expect("a resource name");
         for (node, machine) in machines.iter().enumerate() {
             self.set_role(now, node, machine.runs(&resource));
+        }
+        for (node, machine) in machines.iter_mut().enumerate() {
+            machine.unstartable.retain(|name| *name != resource);
+            if !self.can_promote(node) {
+                machine.unstartable.push(resource.clone());
+            }
         }
     }
 

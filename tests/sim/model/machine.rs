@@ -62,7 +62,7 @@ pub struct Script {
     pub job: Option<JobId>,
     pub command: Command,
     pub begun: Instant,
-    pub exit: Exit,
+    exit: Exit,
 }
 
 #[derive(Debug)]

@@ -1,7 +1,6 @@
 //! Resource scripts, as the master runs them. A script outlives the core that asked for it.
 
 use super::{Sim, What};
-use crate::model::drbd;
 use crate::model::machine::{instance, script_of};
 use crate::model::plan::is_address;
 use crate::model::trace::Line;
@@ -19,7 +18,7 @@ impl Sim {
     pub(super) fn advance_drbd(&mut self) {
         if let Some(drbd) = &mut self.drbd {
             let has_network = (0..2).all(|node| !self.net.is_broken(0, node) && !self.net.path(0, node, 1 - node).cut);
-            drbd.advance(self.now, &self.machines, has_network);
+            drbd.advance(self.now, &mut self.machines, has_network);
         }
     }
 
@@ -102,14 +101,6 @@ impl Sim {
     }
 
     pub(super) fn end_script(&mut self, node: usize, number: u64) {
-        if self.drbd.as_ref().is_some_and(|drbd| !drbd.can_promote(node))
-            && let Some(script) = self.machines[node].scripts.get_mut(&number)
-            && script.command.verb == Verb::Start
-            && script.command.resource.name == *drbd::RESOURCE
-        {
-            // Unlike a failure with an exit code, this never takes effect.
-            script.exit = Exit::NotStarted("DRBD refuses the promotion".to_owned());
-        }
         let Some((script, outcome)) = self.machines[node].end(number, self.now, &mut self.random) else {
             return;
         };
