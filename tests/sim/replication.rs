@@ -219,6 +219,36 @@ fn force_or_the_death_of_the_owner_moves_the_service_to_the_older_disk() {
 }
 
 #[test]
+fn legacy_mode_can_abandon_the_data_of_a_stopped_owner() {
+    for mut sim in clusters("legacy") {
+        cut(&mut sim, 20);
+        sim.fault(Fault::Stop(0));
+        run(&mut sim, 30_000);
+        sim.fault(TAKEOVER);
+        expect_all_rows(&mut sim, 30, &[]);
+        force(&mut sim, 1);
+        expect(&mut sim, 5, "db", &[1]);
+    }
+}
+
+#[test]
+fn a_new_core_completes_a_release_without_losing_its_writes() {
+    for steps in 0..40 {
+        let mut sim = start(1, config(ONE_LINE, "off"));
+        sim.fault(STANDBY);
+        expect_all_rows(&mut sim, 5, &[1]);
+        cut(&mut sim, 0);
+        sim.fault(Fault::Kill {
+            node: 1,
+            victim: Victim::Core,
+            steps,
+        });
+        sim.fault(Fault::Standby(1, Set::ALL));
+        expect_all_rows(&mut sim, 40, &[1]);
+    }
+}
+
+#[test]
 fn a_failback_waits_for_the_resynchronization() {
     for mut sim in clusters("on").chain(clusters("legacy")) {
         sim.fault(Fault::PowerOff(0));

@@ -6,6 +6,7 @@ use super::cluster::{Cluster, GroupOrder, Phase};
 use super::group::Group;
 use super::hb3::{self, Ability, Event};
 use super::moves::Moves;
+use super::replication::lag;
 use super::set::Set;
 use super::strays::Strays;
 use ha_base::msg::Message;
@@ -48,7 +49,9 @@ impl Shutdown {
             return self.release(cluster);
         };
         let all_taken = cluster.all_can(Ability::SendClaims) && cluster.groups.iter().all(|g| g.place.moving.is_none());
-        let is_done = all_taken || !cluster.has_live_peer();
+        // The peers must not miss that their disks are older.
+        let has_newer_data = cluster.groups.iter().any(|group| lag::is_only_here(cluster, group));
+        let is_done = (all_taken && !has_newer_data) || !cluster.has_live_peer();
         let is_over = !is_done && cluster.clock.has_passed(until);
         if is_over && hb3::delays_exit(cluster, until - since) {
             let until = until + LINGER / 2;

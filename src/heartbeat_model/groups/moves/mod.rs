@@ -23,7 +23,7 @@ use super::hb3::{self, Ability, Event};
 use super::inheritance::{OpenMove, Stage};
 use super::messages::TO;
 use super::peer::Peer;
-use super::replication::Lag;
+use super::replication::{Lag, leads};
 use super::set::Set;
 use giving::Giving;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
@@ -170,6 +170,10 @@ impl Moves {
 
     /// Handles `hb_takeover`.
     pub fn takeover(&mut self, cluster: &mut Cluster, fencing: &Fencing, request: Request) {
+        // Legacy mode has no moves, but needs a way to do without a node that has newer data.
+        if cluster.mode == AutoFailback::Legacy && leads::seize(cluster, &request) {
+            return request.report(cluster, Progress::Done, "starting with the older data", None, None);
+        }
         if let Some(why) = refusal(cluster, fencing) {
             log::warn!("takeover request refused: {why}");
             return request.report(cluster, Progress::Refused, why, None, None);

@@ -9,7 +9,7 @@ use crate::groups::group::Group;
 use crate::groups::hb3::{self, Ability};
 use crate::groups::messages::words;
 use crate::groups::place::HEARD_WITHIN;
-use crate::groups::replication::{Lag, leads};
+use crate::groups::replication::leads;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::time::{Duration, Instant};
@@ -52,16 +52,6 @@ pub struct Takeovers {
 fn report(cluster: &mut Cluster, request: &Request, progress: Progress, info: &str, giver: Option<&NodeName>) {
     let me = cluster.me.clone();
     request.report(cluster, progress, info, giver, Some(&me));
-}
-
-/// This concerns only the unowned groups. An owner gives up its lead when it has released them.
-fn accept_older_disks(cluster: &mut Cluster, keys: &[ResourceName]) {
-    for key in keys {
-        let has_owner = cluster.peers.values().any(|peer| peer.alive && peer.holds(key));
-        if !has_owner && let Some(i) = cluster.group_index(Some(key.as_str())) {
-            leads::seize(cluster, i);
-        }
-    }
 }
 
 impl Takeovers {
@@ -159,9 +149,7 @@ impl Takeover {
             report(cluster, &request, Progress::Done, "this node already has them", None);
             return None;
         }
-        if request.accepted_lag == Lag::Older {
-            accept_older_disks(cluster, &keys);
-        }
+        leads::seize(cluster, &request);
         if has_forgotten {
             cluster.ask_whether_forgotten();
         }

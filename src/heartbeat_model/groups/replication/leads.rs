@@ -3,9 +3,11 @@
 use crate::groups::cluster::Cluster;
 use crate::groups::group::Group;
 use crate::groups::hb3::Ability;
+use crate::groups::moves::Request;
 use crate::groups::peer::Peer;
 use crate::groups::place::HEARD_WITHIN;
-use crate::groups::replication::{NOTICED_WITHIN, find, names, used_by};
+use crate::groups::replication::{Lag, NOTICED_WITHIN, find, names, used_by};
+use ha_base::sorted::Set;
 use ha_base::status::drbd::{Replica, State};
 
 /// The groups that promote the resource.
@@ -66,14 +68,17 @@ pub(super) fn surveyed(cluster: &mut Cluster, mut replicas: Vec<Replica>) {
 
 /// Adds a new state to the history of a resource, and returns its lead.
 fn follow(cluster: &mut Cluster, replica: &Replica) -> u64 {
-    let is_in_use = replica.primary && is_held(cluster, replica);
+    let is_held = is_held(cluster, replica);
+    let is_in_use = replica.primary && is_held;
     let is_in_sync = replica.state == State::InSync;
     let next = next_lead(cluster, &replica.resource);
     let history = cluster.disks.histories.entry(replica.resource.clone()).or_default();
     if matches!(replica.state, State::Unknown | State::Pending) {
         return history.lead;
     }
-    let may_be_ahead = is_in_use || history.was_in_use || replica.state == State::Source;
+    // The previous core may have died just after the demotion.
+    let was_in_use = history.was_in_use.unwrap_or(is_held);
+    let may_be_ahead = is_in_use || was_in_use || replica.state == State::Source;
     if is_in_sync || replica.state == State::Target {
         history.lead = 0;
     } else if history.lead == 0 && may_be_ahead && replica.is_up_to_date() {
@@ -83,7 +88,7 @@ fn follow(cluster: &mut Cluster, replica: &Replica) -> u64 {
         history.parted_at = Some(cluster.clock.now());
     }
     history.was_in_sync = is_in_sync;
-    history.was_in_use = is_in_use;
+    history.was_in_use = Some(is_in_use);
     history.lead
 }
 
@@ -173,12 +178,29 @@ pub(super) fn renounce(cluster: &mut Cluster, i: usize) {
     }
 }
 
-/// The administrator wants the unowned group `i` to run on this node's older data.
-pub fn seize(cluster: &mut Cluster, i: usize) {
-    let behind = used_by(&cluster.disks.replicas, &cluster.groups[i]).filter(|ours| ours.behind);
-    for resource in behind.map(|ours| ours.resource.clone()).collect::<Vec<_>>() {
+/// The administrator wants these groups to run on this node's older data. Returns true if that was the obstacle for one of them.
+/// A group that has an owner is left to [`renounce`].
+pub fn seize(cluster: &mut Cluster, request: &Request) -> bool {
+    let is_wanted = |group: &&Group| {
+        let has_owner = cluster.peers.values().any(|peer| peer.alive && peer.holds(group.key()));
+        request.accepted_lag == Lag::Older
+            && request.selects(&cluster.me, group)
+            && !has_owner
+            && request.objection(cluster, group).is_none()
+    };
+    let used = cluster
+        .groups
+        .iter()
+        .filter(is_wanted)
+        .flat_map(|group| used_by(&cluster.disks.replicas, group));
+    let resources: Set<String> = used
+        .filter(|ours| ours.behind)
+        .map(|ours| ours.resource.clone())
+        .collect();
+    for resource in &resources {
         log::warn!("DRBD {resource}: using this node's older data, because the takeover was forced");
-        set_lead(cluster, &resource, next_lead(cluster, &resource));
+        set_lead(cluster, resource, next_lead(cluster, resource));
+        cluster.touch();
     }
-    cluster.touch();
+    !resources.is_empty()
 }

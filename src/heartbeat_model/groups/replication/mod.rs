@@ -43,7 +43,7 @@ pub struct Disks {
 struct History {
     lead: u64,
     /// At the last successful survey, it was primary for a group.
-    was_in_use: bool,
+    was_in_use: Option<bool>,
     was_in_sync: bool,
     /// When a survey first found that it was no longer in sync.
     parted_at: Option<Instant>,
