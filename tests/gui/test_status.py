@@ -5,7 +5,7 @@ import json
 import socket
 import unittest
 
-from lab import HOME, Browser, Gui, Lab, enter, until
+from lab import HOME, PROGRAMS, Browser, Gui, Lab, enter, until
 from story import GROUPS, LOOK, SCRIPTS, Story
 
 
@@ -20,6 +20,35 @@ class Witness(Story):
         self.browser.sees("takeover possible in")
         self.assertNotIn("Try again…", self.browser.texts("main button"))
         self.browser.headline("mail is running, but node2 is dead.", 60)
+
+
+class Replication(Story):
+    """The states are given, because a lab has no DRBD. tests/vm/replication.rs gets them from the kernel."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.begin("drbd", haresources="node1 10.77.0.100 drbddisk::r0 mail\n", scripts=["mail"], patient=True, start=False)
+
+    def set_state(self, node, state, **more):
+        replica = {"resource": "r0", "state": state, "disk": "UpToDate", "primary": node == "node1", **more}
+        self.lab.run(node, "sh", "-c", 'echo "$0" >/run/next && mv /run/next /run/survey', json.dumps([replica]))
+
+    def test_a_cut_and_the_progress_of_the_resynchronization_are_shown(self):
+        for node in self.lab.nodes:
+            (self.lab.root / node / "ha.d/resource.d/drbddisk").unlink()
+            self.lab.script(node, "drbddisk")
+            replace = 'echo "$0" >/run/drbdctl && chmod +x /run/drbdctl && mount --bind /run/drbdctl "$1"'
+            self.lab.run(node, "sh", "-c", replace, "#!/bin/sh\ncat /run/survey", PROGRAMS / "drbdctl")
+            self.set_state(node, "connecting")
+        for node in self.lab.nodes:
+            self.lab.do("start", node)
+        self.browser.headline("mail is running, but the data is not mirrored.")
+        self.browser.sees("older data", "table")
+        self.look("not-mirrored")
+        self.set_state("node1", "source", done_permille=125)
+        for done in (125, 900):
+            self.set_state("node2", "target", done_permille=done)
+            self.browser.sees(f"DRBD r0 is resynchronizing to node2 ({done / 10}% done)")
 
 
 class TwoLinks(Story):

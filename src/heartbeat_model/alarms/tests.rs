@@ -1,5 +1,6 @@
 use super::*;
 use ha_base::status::crm::{self, Crm, FailCount, Place, Resource, Role};
+use ha_base::status::drbd;
 use ha_base::status::quorum::{Quorum, Witness};
 use ha_base::status::{Group, GroupState, Node, NodeState, Reported};
 
@@ -68,6 +69,17 @@ fn status(facts: &str, has_crm: bool) -> Status {
             ..Group::default()
         });
     }
+    for (fact, state, done_permille) in [
+        ("cut", drbd::State::Connecting, None),
+        ("resync", drbd::State::Source, Some(5)),
+    ] {
+        if has(fact) {
+            status.nodes[0].drbd.push(drbd::Replica {
+                done_permille,
+                ..drbd::Replica::new("r0", state)
+            });
+        }
+    }
     if has("down") {
         status.reported.push(Reported {
             text: "db is down".into(),
@@ -100,6 +112,9 @@ fn faults_and_failovers_are_announced_and_planned_work_is_not() {
         ("60 failed, 20 failed moved",                             &[]),
         ("200 standby starting, 600 standby unready moved, 9000 standby stopped moved, 60 well", &[]),
         ("600 stopped moved, 60 moved",                            &[]),
+        ("600 stopped moved cut, 600 moved resync, 60 moved",      &[]),
+        ("20 cut",                                                 &["problem: DRBD r0 is NOT MIRRORED"]),
+        ("2000 resync",                                            &["problem: DRBD r0 is resynchronizing"]),
         ("2000 stopped moved",                                     &["problem: node b was stopped"]),
         ("20 standby stopped moved unwitnessed",                   &["problem: witness"]),
         ("400 starting down",                                      &["db is down"]),
