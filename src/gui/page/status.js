@@ -27,7 +27,7 @@ function verdict(m) {
   if (!wanted && !off.length) text = "No services are configured.";
   if (dead.length) text = `${text.slice(0, -1)}, but ${are(dead, "dead")}`;
   else if (stopped.length) text = `${text.slice(0, -1)}, but ${are(stopped, "stopped")}`;
-  else if (m.problems.some((p) => p.kind === "replication" && p.severity === "bad")) [tone, text] = ["bad", `${text.slice(0, -1)}, but the data is not mirrored.`];
+  else if (m.problems.some((p) => p.kind === "replication" && p.severity === "bad")) text = `${text.slice(0, -1)}, but the data is not mirrored.`;
   if (of("starting").length) [tone, text] = ["warn", are(of("starting"), "starting")];
   if (vrrp.text) ({ tone, text } = vrrp);
   if (splits.length) [tone, text] = ["bad", `${affected(splits)} ran on two nodes at once.`];
