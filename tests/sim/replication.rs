@@ -124,6 +124,11 @@ fn a_move_is_refused_without_an_interruption_until_the_disks_are_in_sync() {
             run(&mut sim, 10_000);
             expect_problem(&sim, ProblemKind::Resynchronization, "% done");
             sim.fault(command.clone());
+            if command == SICK {
+                // A broken service does not wait, because the target reads the current data from its peer.
+                expect_all_rows(&mut sim, 5, &[1]);
+                continue;
+            }
             expect_all_rows(&mut sim, 20, &[0]);
             assert_eq!(sim.stops(), 0, "{command:?}");
             run(&mut sim, 20_000);
@@ -184,14 +189,26 @@ fn the_service_waits_for_an_owner_that_was_stopped_with_newer_data() {
 }
 
 #[test]
-fn the_standby_takes_over_when_it_can_reach_the_data_of_a_stopped_owner() {
+fn the_standby_takes_over_when_it_has_all_the_data_of_a_stopped_owner() {
     for mut sim in clusters("off") {
         cut(&mut sim, 20);
         sim.fault(Fault::Stop(0));
         expect_all_rows(&mut sim, 100, &[]);
         drbd(&mut sim).is_cut = false;
-        expect_all_rows(&mut sim, 20, &[1]);
+        expect_all_rows(&mut sim, 35, &[]);
+        expect_all_rows(&mut sim, 15, &[1]);
     }
+}
+
+#[test]
+fn a_standby_that_was_behind_does_not_start_alone() {
+    let mut sim = start(1, config(ONE_LINE, "off"));
+    cut(&mut sim, 20);
+    for fault in [Fault::Stop(1), Fault::Stop(0), Fault::Start(1)] {
+        sim.fault(fault);
+        run(&mut sim, 20_000);
+    }
+    expect_all_rows(&mut sim, 100, &[]);
 }
 
 #[test]
@@ -297,7 +314,32 @@ fn after_a_split_brain_the_service_stays_with_the_data_that_it_has_used_last() {
 }
 
 #[test]
-fn the_preferred_node_does_not_win_a_conflict_with_its_older_disk() {
+fn the_preferred_node_wins_a_conflict_unless_it_was_behind() {
+    for (cut_before, keeper) in [(0, 0), (20, 1)] {
+        let mut sim = start(
+            4,
+            Config {
+                files: Vec::new(),
+                ..config(ONE_LINE, "on")
+            },
+        );
+        sim.fault(STANDBY);
+        expect_all_rows(&mut sim, 20, &[1]);
+        cut(&mut sim, cut_before);
+        partition(&mut sim);
+        expect(&mut sim, 60, "db", &[0, 1]);
+        sim.heal();
+        expect(&mut sim, 30, "db", &[keeper]);
+        expect_problem(
+            &sim,
+            ProblemKind::Replication,
+            &format!("diverged (n{}'s was used last)", keeper + 1),
+        );
+    }
+}
+
+#[test]
+fn the_preferred_node_does_not_win_a_conflict_after_its_stall() {
     let mut sim = start(
         4,
         Config {
@@ -305,13 +347,11 @@ fn the_preferred_node_does_not_win_a_conflict_with_its_older_disk() {
             ..config(ONE_LINE, "on")
         },
     );
-    sim.fault(STANDBY);
-    expect_all_rows(&mut sim, 20, &[1]);
-    partition(&mut sim);
-    expect(&mut sim, 60, "db", &[0, 1]);
-    sim.heal();
+    sim.fault(Fault::Freeze(0));
+    cut(&mut sim, 60);
+    sim.fault(Fault::Thaw(0));
     expect(&mut sim, 30, "db", &[1]);
-    expect_problem(&sim, ProblemKind::Replication, "n1 has older data");
+    expect_problem(&sim, ProblemKind::Replication, "n2's was used last");
 }
 
 #[test]
@@ -343,7 +383,7 @@ fn a_resource_that_the_administrator_has_taken_down_stays_down() {
     expect_problem(
         &sim,
         ProblemKind::Replication,
-        "it is down on n2; run drbdadm adjust r0",
+        "r0 is down on n2; run drbdadm adjust r0",
     );
 }
 

@@ -78,7 +78,7 @@ fn no_planned_move_loses_a_row_while_the_replication_is_cut() {
     lab.cable(1, Cable::Crossover, true);
     until_both_report(&mut lab, "r0 is resynchronizing to node2 .[0-9.]+% done");
     lab.good(1, "cl_status status | grep -E 'node2 +Secondary +SyncTarget [0-9.]+%'");
-    refused(&mut lab, 1, "hb_standby", "run drbdctl wait r0");
+    refused(&mut lab, 1, "hb_standby", "not up to date on node2");
     lab.good(2, "drbdadm disk-options --resync-rate=100M r0");
     lab.good(1, "drbdctl wait r0 && hb_maintenance standby");
     expect_rows(&mut lab, 2, "1 2");
@@ -102,7 +102,7 @@ fn after_a_split_brain_a_restart_of_both_nodes_returns_to_the_newer_disk() {
     expect_rows(&mut lab, 2, "1 3");
     until_both_report(
         &mut lab,
-        "node1 has older data: it is StandAlone.*run drbdctl recover r0",
+        "diverged .node2.s was used last.*StandAlone.*run drbdctl recover r0",
     );
     lab.good(2, "drbdctl recover r0 --victim node1 && hb_standby");
     expect_rows(&mut lab, 1, "1 3");
@@ -115,11 +115,11 @@ fn a_late_disk_is_brought_up_and_a_failed_one_can_be_left() {
     lab.good(2, &format!("{STOP} && drbdadm down r0 && mv /dev/vda /dev/later"));
     lab.heartbeat(2);
     commit(&mut lab, 1, 2);
-    until_both_report(&mut lab, "it is down on node2");
-    lab.good(2, "mv /dev/later /dev/vda");
+    until_both_report(&mut lab, "r0 is down on node2");
+    lab.good(2, "! /etc/ha.d/resource.d/drbddisk r0 start && mv /dev/later /dev/vda");
     lab.good(1, "drbdctl wait --timeout 120 r0 && drbdadm detach r0");
     commit(&mut lab, 1, 3);
-    until_both_report(&mut lab, "its disk on node1 is Diskless");
+    until_both_report(&mut lab, "the disk on node1 is Diskless");
     lab.good(1, "hb_standby");
     expect_rows(&mut lab, 2, "1 2 3");
     refused(&mut lab, 1, "hb_takeover", "not up to date on node1");

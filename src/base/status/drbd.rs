@@ -5,6 +5,11 @@ use crate::{json_structs, words};
 /// In place of a name, this stands for every resource in drbd.conf.
 pub const ALL: &str = "all";
 
+/// Whether this argument of drbddisk selects the resource.
+pub fn selects(name: &str, resource: &str) -> bool {
+    name == ALL || name == resource
+}
+
 words! {
     pub enum State {
         Unknown = "unknown",
@@ -53,6 +58,8 @@ json_structs! {
         pub lead: u64,
         /// Another node has newer data, which this one cannot reach.
         pub behind: bool,
+        /// It has been behind, or its node has been stalled or unplugged, since it was last known to be in sync.
+        pub suspect: bool,
     }
 }
 
@@ -70,9 +77,13 @@ impl Replica {
         self.disk == "UpToDate"
     }
 
-    /// Whether this argument of drbddisk selects it.
+    /// Whether DRBD refuses to promote it without a peer.
+    pub fn is_unusable(&self) -> bool {
+        self.state.is_disconnected() && !["", "UpToDate", "Consistent"].contains(&self.disk.as_str())
+    }
+
     pub fn is_called(&self, name: &str) -> bool {
-        name == ALL || name == self.resource
+        selects(name, &self.resource)
     }
 }
 

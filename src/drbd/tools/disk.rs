@@ -161,7 +161,7 @@ pub fn start(resource: &DrbdName, attempts: u32, out: &mut dyn Write) -> Result<
                 // This does not count as an attempt, because the resource was not up.
                 made -= 1;
                 say(out, &format!("INFO: resource {resource}: not up; bringing it up"));
-                if let Err(fault) = bring_up(resource) {
+                if let Err(fault) = bring_up(resource).and_then(|()| await_peers(std::slice::from_ref(resource))) {
                     return error(out, &fault.to_string());
                 }
                 continue;
@@ -190,12 +190,20 @@ fn tell_of_peer(resource: &DrbdName, rows: &[Row], out: &mut dyn Write) {
     }
 }
 
-/// Brings the resource up, and waits briefly for the peer to connect.
-fn bring_up(resource: &DrbdName) -> Result<(), Fault> {
-    programs::good("drbdadm", &["adjust", resource.as_str()], CHANGE)?;
-    await_peers(std::slice::from_ref(resource))
+/// A failed attempt is undone. The backing device may appear later, and only a resource that is down is brought up again.
+pub fn bring_up(resource: &DrbdName) -> Result<(), Fault> {
+    let result = programs::good("drbdadm", &["adjust", resource.as_str()], CHANGE);
+    if result.is_err()
+        && inspect::rows_of(resource)?
+            .iter()
+            .any(|row| row.role == Role::Secondary)
+    {
+        programs::run("drbdadm", &["down", resource.as_str()], CHANGE)?;
+    }
+    result.map(drop)
 }
 
+/// Waits briefly for the peers to connect.
 pub fn await_peers(resources: &[DrbdName]) -> Result<(), Fault> {
     let until = ha_sys::now() + FIND_PEER;
     while ha_sys::now() < until {

@@ -1,9 +1,9 @@
 //! `drbdctl survey`, with which the daemon queries its resources and brings them up.
 
-use super::programs::{self, Fault, QUESTION};
+use super::programs::{Fault, QUESTION};
 use super::{disk, inspect};
 use crate::dopd::DrbdName;
-use crate::{Role, replica};
+use crate::replica;
 use ha_base::paths;
 use ha_base::status::drbd::{ALL, Replica, State};
 use ha_sys::files;
@@ -56,15 +56,10 @@ fn bring_up(names: BTreeSet<DrbdName>) -> Result<BTreeMap<DrbdName, String>, Fau
         if !inspect::rows_of(&name)?.is_empty() {
             continue;
         }
-        let Err(fault) = programs::good("drbdadm", &["adjust", name.as_str()], QUESTION) else {
-            started.push(name);
-            continue;
-        };
-        // The backing device may appear later, and only a resource that is down is brought up again.
-        if inspect::rows_of(&name)?.iter().any(|row| row.role == Role::Secondary) {
-            programs::run("drbdadm", &["down", name.as_str()], QUESTION)?;
+        match disk::bring_up(&name) {
+            Ok(()) => started.push(name),
+            Err(fault) => drop(errors.insert(name, fault.to_string())),
         }
-        errors.insert(name, fault.to_string());
     }
     if !started.is_empty() {
         disk::await_peers(&started)?;

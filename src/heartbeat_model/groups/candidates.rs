@@ -71,17 +71,22 @@ pub(super) fn why_no_successor(cluster: &Cluster, groups: &[&Group]) -> String {
     format!("{NONE}: {} {why}{remedy}", group.key())
 }
 
+/// A service that is down gains from any node that can reach its data.
+fn lag_of_failover(group: &Group) -> Lag {
+    group.place.accepted_lag.max(Lag::Dependent)
+}
+
 /// The node that a released group is reserved for. A node where the group has failed would decline it.
 pub(super) fn after_release<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
     let accepts = |peer: &Peer, fitness| fitness < Fitness::Dark && peer.failure(group.key()).is_none();
     let is_chosen = |peer: &Peer| matches!(&group.place.next_owner, Some(NextOwner::Peer(to)) if *to == peer.name);
-    best(cluster, &[group], group.place.accepted_lag, |peer, fitness| {
+    best(cluster, &[group], lag_of_failover(group), |peer, fitness| {
         is_chosen(peer) && accepts(peer, fitness)
     })
     .or_else(|| {
         for_whole_family(cluster, group).filter(|peer| accepts(peer, Fitness::of_peer(cluster, peer, group.key())))
     })
-    .or_else(|| best(cluster, &[group], group.place.accepted_lag, accepts))
+    .or_else(|| best(cluster, &[group], lag_of_failover(group), accepts))
 }
 
 /// If there are several peers, the lines of a family must not choose different ones.
@@ -91,7 +96,7 @@ fn for_whole_family<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer>
     }
     let family = siblings::family_of(cluster, group);
     let lines: Vec<&Group> = siblings::members(cluster, &family).collect();
-    best(cluster, &lines, group.place.accepted_lag, |_, _| true)
+    best(cluster, &lines, lag_of_failover(group), |_, _| true)
 }
 
 /// The node that would get a single group that does not work here.

@@ -109,9 +109,13 @@ fn assess(cluster: &mut Cluster, cables: &Cables, family: &[usize]) -> Option<Da
     }
     let fault = first_fault?;
     let accepted_lag = if has_dark_group {
-        lag::after_network_loss(cluster, Some(cables.onset(&fault, cluster.deadtime)))
+        lag::after_network_loss(
+            cluster,
+            siblings::members(cluster, family),
+            Some(cables.onset(&fault, cluster.deadtime)),
+        )
     } else {
-        Lag::None
+        Lag::Dependent
     };
     Some(Damage {
         why: fault.to_string(),

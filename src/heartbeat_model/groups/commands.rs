@@ -34,7 +34,11 @@ impl Groups {
     pub(super) fn obey(&mut self, message: Message) -> Option<Message> {
         let is_failover = message.get(fields::FROM_ID) == Some("ipfail");
         let accepted_lag = if is_failover {
-            lag::after_network_loss(&self.cluster, self.cluster.disks.ping_lost_at)
+            lag::after_network_loss(
+                &self.cluster,
+                self.cluster.groups.iter(),
+                self.cluster.disks.ping_lost_at,
+            )
         } else {
             Lag::accepted_by(&message)
         };

@@ -54,8 +54,8 @@ pub(super) fn resolve(cluster: &mut Cluster, contact: &Contact) {
                 Stance::Keeps => true,
                 Stance::Releases => false,
                 Stance::Negotiates => {
-                    // A failback now would go to a disk that lacks the writes of the older claim.
-                    let fails_back = fails_back && !replication::is_shared_with(peer, &cluster.groups[i]);
+                    let fails_back =
+                        fails_back && !replication::is_preferred_suspect(cluster, peer, &cluster.groups[i]);
                     *place::keeper(preferred, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
                 }
             };

@@ -166,6 +166,7 @@ pub(super) fn check_cable(cluster: &mut Cluster, contact: &mut Contact, leases: 
 }
 
 fn withdraw(cluster: &mut Cluster, leases: &mut Leases, claims_from: Wall) {
+    cluster.disks.was_absent(cluster.clock.now());
     leases.drop_addresses(cluster);
     for group in cluster.groups.iter_mut().filter(|g| !g.is_stopped()) {
         group.renew_claim(claims_from);

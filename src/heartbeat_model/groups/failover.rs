@@ -64,7 +64,7 @@ pub(super) fn target<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer>
         siblings::members(cluster, &family)
             .any(|other| other.place.unserved.is_some() && peer.failure(other.key()).is_some())
     };
-    candidates::best(cluster, &lines, Lag::None, |peer, fitness| {
+    candidates::best(cluster, &lines, Lag::Dependent, |peer, fitness| {
         fitness <= worst.min(Fitness::ANY_DEGRADED) && !(line.failures.has_moved_family && would_return(peer))
     })
 }
@@ -152,7 +152,7 @@ fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
     }
     let is_hopeful = |peer: &&Peer| {
         peer.can_serve()
-            && lag::of_peer(cluster, peer, line) == Lag::None
+            && lag::of_peer(cluster, peer, line) <= Lag::Dependent
             && lines
                 .iter()
                 .all(|line| Fitness::of_peer(cluster, peer, line.key()) <= Fitness::Doubtful)

@@ -273,7 +273,7 @@ impl Groups {
         let family = siblings::family_of(&self.cluster, &self.cluster.groups[i]);
         let held = siblings::members(&self.cluster, &family).filter(|g| g.is_wanted_here());
         let held: Vec<&Group> = held.collect();
-        if candidates::successor(&self.cluster, &held, Fitness::Ready, Lag::None).is_none() {
+        if candidates::successor(&self.cluster, &held, Fitness::Ready, Lag::Dependent).is_none() {
             return;
         }
         let keys = held.iter().map(|g| g.key().clone()).collect();
@@ -288,7 +288,7 @@ impl Groups {
             &mut self.cluster,
             keys,
             None,
-            Lag::None,
+            Lag::Dependent,
             "its address keeps being removed from this node",
         );
     }

@@ -25,7 +25,7 @@ fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
     let is_able = |peer| cluster.is_informed_by(peer) && files::lists(cluster, peer, group);
     let has_target = || candidates::failover_target(cluster, group).is_some_and(is_able);
     let is_spare = cluster.standing.as_ref().is_some_and(|standing| !standing.is_essential);
-    !group.removed && !lag::is_only_here(cluster, group) && (cluster.has_rival() || (is_spare && has_target()))
+    !group.removed && !lag::needs_this_machine(cluster, group) && (cluster.has_rival() || (is_spare && has_target()))
 }
 
 /// An unplanned stop, for example on a hung disk, does not get all of `resource_timeout` while the clients are waiting.

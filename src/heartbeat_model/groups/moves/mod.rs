@@ -241,7 +241,7 @@ impl Moves {
         log::error!(target: IN_STATE, "CRIT: group {}: Giving up resources due to failure: {why}", group.key());
         group.failures.set_pending(Some(why));
         let keys = vec![group.key().clone()];
-        self.give(cluster, keys, Some(to), Lag::None, "it has failed on this node");
+        self.give(cluster, keys, Some(to), Lag::Dependent, "it has failed on this node");
     }
 
     /// Offers group `i`, which could not be started, to a peer that does not notice that by itself. The scripts of
@@ -252,7 +252,7 @@ impl Moves {
         cluster.groups[i].place.is_unoffered = to.is_none();
         if to.is_some() && cluster.phase == Phase::Serving && cluster.mode != AutoFailback::Legacy {
             let keys = vec![cluster.groups[i].key().clone()];
-            self.give(cluster, keys, to, Lag::None, "it cannot be started here");
+            self.give(cluster, keys, to, Lag::Dependent, "it cannot be started here");
         }
     }
 

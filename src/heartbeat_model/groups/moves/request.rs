@@ -97,18 +97,17 @@ impl Request {
     }
 
     fn objection_to_disk(&self, cluster: &Cluster, group: &Group) -> Option<String> {
-        if self.accepted_lag == Lag::Older {
-            return lag::unusable(&cluster.disks.replicas, group);
-        }
-        if let Some(owner) = cluster
+        let owner = cluster
             .peers
             .values()
-            .find(|peer| peer.alive && peer.holds(group.key()))
-        {
-            return lag::explain(
-                lag::between(&owner.disks.replicas, &cluster.disks.replicas, group),
-                &cluster.me,
-            );
+            .find(|peer| peer.alive && peer.holds(group.key()));
+        let theirs = owner.map(|owner| owner.disks.replicas.as_slice()).unwrap_or_default();
+        let (lag, resource) = lag::between(theirs, &cluster.disks.replicas, group);
+        if lag <= self.accepted_lag || group.is_wanted_here() {
+            return None;
+        }
+        if owner.is_some() || lag == Lag::Unusable {
+            return lag::explain((lag, resource), &cluster.me);
         }
         let (resource, peer) = replication::newer_data(cluster, group)?;
         Some(Obstacle::OlderDisk(resource.to_owned(), peer.name.clone()).to_string())

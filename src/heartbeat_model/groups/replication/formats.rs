@@ -4,7 +4,7 @@ use crate::groups::cluster::Cluster;
 use ha_base::status::drbd::{Replica, State};
 
 /// Extension field: `RESOURCE,STATE,CONNECTION,DISK,FLAGS,LEAD,PERMILLE` for each replica, separated by spaces. The flags are `p`
-/// for primary and `b` for behind. Later versions may add flags and values.
+/// for primary, `b` for behind and `s` for suspect. Later versions may add flags and values.
 pub const DRBD: &str = "hb_drbd";
 
 pub fn field(replicas: &[Replica]) -> String {
@@ -19,8 +19,9 @@ pub fn field(replicas: &[Replica]) -> String {
         } = replica;
         let primary = if replica.primary { "p" } else { "" };
         let behind = if replica.behind { "b" } else { "" };
+        let suspect = if replica.suspect { "s" } else { "" };
         let done = replica.done_permille.map(|done| done.to_string()).unwrap_or_default();
-        format!("{resource},{state},{connection},{disk},{primary}{behind},{lead},{done}")
+        format!("{resource},{state},{connection},{disk},{primary}{behind}{suspect},{lead},{done}")
     };
     replicas.iter().map(word).collect::<Vec<_>>().join(" ")
 }
@@ -34,6 +35,7 @@ pub(super) fn parse(field: &str) -> Vec<Replica> {
         Some(Replica {
             primary: flags.contains('p'),
             behind: flags.contains('b'),
+            suspect: flags.contains('s'),
             connection: connection.to_owned(),
             disk: disk.to_owned(),
             lead: lead.parse().ok()?,
@@ -44,13 +46,13 @@ pub(super) fn parse(field: &str) -> Vec<Replica> {
     field.split_ascii_whitespace().filter_map(replica).collect()
 }
 
-/// The text of the file: a line `NODE RESOURCE LEAD` for each lead of this node and of the stopped nodes.
+/// The text of the file: a line `NODE RESOURCE LEAD` for each lead that is in force.
 pub fn stored(cluster: &Cluster) -> String {
     let mut text = String::new();
     for (resource, history) in cluster.disks.histories.iter().filter(|(_, history)| history.lead > 0) {
         text += &format!("{} {resource} {}\n", cluster.me, history.lead);
     }
-    for peer in cluster.peers.values().filter(|peer| peer.disks.has_left) {
+    for peer in cluster.peers.values() {
         for replica in peer.disks.replicas.iter().filter(|replica| replica.lead > 0) {
             text += &format!("{} {} {}\n", peer.name, replica.resource, replica.lead);
         }
@@ -89,7 +91,7 @@ mod tests {
 
     #[test]
     fn the_field_is_read_as_written_and_additions_are_ignored() {
-        let text = "r0,source,SyncSource,UpToDate,p,1700000000,125 r1,down,,,b,0,";
+        let text = "r0,source,SyncSource,UpToDate,p,1700000000,125 r1,down,,,bs,0,";
         assert_eq!(field(&parse(text)), text);
         assert_eq!(
             field(&parse("r0,new,,,px,7,,more r1,short r2,down,,,,x,")),

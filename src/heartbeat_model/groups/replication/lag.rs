@@ -20,6 +20,8 @@ pub enum Lag {
     /// The taker would read the current data from the owner's disk.
     Dependent,
     Older,
+    /// DRBD would refuse the promotion.
+    Unusable,
 }
 
 impl Lag {
@@ -35,7 +37,9 @@ impl Lag {
 
 fn compare(owner: &Replica, taker: &Replica) -> Lag {
     let is_unknown = |replica: &Replica| matches!(replica.state, State::Unknown | State::Pending);
-    if taker.behind || has_unmirrored_writes(owner) {
+    if taker.is_unusable() {
+        Lag::Unusable
+    } else if taker.behind || has_unmirrored_writes(owner) {
         Lag::Older
     } else if owner.state.is_disconnected() && !owner.is_up_to_date() {
         // The owner has no data to lose.
@@ -81,7 +85,10 @@ pub fn explain((lag, resource): (Lag, &str), taker: &NodeName) -> Option<String>
             "the state of DRBD {resource} is unknown; see drbdctl status {resource}"
         )),
         Lag::Dependent => Some(format!(
-            "DRBD {resource} is not up to date on {taker}; run drbdctl wait {resource} first"
+            "DRBD {resource} is not up to date on {taker}; see cl_status status"
+        )),
+        Lag::Unusable => Some(format!(
+            "DRBD {resource} is not connected, and refuses to use the disk on {taker}; see hb_troubleshoot(7)"
         )),
         Lag::Older => Some(format!(
             "DRBD {resource} is not connected, so {taker} has older data; see cl_status status (--force would abandon the newer data)"
@@ -97,26 +104,22 @@ pub fn objection(cluster: &Cluster, peer: &Peer, groups: &[&Group]) -> Option<St
     explain(lags.max()?, &peer.name)
 }
 
-/// Why DRBD would refuse to promote these replicas, even for a forced takeover.
-pub fn unusable(replicas: &[Replica], group: &Group) -> Option<String> {
-    let is_unusable = |replica: &&Replica| replica.behind && replica.state != State::Down && !replica.is_up_to_date();
-    let Replica { resource, disk, .. } = used_by(replicas, group)
-        .filter(|replica| replica.state.is_disconnected())
-        .find(is_unusable)?;
-    Some(format!(
-        "DRBD {resource} is {disk} on this node, and cannot become primary; see hb_troubleshoot(7)"
-    ))
-}
-
-/// The lag that a failover accepts when this node has lost the clients' network at the given time. If the same fault has ended
-/// the replication, no client has written since.
-pub fn after_network_loss(cluster: &Cluster, lost_at: Option<Instant>) -> Lag {
+/// The lag that a failover of these groups accepts when this node has lost the clients' network at the given time. If the same
+/// fault has ended the replication, those clients have written nothing since.
+pub fn after_network_loss<'a>(
+    cluster: &'a Cluster,
+    groups: impl Iterator<Item = &'a Group>,
+    lost_at: Option<Instant>,
+) -> Lag {
     let is_same_fault = |parted_at| lost_at.is_some_and(|at| (at..=at + NOTICED_WITHIN).contains(&parted_at));
     let was_mirrored = |replica: &Replica| {
         let history = cluster.disks.histories.get(&replica.resource);
         replica.lead == 0 || history.and_then(|history| history.parted_at).is_some_and(is_same_fault)
     };
-    if cluster.disks.replicas.iter().all(was_mirrored) {
+    if groups
+        .flat_map(|group| used_by(&cluster.disks.replicas, group))
+        .all(was_mirrored)
+    {
         Lag::Older
     } else {
         Lag::Dependent
@@ -128,16 +131,21 @@ pub fn is_only_here(cluster: &Cluster, group: &Group) -> bool {
     used_by(&cluster.disks.replicas, group).any(has_unmirrored_writes)
 }
 
+/// Whether the peers would lack some of the group's data without this machine.
+pub fn needs_this_machine(cluster: &Cluster, group: &Group) -> bool {
+    used_by(&cluster.disks.replicas, group).any(|replica| replica.lead > 0 && replica.state != State::Partial)
+}
+
 /// Group `i` has been released for `taker`, but the connection may have been lost meanwhile. Returns the node that is to get it.
 pub fn confirm_taker(cluster: &mut Cluster, i: usize, taker: NodeName) -> Option<NodeName> {
-    if taker == cluster.me || !is_only_here(cluster, &cluster.groups[i]) {
+    if cluster.phase != Phase::Serving && needs_this_machine(cluster, &cluster.groups[i]) {
+        None
+    } else if taker == cluster.me || !is_only_here(cluster, &cluster.groups[i]) {
         Some(taker)
     } else if cluster.groups[i].place.accepted_lag == Lag::Older {
         leads::renounce(cluster, i);
         Some(taker)
-    } else if cluster.phase == Phase::Serving {
-        Some(cluster.me.clone())
     } else {
-        None
+        Some(cluster.me.clone())
     }
 }

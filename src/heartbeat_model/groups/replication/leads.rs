@@ -7,6 +7,7 @@ use crate::groups::moves::Request;
 use crate::groups::peer::Peer;
 use crate::groups::place::HEARD_WITHIN;
 use crate::groups::replication::{Lag, NOTICED_WITHIN, find, names, used_by};
+use ha_base::problem::IN_STATE;
 use ha_base::sorted::Set;
 use ha_base::status::drbd::{Replica, State};
 
@@ -54,6 +55,8 @@ pub(super) fn surveyed(cluster: &mut Cluster, mut replicas: Vec<Replica>) {
     for replica in &mut replicas {
         if let Some(old) = find(&cluster.disks.replicas, &replica.resource) {
             replica.behind = old.behind;
+            replica.suspect = old.suspect;
+            log_change(old, replica);
             // Not every survey tries to bring it up.
             if replica.state == old.state && replica.error.is_none() {
                 replica.error.clone_from(&old.error);
@@ -64,6 +67,15 @@ pub(super) fn surveyed(cluster: &mut Cluster, mut replicas: Vec<Replica>) {
         }
     }
     cluster.disks.replicas = replicas;
+}
+
+fn log_change(old: &Replica, new: &Replica) {
+    let resource = &new.resource;
+    if old.state == State::InSync && new.state != State::InSync {
+        log::warn!(target: IN_STATE, "DRBD {resource}: no longer in sync ({}); see cl_status status", new.state);
+    } else if old.state != State::InSync && new.state == State::InSync {
+        log::info!("DRBD {resource}: in sync");
+    }
 }
 
 /// Adds a new state to the history of a resource, and returns its lead.
@@ -87,15 +99,23 @@ fn follow(cluster: &mut Cluster, replica: &Replica) -> u64 {
     if history.was_in_sync && !is_in_sync {
         history.parted_at = Some(cluster.clock.now());
     }
+    if is_in_sync {
+        history
+            .suspected_at
+            .take_if(|at| cluster.clock.now() >= *at + NOTICED_WITHIN);
+    }
     history.was_in_sync = is_in_sync;
     history.was_in_use = Some(is_in_use);
     history.lead
 }
 
-/// Our own DRBD may not have noticed yet that the connection is lost.
 fn reaches(cluster: &Cluster, ours: &Replica, peer: &Peer, theirs: &Replica) -> bool {
-    ours.state.is_connected()
-        && (theirs.state.is_connected() || cluster.clock.has_passed(peer.disks.leads_changed_at + NOTICED_WITHIN))
+    // A peer that has left may be powered off before the resynchronization is complete.
+    if !ours.state.is_connected() || (ours.state == State::Target && peer.disks.has_left) {
+        return false;
+    }
+    // Our own DRBD may not have noticed yet that the connection is lost.
+    theirs.state.is_connected() || cluster.clock.has_passed(peer.disks.leads_changed_at + NOTICED_WITHIN)
 }
 
 /// A peer that has newer data, which this node cannot reach.
@@ -116,7 +136,14 @@ pub fn compare(cluster: &mut Cluster) {
         if ours.behind && !is_behind {
             rejoin_placement(cluster);
         }
-        cluster.disks.replicas[i].behind = is_behind;
+        let ours = &mut cluster.disks.replicas[i];
+        let history = cluster.disks.histories.entry(ours.resource.clone()).or_default();
+        if is_behind && !ours.behind {
+            log::warn!(target: IN_STATE, "DRBD {}: another node has newer data, so this node will not start its groups; see cl_status status", ours.resource);
+            history.suspected_at = Some(cluster.clock.now());
+        }
+        ours.behind = is_behind;
+        ours.suspect = history.suspected_at.is_some();
     }
 }
 
@@ -166,6 +193,7 @@ fn rejoin_placement(cluster: &mut Cluster) {
 
 /// Group `i` has been released for an older disk on purpose. The two nodes are equal until one of them uses its disk.
 pub(super) fn renounce(cluster: &mut Cluster, i: usize) {
+    log::warn!(target: IN_STATE, "group {}: moving it without the writes since DRBD was disconnected; they remain on this disk", cluster.groups[i].key());
     for ours in used_by(&cluster.disks.replicas, &cluster.groups[i])
         .cloned()
         .collect::<Vec<_>>()

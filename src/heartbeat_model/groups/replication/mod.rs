@@ -47,6 +47,8 @@ struct History {
     was_in_sync: bool,
     /// When a survey first found that it was no longer in sync.
     parted_at: Option<Instant>,
+    /// When it last became [`Replica::suspect`].
+    suspected_at: Option<Instant>,
 }
 
 /// The DRBD resources of a peer, as it has last reported them.
@@ -54,8 +56,17 @@ struct History {
 pub struct PeerDisks {
     pub replicas: Vec<Replica>,
     leads_changed_at: Instant,
-    /// The peer is stopping, or was stopped.
+    /// The peer is stopping, was stopped, or has not reported since this daemon started.
     has_left: bool,
+}
+
+impl Disks {
+    /// A peer may have taken over while this node was stalled or unplugged.
+    pub fn was_absent(&mut self, now: Instant) {
+        for history in self.histories.values_mut() {
+            history.suspected_at = Some(now);
+        }
+    }
 }
 
 impl PeerDisks {
@@ -118,7 +129,8 @@ pub(super) fn is_pending(cluster: &Cluster, group: &Group) -> bool {
             .any(|peer| has_pending(&peer.disks.replicas) && is_awaited(peer))
 }
 
-/// Whether both nodes know that the group has its data on DRBD.
-pub(super) fn is_shared_with(peer: &Peer, group: &Group) -> bool {
-    used_by(&peer.disks.replicas, group).next().is_some()
+/// Whether the group's preferred node may have missed writes before its conflict with the peer. Both nodes get the same result.
+pub(super) fn is_preferred_suspect(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
+    let is_known_to_peer = used_by(&peer.disks.replicas, group).next().is_some();
+    is_known_to_peer && used_by(on(cluster, &group.spec.node), group).any(|replica| replica.suspect)
 }

@@ -12,7 +12,7 @@ use ha_base::ids::JobId;
 use ha_base::json::{Json, Typed};
 use ha_base::msg::Message;
 use ha_base::sorted::Set;
-use ha_base::status::drbd::{Replica, State};
+use ha_base::status::drbd::{Replica, State, selects};
 use ha_base::time::{Duration, Instant};
 use ha_scripts::job::{Exit, Outcome};
 
@@ -93,7 +93,7 @@ impl Surveys {
     /// A promotion must not run at the same time.
     pub fn is_bringing_up(&self, group: &Group) -> bool {
         let mut names = self.running.iter().flat_map(|running| &running.to_bring_up);
-        names.any(|name| group.family_disks.contains(name))
+        names.any(|name| group.family_disks.iter().any(|own| selects(own, name)))
     }
 
     pub fn begin_if_due(&mut self, cluster: &mut Cluster) {
@@ -144,7 +144,7 @@ impl Surveys {
             }
         }
         leads::surveyed(cluster, replicas);
-        self.never_up.retain(|name| wanted.contains(name));
+        self.never_up.retain(|name| wanted.iter().any(|own| selects(own, name)));
         self.names = wanted;
         self.due = cluster.clock.now();
         self.bring_up_at = self.due;
@@ -182,12 +182,13 @@ impl Surveys {
             }
         };
         let may_be_down = |replica: &&Replica| matches!(replica.state, State::Unknown | State::Undefined | State::Down);
-        self.never_up.retain(|name| {
-            replicas
-                .iter()
-                .filter(may_be_down)
-                .any(|replica| replica.is_called(name))
-        });
+        let was_never_up = |replica: &&Replica| self.never_up.iter().any(|name| replica.is_called(name));
+        self.never_up = replicas
+            .iter()
+            .filter(may_be_down)
+            .filter(was_never_up)
+            .map(|replica| replica.resource.clone())
+            .collect();
         leads::surveyed(cluster, replicas);
         true
     }
@@ -199,7 +200,7 @@ fn may_bring_up(cluster: &Cluster, name: &str) -> bool {
     let mut users = cluster
         .groups
         .iter()
-        .filter(|group| names(group).any(|own| own == name));
+        .filter(|group| names(group).any(|own| selects(own, name)));
     !cluster.has_crm
         && cluster.phase != Phase::Stopping
         && replicas.any(|replica| matches!(replica.state, State::Pending | State::Down))

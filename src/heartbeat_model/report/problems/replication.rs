@@ -40,6 +40,12 @@ fn of_resource(status: &Status, resource: &str, copies: &Copies<'_>, found: &mut
     let Some((node, worst)) = faulty.min_by_key(|(_, replica)| replica.state) else {
         return;
     };
+    if worst.connection.starts_with("PausedSync") {
+        let text = format!(
+            "the resynchronization of DRBD {resource} is paused; unless it is waiting for another one, run drbdadm resume-sync {resource}"
+        );
+        return found.warning(Kind::Resynchronization, text, None);
+    }
     if let Some(permille) = worst.done_permille {
         let direction = if worst.state == State::Target { "to" } else { "from" };
         let progress = if permille > 0 {
@@ -53,12 +59,30 @@ fn of_resource(status: &Status, resource: &str, copies: &Copies<'_>, found: &mut
         );
         return found.warning(Kind::Resynchronization, text, None);
     }
-    let older = copies.iter().find(|(_, replica)| replica.behind);
-    let older = older
-        .map(|(node, _)| format!(", and {} has older data", node.name))
-        .unwrap_or_default();
-    let text = format!("DRBD {resource} is NOT MIRRORED{older}: {}", cause(status, node, worst));
+    let text = format!(
+        "DRBD {resource} is NOT MIRRORED{}: {}",
+        comparison(copies),
+        cause(status, node, worst)
+    );
     found.add(!is_planned(status), Kind::Replication, text, None);
+}
+
+fn comparison(copies: &Copies<'_>) -> String {
+    if let Some((node, _)) = copies
+        .iter()
+        .find(|(_, replica)| replica.primary && replica.is_unusable())
+    {
+        return format!(", and the primary {} has NO USABLE DISK", node.name);
+    }
+    let Some((node, behind)) = copies.iter().find(|(_, replica)| replica.behind) else {
+        return String::new();
+    };
+    match copies.iter().find(|(_, replica)| replica.lead > behind.lead) {
+        Some((leader, _)) if behind.lead > 0 => {
+            format!(", and the disks have diverged ({}'s was used last)", leader.name)
+        }
+        _ => format!(", and {} has older data", node.name),
+    }
 }
 
 /// The crm stops DRBD on a node in standby.
@@ -74,19 +98,19 @@ fn cause(status: &Status, node: &Node, replica: &Replica) -> String {
     let absent = status.members().find(|node| !node.is_running());
     match (replica.state, absent) {
         (State::Undefined, _) => {
-            format!("it is not configured on {name}; install drbd-utils and the resource's file there")
+            format!("{resource} is not configured on {name}; install drbd-utils and the resource's file there")
         }
-        (State::Down, _) if status.crm.is_some() => format!("it is down on {name}; see crm status"),
+        (State::Down, _) if status.crm.is_some() => format!("{resource} is down on {name}; see crm status"),
         (State::Down, _) => format!(
-            "it is down on {name}{}; run drbdadm adjust {resource} there",
+            "{resource} is down on {name}{}; run drbdadm adjust {resource} there",
             because(replica.error.as_deref())
         ),
         (State::StandAlone, _) => {
-            format!("it is StandAlone on {name}, possibly after a split brain; run drbdctl recover {resource}")
+            format!("{resource} is StandAlone on {name}, possibly after a split brain; run drbdctl recover {resource}")
         }
-        (State::Target, _) => format!("its disk on {name} is {disk}; see the kernel log there, and hb_troubleshoot(7)"),
+        (State::Target, _) => format!("the disk on {name} is {disk}; see the kernel log there, and hb_troubleshoot(7)"),
         (State::Source, _) => format!("the peer of {name} has no up-to-date disk; see the kernel log there"),
-        (_, Some(absent)) => format!("it is not connected; bring {} back", absent.name),
-        (_, None) => "it is not connected; check the replication link and the firewall".to_owned(),
+        (_, Some(absent)) => format!("{resource} is not connected; bring {} back", absent.name),
+        (_, None) => format!("{resource} is not connected; check the replication link and the firewall"),
     }
 }
