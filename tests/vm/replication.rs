@@ -102,7 +102,7 @@ fn after_a_split_brain_a_restart_of_both_nodes_returns_to_the_newer_disk() {
     expect_rows(&mut lab, 2, "1 3");
     until_both_report(
         &mut lab,
-        "diverged .node2.s was used last.*StandAlone.*run drbdctl recover r0",
+        "node1 has older data: r0 is StandAlone.*run drbdctl recover r0",
     );
     lab.good(2, "drbdctl recover r0 --victim node1 && hb_standby");
     expect_rows(&mut lab, 1, "1 3");
