@@ -181,7 +181,10 @@ fn the_service_waits_for_an_owner_that_was_stopped_with_newer_data() {
             sim.fault(Fault::Start(1));
             expect_all_rows(&mut sim, 200, &[]);
             let obstacle = sim.status(1).groups.remove(0).obstacle.unwrap();
-            assert!(obstacle.contains("node n1 has newer data"), "{obstacle}");
+            assert!(
+                obstacle.contains("node n1 has newer data") && obstacle.ends_with("--force"),
+                "{obstacle}"
+            );
             sim.fault(Fault::Start(0));
             expect_all_rows(&mut sim, 60, &[0]);
         }
@@ -196,6 +199,8 @@ fn the_standby_takes_over_when_it_has_all_the_data_of_a_stopped_owner() {
         expect_all_rows(&mut sim, 100, &[]);
         drbd(&mut sim).is_cut = false;
         expect_all_rows(&mut sim, 35, &[]);
+        let obstacle = sim.status(1).groups.remove(0).obstacle.unwrap();
+        assert!(obstacle.ends_with("run the group there"), "{obstacle}");
         expect_all_rows(&mut sim, 15, &[1]);
     }
 }

@@ -103,8 +103,11 @@ pub enum Obstacle {
     /// This lasts until the files are the same.
     FileConflict(String),
     DiskPending,
-    /// The DRBD resource, and the node that has newer data.
-    OlderDisk(String, NodeName),
+    OlderDisk {
+        resource: String,
+        leader: NodeName,
+        is_usable: bool,
+    },
     FailedHere,
     InTransit,
     OtherCandidate(NodeName),
@@ -139,10 +142,20 @@ impl fmt::Display for Obstacle {
             Self::Reloading => f.write_str("a reload is in progress"),
             Self::FileConflict(why) => f.write_str(why),
             Self::DiskPending => f.write_str("waiting for DRBD to come up"),
-            Self::OlderDisk(resource, node) => write!(
-                f,
-                "node {node} has newer data on DRBD {resource}; run the group there, or abandon that data with hb_takeover --force"
-            ),
+            Self::OlderDisk {
+                resource,
+                leader,
+                is_usable,
+            } => {
+                write!(
+                    f,
+                    "node {leader} has newer data on DRBD {resource}; run the group there"
+                )?;
+                if *is_usable {
+                    f.write_str(", or abandon that data with hb_takeover --force")?;
+                }
+                Ok(())
+            }
             Self::FailedHere => f.write_str("the group has failed on this node"),
             Self::InTransit => f.write_str("waiting in case another node is starting the group"),
             Self::OtherCandidate(node) => write!(f, "waiting for node {node} to start the group"),
@@ -336,8 +349,8 @@ fn older_disk(groups: &Groups, group: &Group) -> Option<Obstacle> {
     if group.family_disks.is_empty() {
         return None;
     }
-    if let Some((resource, peer)) = replication::newer_data(&groups.cluster, group) {
-        return Some(Obstacle::OlderDisk(resource.to_owned(), peer.name.clone()));
+    if let Some(obstacle) = replication::older_disk(&groups.cluster, group) {
+        return Some(obstacle);
     }
     if replication::is_pending(&groups.cluster, group) || groups.surveys.is_bringing_up(group) {
         return Some(Obstacle::DiskPending);

@@ -109,8 +109,7 @@ impl Request {
         if owner.is_some() || lag == Lag::Unusable {
             return lag::explain((lag, resource), &cluster.me);
         }
-        let (resource, peer) = replication::newer_data(cluster, group)?;
-        Some(Obstacle::OlderDisk(resource.to_owned(), peer.name.clone()).to_string())
+        replication::older_disk(cluster, group).map(|obstacle| obstacle.to_string())
     }
 
     pub fn report(

@@ -19,6 +19,7 @@ pub(super) use formats::{DRBD, field, restore, stored};
 pub use lag::Lag;
 
 use super::cluster::Cluster;
+use super::gate::Obstacle;
 use super::group::Group;
 use super::peer::Peer;
 use ha_base::ids::NodeName;
@@ -112,10 +113,14 @@ pub(super) fn is_behind(replicas: &[Replica], group: &Group) -> bool {
     used_by(replicas, group).any(|replica| replica.behind)
 }
 
-/// The resource on which this node is behind, and the node that has the newer data.
-pub(super) fn newer_data<'a>(cluster: &'a Cluster, group: &'a Group) -> Option<(&'a str, &'a Peer)> {
+/// The obstacle on a node that is behind.
+pub(super) fn older_disk(cluster: &Cluster, group: &Group) -> Option<Obstacle> {
     let ours = used_by(&cluster.disks.replicas, group).find(|replica| replica.behind)?;
-    Some((&ours.resource, leads::leader(cluster, ours)?))
+    Some(Obstacle::OlderDisk {
+        resource: ours.resource.clone(),
+        leader: leads::leader(cluster, ours)?.name.clone(),
+        is_usable: ours.is_up_to_date(),
+    })
 }
 
 /// Whether a node that has just started has yet to query the group's resources. It may have the newer data.
