@@ -1,7 +1,7 @@
 //! Sets up a cluster through ssh; hb_setup(8).
 
 use clap::{Arg, ArgAction, Command};
-use ha::deploy::setup::{self, Wanted};
+use ha::deploy::setup::{self, Disk, Wanted};
 use ha::deploy::{self, Mode};
 use std::process::ExitCode;
 
@@ -36,6 +36,22 @@ pub fn main() -> ExitCode {
             "HOST",
             "Prevent split brain with hb_witness on this third host",
         ))
+        .arg(
+            option(
+                "disk",
+                "DEVICE",
+                "Mirror the data with DRBD on this blank device of each node",
+            )
+            .requires("mount"),
+        )
+        .arg(
+            option(
+                "mount",
+                "DIRECTORY",
+                "Copy this directory to the mirror, and mount the mirror on it",
+            )
+            .requires("disk"),
+        )
         .arg(flag("dry-run", "Show the files and the plan, but change nothing").short('n'))
         .arg(flag("yes", "Do not ask any questions").short('y'))
         .arg(flag("force", "Replace an existing configuration"))
@@ -48,11 +64,13 @@ pub fn main() -> ExitCode {
             .cloned()
             .collect::<Vec<_>>()
     };
+    let disk = all("disk").pop().zip(all("mount").pop());
     let wanted = Wanted {
         hosts: all("HOST"),
         vips: all("vip"),
         services: all("service"),
         witness: all("witness").pop(),
+        disk: disk.map(|(device, mount)| Disk { device, mount }),
         tests_switchover: args.get_flag("test"),
     };
     let mode = Mode {

@@ -35,6 +35,7 @@
 //! | `deploy` | no | the programs hb_setup and ha_propagate |
 //! | `deploy::files` | yes | a node's configuration files, and their differences |
 //! | `deploy::logins` | yes | the ssh destinations of a node |
+//! | `deploy::mirror` | yes | what may be done with the disks for DRBD |
 //! | `deploy::protocol` | yes | the requests to a node's agent |
 //! | `deploy::propagate::hazards` | yes | changes that need several steps |
 //! | `deploy::propagate::outcome` | yes | whether a change has worked |

@@ -3,13 +3,14 @@
 //! * [`propagate`], [`setup`]: the two commands; `terminal`: their output and questions;
 //! * [`agent`]: what runs on each node; `protocol`: its requests; `session`: the connection to it;
 //! * `ssh`: becoming root on another host; `logins`: what to call a node there;
-//! * `files`: the configuration files as values.
+//! * `files`: the configuration files as values; `mirror`: the rules for a disk on DRBD.
 
 #![forbid(unsafe_code)]
 
 pub mod agent;
 mod files;
 mod logins;
+mod mirror;
 pub mod propagate;
 mod protocol;
 mod session;

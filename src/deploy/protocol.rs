@@ -1,7 +1,8 @@
 //! The requests to an agent, and its replies. Each is one line: [`PREFIX`] and a JSON object. A request has `verb` and
-//! `with`, and a reply has `value` or `error`.
+//! `with`, and a reply has `value` or `error`. Lines with `progress` may precede the reply to a request about a mirror.
 
 use crate::files::Files;
+use crate::mirror::facts::Saved;
 use ha_base::status::Status;
 use ha_base::{json_structs, words};
 
@@ -41,6 +42,14 @@ words! {
         Start = "start",
         Standby = "standby",
         Takeover = "takeover",
+        /// Takes an [`Order`](crate::mirror::facts::Order), as do the next three, and returns the facts for a mirror.
+        ExamineDisk = "examine-disk",
+        PrepareDisk = "prepare-disk",
+        AwaitPeer = "await-peer",
+        /// Returns the milliseconds that the services took to stop.
+        FillDisk = "fill-disk",
+        /// Takes a list of owners, and returns it with the node's own IDs.
+        LookUpOwners = "look-up-owners",
     }
 }
 
@@ -89,6 +98,7 @@ json_structs! {
         pub is_physical: bool,
         /// The path of hb_monitor.
         pub monitor: String,
+        pub mirrors: Vec<Saved>,
     }
 
     pub struct Address {

@@ -3,6 +3,7 @@
 use crate::Failure;
 use crate::protocol::{PREFIX, State, Verb};
 use crate::ssh::{Host, Pipe};
+use crate::terminal::say;
 use ha_base::json::{Json, Typed, object};
 use ha_base::paths;
 use std::process::Command;
@@ -70,9 +71,15 @@ impl Session {
     fn exchange(&mut self, verb: Verb, with: Json) -> Result<Json, Failure> {
         let request = object([("verb", verb.to_json()), ("with", with)]);
         let mut agent = self.agent.take().map_or_else(|| self.connect(), Ok)?;
-        let reply = agent.ask(&format!("{PREFIX}{request}\n"), PREFIX)?;
+        let parse = |line: String| Json::parse(&line).map_err(|e| format!("invalid reply from ha_propagate: {e}"));
+        let mut reply = parse(agent.ask(&format!("{PREFIX}{request}\n"), PREFIX)?)?;
+        while let Json::Text(progress) = reply.get("progress") {
+            if !progress.is_empty() {
+                say(&format!("{}: {progress}", self.name()));
+            }
+            reply = parse(agent.receive(PREFIX)?)?;
+        }
         self.agent = Some(agent);
-        let reply = Json::parse(&reply).map_err(|e| format!("invalid reply from ha_propagate: {e}"))?;
         match reply.get("error") {
             Json::Null => Ok(reply.get("value").clone()),
             error => Err(error.text().to_owned().into()),

@@ -182,9 +182,14 @@ impl Pipe {
 
     /// Returns what follows `prefix` on the first line of output that has it. A login script may print other text first.
     pub fn ask(&mut self, request: &str, prefix: &str) -> Result<String, Failure> {
-        let reply = |text: &str| Some(text.split_once(prefix)?.1.split_once('\n')?.0.to_owned());
         // The output explains a closed pipe.
         let _ = self.send(request.as_bytes());
+        self.receive(prefix)
+    }
+
+    /// The same for the next such line.
+    pub fn receive(&mut self, prefix: &str) -> Result<String, Failure> {
+        let reply = |text: &str| Some(text.split_once(prefix)?.1.split_once('\n')?.0.to_owned());
         let result = self.read_until(|text| reply(text).is_some());
         let text = self.text().into_owned();
         if let Err(e) = result {
@@ -192,7 +197,9 @@ impl Pipe {
             self.received = text.split(prefix).next().unwrap_or_default().into();
             return Err(self.explain(&e));
         }
-        self.received.clear();
+        let skipped = text.lines().take_while(|line| !line.contains(prefix)).count();
+        let lines = self.received.split_inclusive(|byte| *byte == b'\n');
+        self.received = lines.skip(skipped + 1).flatten().copied().collect();
         Ok(reply(&text).unwrap_or_default())
     }
 

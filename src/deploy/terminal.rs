@@ -46,6 +46,10 @@ pub fn confirm(mode: Mode) -> Result<(), Failure> {
 pub fn refuse(reasons: &[String]) -> Result<(), Failure> {
     match reasons {
         [] => Ok(()),
-        _ => Err(format!("nothing was changed:\n  {}", reasons.join("\n  ")).into()),
+        _ => Err(refusal(reasons)),
     }
+}
+
+pub fn refusal(reasons: &[String]) -> Failure {
+    format!("nothing was changed:\n  {}", reasons.join("\n  ")).into()
 }

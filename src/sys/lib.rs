@@ -4,14 +4,15 @@
 //! * communication: [`mailbox`] (threads), [`pair`], [`fifo`], [`local`], [`mark`], [`slate`], [`poll`];
 //! * networking: [`udp`], [`icmp`], [`raw_ip`], [`packet`], [`ethernet`], [`tcp`], [`netlink`], [`inet_diag`],
 //!   [`namespace`];
-//! * the system: [`mod@clock`], [`patience`], [`files`], [`disk`], [`tty`], [`terminal`], [`watchdog`], [`reboot`],
-//!   [`systemd`].
+//! * the system: [`mod@clock`], [`patience`], [`files`], [`disk`], [`block`], [`tty`], [`terminal`], [`watchdog`],
+//!   [`reboot`], [`systemd`].
 //!
 //! The wrappers use `OwnedFd` and `BorrowedFd` rather than raw descriptors, and all descriptors are close-on-exec. This
 //! crate contains no policy.
 
 #![allow(unsafe_code)]
 
+pub mod block;
 pub mod child;
 pub mod clock;
 pub mod disk;

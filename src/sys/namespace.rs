@@ -40,6 +40,12 @@ pub fn become_root_of_own_namespace() -> io::Result<()> {
     Ok(())
 }
 
+/// Moves the calling thread and its later children to a new mount namespace.
+pub fn own_mounts() -> io::Result<()> {
+    unshare(CloneFlags::CLONE_NEWNS)?;
+    private_mounts()
+}
+
 /// Enters new network and mount namespaces. Later mounts are not visible outside.
 pub fn own_network_and_mounts() -> io::Result<()> {
     unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS)?;

@@ -1,16 +1,20 @@
-//! `ha_propagate --serve`, which carries out the requests on its standard input. It completes a request even if the
+//! `ha_propagate --serve`, which carries out the requests on its standard input. It completes or undoes a request if the
 //! connection is lost, and only one agent runs on a node at a time.
 //!
 //! * `store`: the configuration files; `staging`: checking new ones;
-//! * `network`, `services`, `system`: what hb_setup needs to know and to change.
+//! * `network`, `services`, `system`, `mirror`: what hb_setup needs to know and to change;
+//! * `progress`: the output during a long request.
 
+mod mirror;
 mod network;
+mod progress;
 mod services;
 mod staging;
 mod store;
 mod system;
 
 use crate::files::Files;
+use crate::mirror::facts::Order;
 use crate::protocol::{Address, Facts, PREFIX, State, Verb, Wishes};
 use ha_base::json::{Json, Typed, object};
 use ha_base::paths;
@@ -20,7 +24,7 @@ use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 
 /// Another agent may be about to exit, or to finish a reload for a connection that was lost.
 const LOCK_WITHIN: Duration = Duration::from_secs(5);
@@ -66,6 +70,11 @@ impl Agent {
             Verb::Services => return Ok(services::survey(&Vec::from_json(with)).to_json()),
             Verb::Probe => return Ok(examine_network(with.text())?.1.to_json()),
             Verb::Receive => return Ok(self.listener.take().map(Listener::sources).to_json()),
+            Verb::ExamineDisk => return Ok(mirror::examine(&Order::from_json(with)).to_json()),
+            Verb::LookUpOwners => return Ok(mirror::look_up(Vec::from_json(with)).to_json()),
+            Verb::FillDisk => return Ok(Json::Number(mirror::fill(&Order::from_json(with))?.as_millis() as u64)),
+            Verb::PrepareDisk => mirror::prepare(&Order::from_json(with))?,
+            Verb::AwaitPeer => mirror::await_peer(&Order::from_json(with))?,
             Verb::Apply => store::apply(&Files::from_json(with))?,
             Verb::Restore => store::restore(&State::from_json(with))?,
             Verb::Send => network::send(&Vec::from_json(with)),
@@ -93,6 +102,7 @@ impl Agent {
             is_physical: system::is_physical(),
             watchdog_is_busy: system::is_watchdog_busy(),
             monitor: system::monitor().display().to_string(),
+            mirrors: mirror::saved(),
         })
     }
 }
@@ -126,7 +136,10 @@ fn holds_within(time: Duration, condition: &dyn Fn() -> bool) -> bool {
 /// Returns the standard output, or everything that the program has printed if it fails.
 fn run(program: impl AsRef<OsStr>, args: &[&str]) -> Result<String, String> {
     let title = format!("{} {}", program.as_ref().display(), args.join(" "));
-    let ended = Command::new(program).args(args).stdin(Stdio::null()).output();
+    output_of(&title, Command::new(program).args(args).stdin(Stdio::null()).output())
+}
+
+fn output_of(title: &str, ended: io::Result<Output>) -> Result<String, String> {
     let ended = ended.map_err(|e| format!("cannot run {title}: {e}"))?;
     let [out, err] = [&ended.stdout, &ended.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     match ended.status.success() {

@@ -106,10 +106,18 @@ pub fn disable(resource: &str) -> Result<(), String> {
     result.map(drop)
 }
 
+pub fn start(resource: &str) -> Result<(), String> {
+    control(resource, "start")
+}
+
 pub fn stop(resource: &str) -> Result<(), String> {
+    control(resource, "stop")
+}
+
+fn control(resource: &str, verb: &str) -> Result<(), String> {
     let result = match resource.strip_prefix(UNIT) {
-        Some(unit) => run(paths::command("unit"), &["stop", "--", unit]),
-        None => call(resource, "stop"),
+        Some(unit) => run(paths::command("unit"), &[verb, "--", unit]),
+        None => call(resource, verb),
     };
     result.map(drop)
 }

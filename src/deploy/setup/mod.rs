@@ -1,8 +1,9 @@
 //! hb_setup: examines the nodes, writes their files, and starts the cluster. Every step is skipped if it has been done.
 //!
 //! * `wanted`: the arguments; `vip`, `services`: their resources; `survey`: the facts; `site`: the conclusions;
-//! * `texts`: the files; `timers`: their timers; `witness`: the third host.
+//! * `texts`: the files; `timers`: their timers; `witness`: the third host; `mirror`: the disks.
 
+mod mirror;
 mod services;
 mod site;
 mod survey;
@@ -12,7 +13,7 @@ mod vip;
 mod wanted;
 mod witness;
 
-pub use wanted::Wanted;
+pub use wanted::{Disk, Wanted};
 
 use crate::propagate::outcome::Outcome;
 use crate::propagate::rollout::{self, Guard, Target};
@@ -24,6 +25,7 @@ use ha_base::status::{Severity, Status};
 use ha_base::time::Duration;
 use ha_heartbeat::check::{edits, keygen};
 use ha_heartbeat::tools::screen;
+use mirror::Mirror;
 use site::{Node, Protection, Site};
 use std::collections::BTreeSet;
 use vip::Vip;
@@ -46,46 +48,38 @@ struct Setup {
     targets: Vec<Target>,
     witness: Option<Witness>,
     protection: Protection,
+    mirror: Option<Mirror>,
 }
 
 pub fn run(mut wanted: Wanted, mode: Mode) -> Result<(), Failure> {
     let vips = wanted.complete(mode)?;
     let mut setup = Setup::survey(&wanted, vips)?;
     let dead_links = setup.test_links()?;
+    setup.survey_disks(wanted.disk.as_ref(), mode)?;
     setup.draft(mode)?;
     setup.record_logins(&wanted.hosts);
-    let [preparations, stops, starts] = setup.steps();
-    rollout::show_differences(&setup.targets);
-    say("Plan:");
-    let writes = setup.targets.iter().filter(|t| !t.is_current()).map(Target::step);
-    let [first, second, last] =
-        [&preparations, &stops, &starts].map(|steps| steps.iter().map(|step| step.text.clone()));
-    for line in first
-        .chain(setup.witness_step())
-        .chain(second)
-        .chain(writes)
-        .chain(last)
-    {
-        say(&format!("  {line}"));
-    }
-    say("  show the status");
-    setup.show_timers();
-    for warning in dead_links.iter().chain(&setup.site.warnings(&setup.protection)) {
-        say(&format!("Warning: {warning}"));
-    }
+    let steps = setup.steps();
+    setup.show_plan(&steps, dead_links);
     if mode.is_dry {
         return Ok(());
     }
     terminal::confirm(mode)?;
+    let [preparations, stops, starts] = steps;
     setup.perform(&preparations)?;
     setup.prepare_protection()?;
     let unfinished = |why| Failure::Incomplete(format!("{why}\nFix the cause, then run the same command again."));
-    let stop_time = setup.perform(&stops).map_err(unfinished)?;
+    if let Some(mirror) = &setup.mirror {
+        mirror.prepare(&mut setup.targets).map_err(unfinished)?;
+    }
+    let mut stop_time = setup.perform(&stops).map_err(unfinished)?;
     survey::confirm_disabled(&mut setup.targets, &setup.site).map_err(unfinished)?;
     setup.show_advice().map_err(unfinished)?;
+    if let Some(mirror) = &setup.mirror {
+        stop_time = stop_time.max(mirror.copy(&mut setup.targets).map_err(unfinished)?);
+    }
     setup.allow_for(stop_time);
     rollout::apply(&mut setup.targets).map_err(|failure| match failure {
-        Failure::Refused(why) if !stops.is_empty() => unfinished(why),
+        Failure::Refused(why) if !stops.is_empty() || setup.mirror.is_some() => unfinished(why),
         other => other,
     })?;
     setup.perform(&starts).map_err(unfinished)?;
@@ -134,6 +128,7 @@ impl Setup {
             targets,
             witness,
             protection,
+            mirror: None,
         })
     }
 
@@ -164,6 +159,15 @@ impl Setup {
             terminal::refuse(&reasons)?;
         }
         Ok(reasons)
+    }
+
+    fn survey_disks(&mut self, disk: Option<&Disk>, mode: Mode) -> Result<(), Failure> {
+        if let Some(disk) = disk {
+            let mirror = Mirror::survey(&mut self.targets, &self.site, disk, mode)?;
+            self.site.mirror = Some(mirror.definition.clone());
+            self.mirror = Some(mirror);
+        }
+        terminal::refuse(&self.site.dropped_mirrors())
     }
 
     /// A key that a node already has is kept.
@@ -285,8 +289,13 @@ impl Setup {
             }
             for service in facts.services.iter().rev() {
                 let resource = &service.resource;
-                if service.is_active && state.name != *owner && !(state.status.is_some() && self.site.manages(resource))
-                {
+                let is_managed = state.status.is_some() && self.site.manages(resource);
+                let may_stay = match &self.mirror {
+                    // The copy includes the stop.
+                    Some(mirror) => node == 0 && mirror.needs_copy(),
+                    None => state.name == *owner,
+                };
+                if service.is_active && !is_managed && !may_stay {
                     stops.push(step(
                         Verb::Stop,
                         resource,
@@ -302,6 +311,31 @@ impl Setup {
             );
         }
         [preparations, stops, starts]
+    }
+
+    fn show_plan(&self, [preparations, stops, starts]: &[Vec<Step>; 3], mut warnings: Vec<String>) {
+        let texts = |steps: &[Step]| -> Vec<String> { steps.iter().map(|step| step.text.clone()).collect() };
+        let mut lines = texts(preparations);
+        lines.extend(self.witness_step());
+        lines.extend(self.mirror.iter().flat_map(Mirror::preparations));
+        lines.extend(texts(stops));
+        lines.extend(self.mirror.iter().filter_map(Mirror::copy_step));
+        lines.extend(self.targets.iter().filter(|t| !t.is_current()).map(Target::step));
+        lines.extend(texts(starts));
+        rollout::show_differences(&self.targets);
+        if let Some(mirror) = &self.mirror {
+            mirror.show_file();
+            lines.push("wait until both disks are up to date".to_owned());
+            warnings.extend(mirror.warning());
+        }
+        say(&format!(
+            "Plan:\n  {}",
+            [lines, vec!["show the status".to_owned()]].concat().join("\n  ")
+        ));
+        self.show_timers();
+        for warning in warnings.iter().chain(&self.site.warnings(&self.protection)) {
+            say(&format!("Warning: {warning}"));
+        }
     }
 
     fn witness_step(&self) -> Option<String> {
@@ -397,6 +431,9 @@ impl Setup {
     /// Prints the status when the cluster has settled.
     fn await_service(&mut self) -> Result<Status, String> {
         let settled = rollout::settle(&mut self.targets, &Guard::new()?, START_WITHIN);
+        if let (Some(mirror), Outcome::Done | Outcome::Differing) = (&self.mirror, &settled) {
+            mirror.await_synchronization(&mut self.targets[0])?;
+        }
         let status = self.targets[0]
             .session
             .state()?

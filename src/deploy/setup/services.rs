@@ -39,7 +39,7 @@ pub fn storage_warning(services: &[Service]) -> Option<String> {
     let names: Vec<&str> = services.iter().map(|service| title(&service.resource)).collect();
     Some(format!(
         "There is no shared storage for {}. After a failover, clients see only the data on the\n\
-         other node. For a service that writes data, such as a database, see hb_tutorial(7).",
+         other node. For a service that writes data, such as a database, add --disk; see hb_tutorial(7).",
         names.join(", ")
     ))
 }

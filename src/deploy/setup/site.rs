@@ -5,9 +5,11 @@ use super::texts;
 use super::timers::{self, Timers};
 use super::vip::Vip;
 use crate::files::is_script;
+use crate::mirror::definition::{self, Definition};
 use crate::protocol::{Address, Facts, PORT, State, WATCHDOG};
 use ha_address::place::same_network;
 use ha_base::time::Duration;
+use ha_heartbeat::check::edits;
 use std::net::SocketAddr;
 
 #[derive(Debug)]
@@ -21,6 +23,14 @@ pub struct Node {
 impl Node {
     fn has(&self, ip: &str) -> bool {
         self.facts.addresses.iter().any(|a| a.ip == ip)
+    }
+
+    /// Whether its haresources has the mirror.
+    pub fn uses(&self, mirror: &Definition) -> bool {
+        let [resource, _] = mirror.resources();
+        let texts = [&self.state.on_disk, &self.state.in_effect].map(|files| files.text("haresources"));
+        let mut words = texts.iter().flat_map(|text| edits::statements(text).flatten());
+        words.any(|word| word == resource)
     }
 
     fn address_fault(&self, vip: &Vip, answer: Option<&str>) -> Option<String> {
@@ -57,6 +67,7 @@ pub struct Site {
     pub nodes: Vec<Node>,
     pub vips: Vec<Vip>,
     pub links: Vec<Link>,
+    pub mirror: Option<Definition>,
     /// The longest time that the services of a node have taken to stop.
     pub measured_stop: Duration,
 }
@@ -92,6 +103,7 @@ impl Site {
             nodes,
             vips,
             links,
+            mirror: None,
             measured_stop: Duration::ZERO,
         }
     }
@@ -122,6 +134,40 @@ impl Site {
         reasons
     }
 
+    /// All addresses of a node, beginning with the best one for DRBD. That is on a link without clients, if there is one.
+    pub fn addresses_for_replication(&self, node: usize) -> Vec<String> {
+        let has_clients = |link: &&Link| {
+            let mut own = self.nodes[0].facts.addresses.iter();
+            own.any(|a| {
+                a.interface == link[0].interface && self.vips.iter().any(|vip| contains(a, &vip.ip.to_string()))
+            })
+        };
+        let best = self.links.iter().min_by_key(has_clients).map(|link| &link[node]);
+        let all = best.into_iter().chain(&self.nodes[node].facts.addresses);
+        all.map(|address| address.ip.clone()).collect()
+    }
+
+    /// Without a mirror that they have been using, the services would return to their original data.
+    pub fn dropped_mirrors(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        for node in &self.nodes {
+            for old in node.facts.mirrors.iter().filter_map(Definition::parse) {
+                let [resource, _] = old.resources();
+                let is_kept = self.mirror.as_ref().is_some_and(|new| new.number == old.number)
+                    || node.facts.services.iter().any(|service| service.resource == resource);
+                if node.uses(&old) && !is_kept {
+                    all.push(format!(
+                        "{}: the data in {mount} is on a mirror; add --mount {mount} and the --disk in {}",
+                        node.state.name,
+                        definition::path(old.number),
+                        mount = old.mount
+                    ));
+                }
+            }
+        }
+        all
+    }
+
     /// Whether a running node already manages the resource.
     pub fn manages(&self, resource: &str) -> bool {
         let mut groups = self
@@ -138,7 +184,7 @@ impl Site {
     }
 
     pub fn has_services(&self) -> bool {
-        !self.nodes[0].facts.services.is_empty()
+        self.mirror.is_some() || !self.nodes[0].facts.services.is_empty()
     }
 
     pub fn timers(&self) -> Timers {
@@ -224,7 +270,9 @@ impl Site {
                 ));
             }
         }
-        all.extend(services::storage_warning(&self.nodes[0].facts.services));
+        if self.mirror.is_none() {
+            all.extend(services::storage_warning(&self.nodes[0].facts.services));
+        }
         if *protection == Protection::None {
             all.push(
                 "Nothing prevents split brain. If the nodes lose contact, both run the service and answer for\n\

@@ -2,6 +2,7 @@
 
 use super::site::{Protection, Site};
 use super::timers;
+use crate::mirror::definition::Definition;
 use crate::protocol::WATCHDOG;
 use ha_base::wire::witness::DEFAULT_PORT;
 
@@ -56,8 +57,10 @@ fn protection_lines(site: &Site, protection: &Protection) -> String {
 
 fn haresources(site: &Site) -> String {
     let preferred = &site.nodes[0];
+    let storage: Vec<String> = site.mirror.iter().flat_map(Definition::resources).collect();
     let mut words = vec![preferred.state.name.as_str()];
     words.extend(site.vips.iter().map(|vip| vip.resource.as_str()));
+    words.extend(storage.iter().map(String::as_str));
     words.extend(preferred.facts.services.iter().map(|service| service.resource.as_str()));
     format!(
         "# The preferred node, then the resources in start order; see haresources(5).\n{}\n",

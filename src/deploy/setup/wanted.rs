@@ -11,7 +11,28 @@ pub struct Wanted {
     pub vips: Vec<String>,
     pub services: Vec<String>,
     pub witness: Option<String>,
+    pub disk: Option<Disk>,
     pub tests_switchover: bool,
+}
+
+/// The arguments of `--disk` and `--mount`.
+#[derive(Debug)]
+pub struct Disk {
+    pub device: String,
+    pub mount: String,
+}
+
+/// The path becomes part of a word in haresources or in DRBD's configuration.
+fn plain_path(option: &str, path: &str) -> Result<String, String> {
+    let parts: Vec<&str> = path.split('/').filter(|part| !["", "."].contains(part)).collect();
+    let is_plain = path.chars().all(|c| c.is_ascii_alphanumeric() || "_-./:".contains(c));
+    let has_separator = path.contains("::") || parts.last().is_some_and(|last| last.ends_with(':'));
+    if !path.starts_with('/') || !is_plain || has_separator || parts.contains(&"..") {
+        return Err(format!(
+            "{option}: invalid path \"{path}\" (expected an absolute path of letters, digits and _-.:)"
+        ));
+    }
+    Ok(format!("/{}", parts.join("/")))
 }
 
 impl Wanted {
@@ -65,6 +86,15 @@ impl Wanted {
             (2, None) => self.witness = ask("Witness, a third host that prevents split brain (or nothing):").pop(),
             (3.., Some(_)) => return Err("--witness: three or more nodes have a quorum without one".to_owned()),
             _ => {}
+        }
+        if let Some(disk) = &mut self.disk {
+            disk.device = plain_path("--disk", &disk.device)?;
+            disk.mount = plain_path("--mount", &disk.mount)?;
+            if self.hosts.len() != 2 || self.witness.is_none() {
+                return Err(
+                    "--disk requires two nodes and --witness, or a network fault could split the data".to_owned(),
+                );
+            }
         }
         Ok(vips)
     }

@@ -1,0 +1,138 @@
+//! A mirror's identity, and its file in /etc/drbd.d.
+
+use super::facts::Saved;
+use ha_base::json_structs;
+use ha_heartbeat::check::edits;
+
+pub const FIRST_PORT: u64 = 7788;
+/// Mirrors have numbers below this.
+pub const NUMBERS: u64 = 64;
+/// Begins the line that has the mount point and the UUID.
+const MARK: &str = "# hb_setup:";
+
+json_structs! {
+    pub struct Definition {
+        /// Determines the name, the minor and the port.
+        pub number: u64,
+        pub mount: String,
+        /// That of the file system.
+        pub uuid: String,
+        pub secret: String,
+    }
+}
+
+/// A node's end of the connection.
+#[derive(Debug)]
+pub struct End<'a> {
+    pub node: &'a str,
+    pub ip: &'a str,
+}
+
+pub fn path(number: u64) -> String {
+    format!("/etc/drbd.d/r{number}.res")
+}
+
+impl Definition {
+    pub fn new(number: u64, mount: &str, random: &[u8; 32]) -> Self {
+        let hex = |bytes: &[u8]| -> String { bytes.iter().map(|byte| format!("{byte:02x}")).collect() };
+        Self {
+            number,
+            mount: mount.to_owned(),
+            uuid: [0..4, 4..6, 6..8, 8..10, 10..16]
+                .map(|part| hex(&random[part]))
+                .join("-"),
+            secret: hex(&random[16..]),
+        }
+    }
+
+    /// `None` if hb_setup has not written the file.
+    pub fn parse(saved: &Saved) -> Option<Self> {
+        let mut words = saved.text.split_once(MARK)?.1.lines().next()?.split_whitespace();
+        let mount = words.next()?;
+        let uuid = words.next()?;
+        let statements = statements(&saved.text);
+        let secret = statements.split_once("shared-secret ").map(|(_, rest)| rest);
+        let secret = secret.and_then(|rest| rest.split(';').next()).unwrap_or_default();
+        Some(Self {
+            number: saved.number,
+            mount: mount.to_owned(),
+            uuid: uuid.to_owned(),
+            secret: secret.trim().trim_matches('"').to_owned(),
+        })
+    }
+
+    pub fn name(&self) -> String {
+        format!("r{}", self.number)
+    }
+
+    pub fn device(&self) -> String {
+        format!("/dev/drbd{}", self.number)
+    }
+
+    pub fn port(&self) -> u64 {
+        FIRST_PORT + self.number
+    }
+
+    /// As written in haresources.
+    pub fn resources(&self) -> [String; 2] {
+        [
+            format!("drbddisk::{}", self.name()),
+            format!("Filesystem::{}::{}::ext4", self.device(), self.mount),
+        ]
+    }
+
+    fn host_section(&self, end: &End<'_>) -> String {
+        let End { node, ip } = end;
+        if ip.contains(':') {
+            format!("on {node} {{ address ipv6 [{ip}]:{}; }}", self.port())
+        } else {
+            format!("on {node} {{ address {ip}:{}; }}", self.port())
+        }
+    }
+
+    pub fn text(&self, disk: &str, ends: &[End<'_>; 2], is_version_9: bool) -> String {
+        let Self {
+            mount, uuid, secret, ..
+        } = self;
+        let name = self.name();
+        let device = self.device();
+        let [first, second] = ends.each_ref().map(|end| self.host_section(end));
+        let fencing = "fencing resource-and-stonith;";
+        let (in_net, own_section) = if is_version_9 {
+            (format!("        {fencing}\n"), String::new())
+        } else {
+            (String::new(), format!("    disk {{ {fencing} }}\n"))
+        };
+        format!(
+            r#"# Keep the next line, which identifies the file system.
+{MARK} {mount} {uuid}
+resource {name} {{
+    device {device};
+    disk {disk};
+    meta-disk internal;
+    net {{
+        protocol C;
+        cram-hmac-alg sha256;
+        shared-secret "{secret}";
+{in_net}    }}
+{own_section}    handlers {{ fence-peer "/usr/lib/heartbeat/drbdctl fence-peer"; }}
+    {first}
+    {second}
+}}
+"#
+        )
+    }
+
+    pub fn has_end(&self, text: &str, end: &End<'_>) -> bool {
+        statements(text).contains(&self.host_section(end))
+    }
+}
+
+pub fn has_disk(text: &str, disk: &str) -> bool {
+    statements(text).replace('"', "").contains(&format!(" disk {disk};"))
+}
+
+/// The text without its comments and layout.
+fn statements(text: &str) -> String {
+    edits::statements(text).flatten().collect::<Vec<_>>().join(" ")
+}

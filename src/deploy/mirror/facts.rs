@@ -1,0 +1,63 @@
+//! The requests and replies about a mirror.
+
+use super::contents::Contents;
+use super::definition::Definition;
+use ha_base::json_structs;
+use ha_base::status::drbd::Replica;
+
+json_structs! {
+    /// A resource file that hb_setup has written.
+    pub struct Saved {
+        pub number: u64,
+        pub text: String,
+    }
+
+    pub struct Order {
+        pub device: String,
+        pub mount: String,
+        /// `None` while the nodes are examined for a new mirror.
+        pub definition: Option<Definition>,
+        /// The node's resource file.
+        pub text: String,
+        /// For the copy: the size of the file system, and the resources that use the original data, in start order.
+        pub file_system_bytes: u64,
+        pub services: Vec<String>,
+    }
+
+    pub struct Storage {
+        /// Why the tools, the device or the directory cannot be used.
+        pub faults: Vec<String>,
+        pub is_version_9: bool,
+        /// The numbers for which the resource name, the minor and the port are all unused.
+        pub free_numbers: Vec<u64>,
+        pub disk: Disk,
+        /// `None` for a new mirror.
+        pub replica: Option<Replica>,
+        pub directory: Directory,
+    }
+
+    pub struct Disk {
+        pub bytes: u64,
+        pub contents: Contents,
+        /// The size on which the nodes have agreed, or 0.
+        pub mirrored_bytes: u64,
+    }
+
+    pub struct Directory {
+        /// The mirror is mounted on it. Otherwise its files are the original ones.
+        pub is_mirror: bool,
+        pub bytes: u64,
+        pub owners: Vec<Owner>,
+        /// Links to directories of data that would not be copied.
+        pub outward_links: Vec<String>,
+        /// The record of the copy, if the original files have changed since.
+        pub stale_record: Option<String>,
+    }
+
+    pub struct Owner {
+        pub is_group: bool,
+        pub name: String,
+        /// `None` if the node has no such name.
+        pub id: Option<u64>,
+    }
+}

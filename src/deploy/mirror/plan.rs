@@ -1,0 +1,254 @@
+//! What hb_setup does with the two disks, or why it does nothing.
+
+use super::contents::{Contents, usable_bytes};
+use super::definition::{self, Definition, End};
+use super::facts::{Owner, Saved, Storage};
+use super::{MIB, size};
+
+/// ext4 needs this much for its journal and tables, beyond a share of the data.
+const OVERHEAD: u64 = 32 * MIB;
+
+#[derive(Clone, Debug, Default)]
+pub struct Node {
+    pub name: String,
+    pub storage: Storage,
+    /// Its resource file.
+    pub saved: Option<String>,
+    /// Its addresses. DRBD gets the first.
+    pub ips: Vec<String>,
+    /// Its haresources has the mirror, which may therefore have been in service.
+    pub is_configured: bool,
+    pub is_running: bool,
+    /// The IDs that it has for the owners of the other node's files.
+    pub ids: Vec<Owner>,
+}
+
+#[derive(Debug)]
+pub struct Situation<'a> {
+    /// The first has the original data.
+    pub nodes: &'a [Node; 2],
+    pub definition: &'a Definition,
+    pub device: &'a str,
+    pub is_forced: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Plan {
+    /// The resource file of each node.
+    pub texts: [String; 2],
+    /// The size of the file system, if the first node has to make it and copy its data.
+    pub file_system_bytes: Option<u64>,
+}
+
+/// The existing mirror for a directory. The nodes must agree on it.
+pub fn find(saved: &[&[Saved]], mount: &str) -> Result<Option<Definition>, String> {
+    let all = saved
+        .iter()
+        .flat_map(|files| files.iter().filter_map(Definition::parse));
+    let mut all = all.filter(|definition| definition.mount == mount);
+    let Some(first) = all.next() else { return Ok(None) };
+    match all.find(|other| other.uuid != first.uuid || other.number != first.number) {
+        Some(other) => Err(format!(
+            "the nodes have different mirrors for {mount}; remove {} from the node whose disk is to be replaced",
+            definition::path(other.number)
+        )),
+        None => Ok(Some(first)),
+    }
+}
+
+impl Situation<'_> {
+    pub fn plan(&self) -> Result<Plan, Vec<String>> {
+        let mut faults = Vec::new();
+        for node in self.nodes {
+            faults.extend(node.storage.faults.iter().map(|why| format!("{}: {why}", node.name)));
+        }
+        if !faults.is_empty() {
+            return Err(faults);
+        }
+        if self.nodes[0].storage.is_version_9 != self.nodes[1].storage.is_version_9 {
+            faults.push("only one node has DRBD 9; install the same kernel module on both".to_owned());
+        }
+        let is_unused = |node: &Node| matches!(node.storage.disk.contents, Contents::Blank | Contents::Prepared);
+        let needs_copy = self.nodes.iter().all(is_unused);
+        if needs_copy {
+            faults.extend(self.faults_of_copy());
+        } else {
+            faults.extend(self.faults_of_repetition());
+        }
+        for (node, other) in self.pairs() {
+            let has_data = node.storage.directory.is_mirror || (needs_copy && node.name == self.nodes[0].name);
+            if has_data {
+                faults.extend(differing_ids(node, other));
+            }
+        }
+        match self.texts() {
+            Ok(texts) if faults.is_empty() => Ok(Plan {
+                texts,
+                file_system_bytes: needs_copy.then(|| self.file_system_bytes()),
+            }),
+            Ok(_) => Err(faults),
+            Err(why) => Err([faults, vec![why]].concat()),
+        }
+    }
+
+    fn pairs(&self) -> [(&Node, &Node); 2] {
+        let [first, second] = self.nodes;
+        [(first, second), (second, first)]
+    }
+
+    /// The margin allows for differences between the versions of DRBD.
+    fn file_system_bytes(&self) -> u64 {
+        let [first, second] = self.nodes.each_ref().map(|node| usable_bytes(node.storage.disk.bytes));
+        (first.min(second) / MIB).saturating_sub(1) * MIB
+    }
+
+    fn faults_of_copy(&self) -> Vec<String> {
+        let [source, other] = self.nodes;
+        let mount = &self.definition.mount;
+        if let Some(node) = self.nodes.iter().find(|node| node.is_configured) {
+            return vec![format!(
+                "{}: haresources already uses {}, but neither {} has its data, and the original in {mount} may be old; \
+                 check the disks, or see \"Starting again\" in hb_setup(8)",
+                node.name,
+                self.definition.name(),
+                self.device
+            )];
+        }
+        let mut faults = Vec::new();
+        for node in self.nodes.iter().filter(|node| node.is_running) {
+            faults.push(format!(
+                "{}: heartbeat could start the services during the copy; stop it on both nodes",
+                node.name
+            ));
+        }
+        let bytes = source.storage.directory.bytes;
+        let needed = bytes + bytes / 8 + OVERHEAD;
+        if self.file_system_bytes() < needed {
+            faults.push(format!(
+                "{} has room for {}, but {mount} on {} needs {}; use larger disks",
+                self.device,
+                size(self.file_system_bytes()),
+                source.name,
+                size(needed)
+            ));
+        }
+        if other.storage.directory.bytes > 2 * bytes {
+            faults.push(format!(
+                "{mount} would be copied from {}, where it has {}, but it has {} on {}; name that node first, or move its \
+                 files away",
+                source.name,
+                size(bytes),
+                size(other.storage.directory.bytes),
+                other.name
+            ));
+        }
+        for link in &source.storage.directory.outward_links {
+            faults.push(format!(
+                "{}: {link} is a link to data that would not be mirrored; move that data into {mount}",
+                source.name
+            ));
+        }
+        faults
+    }
+
+    fn faults_of_repetition(&self) -> Vec<String> {
+        let name = self.definition.name();
+        let is_complete = |node: &Node| node.storage.disk.contents == Contents::Complete;
+        if !self.nodes.iter().any(is_complete) {
+            return vec![format!(
+                "neither disk has a complete copy of {name}; bring back the disk from which it was being synchronized, or \
+                 see \"Starting again\" in hb_setup(8)"
+            )];
+        }
+        let is_served = self.nodes.iter().any(|node| node.storage.directory.is_mirror);
+        let mut faults = Vec::new();
+        for (node, other) in self.pairs() {
+            if node.storage.disk.contents == Contents::Blank {
+                faults.extend(self.fault_of_replacement(node, other));
+            }
+            if !is_served && let Some(record) = &node.storage.directory.stale_record {
+                faults.push(format!(
+                    "{}: {} has changed since it was copied, and the mirror would hide those changes; to give them up, \
+                     delete {record}; to keep them, see \"Starting again\" in hb_setup(8)",
+                    node.name, self.definition.mount
+                ));
+            }
+        }
+        faults
+    }
+
+    /// DRBD would synchronize a new disk from any other, however old.
+    fn fault_of_replacement(&self, new: &Node, survivor: &Node) -> Option<String> {
+        let name = self.definition.name();
+        if !survivor.storage.replica.as_ref().is_some_and(|replica| replica.alone) {
+            return Some(format!(
+                "{}: {name} may lack writes that only the former disk of {} had; let the service start there first, if \
+                 necessary with drbdctl accept-loss {name}",
+                survivor.name, new.name
+            ));
+        }
+        let missing = (survivor.storage.disk.mirrored_bytes).saturating_sub(usable_bytes(new.storage.disk.bytes));
+        if missing > 0 {
+            return Some(format!(
+                "{}: {} is {} too small for {name}; use a larger disk",
+                new.name,
+                self.device,
+                size(missing)
+            ));
+        }
+        None
+    }
+
+    /// An existing file is kept with any edits, as long as it describes these nodes and disks.
+    fn texts(&self) -> Result<[String; 2], String> {
+        let fits = |text: &&String| {
+            let has_node = |node: &Node| {
+                let mut ends = node.ips.iter().map(|ip| End { node: &node.name, ip });
+                ends.any(|end| self.definition.has_end(text, &end))
+            };
+            definition::has_disk(text, self.device) && self.nodes.iter().all(has_node)
+        };
+        let mut saved = self.nodes.iter().filter_map(|node| node.saved.as_ref());
+        if !self.is_forced && !saved.all(|text| fits(&text)) {
+            return Err(format!(
+                "{} has other nodes, addresses or disks; correct it, or replace it with --force",
+                definition::path(self.definition.number)
+            ));
+        }
+        let ends = self.nodes.each_ref().map(|node| End {
+            node: &node.name,
+            ip: &node.ips[0],
+        });
+        let new = self
+            .definition
+            .text(self.device, &ends, self.nodes[0].storage.is_version_9);
+        Ok(self.pairs().map(|(node, other)| {
+            let mut known = node.saved.iter().chain(&other.saved);
+            known.find(fits).unwrap_or(&new).clone()
+        }))
+    }
+}
+
+fn differing_ids(holder: &Node, other: &Node) -> Vec<String> {
+    let mut faults = Vec::new();
+    for (owner, found) in holder.storage.directory.owners.iter().zip(&other.ids) {
+        if owner.id == found.id {
+            continue;
+        }
+        let (kind, tool) = if owner.is_group {
+            ("group", "groupmod")
+        } else {
+            ("user", "usermod")
+        };
+        let wanted = owner.id.unwrap_or_default();
+        let remedy = match found.id {
+            Some(id) => format!("not {id}; change it with {tool}, and give its files the new ID"),
+            None => "but does not exist; create it".to_owned(),
+        };
+        faults.push(format!(
+            "{}: the {kind} {} needs the ID {wanted} as on {}, {remedy}",
+            other.name, owner.name, holder.name
+        ));
+    }
+    faults
+}
