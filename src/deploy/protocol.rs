@@ -42,9 +42,10 @@ words! {
         Start = "start",
         Standby = "standby",
         Takeover = "takeover",
-        /// Takes an [`Order`](crate::mirror::facts::Order), as do the next three, and returns the facts for a mirror.
+        /// Takes an [`Order`](crate::mirror::facts::Order), as do the next four, and returns the facts for a mirror.
         ExamineDisk = "examine-disk",
         PrepareDisk = "prepare-disk",
+        RecordOriginal = "record-original",
         AwaitPeer = "await-peer",
         /// Returns the milliseconds that the services took to stop.
         FillDisk = "fill-disk",

@@ -1,20 +1,25 @@
-//! hb_setup over real ssh. tests/units/first_day.rs covers systemd, sudo and the witness.
+//! hb_setup over real ssh. tests/units/first_day.rs covers systemd, sudo and the witness, and tests/guests/database DRBD.
 
 use crate::cluster::{Cluster, Setup, VIP};
-use crate::crm::TWO;
+use crate::crm::{THREE, TWO};
+use crate::scripts::disks::Disk;
 use crate::ssh::{self, admin, assert_fails, files};
 
 const COMMAND: &str = "hb_setup node1 node2 --vip 10.77.0.100 --service web";
 
 /// Two hosts on two networks, with a service but no configuration.
 fn fresh(name: &str) -> Option<Cluster> {
-    let (nodes, media) = (TWO.to_vec(), "bcast eth0\nbcast eth1\n".into());
+    fresh_hosts(name, &TWO)
+}
+
+fn fresh_hosts(name: &str, hosts: &[&'static str]) -> Option<Cluster> {
+    let (nodes, media) = (hosts.to_vec(), "bcast eth0\nbcast eth1\n".into());
     let setup = Setup {
         nodes,
         media,
         ..Setup::haresources(&format!("node1 {VIP}\n"))
     };
-    let c = ssh::serve(setup.make(&format!("setup-{name}"))?, &TWO)?;
+    let c = ssh::serve(setup.make(&format!("setup-{name}"))?, hosts)?;
     c.recorder("web");
     for node in TWO {
         c.shell(node, "cd $HA_DIR && rm -f ha.cf haresources authkeys monitors")
@@ -127,4 +132,66 @@ fn on_a_terminal_it_asks_for_what_is_missing() {
         "{said}"
     );
     assert_eq!(files(&c, "node2"), "");
+}
+
+#[test]
+fn a_disk_or_a_directory_with_other_data_is_refused() {
+    let Some(c) = fresh_hosts("disks", &THREE) else { return };
+    let Some(disk) = Disk::with(128, &["true"]) else { return };
+    let device = &disk.device;
+    let command = format!("{COMMAND} --witness node3 --disk {device} --mount /run/data --force --yes --dry-run");
+    let complaints = || admin(&c, "node1", &command).err;
+    let create_md = |version| format!("drbdmeta --force 63 {version} {device} internal create-md");
+    #[rustfmt::skip]
+    let table = [
+        (format!("mkfs.ext4 -q {device}"),                                   "signature of type ext4"),
+        (format!("mkswap {device}"),                                         "signature of type swap"),
+        (format!("printf '\\125\\252' | dd of={device} bs=1 seek=510"),  "it holds"),
+        (format!("echo data | dd of={device} bs=1M seek=77"),                "unknown data at offset 77 MiB"),
+        (format!("echo data | dd of={device} bs=512 seek=262143"),           "unknown data"),
+        (create_md("v08"),                                                   "DRBD metadata of another resource"),
+        (create_md("v09") + " 1",                                            "DRBD metadata of another resource"),
+        (format!("mkfs.ext4 -q {device} && mkdir /run/m && mount {device} /run/m"), "it is in use"),
+    ];
+    for (fill, reason) in table {
+        c.shell("node2", &format!("blkdiscard -f -z {device}")).good("erasing");
+        assert!(!complaints().contains(&format!("{device}:")), "{}", complaints());
+        c.shell("node2", &fill).good(&fill);
+        assert_fails(
+            admin(&c, "node1", &command),
+            1,
+            &[&format!("node1: {device}: "), reason],
+        );
+    }
+    c.shell(
+        "node2",
+        "umount /run/m && mkdir -p /run/data/wal && mount -t tmpfs none /run/data/wal",
+    )
+    .good("a mount");
+    c.shell(
+        "node2",
+        "echo 'node1 drbddisk::r7 10.77.0.100 web' >$HA_DIR/haresources",
+    )
+    .good("an earlier set-up");
+    let without_disk = admin(&c, "node1", &format!("{COMMAND} --force"));
+    assert_fails(without_disk, 1, &["node2: web keeps its data on drbddisk::r7"]);
+    for (old, new, why) in [
+        ("", "", "node2: /run/data/wal is a mount point"),
+        ("/run/data", "/", "which each node needs"),
+        ("/run/data", "run/data", "invalid path"),
+        ("/run/data", "/run/a::b", "invalid path"),
+        (device, "/etc/passwd", "not a block device"),
+        ("--witness node3", "", "--disk requires two nodes and --witness"),
+    ] {
+        assert_fails(admin(&c, "node1", &command.replace(old, new)), 1, &[why]);
+    }
+}
+
+#[test]
+fn the_checks_of_the_site_are_kept_and_given_to_a_new_node() {
+    let Some(c) = fresh("checks") else { return };
+    c.shell("node2", "echo '* status every=7s' >$HA_DIR/monitors")
+        .good("a check");
+    admin(&c, "node1", COMMAND).good("hb_setup");
+    assert_eq!(c.shell("node1", "cat $HA_DIR/monitors").out.trim(), "* status every=7s");
 }

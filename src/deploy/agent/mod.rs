@@ -74,6 +74,7 @@ impl Agent {
             Verb::LookUpOwners => return Ok(mirror::look_up(Vec::from_json(with)).to_json()),
             Verb::FillDisk => return Ok(Json::Number(mirror::fill(&Order::from_json(with))?.as_millis() as u64)),
             Verb::PrepareDisk => mirror::prepare(&Order::from_json(with))?,
+            Verb::RecordOriginal => mirror::record_original(&Order::from_json(with))?,
             Verb::AwaitPeer => mirror::await_peer(&Order::from_json(with))?,
             Verb::Apply => store::apply(&Files::from_json(with))?,
             Verb::Restore => store::restore(&State::from_json(with))?,

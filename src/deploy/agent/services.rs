@@ -106,18 +106,19 @@ pub fn disable(resource: &str) -> Result<(), String> {
     result.map(drop)
 }
 
+/// The program `unit` would take charge of the service on behalf of heartbeat.
 pub fn start(resource: &str) -> Result<(), String> {
-    control(resource, "start")
+    let result = match resource.strip_prefix(UNIT) {
+        Some(unit) => run("systemctl", &["start", "--", unit]),
+        None => call(resource, "start"),
+    };
+    result.map(drop)
 }
 
 pub fn stop(resource: &str) -> Result<(), String> {
-    control(resource, "stop")
-}
-
-fn control(resource: &str, verb: &str) -> Result<(), String> {
     let result = match resource.strip_prefix(UNIT) {
-        Some(unit) => run(paths::command("unit"), &[verb, "--", unit]),
-        None => call(resource, verb),
+        Some(unit) => run(paths::command("unit"), &["stop", "--", unit]),
+        None => call(resource, "stop"),
     };
     result.map(drop)
 }

@@ -76,27 +76,33 @@ pub struct Evidence<'a> {
 }
 
 impl Evidence<'_> {
-    /// An error describes foreign contents. A disk is blank only if [`pieces`] are all zero, too.
+    /// An error says why it must not be used. A disk is blank only if [`pieces`] are all zero, too.
     pub fn judge(&self) -> Result<Contents, String> {
         let is_ours = |signature: &Signature| self.uuid == Some(&signature.uuid);
         let has_our_file_system = self.signatures.iter().any(is_ours);
         let mut others = self.signatures.iter().filter(|s| s.kind != "drbd" && !is_ours(s));
         if let Some(other) = others.next() {
-            return Err(format!("a signature of type {}", other.kind));
+            return Err(foreign(&format!("a signature of type {}", other.kind)));
         }
         let Some(metadata) = self.metadata else {
-            return match self.signatures.first() {
-                Some(signature) => Err(format!("a signature of type {}", signature.kind)),
-                None => Ok(Contents::Blank),
-            };
+            if self.signatures.is_empty() {
+                return Ok(Contents::Blank);
+            }
+            let why =
+                "it may hold current data, but has no DRBD metadata at its end; if you have resized it, see drbdadm(8)";
+            return Err(why.to_owned());
         };
         let contents = metadata.contents();
         if has_our_file_system || (self.is_defined && contents != Contents::Complete) {
             Ok(contents)
         } else {
-            Err("DRBD metadata of another resource".to_owned())
+            Err(foreign("DRBD metadata of another resource"))
         }
     }
+}
+
+pub fn foreign(what: &str) -> String {
+    format!("it holds {what}; use another disk, or if nothing on it is needed, erase it with blkdiscard -f -z")
 }
 
 pub fn superblock_offset(disk_bytes: u64) -> u64 {

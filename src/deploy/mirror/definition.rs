@@ -90,6 +90,8 @@ impl Definition {
         }
     }
 
+    /// Some defaults are spelled out, because the site's `common` section could otherwise let DRBD discard data.
+    /// With DRBD's default rates, a busy database would slow a synchronization to 250 KiB/s.
     pub fn text(&self, disk: &str, ends: &[End<'_>; 2], is_version_9: bool) -> String {
         let Self {
             mount, uuid, secret, ..
@@ -97,12 +99,8 @@ impl Definition {
         let name = self.name();
         let device = self.device();
         let [first, second] = ends.each_ref().map(|end| self.host_section(end));
-        let fencing = "fencing resource-and-stonith;";
-        let (in_net, own_section) = if is_version_9 {
-            (format!("        {fencing}\n"), String::new())
-        } else {
-            (String::new(), format!("    disk {{ {fencing} }}\n"))
-        };
+        let fencing = "        fencing resource-and-stonith;\n";
+        let (in_net, in_disk) = if is_version_9 { (fencing, "") } else { ("", fencing) };
         format!(
             r#"# Keep the next line, which identifies the file system.
 {MARK} {mount} {uuid}
@@ -112,10 +110,16 @@ resource {name} {{
     meta-disk internal;
     net {{
         protocol C;
+        after-sb-0pri disconnect;
+        after-sb-1pri disconnect;
         cram-hmac-alg sha256;
         shared-secret "{secret}";
 {in_net}    }}
-{own_section}    handlers {{ fence-peer "/usr/lib/heartbeat/drbdctl fence-peer"; }}
+    disk {{
+{in_disk}        c-min-rate 10M;
+        c-fill-target 1M;
+    }}
+    handlers {{ fence-peer "/usr/lib/heartbeat/drbdctl fence-peer"; }}
     {first}
     {second}
 }}

@@ -19,8 +19,9 @@ json_structs! {
         pub definition: Option<Definition>,
         /// The node's resource file.
         pub text: String,
-        /// For the copy: the size of the file system, and the resources that use the original data, in start order.
+        /// 0 if the copy has been made.
         pub file_system_bytes: u64,
+        /// The resources that use the data, in start order.
         pub services: Vec<String>,
     }
 
@@ -44,14 +45,23 @@ json_structs! {
     }
 
     pub struct Directory {
+        pub exists: bool,
         /// The mirror is mounted on it. Otherwise its files are the original ones.
         pub is_mirror: bool,
         pub bytes: u64,
         pub owners: Vec<Owner>,
-        /// Links to directories of data that would not be copied.
+        pub usage: Usage,
+        /// Links to data that would not be copied.
         pub outward_links: Vec<String>,
-        /// The record of the copy, if the original files have changed since.
+        /// The record of the original files, if they have changed since it was made.
         pub stale_record: Option<String>,
+    }
+
+    /// Where the running services keep their data, as far as their processes show it.
+    pub struct Usage {
+        pub is_inside: bool,
+        /// The directories that would not be mirrored.
+        pub outside: Vec<String>,
     }
 
     pub struct Owner {

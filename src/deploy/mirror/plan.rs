@@ -2,7 +2,7 @@
 
 use super::contents::{Contents, usable_bytes};
 use super::definition::{self, Definition, End};
-use super::facts::{Owner, Saved, Storage};
+use super::facts::{Directory, Owner, Saved, Storage};
 use super::{MIB, size};
 
 /// ext4 needs this much for its journal and tables, beyond a share of the data.
@@ -107,8 +107,8 @@ impl Situation<'_> {
         let mount = &self.definition.mount;
         if let Some(node) = self.nodes.iter().find(|node| node.is_configured) {
             return vec![format!(
-                "{}: haresources already uses {}, but neither {} has its data, and the original in {mount} may be old; \
-                 check the disks, or see \"Starting again\" in hb_setup(8)",
+                "{}: haresources already uses {}, so the original in {mount} may be old, but neither {} has valid metadata; \
+                 look for the current data first, and then see \"Starting again\" in hb_setup(8)",
                 node.name,
                 self.definition.name(),
                 self.device
@@ -119,6 +119,20 @@ impl Situation<'_> {
             faults.push(format!(
                 "{}: heartbeat could start the services during the copy; stop it on both nodes",
                 node.name
+            ));
+        }
+        let Directory { exists, usage, .. } = &source.storage.directory;
+        if !exists {
+            faults.push(format!(
+                "{}: {mount} does not exist; correct --mount, or create it",
+                source.name
+            ));
+        }
+        if !usage.is_inside && !usage.outside.is_empty() {
+            faults.push(format!(
+                "{}: the services keep their data in {}, not in {mount}; correct --mount, or if you mean it, stop them first",
+                source.name,
+                usage.outside.join(", ")
             ));
         }
         let bytes = source.storage.directory.bytes;
@@ -168,7 +182,7 @@ impl Situation<'_> {
             }
             if !is_served && let Some(record) = &node.storage.directory.stale_record {
                 faults.push(format!(
-                    "{}: {} has changed since it was copied, and the mirror would hide those changes; to give them up, \
+                    "{}: {} has changed since the mirror was made, and the mirror would hide those changes; to give them up, \
                      delete {record}; to keep them, see \"Starting again\" in hb_setup(8)",
                     node.name, self.definition.mount
                 ));

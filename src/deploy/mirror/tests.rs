@@ -35,6 +35,7 @@ fn nodes(contents: [Contents; 2]) -> [Node; 2] {
         node.storage.disk.bytes = DISK;
         node.storage.disk.contents = contents[i];
         node.storage.disk.mirrored_bytes = contents::usable_bytes(DISK);
+        node.storage.directory.exists = true;
         node.storage.directory.bytes = 40 * MIB;
         node.storage.directory.owners = vec![postgres.clone()];
         node.storage.replica = Some(Replica {
@@ -84,9 +85,11 @@ fn a_risk_to_the_data_is_refused_even_with_force() {
     type Change = fn(&mut [Node; 2]);
     const NEW: [Contents; 2] = [Blank, Blank];
     #[rustfmt::skip]
-    let table: [([Contents; 2], Change, &str); 13] = [
+    let table: [([Contents; 2], Change, &str); 15] = [
         (NEW, |n| n[1].storage.faults.push("in use".into()),                   "node2: in use"),
         (NEW, |n| n[1].storage.is_version_9 = true,                            "only one node has DRBD 9"),
+        (NEW, |n| n[0].storage.directory.exists = false,                       "does not exist; correct --mount"),
+        (NEW, |n| n[0].storage.directory.usage.outside.push("/srv".into()),    "keep their data in /srv"),
         (NEW, |n| n[1].is_running = true,                                      "node2: heartbeat could start"),
         (NEW, |n| n[1].storage.disk.bytes = 64 * MIB,                          "has room for 62 MiB"),
         (NEW, |n| n[1].storage.directory.bytes = 81 * MIB,                     "name that node first"),

@@ -1,7 +1,7 @@
 //! Examines and sets up the mirror for `--disk`; see [`crate::mirror`].
 
 use super::services;
-use super::site::{self, Site};
+use super::site::Site;
 use super::wanted::Disk;
 use crate::mirror::contents::Contents;
 use crate::mirror::definition::{self, Definition};
@@ -38,6 +38,12 @@ impl Mirror {
             device: disk.device.clone(),
             mount: disk.mount.clone(),
             definition: plan::find(&saved, &disk.mount)?,
+            services: site.nodes[0]
+                .facts
+                .services
+                .iter()
+                .map(|service| service.resource.clone())
+                .collect(),
             ..Order::default()
         };
         let mut nodes: [Node; 2] = Default::default();
@@ -71,13 +77,12 @@ impl Mirror {
             is_forced: mode.is_forced,
         };
         let plan = situation.plan().map_err(|faults| terminal::refusal(&faults))?;
-        let site::Node { facts, .. } = &site.nodes[0];
         Ok(Self {
             definition,
             device: disk.device.clone(),
             nodes,
             plan,
-            services: facts.services.iter().map(|service| service.resource.clone()).collect(),
+            services: order.services,
         })
     }
 
@@ -156,17 +161,26 @@ impl Mirror {
         ))
     }
 
-    pub fn warning(&self) -> Option<String> {
-        let other = &self.nodes[1];
-        if !self.needs_copy() || other.storage.directory.bytes == 0 {
-            return None;
+    pub fn warnings(&self) -> Vec<String> {
+        let mount = &self.definition.mount;
+        let [source, other] = self.nodes.each_ref().map(|node| &node.storage.directory);
+        let mut all = Vec::new();
+        if !self.needs_copy() {
+            return all;
         }
-        Some(format!(
-            "The files in {} on {} ({}) are not copied. The mirror will hide them.",
-            self.definition.mount,
-            other.name,
-            size(other.storage.directory.bytes)
-        ))
+        if other.bytes > 0 {
+            all.push(format!(
+                "The files in {mount} on {} ({}) are not copied. The mirror will hide them.",
+                self.nodes[1].name,
+                size(other.bytes)
+            ));
+        }
+        for place in &source.usage.outside {
+            all.push(format!(
+                "The services also write to {place}, which is not mirrored. Move any data from there into {mount} first."
+            ));
+        }
+        all
     }
 
     /// A firewall is found while the services are still untouched.
@@ -183,8 +197,11 @@ impl Mirror {
         Ok(())
     }
 
-    /// Returns the time that the services took to stop.
+    /// Also records the state of the files that the mirror hides. Returns the time that the services took to stop.
     pub fn copy(&self, targets: &mut [Target]) -> Result<Duration, String> {
+        for (i, target) in targets.iter_mut().enumerate().skip(usize::from(self.needs_copy())) {
+            target.session.ask(Verb::RecordOriginal, self.order(i).to_json())?;
+        }
         let Some(step) = self.copy_step() else {
             return Ok(Duration::ZERO);
         };

@@ -167,14 +167,18 @@ impl Setup {
             self.site.mirror = Some(mirror.definition.clone());
             self.mirror = Some(mirror);
         }
-        terminal::refuse(&self.site.dropped_mirrors())
+        terminal::refuse(&self.site.dropped_disks())
+    }
+
+    /// The first file of this name that has more than comments.
+    fn existing(&self, name: &str) -> Option<String> {
+        let mut known = self.targets.iter().map(|t| t.files.text(name));
+        known.find(|text| edits::statements(text).next().is_some())
     }
 
     /// A key that a node already has is kept.
     fn key(&self, name: &'static str, method: Option<&str>) -> Result<(&'static str, String), String> {
-        let mut known = self.targets.iter().map(|t| t.files.text(name));
-        let known = known.find(|text| edits::statements(text).next().is_some());
-        let text = known.map_or_else(|| keygen::generate(method), Ok);
+        let text = self.existing(name).map_or_else(|| keygen::generate(method), Ok);
         Ok((name, text.map_err(|e| format!("cannot generate a key: {e}"))?))
     }
 
@@ -187,11 +191,16 @@ impl Setup {
                 .map(|_| self.key("witness.key", None))
                 .transpose()?,
         );
+        // A site adds its own checks, which must not keep it from replacing a node or a disk.
+        let checks = self.existing("monitors").filter(|_| !mode.is_forced);
         let mut refusals = Vec::new();
         for (i, target) in self.targets.iter_mut().enumerate() {
             let node = target.session.name().to_owned();
             let mut replaced = Vec::new();
-            for (name, text) in texts::all(&self.site, i, &self.protection).iter().chain(&keys) {
+            for (name, text) in texts::all(&self.site, i, &self.protection, checks.as_deref())
+                .iter()
+                .chain(&keys)
+            {
                 let old = target.files.text(name);
                 if !edits::statements(&old).eq(edits::statements(text)) {
                     if !edits::statements(&old)
@@ -326,7 +335,7 @@ impl Setup {
         if let Some(mirror) = &self.mirror {
             mirror.show_file();
             lines.push("wait until both disks are up to date".to_owned());
-            warnings.extend(mirror.warning());
+            warnings.extend(mirror.warnings());
         }
         say(&format!(
             "Plan:\n  {}",

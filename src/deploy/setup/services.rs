@@ -29,6 +29,15 @@ pub fn title(resource: &str) -> &str {
     resource.trim_start_matches("systemd::").trim_end_matches(".service")
 }
 
+/// A DRBD resource of the `old` group that is not `kept`, and a service after it that is.
+pub fn dropped_disk<'a>(old: &'a [String], kept: &[String]) -> Option<(&'a str, &'a str)> {
+    let is_kept = |word: &String| kept.iter().any(|other| title(other) == title(word));
+    let is_dropped_disk = |word: &String| word.split("::").next() == Some("drbddisk") && !is_kept(word);
+    let position = old.iter().position(is_dropped_disk)?;
+    let service = old[position..].iter().find(|word| is_kept(word))?;
+    Some((&old[position], title(service)))
+}
+
 pub fn storage_warning(services: &[Service]) -> Option<String> {
     const STORAGE: [&str; 6] = ["Filesystem", "LVM", "LVM-activate", "Raid1", "ZFS", "drbddisk"];
     let is_storage =

@@ -5,7 +5,7 @@ use super::texts;
 use super::timers::{self, Timers};
 use super::vip::Vip;
 use crate::files::is_script;
-use crate::mirror::definition::{self, Definition};
+use crate::mirror::definition::Definition;
 use crate::protocol::{Address, Facts, PORT, State, WATCHDOG};
 use ha_address::place::same_network;
 use ha_base::time::Duration;
@@ -147,20 +147,26 @@ impl Site {
         all.map(|address| address.ip.clone()).collect()
     }
 
-    /// Without a mirror that they have been using, the services would return to their original data.
-    pub fn dropped_mirrors(&self) -> Vec<String> {
+    /// Without the DRBD resource that it has been using, a service would return to its original data.
+    pub fn dropped_disks(&self) -> Vec<String> {
+        let mut kept: Vec<String> = self.mirror.iter().flat_map(Definition::resources).collect();
+        kept.extend(
+            self.nodes[0]
+                .facts
+                .services
+                .iter()
+                .map(|service| service.resource.clone()),
+        );
         let mut all = Vec::new();
-        for node in &self.nodes {
-            for old in node.facts.mirrors.iter().filter_map(Definition::parse) {
-                let [resource, _] = old.resources();
-                let is_kept = self.mirror.as_ref().is_some_and(|new| new.number == old.number)
-                    || node.facts.services.iter().any(|service| service.resource == resource);
-                if node.uses(&old) && !is_kept {
+        for Node { state, .. } in &self.nodes {
+            let groups = state.on_disk.groups().map(|file| file.groups).unwrap_or_default();
+            for group in groups {
+                let words: Vec<String> = group.resources.iter().map(|r| r.name.to_string()).collect();
+                if let Some((disk, service)) = services::dropped_disk(&words, &kept) {
                     all.push(format!(
-                        "{}: the data in {mount} is on a mirror; add --mount {mount} and the --disk in {}",
-                        node.state.name,
-                        definition::path(old.number),
-                        mount = old.mount
+                        "{}: {service} keeps its data on {disk}; repeat the options for that, or edit haresources and run \
+                         ha_propagate",
+                        state.name
                     ));
                 }
             }
@@ -369,7 +375,7 @@ mod tests {
     #[test]
     fn the_readme_shows_the_files_that_are_written() {
         let site = site(["eth0=192.168.1.11", "eth0=192.168.1.12"]);
-        for (name, text) in texts::all(&site, 0, &Protection::Witness(([192, 168, 1, 13], 6940).into())) {
+        for (name, text) in texts::all(&site, 0, &Protection::Witness(([192, 168, 1, 13], 6940).into()), None) {
             assert!(
                 include_str!("../../../README.md").contains(&format!("```{name}\n{text}```")),
                 "{text}"

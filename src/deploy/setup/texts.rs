@@ -8,11 +8,11 @@ use ha_base::wire::witness::DEFAULT_PORT;
 
 const MONITORS: &str = "# Restart or move a service that fails; see monitors(5).\n* status every=5s\n";
 
-pub fn all(site: &Site, node: usize, protection: &Protection) -> [(&'static str, String); 3] {
+pub fn all(site: &Site, node: usize, protection: &Protection, checks: Option<&str>) -> [(&'static str, String); 3] {
     [
         ("ha.cf", ha_cf(site, node, protection)),
         ("haresources", haresources(site)),
-        ("monitors", MONITORS.to_owned()),
+        ("monitors", checks.unwrap_or(MONITORS).to_owned()),
     ]
 }
 

@@ -1,6 +1,6 @@
 //! Examines the disk, without writing to it.
 
-use super::drbd;
+use super::{directory, drbd, processes};
 use crate::agent::{holds_within, run};
 use crate::mirror::contents::{self, Contents, Evidence, Metadata, SUPERBLOCK, Signature};
 use crate::mirror::facts::{Disk, Order};
@@ -47,6 +47,7 @@ fn inspect(order: &Order) -> Result<Disk, String> {
     let is_attached = || own.is_some_and(|own| attributes.join(format!("holders/drbd{}", own.number)).exists());
     let contents = match metadata {
         Some(metadata) if is_attached() => metadata.contents(),
+        None if is_attached() => return Err("its size has changed; run drbdadm resize".to_owned()),
         Some(_) | None => {
             if let Some(own) = own
                 && has_backing_device(own.number)
@@ -76,20 +77,15 @@ fn has_backing_device(minor: u64) -> bool {
 
 fn refuse_if_in_use(path: &Path) -> Result<(), String> {
     let real = fs::canonicalize(path).map_err(unreadable)?;
-    let is_free = || block::is_claimed(path).is_ok_and(|is_claimed| !is_claimed) && !is_open(&real);
+    let is_free = || block::is_claimed(path).is_ok_and(|is_claimed| !is_claimed) && !processes::have_open(&real);
     if !holds_within(BUSY_FOR, &is_free) {
         return Err("it is in use; see lsblk and fuser, or use another disk".to_owned());
     }
     let is_named = |entry: &Vec<String>| fs::canonicalize(&entry[0]).is_ok_and(|source| source == real);
-    if super::directory::table("/etc/fstab").iter().any(is_named) {
+    if directory::table("/etc/fstab").iter().any(is_named) {
         return Err("it is listed in /etc/fstab; remove that line, or use another disk".to_owned());
     }
     Ok(())
-}
-
-/// A virtual machine or a database may use a device without claiming it.
-fn is_open(device: &Path) -> bool {
-    super::directory::open_files().any(|file| file.path == device && file.pid != std::process::id())
 }
 
 fn signatures(device: &str) -> Result<Vec<Signature>, String> {
@@ -106,15 +102,12 @@ fn signatures(device: &str) -> Result<Vec<Signature>, String> {
 }
 
 fn identify(device: &Device, bytes: u64, evidence: &Evidence<'_>) -> Result<Contents, String> {
-    let foreign = |what: String| {
-        format!("it holds {what}; use another disk, or if nothing on it is needed, erase it with blkdiscard -f -z")
-    };
-    let contents = evidence.judge().map_err(foreign)?;
+    let contents = evidence.judge()?;
     if contents == Contents::Blank {
         let zeros = vec![0; MIB as usize];
         for offset in contents::pieces(bytes) {
             if device.read(offset, zeros.len()).map_err(unreadable)? != zeros {
-                return Err(foreign(format!("unknown data at offset {}", size(offset))));
+                return Err(contents::foreign(&format!("unknown data at offset {}", size(offset))));
             }
         }
     }

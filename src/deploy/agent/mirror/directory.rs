@@ -1,5 +1,6 @@
 //! Examines the directory on which the mirror is mounted, and the original files in it.
 
+use super::processes;
 use crate::agent::progress::Progress;
 use crate::agent::store::at;
 use crate::mirror::definition::Definition;
@@ -33,7 +34,9 @@ pub fn examine(order: &Order) -> Result<Directory, String> {
     let is_stale = |record: &PathBuf| fs::read_to_string(record).is_ok_and(|old| old != listing.fingerprint.line());
     let stale_record = record.filter(|record| !is_mirror && listing.bytes > 0 && is_stale(record));
     Ok(Directory {
+        exists: root.exists(),
         is_mirror,
+        usage: processes::usage(&order.services, &root),
         bytes: listing.bytes,
         owners: listing.owners(),
         outward_links: listing.outward_links,
@@ -41,7 +44,7 @@ pub fn examine(order: &Order) -> Result<Directory, String> {
     })
 }
 
-fn real_path(directory: &str) -> PathBuf {
+pub fn real_path(directory: &str) -> PathBuf {
     fs::canonicalize(directory).unwrap_or_else(|_| directory.into())
 }
 
@@ -159,12 +162,14 @@ impl Listing {
     }
 }
 
-/// This finds a write-ahead log or a tablespace on another disk. Directories of root are part of the system.
+/// This finds a write-ahead log or a tablespace on another disk. What belongs to root alone is part of the system.
 fn leads_to_other_data(root: &Path, link: &Path) -> bool {
     let Ok(target) = fs::canonicalize(link) else {
         return false;
     };
-    !target.starts_with(root) && fs::metadata(target).is_ok_and(|about| about.is_dir() && about.uid() != 0)
+    let entries = fs::read_dir(&target).into_iter().flatten().flatten();
+    let mut all = entries.map(|entry| entry.metadata()).chain([fs::metadata(&target)]);
+    !target.starts_with(root) && all.any(|about| about.is_ok_and(|about| about.uid() != 0))
 }
 
 /// Replaces the IDs with this node's.
@@ -191,37 +196,11 @@ pub fn record(definition: &Definition, original: &Listing) -> Result<(), String>
     files::put(&path, original.fingerprint.line().as_bytes(), 0o644, true).map_err(at(&path))
 }
 
-pub struct OpenFile {
-    pub pid: u32,
-    pub path: PathBuf,
-    is_writable: bool,
-}
-
-pub fn open_files() -> impl Iterator<Item = OpenFile> {
-    let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let pids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
-    pids.flat_map(|pid| {
-        let descriptors = fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
-        descriptors.filter_map(move |descriptor| {
-            Some(OpenFile {
-                pid,
-                path: fs::read_link(descriptor.path()).ok()?,
-                is_writable: descriptor.metadata().ok()?.mode() & 0o200 != 0,
-            })
-        })
-    })
-}
-
-pub fn refuse_writers(directory: &str) -> Result<(), String> {
-    let root = real_path(directory);
-    let Some(file) = open_files().find(|file| file.is_writable && file.path.starts_with(&root)) else {
+/// For a node whose files are not being copied. An existing record is replaced only for a new mirror.
+pub fn record_unused(order: &Order, definition: &Definition) -> Result<(), String> {
+    let is_recorded = order.file_system_bytes == 0 && record_path(definition).exists();
+    if is_recorded || is_mirror_mounted(order, &real_path(&order.mount))? {
         return Ok(());
-    };
-    let program = fs::read_to_string(format!("/proc/{}/comm", file.pid)).unwrap_or_default();
-    Err(format!(
-        "{} (pid {}) is writing to {}; stop it, or name its service with --service",
-        program.trim(),
-        file.pid,
-        file.path.display()
-    ))
+    }
+    record(definition, &Listing::of(&order.mount, &mut Progress::new())?)
 }

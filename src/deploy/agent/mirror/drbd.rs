@@ -15,7 +15,7 @@ use std::path::Path;
 
 /// DRBD tries to connect every ten seconds.
 const CONNECT_WITHIN_SECONDS: &str = "35";
-/// udev opens a device for a moment after each change, and a running daemon tries to bring the resource up too.
+/// DRBD refuses a change during another, such as a handshake or a running daemon's attempt to bring the resource up.
 const BUSY_FOR: Duration = Duration::from_secs(5);
 
 fn read(number: u64) -> Option<Saved> {
@@ -119,12 +119,13 @@ pub fn replica(definition: &Definition) -> Result<Replica, String> {
     Ok(Vec::from_json(&json).pop().unwrap_or_default())
 }
 
-pub fn bring_up(definition: &Definition) -> Result<(), String> {
-    let adjust = || run("drbdadm", &["adjust", &definition.name()]).map(drop);
-    if holds_within(BUSY_FOR, &|| adjust().is_ok()) {
+/// `command` is one of drbdadm's that can be repeated.
+pub fn change(command: &str, definition: &Definition) -> Result<(), String> {
+    let attempt = || run("drbdadm", &[command, &definition.name()]).map(drop);
+    if holds_within(BUSY_FOR, &|| attempt().is_ok()) {
         return Ok(());
     }
-    adjust()
+    attempt()
 }
 
 pub fn await_peer(definition: &Definition) -> Result<(), String> {

@@ -1,11 +1,13 @@
 //! This node's part of a mirror; see [`crate::mirror`].
 //!
-//! * `drbd`: its tools and files; `device`: the disk; `directory`: the files; `copy`: filling the disk.
+//! * `drbd`: its tools and files; `device`: the disk; `directory`: the files; `processes`: their users;
+//! * `copy`: filling the disk.
 
 mod copy;
 mod device;
 mod directory;
 mod drbd;
+mod processes;
 
 pub use directory::look_up;
 pub use drbd::saved;
@@ -43,13 +45,17 @@ pub fn prepare(order: &Order) -> Result<(), String> {
         run("drbdadm", &["create-md", &definition.name()])?;
     }
     if is_changed || disk.contents == Contents::Blank || !drbd::replica(definition)?.state.is_connected() {
-        drbd::bring_up(definition)?;
+        drbd::change("adjust", definition)?;
     }
     Ok(())
 }
 
 pub fn await_peer(order: &Order) -> Result<(), String> {
     drbd::await_peer(definition(order)?)
+}
+
+pub fn record_original(order: &Order) -> Result<(), String> {
+    directory::record_unused(order, definition(order)?)
 }
 
 /// Stops the services, copies their data to the disk, and makes that the source of the synchronization. Returns the time
@@ -80,14 +86,14 @@ pub fn fill(order: &Order) -> Result<Duration, String> {
 
 fn copy_and_connect(order: &Order, definition: &Definition) -> Result<(), String> {
     let mut progress = Progress::new();
-    directory::refuse_writers(&order.mount)?;
+    processes::refuse_writers(&directory::real_path(&order.mount))?;
     let original = directory::Listing::of(&order.mount, &mut progress)?;
-    run("drbdadm", &["down", &definition.name()])?;
+    drbd::change("down", definition)?;
     if device::examine(order)?.contents != Contents::Prepared {
         return Err(format!("{} has changed since it was examined", order.device));
     }
     copy::run(order, definition, original.bytes, &mut progress)?;
-    drbd::bring_up(definition)?;
+    drbd::change("adjust", definition)?;
     drbd::await_peer(definition)?;
     if directory::Listing::of(&order.mount, &mut progress)?.fingerprint != original.fingerprint {
         return Err(format!(
