@@ -1,103 +1,92 @@
-"""Runs the commands of hb_tutorial(7) in three guests. Started by tests/guests/tutorial."""
+"""The scenarios of tests/guests/database."""
 
-import argparse
+import re
 import sys
-import time
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Callable
 
-from guests import POWER_FAILURE, Failure, Guests, wait_for
-from page import GUESTS, Command, execute, make_image, parse
+from data_faults import Faults, schedule
+from guests import POWER_FAILURE, Failure, wait_for
+from mirrored import NODES, Cluster, LostRows, expect
+from page import GUESTS, parse
+from repetition import Repetition
+from servers import MARIADB, NFS, POSTGRESQL
 
-DATA_DISK_BYTES = 48 << 20
-PLANNED_MOVE = "hb_standby"
-STOP_WRITER = "systemctl stop writer"
-# The client must complete this many writes before the power failure, after it, and after the planned move.
-WRITES = 25
-
-
-def install(work: Path, commands: list[Command]) -> None:
-    """Runs the apt commands, and creates the guests' disks."""
-    for name, numbers in (("third", [3]), ("nodes", [1, 2])):
-        make_image(work / name, "kernel", [command for command in commands if GUESTS[command.host] == numbers])
-        if name == "third":
-            (work / "disk").rename(work / "disk3")
-    for number in (1, 2):
-        with open(work / f"data{number}", "wb") as disk:
-            disk.truncate(DATA_DISK_BYTES)
+ORDINARY_FAULTS = ["owner_loses_power", "owner_is_isolated", "planned_move"]
 
 
-class Tutorial:
-    def __init__(self, guests: Guests) -> None:
-        self.guests = guests
-        self.checkpoints: list[str] = []
-
-    def acknowledged(self) -> list[str]:
-        return self.guests.check(3, "systemctl --quiet is-active writer && touch acknowledged && cat acknowledged").split()
-
-    def wait_for_writes(self) -> None:
-        target = len(self.acknowledged()) + WRITES
-        wait_for("the client's writes", lambda: len(self.acknowledged()) >= target)
-
-    def check_server(self, number: int) -> None:
-        """Checks the server's own copy of the file, independently of the client's cache."""
-        acknowledged = self.acknowledged()
-        stored = self.guests.check(number, "cat /srv/nfs/share/numbers").split()
-        if stored[: len(acknowledged)] != acknowledged:
-            raise Failure(f"node{number} has lost acknowledged writes: {sorted(set(acknowledged) - set(stored), key=int)}")
-        print(f"   node{number} has all {len(acknowledged)} acknowledged writes")
-
-    def fail_power(self, number: int) -> None:
-        self.guests.fail_power(number)
-        start = time.monotonic()
-        before = len(self.acknowledged())
-        wait_for("the client to resume", lambda: len(self.acknowledged()) > before + 1)
-        print(f"   the client resumed after about {time.monotonic() - start:.0f} s")
-        self.wait_for_writes()
-        self.check_server(3 - number)
-
-    def run_on(self, number: int, command: Command) -> None:
-        if number not in self.guests.running:
-            self.guests.boot(number)
-        if command.text in (POWER_FAILURE, PLANNED_MOVE, STOP_WRITER):
-            self.checkpoints.append(command.text)
-            self.wait_for_writes()
-            self.check_server(2 if command.text == PLANNED_MOVE else 1)
+def follow_tutorial(cluster: Cluster) -> None:
+    cluster.follow(cluster.steps)
+    commands = [command for command in cluster.page if command.step.startswith(("4.", "The files"))]
+    expect(POWER_FAILURE in [command.text for command in commands], "the page no longer has a failover")
+    for command in commands:
+        # hb_setup raises this if the emulation is slow.
+        command.samples = [re.sub(r"stop_within \d+", "stop_within ...", line) for line in command.samples]
+        number = GUESTS[command.host][0]
+        if number not in cluster.guests.running:
+            cluster.guests.boot(number)
         if command.text == POWER_FAILURE:
-            self.fail_power(number)
+            cluster.guests.fail_power(number)
         else:
-            execute(self.guests, number, command)
+            cluster.follow([command])
+    for node in NODES:
+        report = cluster.guests.check(node, "heartbeat -t")
+        expect("warning" not in report.lower(), report)
 
-    def run(self, commands: list[Command]) -> None:
-        start = time.monotonic()
-        with ThreadPoolExecutor() as pool:
-            list(pool.map(self.guests.boot, (1, 2, 3)))
-            for command in commands:
-                print(f"[{time.monotonic() - start:4.0f} s] {command.host}# {command.text.splitlines()[0]}")
-                list(pool.map(lambda number: self.run_on(number, command), GUESTS[command.host]))
-        if self.checkpoints != [POWER_FAILURE, PLANNED_MOVE, STOP_WRITER]:
-            raise Failure(f"the page no longer contains the failover test; found only {self.checkpoints}")
+
+def set_up(cluster: Cluster) -> None:
+    cluster.allow_for_emulation()
+    cluster.follow(cluster.steps)
+    cluster.start_clients()
+    cluster.await_recovery()
+
+
+def inject(cluster: Cluster, names: list[str], seed: int = 0) -> None:
+    set_up(cluster)
+    faults = Faults(cluster, seed)
+    for name in names:
+        faults.inject(name)
+
+
+def lose_rows(cluster: Cluster) -> None:
+    set_up(cluster)
+    for node in NODES:
+        cluster.guests.check(node, "sed -i '/fenc/d' /etc/drbd.d/r0.res && drbdadm adjust r0")
+    for node in NODES:
+        is_fenced = "cl_status status --json | grep '\"fenced\": *true'"
+        wait_for("the new settings", lambda: cluster.guests.run(node, is_fenced).returncode == 1)
+    try:
+        Faults(cluster, 0).inject("owner_dies_after_a_cut")
+    except LostRows as loss:
+        print(f"passed: without fencing, {loss}")
+        return
+    raise Failure("no row was lost without fencing")
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--without-witness", action="store_true")
-    parser.add_argument("page", type=Path)
-    parser.add_argument("work", type=Path)
-    options = parser.parse_args()
-    commands = parse(options.page.read_text())
-    if options.without_witness:
-        print("SKIPPED: tests/guests/tutorial: the witness step, because of --without-witness")
-        commands = [command for command in commands if "witness" not in command.step]
-    guests = Guests(options.work)
+    page, work, scenario, *arguments = sys.argv[1:]
+    server = {"mariadb": MARIADB, "nfs": NFS}.get(scenario, POSTGRESQL)
+    cluster = Cluster(Path(work), server, parse(Path(page).read_text()))
+    scenarios: dict[str, Callable[[], None]] = {
+        "tutorial": lambda: follow_tutorial(cluster),
+        "repetition": Repetition(cluster).run,
+        "faults": lambda: inject(cluster, schedule(int(arguments[0]), int(arguments[1])), int(arguments[0])),
+        "named": lambda: inject(cluster, arguments),
+        "unprotected": lambda: lose_rows(cluster),
+        "mariadb": lambda: inject(cluster, ORDINARY_FAULTS),
+        "nfs": lambda: inject(cluster, ORDINARY_FAULTS),
+    }
+    if scenario not in scenarios:
+        sys.exit(f"unknown scenario {scenario}")
     try:
-        install(options.work, [command for command in commands if command.text.startswith("apt ")])
-        Tutorial(guests).run([command for command in commands if not command.text.startswith("apt ")])
+        cluster.install()
+        scenarios[scenario]()
     except Failure as failure:
         print(f"FAILED: {failure}")
-        guests.diagnose("cat /proc/drbd")
+        cluster.guests.diagnose("cat /proc/drbd; dmesg | tail -n 40; tail -n 60 /var/lib/heartbeat/hb_journal")
         return 1
-    print(f"passed: {len(commands)} commands, and no acknowledged write was lost")
+    if scenario != "unprotected":
+        print("passed: no acknowledged row was lost")
     return 0
 
 

@@ -21,12 +21,12 @@ class Failure(Exception):
     pass
 
 
-def wait_for(what: str, condition: Callable[[], bool]) -> None:
+def wait_for(what: str, condition: Callable[[], bool], pause: float = 2) -> None:
     deadline = time.monotonic() + TIMEOUT
     while not condition():
         if time.monotonic() > deadline:
             raise Failure(f"timed out waiting for {what}")
-        time.sleep(2)
+        time.sleep(pause)
 
 
 def feed_cable(frames: queue.Queue[bytes], cable: Path) -> None:
@@ -37,14 +37,21 @@ def feed_cable(frames: queue.Queue[bytes], cable: Path) -> None:
             port.sendto(frames.get(), str(cable))
 
 
-def forward_frames(switch: socket.socket, work: Path, is_cut: threading.Event, isolated: set[int]) -> None:
+def ports_of(frame: bytes) -> set[int]:
+    """The ports of a TCP or UDP packet in IPv4 without options."""
+    if frame[12:15] != b"\x08\x00\x45" or frame[23] not in (socket.IPPROTO_TCP, socket.IPPROTO_UDP):
+        return set()
+    return {int.from_bytes(frame[34:36], "big"), int.from_bytes(frame[36:38], "big")}
+
+
+def forward_frames(switch: socket.socket, work: Path, is_cut: threading.Event, isolated: set[int], blocked: set[int]) -> None:
     """An Ethernet switch. The last byte of a guest's MAC address is its number."""
     ports: dict[int, queue.Queue[bytes]] = {number: queue.Queue(QUEUED_FRAMES) for number in (1, 2, 3)}
     for number, frames in ports.items():
         threading.Thread(target=feed_cable, args=(frames, work / f"cable{number}"), daemon=True).start()
     while True:
         frame = switch.recv(65536)
-        if is_cut.is_set() or frame[11] in isolated:
+        if is_cut.is_set() or frame[11] in isolated or (blocked and blocked & ports_of(frame)):
             continue
         is_multicast = frame[0] & 1
         for number in (ports.keys() - {frame[11]} if is_multicast else ports.keys() & {frame[5]}) - isolated:
@@ -58,9 +65,11 @@ class Guests:
         self.running: set[int] = set()
         self.is_cut = threading.Event()
         self.isolated: set[int] = set()
+        self.blocked_ports: set[int] = set()
         switch = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         switch.bind(str(work / "switch"))
-        threading.Thread(target=forward_frames, args=(switch, work, self.is_cut, self.isolated), daemon=True).start()
+        faults = (self.is_cut, self.isolated, self.blocked_ports)
+        threading.Thread(target=forward_frames, args=(switch, work, *faults), daemon=True).start()
 
     def machine(self, *words: object, script: str = "") -> subprocess.CompletedProcess[str]:
         command = [str(word) for word in (HERE / "machine", self.work, *words)]
@@ -86,6 +95,10 @@ class Guests:
 
     def wait_until_off(self, number: int) -> None:
         wait_for(f"node{number} to lose power", lambda: self.is_off(number))
+        self.running.remove(number)
+
+    def switch_off(self, number: int) -> None:
+        self.machine("off", number).check_returncode()
         self.running.remove(number)
 
     def fail_power(self, number: int) -> None:

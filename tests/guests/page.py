@@ -2,7 +2,8 @@
 
 A line with a prompt in a literal display is a command, and a here-document belongs to its command. Any other line is sample
 output, in which "..." matches any text. A command without sample output must succeed. A command with sample output is
-repeated until each sample line matches a line of its real output.
+repeated until each sample line matches a line of its real output, but hb_setup has only one attempt. A backslash continues
+a line.
 
 The apt commands run in a chroot before the guests boot, because they would take many minutes under emulation.
 """
@@ -42,6 +43,8 @@ def parse(page: str) -> list[Command]:
         elif in_display and (prompt := PROMPT.fullmatch(line)):
             commands.append(Command(step, prompt[1], prompt[2]))
             in_document = line.endswith("<<'EOF'")
+        elif in_display and commands[-1].samples and commands[-1].samples[-1].endswith("\\"):
+            commands[-1].samples[-1] = commands[-1].samples[-1][:-1] + line.strip()
         elif in_display:
             commands[-1].samples.append(line)
     return commands
@@ -55,7 +58,7 @@ def matches(sample: str, output: str) -> bool:
 def make_image(tree: Path, kernel: str, commands: list[Command]) -> None:
     """Runs the installation commands in a tree, and creates the image next to it."""
     for command in commands:
-        print(f"{command.host}# {command.text}")
+        print(f"{command.host}# {command.text.splitlines()[0]}")
         chroot = ["chroot", str(tree), "sh", "-c", f"cd /root && {command.text}"]
         result = subprocess.run(chroot, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         if result.returncode != 0:
@@ -72,7 +75,10 @@ def execute(guests: Guests, number: int, command: Command) -> None:
 
     def prints_samples() -> bool:
         outputs.append(guests.run(number, command.text).stdout)
-        return all(matches(sample, outputs[-1]) for sample in command.samples)
+        is_as_shown = all(matches(sample, outputs[-1]) for sample in command.samples)
+        if not is_as_shown and command.text.startswith("hb_setup"):
+            raise Failure(f"hb_setup has not printed {command.samples}")
+        return is_as_shown
 
     try:
         wait_for(f"the output {command.samples}", prints_samples)

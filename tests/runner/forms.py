@@ -43,6 +43,10 @@ def random_walks(tests: list[str], seeds: range, steps: int) -> list[Test]:
     return [Test("lab", test, {"HA_TEST_SEED": seed, "HA_TEST_COUNT": steps}) for test in tests for seed in seeds]
 
 
+def database(*words: str, evidence: str = "no acknowledged row was lost") -> Job:
+    return Job("vm", " ".join(("database", *words)), ("tests/guests/database", *words), timeout=5400, evidence=evidence)
+
+
 def spin_variants() -> list[str]:
     return subprocess.check_output([ROOT / "tests/witness/model", "--list"], text=True).splitlines()
 
@@ -213,8 +217,11 @@ def all_forms() -> list[Form]:
              [Test("vm", test) for test in resets], ("lab", "vm", "watchdogs")),
         Form("setup", "the hb_setup command of the README in virtual machines",
              [Job("vm", "setup", ("tests/guests/setup",), evidence="on one node at a time")], ("vm", "guests", "dist")),
-        Form("tutorial", "hb_tutorial(7) in virtual machines",
-             [Job("vm", "tutorial", ("tests/guests/tutorial",), evidence="no acknowledged write was lost")],
+        Form("tutorial", "hb_tutorial(7) and the repetition of its command in virtual machines",
+             [database("tutorial"), database("repetition")], ("vm", "guests", "dist")),
+        Form("database", "60 faults under PostgreSQL on DRBD in virtual machines, and some under MariaDB and NFS",
+             [database("faults", str(seed), "20") for seed in range(1, 4)]
+             + [database("mariadb"), database("nfs"), database("unprotected", evidence="rows are missing")],
              ("vm", "guests", "dist")),
         Form("shared-storage", "hb_storage(7) in virtual machines",
              [Job("vm", f"shared-storage {kind}", ("tests/guests/shared-storage", f"--{kind}"), timeout=5400,

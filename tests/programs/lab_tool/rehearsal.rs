@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-/// The tutorial's timers need 45 seconds for a failover.
+/// Far longer than a start and a failover with the timers of hb_setup.
 const BOUND: Duration = Duration::from_secs(120);
 const HA_CF: &str = "keepalive 100ms\ndeadtime 2\ninitdead 10\nbcast eth0\nauto_failback on\nnode node1 node2\n";
 
@@ -139,13 +139,10 @@ fn the_readmes_files_are_repaired_moved_and_fail_over() {
 fn the_tutorials_files_fail_over_with_a_witness() {
     let Some(host) = Host::new("tutorial") else { return };
     let page = "man/hb_tutorial.7";
-    for file in ["ha.d/ha.cf", "ha.d/haresources"] {
-        host.write(file, &passages(page, &format!(">/etc/{file} <<'EOF'\n"), "EOF"));
+    for (file, end) in [("ha.cf", "node2#"), ("haresources", "node2#"), ("monitors", ".Ed")] {
+        let text = passages(page, &format!("node2# cat /etc/ha.d/{file}\n"), end);
+        host.write(&format!("ha.d/{file}"), &text);
     }
-    host.write(
-        "ha.d/monitors",
-        &passages(page, "both# echo '", "' >/etc/ha.d/monitors"),
-    );
     let listed = [
         "stub: drbddisk::r0",
         "stub: Filesystem::",

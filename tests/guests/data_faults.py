@@ -1,0 +1,190 @@
+"""The faults of tests/guests/database. Each begins with a healthy cluster, and ends when its cause has been removed."""
+
+import random
+import time
+from contextlib import contextmanager
+from typing import Callable, Iterator
+
+from guests import wait_for
+from mirrored import CLIENT, NODES, Cluster, expect
+
+HEARTBEAT_PORT = 694
+DRBD_PORT = 7788
+# Longer than a takeover, so that one has time to go wrong.
+LASTING = 35
+DISCONNECTED = "cs:(?:WFConnection|StandAlone)"
+
+
+class Faults:
+    def __init__(self, cluster: Cluster, seed: int) -> None:
+        self.cluster = cluster
+        self.guests = cluster.guests
+        self.random = random.Random(seed)
+        self.owner = 1
+        self.standby = 2
+
+    def inject(self, name: str) -> None:
+        self.owner = self.cluster.owner()
+        self.standby = 3 - self.owner
+        time.sleep(self.random.uniform(0, 3))
+        self.cluster.report(f"{name}; the owner is node{self.owner}")
+        KINDS[name](self)
+        self.cluster.await_recovery()
+        self.cluster.report(f"  recovered, with all {self.cluster.check_rows()} acknowledged rows")
+
+    def expect_service_on(self, node: int) -> None:
+        start = time.monotonic()
+        self.cluster.await_service_on(node)
+        self.cluster.report(f"  node{node} is serving after {time.monotonic() - start:.0f} s")
+        self.cluster.check_rows()
+
+    def expect_no_promotion(self, node: int) -> None:
+        promotions = self.cluster.watch(node, "ro:Primary")
+        time.sleep(LASTING)
+        expect(not promotions(), f"node{node} was promoted")
+
+    @contextmanager
+    def off(self, node: int) -> Iterator[None]:
+        self.guests.switch_off(node)
+        yield
+        self.guests.boot(node)
+
+    @contextmanager
+    def blocking(self, port: int) -> Iterator[None]:
+        self.guests.blocked_ports.add(port)
+        yield
+        self.guests.blocked_ports.remove(port)
+
+    @contextmanager
+    def isolating(self, node: int) -> Iterator[None]:
+        self.guests.isolated.add(node)
+        yield
+        self.guests.isolated.remove(node)
+
+    def owner_loses_power(self) -> None:
+        with self.off(self.owner):
+            self.expect_service_on(self.standby)
+
+    def standby_loses_power(self) -> None:
+        with self.off(self.standby):
+            self.expect_service_on(self.owner)
+
+    def both_lose_power(self) -> None:
+        first, second = self.random.sample(NODES, 2)
+        self.guests.switch_off(first)
+        time.sleep(self.random.uniform(0, 2))
+        self.guests.switch_off(second)
+        for node in self.random.sample(NODES, 2):
+            self.guests.boot(node)
+
+    def owner_is_isolated(self) -> None:
+        with self.isolating(self.owner):
+            self.expect_service_on(self.standby)
+
+    def standby_is_isolated(self) -> None:
+        with self.isolating(self.standby):
+            self.expect_no_promotion(self.standby)
+            self.expect_service_on(self.owner)
+
+    def replication_is_cut(self) -> None:
+        with self.blocking(DRBD_PORT):
+            self.cluster.await_drbd(self.owner, DISCONNECTED)
+            self.expect_service_on(self.owner)
+
+    def heartbeats_are_cut(self) -> None:
+        with self.blocking(HEARTBEAT_PORT):
+            time.sleep(LASTING)
+            self.cluster.await_rows()
+
+    def witness_is_lost(self) -> None:
+        self.guests.check(CLIENT, "systemctl kill --signal=STOP hb_witness")
+        self.expect_no_promotion(self.standby)
+        self.expect_service_on(self.owner)
+        self.guests.check(CLIENT, "systemctl kill --signal=KILL hb_witness; systemctl restart hb_witness")
+
+    def planned_move(self) -> None:
+        # The daemon surveys DRBD a moment after the kernel has finished synchronizing.
+        wait_for("the move", lambda: self.guests.run(self.owner, "hb_standby").returncode == 0)
+        self.expect_service_on(self.standby)
+
+    def disk_fails(self, node: int) -> None:
+        self.guests.machine("break-disk", node).check_returncode()
+        self.cluster.await_drbd(node, "ds:Diskless")
+        self.cluster.await_rows()
+        self.guests.check(node, "(sleep 1; systemctl poweroff) >/dev/null 2>&1 &")
+        self.guests.wait_until_off(node)
+        self.expect_service_on(3 - node)
+        self.cluster.blank_disk(node)
+        self.guests.boot(node)
+        self.cluster.run_setup(self.random.choice(NODES))
+
+    def disk_of_owner_fails(self) -> None:
+        self.disk_fails(self.owner)
+
+    def disk_of_standby_fails(self) -> None:
+        self.disk_fails(self.standby)
+
+    def owner_dies_after_a_cut(self) -> None:
+        """Only an old disk remains."""
+        with self.blocking(DRBD_PORT):
+            self.cluster.await_drbd(self.owner, DISCONNECTED)
+            self.expect_service_on(self.owner)
+            self.guests.switch_off(self.owner)
+        rows = self.cluster.watch(self.standby, r"ack \S+;")
+        time.sleep(2 * LASTING)
+        if rows():
+            self.expect_service_on(self.standby)
+        self.guests.boot(self.owner)
+
+    def begin_resynchronization(self) -> None:
+        ballast = f"{self.cluster.server.directory}/ballast"
+        with self.blocking(DRBD_PORT):
+            self.cluster.await_drbd(self.owner, DISCONNECTED)
+            self.guests.check(self.owner, f"dd if=/dev/zero of={ballast} bs=1M count=64 conv=fsync && rm {ballast}")
+        self.cluster.await_drbd(self.owner, "cs:SyncSource")
+
+    def source_dies_during_resynchronization(self) -> None:
+        self.begin_resynchronization()
+        with self.off(self.owner):
+            self.cluster.report(f"  node{self.standby} has {self.cluster.await_drbd(self.standby, DISCONNECTED)}")
+            self.expect_no_promotion(self.standby)
+
+    def target_dies_during_resynchronization(self) -> None:
+        self.begin_resynchronization()
+        self.standby_loses_power()
+
+    def source_is_isolated_during_resynchronization(self) -> None:
+        self.begin_resynchronization()
+        with self.isolating(self.owner):
+            self.expect_no_promotion(self.standby)
+
+
+KINDS: dict[str, Callable[[Faults], None]] = {
+    fault.__name__: fault
+    for fault in (
+        Faults.owner_loses_power,
+        Faults.standby_loses_power,
+        Faults.both_lose_power,
+        Faults.owner_is_isolated,
+        Faults.standby_is_isolated,
+        Faults.replication_is_cut,
+        Faults.heartbeats_are_cut,
+        Faults.witness_is_lost,
+        Faults.planned_move,
+        Faults.disk_of_owner_fails,
+        Faults.disk_of_standby_fails,
+        Faults.owner_dies_after_a_cut,
+        Faults.source_dies_during_resynchronization,
+        Faults.target_dies_during_resynchronization,
+        Faults.source_is_isolated_during_resynchronization,
+    )
+}
+
+
+def schedule(seed: int, count: int) -> list[str]:
+    """Every kind occurs once before any is repeated."""
+    generator = random.Random(seed)
+    names: list[str] = []
+    while len(names) < count:
+        names += generator.sample(list(KINDS), len(KINDS))
+    return names[:count]

@@ -1,0 +1,58 @@
+"""The services of hb_tutorial(7), and the clients that commit numbered rows to them."""
+
+from dataclasses import dataclass
+
+
+@dataclass
+class Server:
+    # The titles of the page's steps that set it up begin like this.
+    steps: tuple[str, ...]
+    client_package: str
+    directory: str
+    create: str
+    # Prints all rows on the third machine.
+    read: str
+    # Commits rows named $session-N through $host until something fails, and prints "ack ROW;" after each.
+    write: str
+    # Whether the service is running on this node. Without it, the nodes have no clients.
+    is_here: str = ""
+
+
+PSQL = "PGPASSWORD=secret PGCONNECT_TIMEOUT=5 /usr/lib/postgresql/15/bin/psql -qAt -v ON_ERROR_STOP=1 -U app"
+POSTGRESQL = Server(
+    steps=("2.", "3."),
+    client_package="postgresql-client",
+    directory="/var/lib/postgresql",
+    create=f"{PSQL} -h 192.168.1.100 -c 'create table numbers (name text primary key)'",
+    read=f"{PSQL} -h 192.168.1.100 -c 'table numbers'",
+    write=f"""seq 9999999 |
+        sed "s/.*/insert into numbers values ('$session-&'); select 'ack $session-&;'; select pg_sleep(0.2);/" |
+        {PSQL} -h $host""",
+    is_here="[ -S /run/postgresql/.s.PGSQL.5432 ]",
+)
+
+MYSQL = "mariadb -Nn --skip-reconnect --connect-timeout=5 -u app -psecret -D app"
+MARIADB = Server(
+    steps=("MariaDB",),
+    client_package="mariadb-client",
+    directory="/var/lib/mysql",
+    create=f"{MYSQL} -h 192.168.1.100 -e 'create table numbers (name varchar(60) primary key)'",
+    read=f"{MYSQL} -h 192.168.1.100 -e 'select name from numbers'",
+    write=f"""seq 9999999 | sed "s/.*/insert into numbers values ('$session-&'); select 'ack $session-&;'; do sleep(0.2);/" |
+        {MYSQL} -h $host""",
+    is_here="[ -S /run/mysqld/mysqld.sock ]",
+)
+
+NFS = Server(
+    steps=("NFS",),
+    client_package="nfs-common",
+    directory="/srv/nfs",
+    create="touch /mnt/numbers",
+    read="dd if=/mnt/numbers bs=1M iflag=direct status=none",
+    # A hard mount must never return an error.
+    write="""n=1
+        while echo "$session-$n" >>/mnt/numbers && sync /mnt/numbers; do
+            echo "ack $session-$n;"; n=$((n + 1)); pause 0.2
+        done
+        echo "client error;\"""",
+)
