@@ -140,8 +140,9 @@ fn a_disk_or_a_directory_with_other_data_is_refused() {
     let Some(disk) = Disk::with(128, &["true"]) else { return };
     let device = &disk.device;
     let command = format!("{COMMAND} --witness node3 --disk {device} --mount /run/data --force --yes --dry-run");
-    let complaints = || admin(&c, "node1", &command).err;
-    let create_md = |version| format!("drbdmeta --force 63 {version} {device} internal create-md");
+    let complaints = admin(&c, "node1", &command).err;
+    assert!(!complaints.contains(&format!("{device}:")), "{complaints}");
+    let create_md = |version| format!("mkdir -p /run/lock; drbdmeta --force 63 {version} {device} internal create-md");
     #[rustfmt::skip]
     let table = [
         (format!("mkfs.ext4 -q {device}"),                                   "signature of type ext4"),
@@ -155,7 +156,6 @@ fn a_disk_or_a_directory_with_other_data_is_refused() {
     ];
     for (fill, reason) in table {
         c.shell("node2", &format!("blkdiscard -f -z {device}")).good("erasing");
-        assert!(!complaints().contains(&format!("{device}:")), "{}", complaints());
         c.shell("node2", &fill).good(&fill);
         assert_fails(
             admin(&c, "node1", &command),
@@ -163,11 +163,9 @@ fn a_disk_or_a_directory_with_other_data_is_refused() {
             &[&format!("node1: {device}: "), reason],
         );
     }
-    c.shell(
-        "node2",
-        "umount /run/m && mkdir -p /run/data/wal && mount -t tmpfs none /run/data/wal",
-    )
-    .good("a mount");
+    c.shell("node2", "umount /run/m").good("umount");
+    c.shell("node1", "mkdir -p /run/data/wal && mount -t tmpfs none /run/data/wal")
+        .good("a mount");
     c.shell(
         "node2",
         "echo 'node1 drbddisk::r7 10.77.0.100 web' >$HA_DIR/haresources",
@@ -176,7 +174,7 @@ fn a_disk_or_a_directory_with_other_data_is_refused() {
     let without_disk = admin(&c, "node1", &format!("{COMMAND} --force"));
     assert_fails(without_disk, 1, &["node2: web keeps its data on drbddisk::r7"]);
     for (old, new, why) in [
-        ("", "", "node2: /run/data/wal is a mount point"),
+        ("", "", "node1: /run/data/wal is a mount point"),
         ("/run/data", "/", "which each node needs"),
         ("/run/data", "run/data", "invalid path"),
         ("/run/data", "/run/a::b", "invalid path"),

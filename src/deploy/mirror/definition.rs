@@ -2,7 +2,6 @@
 
 use super::facts::Saved;
 use ha_base::json_structs;
-use ha_heartbeat::check::edits;
 
 pub const FIRST_PORT: u64 = 7788;
 /// Mirrors have numbers below this.
@@ -138,5 +137,6 @@ pub fn has_disk(text: &str, disk: &str) -> bool {
 
 /// The text without its comments and layout.
 fn statements(text: &str) -> String {
-    edits::statements(text).flatten().collect::<Vec<_>>().join(" ")
+    let lines = text.lines().filter_map(|line| line.split('#').next());
+    lines.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ")
 }

@@ -9,7 +9,6 @@ use crate::mirror::definition::Definition;
 use crate::protocol::{Address, Facts, PORT, State, WATCHDOG};
 use ha_address::place::same_network;
 use ha_base::time::Duration;
-use ha_heartbeat::check::edits;
 use std::net::SocketAddr;
 
 #[derive(Debug)]
@@ -25,11 +24,11 @@ impl Node {
         self.facts.addresses.iter().any(|a| a.ip == ip)
     }
 
-    /// Whether its haresources has the mirror.
+    /// Whether its haresources mentions the mirror.
     pub fn uses(&self, mirror: &Definition) -> bool {
         let [resource, _] = mirror.resources();
         let texts = [&self.state.on_disk, &self.state.in_effect].map(|files| files.text("haresources"));
-        let mut words = texts.iter().flat_map(|text| edits::statements(text).flatten());
+        let mut words = texts.iter().flat_map(|text| text.split_whitespace());
         words.any(|word| word == resource)
     }
 
