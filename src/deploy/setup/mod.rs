@@ -192,7 +192,11 @@ impl Setup {
                 .transpose()?,
         );
         // A site adds its own checks, which must not keep it from replacing a node or a disk.
-        let checks = self.existing("monitors").filter(|_| !mode.is_forced);
+        let checks = if mode.is_forced {
+            None
+        } else {
+            self.existing("monitors")
+        };
         let mut refusals = Vec::new();
         for (i, target) in self.targets.iter_mut().enumerate() {
             let node = target.session.name().to_owned();
