@@ -13,7 +13,7 @@ use ha_scripts::environment::of_client;
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 use ha_scripts::ocf;
 use ha_scripts::runner::{Jobs, Program};
-use ha_scripts::status::{says_nothing, says_running, shows_a_copy};
+use ha_scripts::status::{says_nothing, says_running, says_unknown, shows_a_copy};
 use ha_sys::child::is_shortage;
 use ha_sys::poll::Want;
 
@@ -53,7 +53,7 @@ pub struct Probes {
     over: Vec<Seen>,
     /// Check and run: this machine had no process, memory or descriptor to look with, which says nothing of the service.
     skipped: Vec<(usize, u64)>,
-    /// The checks whose last `status` timed out or was killed, each with the end of its second timeout.
+    /// The checks whose last `status` gave no answer, each with the end of its second timeout.
     unanswered: Map<usize, Instant>,
     /// Resource scripts, by the titles of their runs, and whether `status` has ever said that the service runs. Those that
     /// have not are believed whatever they say well: each was named once.
@@ -228,8 +228,7 @@ impl Probes {
                 let probe = self.now.remove(at);
                 let by_words = matches!(probe.progress, Progress::Script { by_words: true });
                 let silent = by_words && self.is_mute(&ended.title, &ended.outcome);
-                let is_unanswered = matches!(ended.outcome.exit, Exit::TimedOut | Exit::Signal(_));
-                let is_repeated = self.repeats(now, &probe, is_unanswered);
+                let is_repeated = self.repeats(now, &probe, is_unanswered(&ended.outcome));
                 match verdict(&ended.outcome, by_words) {
                     _ if is_repeated => self.skipped.push((probe.check, run)),
                     _ if silent => seen.push((probe.check, run, Ok(()))),
@@ -268,6 +267,15 @@ impl Probes {
             }
         }
         seen
+    }
+}
+
+/// A script that has given up waiting for systemd knows no more than one that was killed while it waited.
+fn is_unanswered(outcome: &Outcome) -> bool {
+    match outcome.exit {
+        Exit::TimedOut | Exit::Signal(_) => true,
+        Exit::Code(code) => says_unknown(code, &outcome.output),
+        Exit::CannotRun(_) | Exit::NotStarted(_) => false,
     }
 }
 

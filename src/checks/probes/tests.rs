@@ -96,8 +96,11 @@ fn resource_scripts_are_judged_by_their_output() {
 fn a_status_without_an_answer_fails_only_the_second_time() {
     let directory = std::env::temp_dir().join(format!("ha-probes-{}", std::process::id()));
     std::fs::create_dir_all(&directory).unwrap();
-    let scripts =
-        "printf '#!/bin/sh\\nkill -9 $$\\n' >killed; printf '#!/bin/sh\\nexec sleep 60\\n' >hangs; chmod 755 *";
+    let scripts = "script() { printf '#!/bin/sh\\n%s\\n' \"$2\" >$1; chmod 755 $1; }
+        script killed 'kill -9 $$'
+        script unknown 'echo systemctl show timed out; exit 4'
+        script unreachable 'echo Failed to connect to bus; exit 1'
+        script hangs 'exec sleep 60'";
     let written = std::process::Command::new("sh")
         .args(["-c", scripts])
         .current_dir(&directory)
@@ -109,13 +112,23 @@ fn a_status_without_an_answer_fails_only_the_second_time() {
     };
     let status = |name: &str| spec(CheckKind::Status(ha_conf::haresources::resource(name).unwrap()), 30_000);
 
-    probes.begin(ha_sys::now(), 0, 1, &status("killed"));
-    while probes.take_skipped().is_empty() {
-        wait(&probes.wants(), probes.deadline()).unwrap();
-        assert_eq!(probes.tick(ha_sys::now()), []);
+    for (script, failure) in [
+        ("killed", Failure::Signal(9)),
+        ("unknown", Failure::NotRunning("systemctl show timed out".to_owned())),
+        (
+            "unreachable",
+            Failure::NotRunning("Failed to connect to bus".to_owned()),
+        ),
+    ] {
+        probes.begin(ha_sys::now(), 0, 1, &status(script));
+        while probes.take_skipped().is_empty() {
+            wait(&probes.wants(), probes.deadline()).unwrap();
+            assert_eq!(probes.tick(ha_sys::now()), []);
+        }
+        probes.begin(ha_sys::now(), 0, 2, &status(script));
+        assert_eq!(run_check(&mut probes), [(0, 2, Err(failure))]);
+        probes.drop_one(0);
     }
-    probes.begin(ha_sys::now(), 0, 2, &status("killed"));
-    assert_eq!(run_check(&mut probes), [(0, 2, Err(Failure::Signal(9)))]);
 
     // The process outlives its timeout, as if it were waiting for a disk.
     let (hangs, begun) = (status("hangs"), ha_sys::now());
