@@ -1,5 +1,5 @@
-//! DRBD fencing with a witness. A client on the owner commits numbered rows, and reports each one through the console, which
-//! survives a power failure.
+//! DRBD fencing with a witness, or with dopd. A client on the owner commits numbered rows, and reports each one through the
+//! console, which survives a power failure.
 
 use crate::guest::{Cable, Model};
 use crate::host_witness::{HostWitness, KEY};
@@ -11,6 +11,12 @@ const FENCING: &str = "global { usage-count no; }
 common {
   disk { fencing resource-and-stonith; }
   handlers { fence-peer \"/usr/lib/heartbeat/drbdctl fence-peer\"; }
+}
+";
+const DOPD: &str = "global { usage-count no; }
+common {
+  disk { fencing resource-only; }
+  handlers { outdate-peer \"/usr/lib/heartbeat/drbd-peer-outdater -t 15\"; }
 }
 ";
 const NO_FENCING: &str = "global { usage-count no; }\n";
@@ -47,14 +53,27 @@ enum Manager {
 struct Site {
     lab: Lab,
     acknowledged: BTreeSet<String>,
-    _witness: HostWitness,
+    _witness: Option<HostWitness>,
 }
 
 impl Site {
-    /// node1 is the owner.
     fn new(manager: Manager, common: &str) -> Option<Self> {
         let witness = HostWitness::start();
-        let mut ha_cf = format!("bcast eth0\n{}\nwatchdog /dev/watchdog", witness.directive());
+        let directives = format!("{}\nwatchdog /dev/watchdog", witness.directive());
+        let mut site = Self::start(manager, common, &directives, Some(witness))?;
+        for n in [1, 2] {
+            site.lab.until(
+                n,
+                "the protection is in force",
+                "cl_status status --prometheus | grep 'quorum_redundant 1'",
+            );
+        }
+        Some(site)
+    }
+
+    /// node1 is the owner.
+    fn start(manager: Manager, common: &str, directives: &str, witness: Option<HostWitness>) -> Option<Self> {
+        let mut ha_cf = format!("bcast eth0\n{directives}");
         let mut groups = format!("node1 drbddisk::r0 {}", file_system());
         if manager == Manager::Crm {
             ha_cf += "\ncrm on\nstop_within 20";
@@ -84,12 +103,8 @@ impl Site {
         };
         for n in [1, 2] {
             site.start_client(n);
-            site.lab.until(
-                n,
-                "the protection is in force",
-                "cl_status status --prometheus | grep -c -e 'quorum_redundant 1' -e 'drbd_in_sync.* 1' | grep -x 3",
-            );
         }
+        site.await_mirror();
         site.await_commit(1);
         Some(site)
     }
@@ -167,6 +182,16 @@ impl Site {
         }
     }
 
+    fn await_owner(&mut self) -> usize {
+        self.lab.until_either("a node has the data", HAS_DATA);
+        if self.lab.run(1, HAS_DATA).code == 0 { 1 } else { 2 }
+    }
+
+    fn expect_no_promotion(&mut self, n: usize) {
+        let is_promoted = "timeout 25 sh -c 'until grep Primary /proc/drbd; do sleep 1; done'";
+        assert_ne!(self.lab.run(n, is_promoted).code, 0, "{}", self.lab.state());
+    }
+
     /// node2 has had its chance to take over, and reports why it has not.
     fn expect_bar(&mut self, why: &str) {
         let is_explained = format!("cl_status status --json | grep '{why}[^\"]*drbdctl accept-loss r0'");
@@ -231,6 +256,39 @@ fn without_fencing_the_same_faults_lose_rows_and_heartbeat_t_has_said_so() {
 
 #[test]
 #[ignore = "long: it emulates two machines"]
+fn a_site_with_dopd_keeps_working_and_is_told_what_it_lacks() {
+    let directives = "respawn root /usr/lib/heartbeat/dopd\napiauth dopd uid=root";
+    let Some(mut site) = Site::start(Manager::Haresources, DOPD, directives, None) else {
+        return;
+    };
+    let report = site.lab.good(1, "heartbeat -t");
+    for line in FENCING.lines().skip(2).take(2).chain(["witness"]) {
+        assert!(report.contains(line.trim()), "{report}");
+    }
+    site.lab.good(1, "hb_standby");
+    site.expect_all_rows(2);
+    site.await_mirror();
+    site.lab.power_off(2);
+    site.expect_all_rows(1);
+    site.boot(2);
+    site.await_mirror();
+
+    site.lab.cable(1, Cable::Crossover, false);
+    site.lab
+        .until(2, "dopd has marked the disk", "grep ds:Outdated/ /proc/drbd");
+    site.await_commit(1);
+    site.lab.power_off(1);
+    site.lab
+        .until(2, "node1 is dead", "cl_status nodestatus node1 | grep dead");
+    site.expect_no_promotion(2);
+    site.boot(1);
+    site.await_mirror();
+    let owner = site.await_owner();
+    site.expect_all_rows(owner);
+}
+
+#[test]
+#[ignore = "long: it emulates two machines"]
 fn an_owner_that_is_isolated_or_loses_power_is_replaced_and_resynchronizes() {
     let Some(mut site) = Site::new(Manager::Haresources, FENCING) else {
         return;
@@ -259,8 +317,7 @@ fn an_old_disk_waits_for_the_owner(manager: Manager, fault: fn(&mut Site), why: 
     site.expect_bar(why);
     site.boot(1);
     site.await_mirror();
-    site.lab.until_either("a node has the data", HAS_DATA);
-    let owner = if site.lab.run(1, HAS_DATA).code == 0 { 1 } else { 2 };
+    let owner = site.await_owner();
     site.expect_all_rows(owner);
 }
 
@@ -338,8 +395,7 @@ fn an_old_disk_is_not_used_through_a_diskless_peer(manager: Manager, stop: &str,
         .until(2, "it is connected", "grep ds:UpToDate/Diskless /proc/drbd");
     site.lab.good(1, start);
     site.expect_bar("may lack acknowledged writes");
-    let is_promoted = "timeout 25 sh -c 'until grep Primary /proc/drbd; do sleep 1; done'";
-    assert_ne!(site.lab.run(2, is_promoted).code, 0, "{}", site.lab.state());
+    site.expect_no_promotion(2);
     site.lab.good(2, "drbdctl accept-loss r0");
     site.await_commit(2);
     site.lab.power_off(1);
