@@ -64,7 +64,10 @@ class Repetition:
         expect(guests.check(1, pid) == before, "the database was restarted")
         self.expect_failure(1, self.command.replace("--service postgresql", ""), 4, "is writing to")
         self.interrupt("node1: stop postgresql, make", 4)
-        guests.check(1, f"{SQL} 'insert into early values (2)'")
+        guests.check(1, f"{SQL} 'insert into early values (2)' && sync")
+        guests.switch_off(1)
+        guests.boot(1)
+        guests.check(1, f"{SQL} 'table early'")
         self.interrupt("node1: update", 0)
         self.cluster.report("using the original data after the copy")
         guests.check(1, f"systemctl start postgresql && {SQL} 'insert into early values (3)'")
@@ -110,7 +113,6 @@ class Repetition:
         self.expect_failure(1, self.command, 1, f"node2: {DIRECTORY} has changed")
         self.guests.check(2, "rm /var/lib/heartbeat/r0.original")
         self.guests.check(2, self.command.replace("node1 node2", "node2 node1") + " --force")
-        self.cluster.allow_for_emulation()
         self.verify(2)
 
     def reinstall(self, node: int) -> None:
@@ -147,7 +149,6 @@ class Repetition:
 
     def run(self) -> None:
         self.cluster.follow(self.cluster.steps[:self.cluster.steps.index(self.cluster.setup)])
-        self.cluster.allow_for_emulation()
         self.refusals()
         self.interruptions()
         self.cluster.start_clients()

@@ -42,6 +42,16 @@ struct Step {
     text: String,
 }
 
+/// The steps for the watchdog, the services and heartbeat, in the order in which they are performed.
+#[derive(Default)]
+struct Steps {
+    preparations: Vec<Step>,
+    stops: Vec<Step>,
+    /// Until their data has been copied, the services must still start at boot.
+    after_copy: Vec<Step>,
+    starts: Vec<Step>,
+}
+
 /// `targets` and the nodes of `site` are in the same order.
 struct Setup {
     site: Site,
@@ -64,25 +74,27 @@ pub fn run(mut wanted: Wanted, mode: Mode) -> Result<(), Failure> {
         return Ok(());
     }
     terminal::confirm(mode)?;
-    let [preparations, stops, starts] = steps;
-    setup.perform(&preparations)?;
+    setup.perform(&steps.preparations)?;
     setup.prepare_protection()?;
     let unfinished = |why| Failure::Incomplete(format!("{why}\nFix the cause, then run the same command again."));
     if let Some(mirror) = &setup.mirror {
         mirror.prepare(&mut setup.targets).map_err(unfinished)?;
     }
-    let mut stop_time = setup.perform(&stops).map_err(unfinished)?;
-    survey::confirm_disabled(&mut setup.targets, &setup.site).map_err(unfinished)?;
-    setup.show_advice().map_err(unfinished)?;
+    let mut stop_time = setup.perform(&steps.stops).map_err(unfinished)?;
+    let sources = usize::from(setup.needs_copy());
+    survey::confirm_disabled(&mut setup.targets[sources..], &setup.site).map_err(unfinished)?;
     if let Some(mirror) = &setup.mirror {
         stop_time = stop_time.max(mirror.copy(&mut setup.targets).map_err(unfinished)?);
     }
+    setup.perform(&steps.after_copy).map_err(unfinished)?;
+    survey::confirm_disabled(&mut setup.targets[..sources], &setup.site).map_err(unfinished)?;
+    setup.show_advice().map_err(unfinished)?;
     setup.allow_for(stop_time);
     rollout::apply(&mut setup.targets).map_err(|failure| match failure {
-        Failure::Refused(why) if !stops.is_empty() || setup.mirror.is_some() => unfinished(why),
+        Failure::Refused(why) if !steps.stops.is_empty() || setup.mirror.is_some() => unfinished(why),
         other => other,
     })?;
-    setup.perform(&starts).map_err(unfinished)?;
+    setup.perform(&steps.starts).map_err(unfinished)?;
     let status = setup.await_service().map_err(unfinished)?;
     if wanted.tests_switchover
         || terminal::agrees(mode, "Move the service to another node and back, as a test?") == Some(true)
@@ -266,12 +278,14 @@ impl Setup {
         Ok(())
     }
 
-    /// The steps for the watchdog, the services and heartbeat. A service that is running where it will be needed is
-    /// not interrupted.
-    fn steps(&self) -> [Vec<Step>; 3] {
-        let mut preparations = Vec::new();
-        let mut stops = Vec::new();
-        let mut starts = Vec::new();
+    /// Whether the first node's data has yet to be copied to the mirror.
+    fn needs_copy(&self) -> bool {
+        self.mirror.as_ref().is_some_and(Mirror::needs_copy)
+    }
+
+    /// A service that is running where it will be needed is not interrupted.
+    fn steps(&self) -> Steps {
+        let mut steps = Steps::default();
         let owner = self
             .site
             .nodes
@@ -286,15 +300,21 @@ impl Setup {
                 text: format!("{}: {text}", state.name),
             };
             if facts.needs_softdog && self.site.names_watchdog(&self.protection) {
-                preparations.push(step(
+                steps.preparations.push(step(
                     Verb::LoadSoftdog,
                     "",
                     "load the software watchdog, now and at boot",
                 ));
             }
             let enabled: BTreeSet<&String> = facts.services.iter().flat_map(|service| &service.enabled).collect();
+            let is_source = node == 0 && self.needs_copy();
+            let disablings = if is_source {
+                &mut steps.after_copy
+            } else {
+                &mut steps.stops
+            };
             for resource in enabled {
-                stops.push(step(
+                disablings.push(step(
                     Verb::Disable,
                     resource,
                     &format!("disable {} at boot", services::title(resource)),
@@ -305,36 +325,37 @@ impl Setup {
                 let is_managed = state.status.is_some() && self.site.manages(resource);
                 let may_stay = match &self.mirror {
                     // The copy includes the stop.
-                    Some(mirror) => node == 0 && mirror.needs_copy(),
+                    Some(_) => is_source,
                     None => state.name == *owner,
                 };
                 if service.is_active && !is_managed && !may_stay {
-                    stops.push(step(
+                    steps.stops.push(step(
                         Verb::Stop,
                         resource,
                         &format!("stop {}", services::title(resource)),
                     ));
                 }
             }
-            starts.extend(
+            steps.starts.extend(
                 state
                     .status
                     .is_none()
                     .then(|| step(Verb::Start, "", "start heartbeat, now and at boot")),
             );
         }
-        [preparations, stops, starts]
+        steps
     }
 
-    fn show_plan(&self, [preparations, stops, starts]: &[Vec<Step>; 3], mut warnings: Vec<String>) {
+    fn show_plan(&self, steps: &Steps, mut warnings: Vec<String>) {
         let texts = |steps: &[Step]| -> Vec<String> { steps.iter().map(|step| step.text.clone()).collect() };
-        let mut lines = texts(preparations);
+        let mut lines = texts(&steps.preparations);
         lines.extend(self.witness_step());
         lines.extend(self.mirror.iter().flat_map(Mirror::preparations));
-        lines.extend(texts(stops));
+        lines.extend(texts(&steps.stops));
         lines.extend(self.mirror.iter().filter_map(Mirror::copy_step));
+        lines.extend(texts(&steps.after_copy));
         lines.extend(self.targets.iter().filter(|t| !t.is_current()).map(Target::step));
-        lines.extend(texts(starts));
+        lines.extend(texts(&steps.starts));
         rollout::show_differences(&self.targets);
         if let Some(mirror) = &self.mirror {
             mirror.show_file();

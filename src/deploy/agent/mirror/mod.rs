@@ -74,7 +74,7 @@ pub fn fill(order: &Order) -> Result<Duration, String> {
         why += &format!("\n{} is unchanged.", order.mount);
         for service in &running {
             match services::start(&service.resource) {
-                Ok(()) => why += &format!("\n{} is running again, but does not start at boot.", service.resource),
+                Ok(()) => why += &format!("\n{} is running again.", service.resource),
                 Err(error) => why += &format!("\n{error}"),
             }
         }
