@@ -4,7 +4,8 @@
 //! the stops from right to left, and then everything else from left to right.
 //!
 //! Order is dependency. Before a service is started, the services that follow it are probed, and those that are running
-//! are *interrupted*: they are stopped, and started again afterwards.
+//! are *interrupted*: they are stopped, and started again afterwards. On a line with storage, that happens before the
+//! addresses are added. Clients could otherwise write to a service that is running without its storage.
 
 use super::stopping::{Complaint, Past};
 use super::{announces, is_address_script, is_service, leased_address};
@@ -177,10 +178,30 @@ impl Members {
         let last = |due| self.0.iter().rposition(|m| m.due == Some(due));
         let first = || self.0.iter().position(|m| m.due.is_some());
         let probed = || self.0.iter().position(|m| m.probe == Probe::Due);
-        last(Due::Stopping)
+        let at = last(Due::Stopping)
             .or_else(probed)
             .or_else(|| last(Due::Stop))
-            .or_else(first)
+            .or_else(first)?;
+        let check = self
+            .awaited_by(at)
+            .filter(|later| self.0[*later].due == Some(Due::Check));
+        Some(check.unwrap_or(at))
+    }
+
+    /// For an address that is to be added: the next service that is not known to be running, up to the last storage.
+    fn awaited_by(&self, at: usize) -> Option<usize> {
+        let member = &self.0[at];
+        if member.is_service || member.has_run() || member.due != Some(Due::Start) {
+            return None;
+        }
+        let last_storage = self.0.iter().rposition(|m| m.spec.is_storage())?;
+        (at..=last_storage).find(|later| self.0[*later].is_service && self.0[*later].due.is_some())
+    }
+
+    /// The member for which the later services make way before the next job.
+    fn disturber(&self) -> Option<usize> {
+        let at = self.next()?;
+        Some(self.awaited_by(at).unwrap_or(at))
     }
 
     pub fn next_job(&self) -> Option<(&ResourceSpec, Verb)> {
@@ -211,7 +232,7 @@ impl Members {
 
     /// The verb of the next job, if the services that follow have to be down for it.
     pub fn disturbance(&self) -> Option<Verb> {
-        let member = &self.0[self.next()?];
+        let member = &self.0[self.disturber()?];
         if !member.is_service || member.probe == Probe::Due {
             return None;
         }
@@ -224,7 +245,7 @@ impl Members {
 
     /// If the next job starts a service, marks those that follow it.
     pub fn prepare_start(&mut self) {
-        if let Some(at) = self.next()
+        if let Some(at) = self.disturber()
             && self.disturbance() == Some(Verb::Start)
         {
             for member in &mut self.0[at + 1..] {
@@ -628,6 +649,47 @@ mod tests {
             members.stop(|_| true);
             assert_eq!(members.expected().map(short).collect::<Vec<_>>().join(" "), expected);
             assert_eq!(work(&mut members, usize::MAX), stops, "after {jobs} jobs");
+        }
+    }
+
+    /// The jobs that acquire a line on a node where these resources are running already.
+    fn acquisition(line: &str, running: &str) -> String {
+        let running = resources(running);
+        let mut members = Members::down(&resources(line));
+        let mut jobs = Vec::new();
+        members.start_all(None);
+        while let Some(verb) = members.begin_job() {
+            let resource = members.next_job().unwrap().0;
+            jobs.push(format!("{} {}", verb.as_str(), short(resource)));
+            let finding = match verb {
+                Verb::Status if running.contains(resource) => Finding::Running,
+                Verb::Status => Finding::Lost,
+                Verb::Start => Finding::Running,
+                Verb::Stop => Finding::StoppedForRestart,
+            };
+            if members.is_probing() {
+                members.end_probe(finding, finding == Finding::Running);
+            } else {
+                members.end_job(finding);
+            }
+            members.prepare_start();
+        }
+        jobs.join(", ")
+    }
+
+    #[test]
+    fn clients_cannot_reach_a_service_that_is_running_without_its_storage() {
+        #[rustfmt::skip]
+        let table = [
+            ("10.0.0.1 LVM db",       "db",        "status LVM, status db, stop db, start ip1, start LVM, start db"),
+            ("10.0.0.1 LVM db",       "LVM db",    "status LVM, start ip1, status db"),
+            ("10.0.0.1 ICP LVM db",   "ICP db",    "status ICP, status LVM, status db, stop db, start ip1, start LVM, start db"),
+            ("10.0.0.1 login LVM db", "db",        "status login, status LVM, status db, stop db, start ip1, start login, \
+                                                    status LVM, start LVM, start db"),
+            ("10.0.0.1 cache db",     "db",        "start ip1, status cache, status db, stop db, start cache, start db"),
+        ];
+        for (line, running, jobs) in table {
+            assert_eq!(acquisition(line, running), jobs, "{line}");
         }
     }
 
