@@ -28,6 +28,7 @@ pub fn summarize(resource: &str, rows: &[Row]) -> Replica {
     replica.primary = rows.iter().any(|row| row.role == Role::Primary);
     replica.alone = mirrors.iter().any(|row| is_alone(row));
     replica.frozen = replica.primary && mirrors.iter().any(|row| row.suspended && !row.connection.is_up());
+    replica.differs = mirrors.iter().any(|row| differs(row));
     replica.connection = worst.connection.to_string();
     replica.disk = rows.iter().map(|row| row.disk).fold(worst.disk, Disk::min).to_string();
     let syncing = mirrors.iter().filter(|row| row.connection.is_sync());
@@ -51,6 +52,16 @@ pub fn is_uncompared(rows: &[Row]) -> bool {
 fn is_alone(row: &Row) -> bool {
     let is_writing = row.role == Role::Primary && !row.connection.is_up() && !row.suspended;
     row.disk == Disk::UpToDate && (row.peer_disk <= Disk::Outdated || is_writing)
+}
+
+/// Only a verification marks blocks as out of sync without changing the state of the connection.
+fn differs(row: &Row) -> bool {
+    state(row) == State::InSync && row.out_of_sync_kib.is_some_and(|kib| kib > 0)
+}
+
+/// Whether the resource only receives the writes of a primary peer.
+pub fn is_standby(rows: &[Row]) -> bool {
+    rows.iter().all(|row| row.role == Role::Secondary) && rows.iter().any(|row| row.peer_role == Role::Primary)
 }
 
 fn state(row: &Row) -> State {
@@ -122,6 +133,23 @@ mod tests {
                 }],
             );
             assert_eq!((replica.alone, replica.frozen), (alone, frozen), "{text} {role}");
+        }
+    }
+
+    #[test]
+    fn disks_differ_if_blocks_are_out_of_sync_and_will_not_be_copied() {
+        for (text, kib, differs) in [
+            ("a Connected UpToDate UpToDate", 0, false),
+            ("a Connected UpToDate UpToDate", 4, true),
+            ("a VerifyS UpToDate UpToDate", 4, true),
+            ("a SyncSource UpToDate Inconsistent", 4, false),
+            ("a WFConnection UpToDate Outdated", 4, false),
+        ] {
+            let row = Row {
+                out_of_sync_kib: Some(kib),
+                ..row(text)
+            };
+            assert_eq!(summarize("r0", &[row]).differs, differs, "{text} {kib}");
         }
     }
 

@@ -90,6 +90,35 @@ fn no_planned_move_loses_a_row_while_the_replication_is_cut() {
 
 #[test]
 #[ignore = "long: it emulates two machines"]
+fn a_verification_that_finds_a_difference_is_reported_until_the_repair() {
+    let Some(mut lab) = cluster("verify") else { return };
+    for n in [1, 2] {
+        lab.good(
+            n,
+            "sed -i 's/net {/& verify-alg sha1;/' /etc/drbd.d/r0.res && drbdadm adjust r0",
+        );
+    }
+    lab.good(2, "echo damage | dd of=/dev/vda bs=1M seek=20 conv=notrunc,fsync");
+    lab.good(1, "drbdadm verify r0");
+    until_both_report(&mut lab, "the disks of DRBD r0 DIFFER");
+    lab.good(
+        1,
+        r#"cl_status status --prometheus | grep 'drbd_in_sync{node="node1".* 0'"#,
+    );
+    lab.until(1, "the verification has ended", "grep cs:Connected /proc/drbd");
+    lab.good(1, "drbdadm disconnect r0 && drbdadm connect r0");
+    for n in [1, 2] {
+        lab.until(
+            n,
+            "it is repaired",
+            "cl_status status --prometheus | grep -c 'drbd_in_sync.* 1' | grep -x 2",
+        );
+    }
+    lab.good(2, "! dd if=/dev/vda bs=1M skip=20 count=1 iflag=direct | grep damage");
+}
+
+#[test]
+#[ignore = "long: it emulates two machines"]
 fn after_a_split_brain_a_restart_of_both_nodes_returns_to_the_newer_disk() {
     let Some(mut lab) = cluster("split-restart") else {
         return;

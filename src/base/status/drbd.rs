@@ -116,6 +116,8 @@ json_structs! {
         /// It is primary, and its writes are suspended until the handler returns.
         pub frozen: bool,
         pub barred: Option<Bar>,
+        /// A verification has found differences between disks that DRBD calls up to date. Only the node itself has this.
+        pub differs: bool,
     }
 }
 

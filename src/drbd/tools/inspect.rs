@@ -60,9 +60,9 @@ fn from_events(of_proc: &[Row], limit: Duration) -> Result<Vec<Row>, Fault> {
         if let Some(other) = of_proc.iter().find(|o| o.minor == row.minor && row.minor.is_some()) {
             row.protocol = other.protocol;
             row.flags.clone_from(&other.flags);
-            row.out_of_sync_kib = other.out_of_sync_kib.or(row.out_of_sync_kib);
             // The two sources were read at different times, so merge the progress only if they agree.
             if other.connection == row.connection {
+                row.out_of_sync_kib = other.out_of_sync_kib.or(row.out_of_sync_kib);
                 row.progress = other.progress.clone().or(row.progress.take());
                 // The events omit the peer's disk in this state.
                 if row.connection == Connection::StandAlone {

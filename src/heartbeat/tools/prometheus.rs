@@ -172,7 +172,7 @@ fn replication(page: &mut Page, status: &Status) {
     page.gauge(
         "drbd_in_sync",
         "Whether a DRBD resource is connected, and all its disks are up to date.",
-        each(|replica| Some(flag(replica.state == drbd::State::InSync))),
+        each(|replica| Some(flag(replica.state == drbd::State::InSync && !replica.differs))),
     );
     page.gauge(
         "drbd_resync_ratio",

@@ -30,6 +30,10 @@ fn of_resource(status: &Status, resource: &str, copies: &Copies<'_>, found: &mut
         );
         found.warning(Kind::Replication, text, None);
     }
+    if copies.iter().any(|(_, replica)| replica.differs) {
+        let text = format!("a verification has found that the disks of DRBD {resource} DIFFER; see hb_troubleshoot(7)");
+        found.add(true, Kind::Replication, text, None);
+    }
     // A node that is down or undefined in spite of this has no disk in the resource.
     let has_mirror = copies.iter().any(|(_, replica)| replica.state == State::InSync);
     let is_faulty = |state| match state {
