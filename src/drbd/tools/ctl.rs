@@ -116,6 +116,7 @@ pub fn command() -> Command {
         ))
         .subcommand(Command::new("fence-peer").about("Act as DRBD's fence-peer handler"))
         .subcommand(Command::new("answer").hide(true).about("For rc.d/drbdctl"))
+        .subcommand(Command::new("leave").hide(true).about("For the init script"))
         .subcommand(simple("assess", "For the OCF agent").hide(true))
         .subcommand(
             Command::new("survey")
@@ -162,6 +163,7 @@ pub fn run(matches: &ArgMatches, out: &mut dyn Write, err: &mut dyn Write) -> u8
         "secondary" if !inspect::is_loaded() => Ok(0),
         "secondary" => rows(&resource()).map(|_| u8::from(disk::stop(&resource(), 1, err).is_err())),
         "assess" => assess(&resource(), out),
+        "leave" => disk::leave_primaries().map(|()| 0).map_err(|e| e.to_string()),
         "accept-loss" => accept_loss::run(&resource(), out),
         "fence-peer" => return handle_fencing(err),
         "survey" => survey::run(&list(args, "names"), &list(args, "up"), args.get_flag("settings"))

@@ -5,9 +5,10 @@ use super::inspect;
 use super::programs::{self, CHANGE, Fault};
 use crate::dopd::DrbdName;
 use crate::promotion::{self, ATTEMPTS, STOP_ATTEMPTS, Verdict};
-use crate::{Connection, Role, Row};
+use crate::{Connection, Role, Row, replica};
 use ha_base::time::Duration;
 use ha_sys::poll::wait;
+use std::collections::BTreeSet;
 use std::io::Write;
 
 pub const USAGE: &str = "\
@@ -201,6 +202,21 @@ pub fn bring_up(resource: &DrbdName) -> Result<(), Fault> {
         programs::run("drbdadm", &["down", resource.as_str()], CHANGE)?;
     }
     result.map(drop)
+}
+
+/// Prepares for a shutdown of the machine. A primary whose peer just disappears cannot complete a write until a timeout.
+/// Other resources stay up, because a peer that has yet to be promoted needs the connection.
+pub fn leave_primaries() -> Result<(), Fault> {
+    let rows = inspect::rows()?;
+    let names: BTreeSet<DrbdName> = rows.iter().filter_map(|row| row.resource.parse().ok()).collect();
+    let mut result = Ok(());
+    for name in names
+        .iter()
+        .filter(|name| replica::is_standby(&inspect::select(&rows, name)))
+    {
+        result = result.and(programs::good("drbdadm", &["down", name.as_str()], CHANGE).map(drop));
+    }
+    result
 }
 
 /// Waits briefly for the peers to connect.
