@@ -28,8 +28,12 @@ class Faults:
         self.standby = 3 - self.owner
         time.sleep(self.random.uniform(0, 3))
         self.cluster.report(f"{name}; the owner is node{self.owner}")
+        sessions = {guest: self.cluster.watch(guest, r"ack (\w+-\d+)-\d+;") for guest in (self.owner, CLIENT)}
         KINDS[name](self)
         self.cluster.await_recovery()
+        if KINDS[name] in HARMLESS:
+            for guest, seen in sessions.items():
+                expect(len(set(seen())) == 1, f"the client on guest {guest} has lost its connection")
         self.cluster.report(f"  recovered, with all {self.cluster.check_rows()} acknowledged rows")
 
     def expect_service_on(self, node: int) -> None:
@@ -107,12 +111,35 @@ class Faults:
         wait_for("the move", lambda: self.guests.run(self.owner, "hb_standby").returncode == 0)
         self.expect_service_on(self.standby)
 
+    def reboot(self, node: int) -> None:
+        """The other node's writes must not have to wait for DRBD's timeout."""
+        timeouts = "dmesg | grep 'PingAck did not arrive'"
+        before = self.guests.run(3 - node, timeouts).stdout
+        self.guests.shut_down(node)
+        self.expect_service_on(3 - node)
+        self.guests.boot(node)
+        expect(self.guests.run(3 - node, timeouts).stdout == before, f"node{node} has not left the mirror")
+
+    def owner_reboots(self) -> None:
+        self.reboot(self.owner)
+
+    def standby_reboots(self) -> None:
+        self.reboot(self.standby)
+
+    def original_is_started_before_a_move(self) -> None:
+        """A package upgrade does this. Only node1 has the original database."""
+        if self.owner == 1:
+            self.inject("planned_move")
+        self.guests.check(1, "systemctl stop observer@writer; systemctl start --no-block postgresql")
+        self.guests.check(2, "hb_standby")
+        self.guests.check(1, "systemctl start observer@writer")
+        self.expect_service_on(1)
+
     def disk_fails(self, node: int) -> None:
         self.guests.machine("break-disk", node).check_returncode()
         self.cluster.await_drbd(node, "ds:Diskless")
         self.cluster.await_rows()
-        self.guests.check(node, "(sleep 1; systemctl poweroff) >/dev/null 2>&1 &")
-        self.guests.wait_until_off(node)
+        self.guests.shut_down(node)
         self.expect_service_on(3 - node)
         self.cluster.blank_disk(node)
         self.guests.boot(node)
@@ -130,9 +157,9 @@ class Faults:
             self.cluster.await_drbd(self.owner, DISCONNECTED)
             self.expect_service_on(self.owner)
             self.guests.switch_off(self.owner)
-        rows = self.cluster.watch(self.standby, r"ack \S+;")
+        promotions = self.cluster.watch(self.standby, "ro:Primary")
         time.sleep(2 * LASTING)
-        if rows():
+        if promotions():
             self.expect_service_on(self.standby)
         self.guests.boot(self.owner)
 
@@ -171,6 +198,9 @@ KINDS: dict[str, Callable[[Faults], None]] = {
         Faults.heartbeats_are_cut,
         Faults.witness_is_lost,
         Faults.planned_move,
+        Faults.owner_reboots,
+        Faults.standby_reboots,
+        Faults.original_is_started_before_a_move,
         Faults.disk_of_owner_fails,
         Faults.disk_of_standby_fails,
         Faults.owner_dies_after_a_cut,
@@ -179,12 +209,22 @@ KINDS: dict[str, Callable[[Faults], None]] = {
         Faults.source_is_isolated_during_resynchronization,
     )
 }
+# The service must keep running.
+HARMLESS = (
+    Faults.standby_reboots,
+    Faults.standby_loses_power,
+    Faults.standby_is_isolated,
+    Faults.replication_is_cut,
+    Faults.witness_is_lost,
+    Faults.disk_of_standby_fails,
+    Faults.target_dies_during_resynchronization,
+)
 
 
 def schedule(seed: int, count: int) -> list[str]:
-    """Every kind occurs once before any is repeated."""
+    """Every kind occurs once before any is repeated. The final move lets the check read the other disk too."""
     generator = random.Random(seed)
     names: list[str] = []
     while len(names) < count:
         names += generator.sample(list(KINDS), len(KINDS))
-    return names[:count]
+    return [*names[:count - 1], "planned_move"]

@@ -35,8 +35,7 @@ def follow_tutorial(cluster: Cluster) -> None:
 
 
 def set_up(cluster: Cluster) -> None:
-    cluster.allow_for_emulation()
-    cluster.follow(cluster.steps)
+    cluster.follow(cluster.prepare_service())
     cluster.start_clients()
     cluster.await_recovery()
 

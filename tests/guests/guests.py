@@ -101,6 +101,10 @@ class Guests:
         self.machine("off", number).check_returncode()
         self.running.remove(number)
 
+    def shut_down(self, number: int) -> None:
+        self.check(number, "(sleep 1; systemctl poweroff) >/dev/null 2>&1 &")
+        self.wait_until_off(number)
+
     def fail_power(self, number: int) -> None:
         self.check(number, f"(sleep 1; {POWER_FAILURE}) >/dev/null 2>&1 &")
         self.wait_until_off(number)

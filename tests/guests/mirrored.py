@@ -30,7 +30,13 @@ for name in cryptsetup debug getty gpt-auto hibernate-resume integritysetup rc-l
 done
 printf '%s\\n' [Unit] ConditionPathExists=/root/%i [Service] 'ExecStart=/bin/sh -c "bash /root/%i >/dev/ttyS1"' \\
     KillSignal=SIGKILL [Install] WantedBy=multi-user.target >system/observer@.service
-systemctl enable observer@reporter observer@writer; systemctl mask getty@tty1 getty-static"""
+systemctl enable observer@reporter observer@writer
+systemctl mask getty@tty1 getty-static modprobe@ kmod-static-nodes dev-hugepages.mount dev-mqueue.mount \\
+    sys-fs-fuse-connections.mount sys-kernel-config.mount sys-kernel-debug.mount sys-kernel-tracing.mount systemd-logind \\
+    systemd-update-utmp systemd-update-utmp-runlevel systemd-sysusers systemd-random-seed systemd-pstore
+mkdir system/systemd-udev-trigger.service.d
+printf '%s\\n' [Service] ExecStart= 'ExecStart=udevadm trigger -c add -s block -s net -s virtio -s virtio-ports' \\
+    >system/systemd-udev-trigger.service.d/few.conf"""
 REPORTER = """while pause 0.3; do
     [ -e /proc/drbd ] || continue
     while read -r minor cs ro ds _; do [ "$minor" != 0: ] || echo "drbd $cs $ro $ds;"; done </proc/drbd
@@ -92,15 +98,15 @@ class Cluster:
                 for number in GUESTS[command.host]:
                     execute(self.guests, number, command)
 
+    def prepare_service(self) -> list[Command]:
+        """Follows the page up to hb_setup, and returns the remaining commands."""
+        position = self.steps.index(self.setup)
+        self.follow(self.steps[:position])
+        self.guests.check(1, self.server.create)
+        return self.steps[position:]
+
     def run_setup(self, node: int, options: str = "") -> str:
         return self.guests.check(node, f"{self.setup.text} {options}")
-
-    def allow_for_emulation(self) -> None:
-        """On a busy host, an emulated systemd does not answer within the usual timeout of a check. hb_setup keeps this file."""
-        unit = self.setup.text.split()[-1]
-        checks = f"'* status every=5s drbddisk Filesystem' '* status every=30s timeout=120s systemd::{unit}'"
-        for node in NODES:
-            self.guests.check(node, f"printf '%s\\n' {checks} >/etc/ha.d/monitors; sync")
 
     def observe_node(self, node: int) -> None:
         self.guests.check(node, background("reporter", REPORTER))
@@ -109,7 +115,6 @@ class Cluster:
             self.guests.check(node, background("writer", f"host=127.0.0.1\n{loop}\n{self.server.write}\ndone"))
 
     def start_clients(self) -> None:
-        self.guests.check(CLIENT, self.server.create)
         loop = "while pause 1; do session=client-$(date +%s%N)"
         self.guests.check(CLIENT, background("writer", f"{TCP}\nhost=192.168.1.100\n{loop}\n{self.server.write}\ndone"))
         for node in NODES:
@@ -160,7 +165,9 @@ class Cluster:
         """Returns the number of acknowledged rows."""
         written = "".join(self.serial(number) for number in (*NODES, CLIENT))
         expect("client error;" not in written, "the client got an error")
-        acknowledged = set(re.findall(r"ack (\w+-\d+-\d+);", written))
+        # An acknowledgement can be garbled on the serial port, but it is implied by the next one.
+        last_rows = dict(re.findall(r"ack (\w+-\d+)-(\d+);", written))
+        acknowledged = {f"{session}-{n}" for session, last in last_rows.items() for n in range(1, int(last) + 1)}
         missing = acknowledged - set(self.guests.check(CLIENT, self.server.read).split())
         if missing:
             raise LostRows(f"{len(missing)} of {len(acknowledged)} acknowledged rows are missing, such as {min(missing)}")

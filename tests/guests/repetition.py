@@ -148,7 +148,7 @@ class Repetition:
         self.expect_failure(owner, self.command, 1, "neither /dev/vdb has valid metadata")
 
     def run(self) -> None:
-        self.cluster.follow(self.cluster.steps[:self.cluster.steps.index(self.cluster.setup)])
+        self.cluster.prepare_service()
         self.refusals()
         self.interruptions()
         self.cluster.start_clients()

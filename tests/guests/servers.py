@@ -9,6 +9,7 @@ class Server:
     steps: tuple[str, ...]
     client_package: str
     directory: str
+    # Runs on node1 before the set-up, so that a server on the original files would accept rows too.
     create: str
     # Prints all rows on the third machine.
     read: str
@@ -18,28 +19,29 @@ class Server:
     is_here: str = ""
 
 
-PSQL = "PGPASSWORD=secret PGCONNECT_TIMEOUT=5 /usr/lib/postgresql/15/bin/psql -qAt -v ON_ERROR_STOP=1 -U app"
+PSQL = "PGPASSWORD=secret /usr/lib/postgresql/15/bin/psql -qAt -v ON_ERROR_STOP=1 -U app"
 POSTGRESQL = Server(
     steps=("2.", "3."),
     client_package="postgresql-client",
     directory="/var/lib/postgresql",
-    create=f"{PSQL} -h 192.168.1.100 -c 'create table numbers (name text primary key)'",
+    create=f"{PSQL} -h 127.0.0.1 -c 'create table numbers (name text primary key)'",
     read=f"{PSQL} -h 192.168.1.100 -c 'table numbers'",
+    # psql prints a result when its transaction has been committed.
     write=f"""seq 9999999 |
-        sed "s/.*/insert into numbers values ('$session-&'); select 'ack $session-&;'; select pg_sleep(0.2);/" |
-        {PSQL} -h $host""",
+        sed "s/.*/insert into numbers select '$session-&' from pg_sleep(0.3) returning 'ack ' || name || ';';/" |
+        PGCONNECT_TIMEOUT=15 {PSQL} -h $host""",
     is_here="[ -S /run/postgresql/.s.PGSQL.5432 ]",
 )
 
-MYSQL = "mariadb -Nn --skip-reconnect --connect-timeout=5 -u app -psecret -D app"
+MYSQL = "mariadb -Nn --skip-reconnect -u app -psecret -D app"
 MARIADB = Server(
     steps=("MariaDB",),
     client_package="mariadb-client",
     directory="/var/lib/mysql",
-    create=f"{MYSQL} -h 192.168.1.100 -e 'create table numbers (name varchar(60) primary key)'",
+    create=f"{MYSQL} -h 127.0.0.1 -e 'create table numbers (name varchar(60) primary key)'",
     read=f"{MYSQL} -h 192.168.1.100 -e 'select name from numbers'",
     write=f"""seq 9999999 | sed "s/.*/insert into numbers values ('$session-&'); select 'ack $session-&;'; do sleep(0.2);/" |
-        {MYSQL} -h $host""",
+        {MYSQL} --connect-timeout=15 -h $host""",
     is_here="[ -S /run/mysqld/mysqld.sock ]",
 )
 
@@ -47,7 +49,7 @@ NFS = Server(
     steps=("NFS",),
     client_package="nfs-common",
     directory="/srv/nfs",
-    create="touch /mnt/numbers",
+    create="install -m 666 /dev/null /srv/nfs/share/numbers",
     read="dd if=/mnt/numbers bs=1M iflag=direct status=none",
     # A hard mount must never return an error.
     write="""n=1

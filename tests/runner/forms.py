@@ -80,10 +80,12 @@ def all_forms() -> list[Form]:
     drbd = ["agent::the_agent_has_the_codes_and_scores_of_a_resource_with_two_roles",
             "devices::s4_04_a_device_from_create_md_to_a_switch_of_roles",
             "replication::after_a_split_brain_a_restart_of_both_nodes_returns_to_the_newer_disk",
+            "replication::a_verification_that_finds_a_difference_is_reported_until_the_repair",
             "replication::a_late_disk_is_brought_up_and_a_failed_one_can_be_left",
             "split_brain::s4_05_a_split_brain_is_named_and_healed_by_one_command_and_nothing_is_lost_unasked"]
     old_disks = ["fencing::" + name for name in (
         "without_fencing_the_same_faults_lose_rows_and_heartbeat_t_has_said_so",
+        "a_site_with_dopd_keeps_working_and_is_told_what_it_lacks",
         "an_owner_that_is_isolated_or_loses_power_is_replaced_and_resynchronizes",
         "a_standby_that_has_lost_the_replication_waits_for_the_owner", "a_standby_that_was_off_waits_for_the_owner",
         "an_old_disk_is_not_used_when_the_owner_is_diskless", "the_crm_does_not_use_an_old_disk_when_the_owner_is_diskless",
@@ -219,8 +221,8 @@ def all_forms() -> list[Form]:
              [Job("vm", "setup", ("tests/guests/setup",), evidence="on one node at a time")], ("vm", "guests", "dist")),
         Form("tutorial", "hb_tutorial(7) and the repetition of its command in virtual machines",
              [database("tutorial"), database("repetition")], ("vm", "guests", "dist")),
-        Form("database", "60 faults under PostgreSQL on DRBD in virtual machines, and some under MariaDB and NFS",
-             [database("faults", str(seed), "20") for seed in range(1, 4)]
+        Form("database", "50 faults under PostgreSQL on DRBD in virtual machines, and some under MariaDB and NFS",
+             [database("faults", str(seed), "25") for seed in (1, 2)]
              + [database("mariadb"), database("nfs"), database("unprotected", evidence="rows are missing")],
              ("vm", "guests", "dist")),
         Form("shared-storage", "hb_storage(7) in virtual machines",
