@@ -146,13 +146,6 @@ fn command() -> Command {
         ))
 }
 
-/// Whether the program was started under keepalived's name, where other programs expect permanent addresses.
-fn is_keepalived() -> bool {
-    std::env::args_os()
-        .next()
-        .is_some_and(|name| Path::new(&name).ends_with("keepalived"))
-}
-
 fn options(m: &ArgMatches) -> Option<Options> {
     let text = |name: &str| m.get_one::<String>(name);
     let path = |name: &str| text(name).map(PathBuf::from);
@@ -184,13 +177,13 @@ fn options(m: &ArgMatches) -> Option<Options> {
         log_file: path("log-file"),
         detail: m.get_flag("log-detail"),
         dump: m.get_flag("dump-conf"),
-        lease: text("lease").map_or(!is_keepalived(), |value| value == "on"),
+        // Programs that start keepalived expect permanent addresses.
+        lease: text("lease").map_or(!run::is_named_keepalived(), |value| value == "on"),
         keep_addresses: m.get_flag("dont-release-vrrp"),
         keep_servers: m.get_flag("dont-release-ipvs"),
     })
 }
 
-/// `args` begins with `--genhash`.
 fn print_digest(args: &[OsString]) -> ExitCode {
     let number = clap::value_parser!(u32);
     let command = Command::new("hb_vrrp --genhash")
@@ -211,7 +204,7 @@ fn print_digest(args: &[OsString]) -> ExitCode {
             flag("use-sni", 'I', "Send the host name in the TLS handshake"),
             flag("verbose", 'v', "No effect").hide(true),
         ]);
-    let m = ha::cli::defined::matches_from(command, args[1..].to_vec(), WRONG_ARGUMENTS);
+    let m = ha::cli::defined::matches_from(command, args.to_vec(), WRONG_ARGUMENTS);
     let (Some(ip), Some(port)) = (m.get_one::<IpAddr>("server"), m.get_one::<u16>("port")) else {
         return ExitCode::from(WRONG_ARGUMENTS);
     };
@@ -250,6 +243,12 @@ fn main() -> ExitCode {
         return ExitCode::from(code);
     }
     if args.first().is_some_and(|first| first == "-T" || first == "--genhash") {
+        return print_digest(&args[1..]);
+    }
+    if std::env::args_os()
+        .next()
+        .is_some_and(|name| Path::new(&name).ends_with("genhash"))
+    {
         return print_digest(&args);
     }
     let matches = ha::cli::defined::matches(command(), WRONG_ARGUMENTS);

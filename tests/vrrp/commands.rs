@@ -2,6 +2,7 @@
 
 use crate::host::Host;
 use crate::keywords::instance;
+use crate::wait::in_parallel;
 
 /// An instance that tracks a script with these statements.
 pub fn tracking(statements: &str) -> String {
@@ -40,13 +41,11 @@ fn a_check_that_keepalived_cannot_run_is_reported_and_does_not_block_the_address
 #[test]
 fn a_check_that_behaves_differently_than_in_keepalived_gets_a_note() {
     let Some(host) = Host::with("") else { return };
-    host.script("stops", "pidof nginx || systemctl stop keepalived");
     host.shell("printf '\\n#!/bin/bash\\n' >blank; chmod 755 blank");
     for (statements, note) in [
         ("script \"/bin/true && exit 1 || exit 0\"", "runs in a shell"),
         ("script \"[[ -f /run/down ]] && exit 1\"", "runs in a shell"),
         ("script /run/blank", "does not begin with #!"),
-        ("script /run/stops", "controls the service keepalived"),
         ("script \"true\"\nuser nobody", "cannot search PATH"),
     ] {
         let global = "global_defs {\nscript_user root\nenable_script_security\n}\n";
@@ -61,6 +60,88 @@ fn a_check_that_behaves_differently_than_in_keepalived_gets_a_note() {
             "{said}"
         );
     }
+}
+
+#[test]
+fn a_check_that_stops_another_service_than_this_daemon_is_a_problem() {
+    let Some(host) = Host::with(&tracking("script /run/stops")) else {
+        return;
+    };
+    host.script("stops", "true || systemctl stop keepalived");
+    let said = host.shell("keepalived -t -f keepalived.conf; echo status $?");
+    assert!(
+        said.contains("install heartbeat-keepalived") && said.ends_with("status 4\n"),
+        "{said}"
+    );
+    host.start();
+    host.wait("it is master", || host.has("10.0.0.9"));
+    let check = format!(
+        "HA_DIR=/run {} check; echo status $?",
+        crate::pair::built("cl_status").display()
+    );
+    let said = host.shell(&check);
+    assert!(
+        said.contains("causes no failover") && said.ends_with("status 2\n"),
+        "{said}"
+    );
+}
+
+#[test]
+fn the_program_decides_a_check_whatever_becomes_of_its_output() {
+    let secure = "global_defs {\nscript_user root\nenable_script_security\n}\n";
+    let table = [
+        ("script \"/run/check >>/run/private 2>&1\"\nuser nobody", ""),
+        ("script \"/run/check >/run/missing/log\"", secure),
+        ("script \"/run/check $(hostname) >/dev/null\"", secure),
+        ("script \"/run/check 2>&1 | tee -a /run/output\"", ""),
+        ("script \"/run/check &\"", ""),
+        ("script \"/run/check (web) >/dev/null\"", ""),
+    ];
+    in_parallel(table, |(statements, global)| {
+        let Some(host) = Host::with(&(tracking(statements) + global)) else {
+            return;
+        };
+        host.script("check", "echo checked; [ ! -e /run/broken ]");
+        host.start();
+        host.wait(statements, || host.has("10.0.0.9"));
+        host.write("broken", "");
+        host.wait(statements, || !host.has("10.0.0.9"));
+        assert_eq!(host.read("output").contains("checked"), statements.contains("tee"));
+    });
+}
+
+#[test]
+fn notifications_get_their_arguments_and_their_redirections() {
+    let table = [
+        ("notify \"/run/note &\"", "& INSTANCE V9 MASTER 100"),
+        ("notify \"/run/say >>/run/seen 2>&1 &\"", "INSTANCE V9 MASTER 100"),
+        ("notify \"/run/say | tee -a /run/seen\"", "INSTANCE V9 MASTER 100"),
+        ("notify_master \"/run/note here >/run/missing/log\"", "here"),
+        ("notify_master \"/run/say here > /run/seen &\"", "here"),
+        ("notify_master \"/bin/echo MASTER > /run/seen\"", "MASTER"),
+        ("notify_master \"/run/say abc | tr b x >/run/seen\"", "axc"),
+    ];
+    in_parallel(table, |(statement, line)| {
+        let Some(host) = Host::with(&instance(9, statement)) else {
+            return;
+        };
+        host.script("note", r#"echo "$*" >>/run/seen"#);
+        host.script("say", r#"echo "$*""#);
+        host.start();
+        host.wait(statement, || host.read("seen").lines().any(|seen| seen == line));
+    });
+}
+
+#[test]
+fn a_missing_notify_program_does_not_fail_the_test_of_a_file() {
+    let Some(host) = Host::with(&instance(9, "notify /run/missing")) else {
+        return;
+    };
+    let said = host.shell("keepalived -t -f keepalived.conf; echo status $?");
+    assert!(
+        said.contains("note: /run/missing") && said.ends_with("status 0\n"),
+        "{said}"
+    );
 }
 
 #[test]

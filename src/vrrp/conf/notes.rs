@@ -8,9 +8,10 @@ pub(super) fn add(statements: &[Statement], config: &Config, complaints: &mut Co
     tracked_too_early(statements, complaints);
     for i in &config.instances {
         let mut note = |text: &str| complaints.note(&i.place, format!("({}) {text}", i.name));
-        for tracked in never_fails_over(i, config) {
+        for tracked in weighted_without_preemption(i, config) {
             note(&format!(
-                "with nopreempt, a failure of {} lowers the priority but never causes a failover; give it weight 0",
+                "a failure of {} only lowers the priority, so it causes no failover if the other routers also have \
+                 nopreempt; in that case, give it weight 0",
                 tracked.name()
             ));
         }
@@ -30,7 +31,7 @@ pub(super) fn add(statements: &[Statement], config: &Config, complaints: &mut Co
 }
 
 /// Returns the weighted objects of an instance that does not preempt.
-fn never_fails_over<'c>(i: &'c Instance, config: &'c Config) -> impl Iterator<Item = &'c Tracked> {
+fn weighted_without_preemption<'c>(i: &'c Instance, config: &'c Config) -> impl Iterator<Item = &'c Tracked> {
     let groups = config.groups.iter().filter(|g| g.members.contains(&i.name));
     let all = i.tracked.iter().chain(groups.flat_map(|g| &g.tracked));
     // A file can cause a fault whatever its weight.

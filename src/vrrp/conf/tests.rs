@@ -273,7 +273,8 @@ fn harmless_keywords_and_deliberate_differences_get_only_a_note() {
         (with("priority 255"),                                     "1: note: (V) with priority 255"),
         (with("virtual_ipaddress_excluded { fd00::9/64 }"),        "7: note: fd00::9: unlike with keepalived"),
         ("virtual_server 10.0.0.9 80 {\n}".to_owned(),             "1: note: virtual_server: the default protocol"),
-        (script("script /x\nweight 2") + &with("nopreempt\ntrack_script { s }"), "5: note: (V) with nopreempt, a failure of s"),
+        (script("script /x\nweight 2") + &with("nopreempt\ntrack_script { s }"), "5: note: (V) a failure of s only lowers the priority, so it causes no failover if the other routers also"),
+        (script("script /x") + &with("track_script {\ns\ns weight 5\n}"), "12: note: track_script: s is listed twice"),
     ];
     for (text, note) in table {
         let (config, said) = read_with(&text, |_| true);

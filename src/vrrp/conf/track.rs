@@ -250,6 +250,13 @@ pub(super) fn read(word: &str, s: &Statement, tracked: &mut Vec<Tracked>, compla
             complaints.warn(&entry.place, what);
             continue;
         }
+        if tracked.iter().any(|t| *t == kind(name.clone(), t.weight())) {
+            complaints.note(
+                &entry.place,
+                format!("{word}: {name} is listed twice; only the first entry counts"),
+            );
+            continue;
+        }
         let trailing: Vec<&str> = entry.words[1..].iter().map(String::as_str).collect();
         let weight = match trailing.as_slice() {
             [] => OF_ITS_OWN,

@@ -2,7 +2,7 @@
 
 use super::call::Call;
 use super::hooks::Hook;
-use super::programs::{Programs, program};
+use super::programs::{Programs, Purpose, program};
 use super::{Only, Options, includes};
 use crate::conf::{self, Command, Config, Fifo, Included, Probe, Script, Site, Tracked};
 use ha_base::sorted::Map;
@@ -96,10 +96,14 @@ pub fn load(options: &Options) -> io::Result<Loaded> {
         ..Loaded::default()
     };
     let mut programs = Programs::new(&config.global, &mut loaded.complaints);
-    [loaded.startup, loaded.shutdown] = [&config.global.startup, &config.global.shutdown]
-        .map(|hook| Some((programs.find(hook.command.as_ref()?, &[])?, hook.timeout)));
+    [loaded.startup, loaded.shutdown] = [&config.global.startup, &config.global.shutdown].map(|hook| {
+        Some((
+            programs.find(hook.command.as_ref()?, &[], Purpose::Action)?,
+            hook.timeout,
+        ))
+    });
     for script in &config.scripts {
-        if let Some(call) = programs.find(&script.command, &script.user) {
+        if let Some(call) = programs.find(&script.command, &script.user, Purpose::Check) {
             loaded.scripts.push((script.clone(), call));
         }
     }
@@ -120,20 +124,23 @@ pub fn load(options: &Options) -> io::Result<Loaded> {
             .iter()
             .flat_map(|s| &s.checkers)
             .filter_map(|c| match &c.probe {
-                Probe::Script { command, user, .. } => Some((command, &user[..])),
+                Probe::Script { command, user, .. } => Some((command, &user[..], Purpose::Check)),
                 Probe::Network(_) | Probe::File { .. } => None,
             });
         let real = v.servers.iter().flat_map(|s| [&s.notify_up, &s.notify_down]);
         let told = real.chain([&v.quorum_up, &v.quorum_down]).flatten();
-        told.map(|command| (command, &[][..])).chain(checks)
+        told.map(|command| (command, &[][..], Purpose::Action)).chain(checks)
     });
-    for (command, user) in servers {
-        if let Some(call) = programs.find(command, user) {
+    for (command, user, purpose) in servers {
+        if let Some(call) = programs.find(command, user, purpose) {
             loaded.servers.insert(place_of(command), call);
         }
     }
     for fifo in &config.global.fifos {
-        let reader = fifo.script.as_ref().and_then(|script| programs.find(script, &[]));
+        let reader = fifo
+            .script
+            .as_ref()
+            .and_then(|script| programs.find(script, &[], Purpose::Report));
         loaded.fifos.push(Outlet {
             owner: programs.owner(fifo, reader.as_ref()),
             mode: 0o644 & !config.global.umask.unwrap_or(USUAL_UMASK),

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `daemon` | the main thread's event loop |
 //! | `files`, `includes` | loading the configuration |
-//! | `programs`, `script_file`, `script_security`, `call` | resolving, checking and starting its commands |
+//! | `programs`, `logged_command`, `script_file`, `script_security`, `call` | resolving, checking and starting its commands |
 //! | `interfaces`, `vmacs`, `sysctls`, `ports`, `addresses`, `neighbours` | networking |
 //! | `accept` | the firewall rules for `no_accept` |
 //! | `pid_files`, `dumps`, `status_file` | the files that other programs read |
@@ -16,7 +16,7 @@
 //! | `worker` | the second thread, which drives the modules below |
 //! | `tracked`, `processes` | tracked scripts, processes and files |
 //! | `routes`, `notifier`, `commands`, `fifos`, `mail` | actions on state changes |
-//! | `requests` | the FIFO of hb_standby and hb_takeover |
+//! | `requests` | the FIFO of the switchover commands, and saved standbys |
 //! | `real_servers`, `balancer` | real server checks and IPVS |
 //! | `genhash` | the `--genhash` command |
 
@@ -34,6 +34,7 @@ mod heir;
 mod hooks;
 mod includes;
 mod interfaces;
+mod logged_command;
 mod mail;
 mod neighbours;
 mod notifier;
@@ -116,6 +117,13 @@ pub struct Options {
     pub keep_addresses: bool,
     /// Whether to leave the IPVS virtual servers in place on exit.
     pub keep_servers: bool,
+}
+
+/// Whether the program was started under keepalived's name.
+pub fn is_named_keepalived() -> bool {
+    std::env::args_os()
+        .next()
+        .is_some_and(|name| Path::new(&name).ends_with(NAME))
 }
 
 fn complain(text: &str) {

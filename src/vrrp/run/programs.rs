@@ -2,8 +2,9 @@
 
 use super::call::{Call, environment};
 use super::files::Calls;
+use super::logged_command::LoggedCommand;
 use super::script_file;
-use super::script_security::{checked_command, checked_program};
+use super::script_security::{checked_program, checked_search_path, is_script};
 use crate::conf::{Command, Fifo, Global, Notify, SourceLine};
 use ha_base::sorted::Map;
 use ha_conf::{Complaint, Severity};
@@ -18,6 +19,18 @@ const SCRIPT_USER: &str = "keepalived_script";
 /// The first words, other than programs, that a shell command can have.
 const SHELL_WORDS: &str = "! . : [[ case cd command declare eval exec exit export for hash if kill let read set shopt source time \
                            trap type ulimit umask unset until wait while";
+
+const MISSING: &str = "not run, because it is missing or not executable";
+
+/// What a command is for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Purpose {
+    /// Its exit status counts.
+    Check,
+    Action,
+    /// An action to which arguments are appended.
+    Report,
+}
 
 pub struct Programs<'c> {
     default: Vec<String>,
@@ -59,7 +72,8 @@ impl<'c> Programs<'c> {
     }
 
     pub fn calls(&mut self, notify: &Notify, alert: bool) -> Calls {
-        let mut find = |command: &Option<Command>| command.as_ref().and_then(|c| self.find(c, &[]));
+        let any = notify.any.as_ref().and_then(|c| self.find(c, &[], Purpose::Report));
+        let mut find = |command: &Option<Command>| self.find(command.as_ref()?, &[], Purpose::Action);
         Calls {
             master: find(&notify.master),
             backup: find(&notify.backup),
@@ -67,7 +81,7 @@ impl<'c> Programs<'c> {
             stop: find(&notify.stop),
             deleted: find(&notify.deleted),
             reports_deletion: notify.reports_deletion,
-            any: find(&notify.any),
+            any,
             lower: find(&notify.lower),
             mail: notify.smtp_alert.unwrap_or(alert),
         }
@@ -111,8 +125,9 @@ impl<'c> Programs<'c> {
     }
 
     /// Resolves a command. Returns `None` if it cannot be run. That is an error, so that the status shows it, because a
-    /// missing check hides an outage.
-    pub fn find(&mut self, command: &Command, user: &[String]) -> Option<Call> {
+    /// missing check hides an outage. Other programs may be missing, because they are often copied after the file has
+    /// been validated.
+    pub fn find(&mut self, command: &Command, user: &[String], purpose: Purpose) -> Option<Call> {
         let (mut words, mut user) = (command.words.clone(), user);
         match command.trailing.first() {
             Some(name) if user_id(name).is_some() => user = &command.trailing,
@@ -124,9 +139,20 @@ impl<'c> Programs<'c> {
             }
             None => {}
         }
+        let first = words.first().map_or("", String::as_str);
+        let file = program(first).or_else(|| program(before_operator(first)));
+        if file.is_none() && !is_shell_syntax(first) {
+            let severity = if purpose == Purpose::Check {
+                Severity::Error
+            } else {
+                Severity::Note
+            };
+            self.report_on(command, severity, MISSING);
+            return None;
+        }
         let call = self
             .account(command, user)
-            .and_then(|account| self.call(command, &words, account));
+            .and_then(|account| self.call(command, &words, file, account, purpose));
         call.inspect_err(|why| self.report_on(command, Severity::Error, why))
             .ok()
     }
@@ -170,60 +196,101 @@ impl<'c> Programs<'c> {
         })
     }
 
-    fn call(&mut self, command: &Command, words: &[String], account: Account) -> Result<Call, String> {
-        let (first, arguments) = words.split_first().ok_or("not run, because it is empty")?;
-        let direct = program(first).filter(|_| !command.has_operator);
-        let file = direct.clone().or_else(|| program(before_operator(first)));
-        let mut call = match direct {
-            Some(path) => Call {
-                path,
-                args: arguments.to_vec(),
-                ..Call::default()
-            },
-            None if file.is_none() && !is_shell_syntax(first) => {
-                return Err("not run, because it is missing or not executable".to_owned());
-            }
-            // Prefer bash, because many such commands use /dev/tcp.
-            None => Call {
-                path: program("bash").unwrap_or_else(|| PathBuf::from("/bin/sh")),
-                args: vec!["-c".to_owned(), command.text.clone()],
-                is_shell: true,
-                ..Call::default()
-            },
-        };
-        (call.user, call.umask) = (account.name, self.umask);
-        if let (Some(user), Some(file)) = (&call.user, &file) {
+    /// `file` is the program that the command begins with.
+    fn call(
+        &mut self,
+        command: &Command,
+        words: &[String],
+        file: Option<PathBuf>,
+        account: Account,
+        purpose: Purpose,
+    ) -> Result<Call, String> {
+        let first = words.first().ok_or("not run, because it is empty")?;
+        if let (Some(user), Some(file)) = (&account.name, &file) {
             let entry = self.denied.entry((user.clone(), file.clone()));
             if *entry.or_insert_with(|| script_file::is_denied(user, file)) {
                 return Err(format!("not run, because user {user} cannot execute it"));
             }
         }
-        let notes = script_file::inspect(file.as_deref(), &command.text)?;
+        let findings = script_file::inspect(file.as_deref(), &command.text)?;
         self.as_root |= account.is_root;
-        if account.is_root && self.security {
-            secure(&mut call).map_err(|why| format!("not run as root, because {why}"))?;
+        let is_secured = account.is_root && self.security;
+        let insecure = |why| format!("not run as root, because {why}");
+        let mut call = choose(command, words, purpose, is_secured).map_err(insecure)?;
+        if is_secured {
+            call.path = checked_program(&call.path).map_err(insecure)?;
         }
+        call.user = account.name;
+        call.umask = self.umask;
         if call.is_shell {
             let text = "runs in a shell, which keepalived does not use; check that the command does what it says";
+            self.report_on(command, Severity::Note, text);
+        } else if command.has_operator {
+            let text = "runs without a shell, as in keepalived, so its shell operators are passed as arguments";
             self.report_on(command, Severity::Note, text);
         } else if call.user.is_some() && !first.contains('/') {
             let text = "runs, whereas keepalived 2.2.7 cannot search PATH for a user other than root, and disables it";
             self.report_on(command, Severity::Note, text);
         }
-        notes
-            .into_iter()
-            .for_each(|text| self.report_on(command, Severity::Note, text));
+        for text in findings.notes {
+            self.report_on(command, Severity::Note, text);
+        }
+        for text in findings.missed_stops {
+            let severity = if purpose == Purpose::Check {
+                Severity::Error
+            } else {
+                Severity::Note
+            };
+            self.report_on(command, severity, text);
+        }
         Ok(call)
     }
 }
 
-/// Makes the call run exactly what has been checked.
-fn secure(call: &mut Call) -> Result<(), String> {
-    call.path = checked_program(&call.path)?;
-    if let (Some(text), true) = (call.args.last_mut(), call.is_shell) {
-        *text = checked_command(text)?;
+/// Decides whether a command runs directly, as in keepalived, or in a shell. Fails if it `is_secured`, and needs a shell
+/// that might start an unsafe program.
+fn choose(command: &Command, words: &[String], purpose: Purpose, is_secured: bool) -> Result<Call, String> {
+    let Some(path) = program(&words[0]) else {
+        return in_shell(&command.text, command.text.clone(), is_secured);
+    };
+    let logged = LoggedCommand::parse(&command.text);
+    // A script ignores the arguments that it does not expect, so any line that begins with one may work in keepalived.
+    let works_directly = logged.is_some() || is_script(&path);
+    let direct = Call {
+        path,
+        args: words[1..].to_vec(),
+        ..Call::default()
+    };
+    let only_backgrounds = logged.is_some_and(|logged| logged.is_background && !logged.has_output());
+    if !command.has_operator || (only_backgrounds && purpose == Purpose::Report) {
+        return Ok(direct);
     }
-    Ok(())
+    let line = match logged.filter(|_| program("bash").is_some()) {
+        Some(logged) if logged.is_background && purpose == Purpose::Action => logged.for_bash() + " &",
+        Some(logged) => logged.for_bash(),
+        None => command.text.clone(),
+    };
+    match in_shell(&command.text, line, is_secured) {
+        Ok(call) if works_directly && script_file::has_syntax_error(&call) => Ok(direct),
+        Err(_) if works_directly => Ok(direct),
+        call => call,
+    }
+}
+
+/// `line` starts the same programs as `written`.
+fn in_shell(written: &str, line: String, is_secured: bool) -> Result<Call, String> {
+    let search_path = if is_secured {
+        checked_search_path(written)?
+    } else {
+        String::new()
+    };
+    Ok(Call {
+        // Prefer bash, because many such commands use /dev/tcp.
+        path: program("bash").unwrap_or_else(|| PathBuf::from("/bin/sh")),
+        args: vec!["-c".to_owned(), search_path + &line],
+        is_shell: true,
+        ..Call::default()
+    })
 }
 
 /// Extracts the program from a first word such as `/x>/dev/null` or `/x;`.

@@ -23,8 +23,23 @@ pub fn is_denied(user: &str, file: &Path) -> bool {
     status.is_ok_and(|status| status.code() == Some(DENIED))
 }
 
-/// Returns notes on the command `line`, whose program is `file`, or the reason why it cannot run.
-pub fn inspect(file: Option<&Path>, line: &str) -> Result<Vec<&'static str>, String> {
+/// Whether the shell rejects the command without running it. This is false if it cannot be found out.
+pub fn has_syntax_error(shell: &Call) -> bool {
+    const SYNTAX_ERROR: i32 = 2;
+    let mut command = Command::new(&shell.path);
+    let status = command.arg("-n").args(&shell.args).stderr(Stdio::null()).status();
+    status.is_ok_and(|status| status.code() == Some(SYNTAX_ERROR))
+}
+
+#[derive(Debug, Default)]
+pub struct Findings {
+    pub notes: Vec<&'static str>,
+    /// The ways in which it tries to stop keepalived that have no effect on this daemon.
+    pub missed_stops: Vec<&'static str>,
+}
+
+/// Inspects the command `line`, whose program is `file`. Returns the reason if it cannot run.
+pub fn inspect(file: Option<&Path>, line: &str) -> Result<Findings, String> {
     let mut bytes = Vec::new();
     // Without the contents, there is only the line to go by.
     let is_read = file.is_some_and(|file| {
@@ -34,6 +49,7 @@ pub fn inspect(file: Option<&Path>, line: &str) -> Result<Vec<&'static str>, Str
     });
     let script = Some(String::from_utf8_lossy(&bytes)).filter(|text| is_read && !text.starts_with("\x7fELF"));
     let mut notes = Vec::new();
+    let mut missed_stops = Vec::new();
     match script.as_deref().map(interpreter) {
         Some(Some(name)) if name.starts_with('/') && program(name).is_none() => {
             let remedy = if name.ends_with('\r') {
@@ -56,10 +72,19 @@ pub fn inspect(file: Option<&Path>, line: &str) -> Result<Vec<&'static str>, Str
             .filter(|line| !line.trim_start().starts_with('#'))
     };
     if lines().any(stops_the_service) && !is_our_service() {
-        notes.push("controls the service keepalived, which is not hb_vrrp on this host, so that causes no failover; use the service hb_vrrp");
+        missed_stops.push(
+            "controls the service keepalived, which is not this daemon, so it causes no failover; \
+             install heartbeat-keepalived and run that service, or name the service hb_vrrp",
+        );
     }
-    if lines().any(searches_by_command_line) {
-        notes.push("looks for a command named keepalived, which is only the process name of hb_vrrp; use pgrep -x, pkill or killall");
+    if lines().any(searches_by_command_line) && !is_our_command() {
+        let text = "looks for a command named keepalived, which is only the process name of hb_vrrp; \
+                    install heartbeat-keepalived and run that service, or use pgrep -x, pkill or killall";
+        if lines().any(|line| words(line).iter().any(|word| ["kill", "pkill"].contains(word))) {
+            missed_stops.push(text);
+        } else {
+            notes.push(text);
+        }
     }
     let uses_own_path = || lines().any(|line| ["$0", "${0", "BASH_SOURCE"].iter().any(|name| line.contains(name)));
     if script.is_some() && file.is_some_and(Path::is_symlink) && uses_own_path() {
@@ -68,7 +93,7 @@ pub fn inspect(file: Option<&Path>, line: &str) -> Result<Vec<&'static str>, Str
     if lines().any(searches_by_old_name) {
         notes.push("looks for a process named hb_vrrp, but the process is named keepalived");
     }
-    Ok(notes)
+    Ok(Findings { notes, missed_stops })
 }
 
 fn interpreter(script: &str) -> Option<&str> {
@@ -104,8 +129,23 @@ fn searches_by_old_name(line: &str) -> bool {
         && ["killall", "pkill", "pgrep"].iter().any(|tool| words.contains(tool))
 }
 
-/// Whether the name that the service manager finds first is a link to hb_vrrp's service.
+fn is_our_command() -> bool {
+    super::is_named_keepalived() || replaces_keepalived()
+}
+
 fn is_our_service() -> bool {
+    replaces_keepalived() || is_aliased()
+}
+
+/// Whether keepalived's command, and therefore its service, runs hb_vrrp, and this process is not another service.
+fn replaces_keepalived() -> bool {
+    let is_linked = fs::canonicalize("/usr/sbin/keepalived").is_ok_and(|path| path.ends_with("hb_vrrp"));
+    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    is_linked && !groups.lines().any(|line| line.ends_with("/hb_vrrp.service"))
+}
+
+/// Whether the name that the service manager finds first is a link to hb_vrrp's service.
+fn is_aliased() -> bool {
     let units = [
         "/etc/systemd/system",
         "/usr/local/lib/systemd/system",

@@ -27,8 +27,8 @@ pub fn checked_program(path: &Path) -> Result<PathBuf, String> {
     target.ok_or_else(|| refusal(&weak))
 }
 
-/// Returns the text to pass to the shell, or the reason why root must not run it.
-pub fn checked_command(text: &str) -> Result<String, String> {
+/// Returns the `PATH` assignment that must precede a shell command, or the reason why root must not run the command.
+pub fn checked_search_path(text: &str) -> Result<String, String> {
     let unknown = || "its programs cannot all be identified; move the command into a script".to_owned();
     for name in command_names(text).ok_or_else(unknown)? {
         if let Some(weak) = changeable(&program(&name).ok_or_else(unknown)?, MOST_LINKS) {
@@ -39,14 +39,14 @@ pub fn checked_command(text: &str) -> Result<String, String> {
     let is_closed = |directory: &Path| fs::metadata(directory).is_ok_and(|about| about.mode() & STICKY == 0);
     let mut path = search_path();
     path.retain(|d| changeable(Path::new(d), MOST_LINKS).is_none() && is_closed(Path::new(d)));
-    Ok(format!("PATH={}; {text}", super::quoted(&path.join(":"))))
+    Ok(format!("PATH={}; ", super::quoted(&path.join(":"))))
 }
 
 fn refusal(weak: &Path) -> String {
     format!("a user other than root can change {}", weak.display())
 }
 
-fn is_script(path: &Path) -> bool {
+pub fn is_script(path: &Path) -> bool {
     let mut start = [0; 2];
     fs::File::open(path)
         .and_then(|mut file| file.read_exact(&mut start))

@@ -130,13 +130,15 @@ impl Known {
 
     fn daemon(&self, now: Now) -> Daemon {
         let reported = self.logged.iter().filter(|row| now.mono < row.until).map(|row| {
-            let bad = matches!(row.subject, Some(Subject(Condition::AddressNotSet, _)));
+            let is_down = matches!(row.subject, Some(Subject(Condition::AddressNotSet, _)));
+            // An error in the configuration disables an instance or a script.
+            let bad = is_down || matches!(row.subject, Some(Subject(Condition::Configuration, _)));
             Reported {
                 client: "hb_vrrp".to_owned(),
                 text: row.text.clone(),
                 bad,
                 since: Some(now.wall.0.saturating_sub((now.mono - row.since).as_secs())),
-                kind: if bad {
+                kind: if is_down {
                     ProblemKind::ServiceDown
                 } else {
                     ProblemKind::Logged
