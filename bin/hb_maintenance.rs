@@ -19,10 +19,13 @@ pub fn main() -> ExitCode {
     };
     let force = Arg::new("force").long("force").action(ArgAction::SetTrue);
     let force = force.help("Do not require that another node can take the services");
+    let vrrp = Arg::new("vrrp").long("vrrp").action(ArgAction::SetTrue).global(true);
+    let vrrp = vrrp.help("Act on hb_vrrp, even if this host has an ha.cf");
     let sub = |verb: Verb, about| Command::new(verb.as_str()).about(about);
     let command = Command::new("hb_maintenance")
         .about("Work on a node or a service without a failover. Without a command, list what is in maintenance.")
         .disable_help_subcommand(true)
+        .arg(vrrp)
         .subcommand(sub(Verb::Standby, "Move all services off a node, and keep them off").args([node(), force]))
         .subcommand(sub(Verb::Online, "End the standby of a node").arg(node()))
         .subcommand(sub(Verb::Pause, "Stop checking and repairing a group").arg(group()))
@@ -32,16 +35,20 @@ pub fn main() -> ExitCode {
             "Remove past split brains and log messages from the status",
         ));
     let matches = ha::cli::defined::matches(command, 2);
-    let result = match matches
-        .subcommand()
-        .and_then(|(name, args)| Some((Verb::parse(name)?, args)))
-    {
-        None => maintenance::list(),
-        Some((Verb::Acknowledge, _)) => maintenance::run(Verb::Acknowledge, None, false),
-        Some((verb, args)) => {
-            let object = args.get_one::<String>("object").map(String::as_str);
-            maintenance::run(verb, object, verb == Verb::Standby && args.get_flag("force"))
+    let (verb, object, is_forced) = match matches.subcommand() {
+        None => (None, None, false),
+        Some((name, args)) => {
+            let object = args.try_get_one::<String>("object").ok().flatten();
+            let is_forced = matches!(args.try_get_one("force"), Ok(Some(true)));
+            (Verb::parse(name), object.map(String::as_str), is_forced)
         }
+    };
+    let result = match verb {
+        _ if matches.get_flag("vrrp") || maintenance::is_for_vrrp() => {
+            maintenance::run_for_vrrp(verb, object, is_forced)
+        }
+        None => maintenance::list(),
+        Some(verb) => maintenance::run(verb, object, is_forced),
     };
     match result {
         Ok(lines) => {

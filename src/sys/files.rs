@@ -227,6 +227,21 @@ pub fn read_note(path: &Path) -> io::Result<String> {
     read_plain(path, 4096)
 }
 
+/// Takes a write lock on a file. It lasts until the result is dropped, whatever other descriptors are closed.
+pub fn write_lock(path: &Path) -> io::Result<File> {
+    let flags = (OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK).bits();
+    let file = OpenOptions::new().write(true).custom_flags(flags).open(path)?;
+    fcntl(&file, FcntlArg::F_OFD_SETLK(&whole_file(libc::F_WRLCK)))?;
+    Ok(file)
+}
+
+fn whole_file(kind: libc::c_int) -> libc::flock {
+    // SAFETY: the structure contains only integers. Zeros select the whole file.
+    let mut lock: libc::flock = unsafe { std::mem::zeroed() };
+    lock.l_type = kind as _;
+    lock
+}
+
 /// The process that has a write lock on the file. No lock is taken. The ID is not positive if it is unknown.
 pub fn write_lock_holder(path: &Path) -> Option<i32> {
     let file = OpenOptions::new()
@@ -234,9 +249,7 @@ pub fn write_lock_holder(path: &Path) -> Option<i32> {
         .custom_flags(OFlag::O_NONBLOCK.bits())
         .open(path)
         .ok()?;
-    // SAFETY: the structure contains only integers. Zeros select the whole file.
-    let mut lock: libc::flock = unsafe { std::mem::zeroed() };
-    lock.l_type = libc::F_RDLCK as _;
+    let mut lock = whole_file(libc::F_RDLCK);
     fcntl(&file, FcntlArg::F_GETLK(&mut lock)).ok()?;
     if lock.l_type == libc::F_UNLCK as libc::c_short {
         None

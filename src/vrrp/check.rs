@@ -16,6 +16,8 @@ pub struct Check {
     next: Option<Instant>,
     /// The start of the last run.
     began: Instant,
+    /// Whether a run had no result, because a pause made it time out, and none has passed since.
+    was_paused: bool,
 }
 
 impl Check {
@@ -28,6 +30,7 @@ impl Check {
             against: 0,
             next: Some(now),
             began: now,
+            was_paused: false,
         }
     }
 
@@ -59,10 +62,22 @@ impl Check {
         self.next = Some(now + self.interval);
     }
 
+    /// Handles a timeout of a run during which the daemon was paused, and returns whether the script is run again instead
+    /// of having failed. That happens only once in a row, so that an overloaded host still notices a hung service.
+    pub fn repeats_after_pause(&mut self, now: Instant) -> bool {
+        let repeats = !self.was_paused;
+        if repeats {
+            self.was_paused = true;
+            self.next = Some(now);
+        }
+        repeats
+    }
+
     /// Records a result, and returns whether the state changed. The first result sets the state, unless it contradicts
     /// `init_fail`.
     pub fn ended(&mut self, now: Instant, good: bool) -> bool {
         self.next = Some(now.max(self.began + self.interval));
+        self.was_paused &= !good;
         let result = Some(if good { Status::Good } else { Status::Bad });
         if self.status == result {
             self.against = 0;

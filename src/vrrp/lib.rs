@@ -5,6 +5,7 @@
 //! * [`packet`]: encoding and decoding adverts;
 //! * [`machine`]: the VRRP state machine;
 //! * [`servers`]: the health of real servers;
+//! * [`stall`]: the detection of a hung script thread;
 //! * [`run`]: the program.
 //!
 //! Everything except `run` is pure, so the same state machine runs in the daemon and in the simulator.
@@ -17,3 +18,4 @@ pub mod machine;
 pub mod packet;
 pub mod run;
 pub mod servers;
+pub mod stall;

@@ -145,6 +145,24 @@ fn a_missing_notify_program_does_not_fail_the_test_of_a_file() {
 }
 
 #[test]
+fn a_pause_of_the_daemon_and_its_check_is_no_failure() {
+    let Some(host) = Host::with(&tracking("script /run/check\ntimeout 5")) else {
+        return;
+    };
+    // This pauses the daemon in the middle of a run, which then needs more time.
+    host.script(
+        "check",
+        "rm /run/pause || exit 0; kill -STOP $PPID; sleep 12; kill -CONT $PPID; exec sleep 30",
+    );
+    host.start();
+    host.wait("it is master", || host.has("10.0.0.9"));
+    host.write("pause", "");
+    host.wait("the run has ended", || host.read("log").contains("timed out"));
+    host.shell("sleep 1");
+    assert!(!host.read("log").contains("FAULT"), "{}", host.details());
+}
+
+#[test]
 fn a_check_can_stop_the_daemon_by_name_while_keepalived_is_installed() {
     let Some(host) = Host::with(&tracking("script /run/check\nweight 2")) else {
         return;

@@ -14,7 +14,6 @@ mod keywords;
 mod lab;
 #[path = "../common/observer.rs"]
 mod observer;
-mod original;
 mod pair;
 mod programs;
 mod queries;

@@ -121,3 +121,17 @@ fn a_reload_repeats_the_checks_and_replaces_a_lost_reader_or_fifo() {
         host.path("fifo").exists() && host.read("seen").ends_with("FAULT 100\n")
     });
 }
+
+/// keepalived 2.3 decides by this lock whether a daemon is running.
+#[test]
+fn the_pid_file_is_locked_while_the_daemon_runs() {
+    let Some(host) = Host::with(&instance(9, "")) else {
+        return;
+    };
+    host.start();
+    host.wait("it is master", || host.has("10.0.0.9"));
+    let is_locked = || ha::sys::files::write_lock_holder(&host.path("keepalived.pid")).is_some();
+    assert!(is_locked());
+    host.shell("kill -KILL $pid; wait $pid");
+    assert!(host.path("keepalived.pid").exists() && !is_locked());
+}

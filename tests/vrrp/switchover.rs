@@ -1,9 +1,10 @@
-//! hb_standby and hb_takeover, with hb_vrrp or keepalived as the peer.
+//! hb_standby, hb_takeover and hb_maintenance, with hb_vrrp or keepalived as the peer.
 
 use crate::host::Host;
 use crate::keywords::instance;
 use crate::pair::{BOUND, KINDS, NODES, Pair, Program, built, keepalived};
 use crate::wait::in_parallel;
+use ha::lab::Inside;
 use ha::lab::watch::Watcher;
 
 const ADDRESS: &str = "10.77.0.100";
@@ -88,7 +89,7 @@ fn a_sync_group_is_taken_from_a_keepalived_with_a_higher_priority_and_fails_back
     for (command, owner, raised) in [
         ("hb_takeover --vrrp V", 1, 2),
         ("hb_standby --vrrp W", 0, 0),
-        ("hb_takeover --vrrp", 1, 2),
+        ("hb_takeover --vrrp G", 1, 2),
         ("hb_standby --vrrp failback", 0, 0),
     ] {
         let said = pair.shell(1, &format!("{command} 2>&1; echo status $?"));
@@ -115,4 +116,76 @@ fn a_master_without_a_backup_keeps_its_address() {
         "{said}"
     );
     assert!(host.has("10.0.0.9") && !host.read("log").contains("removed"));
+}
+
+/// Two nodes with the priorities 101 and 100, and a check with weight 2 that fails while /run/fail exists.
+fn weighted(node: usize) -> String {
+    let check = "vrrp_script web {\nscript \"/usr/bin/test ! -e /run/fail\"\ninterval 1\ntimeout 30\nweight 2\n}\n";
+    let file = KINDS[0].file(node, "track_script {\nweb\n}");
+    check.to_owned() + &file.replace("priority 150", "priority 101")
+}
+
+#[track_caller]
+fn succeeds(pair: &Pair, node: usize, command: &str) -> String {
+    let said = pair.shell(node, &format!("{command} 2>&1; echo status $?"));
+    assert!(said.ends_with("status 0\n"), "{command}: {said}");
+    said
+}
+
+fn weighted_pair(name: &str) -> Option<(Pair, [Inside; 2])> {
+    let pair = Pair::up(name, [Program::Ours; 2])?;
+    let daemons = [0, 1].map(|node| {
+        pair.shell(node, "rm -f /etc/ha.d/ha.cf");
+        let daemon = pair.start(node, &weighted(node));
+        pair.owner(0, ADDRESS);
+        daemon
+    });
+    pair.wait("the backup hears the master", || {
+        pair.shell(1, "cl_status status").contains("the master is")
+    });
+    Some((pair, daemons))
+}
+
+#[test]
+fn a_weighted_check_still_fails_over_after_moves() {
+    let cases: [(&[(usize, &str)], usize); 3] = [
+        (&[(1, "hb_takeover"), (0, "hb_takeover")], 0),
+        (&[(0, "hb_standby"), (1, "hb_standby")], 0),
+        (&[(0, "hb_standby")], 1),
+    ];
+    in_parallel(cases.into_iter().enumerate(), |(n, (commands, master))| {
+        let Some((pair, _daemons)) = weighted_pair(&format!("weighted-{n}")) else {
+            return;
+        };
+        for (node, command) in commands {
+            succeeds(&pair, *node, command);
+        }
+        pair.owner(master, ADDRESS);
+        pair.shell(master, "touch /run/fail");
+        pair.owner(1 - master, ADDRESS);
+    });
+}
+
+#[test]
+fn a_lasting_standby_survives_a_reboot_and_is_in_the_status() {
+    let Some((pair, [mut first, _second])) = weighted_pair("lasting") else {
+        return;
+    };
+    succeeds(&pair, 0, "hb_maintenance standby");
+    pair.owner(1, ADDRESS);
+    pair.signal(0, "TERM");
+    first.wait().expect("it ends");
+    pair.shell(0, "rm -f /run/hb_vrrp*");
+    let _first = pair.start(0, &weighted(0));
+    pair.wait("the status says so", || {
+        pair.shell(0, "cl_status status").contains("failover is off")
+    });
+    assert_eq!(pair.shell(0, "hb_maintenance"), "standby node1\n");
+    assert!(pair.shell(0, "hb_takeover 2>&1").contains("hb_maintenance online"));
+    let said = pair.shell(1, "hb_maintenance standby 2>&1; echo status $?");
+    assert!(said.ends_with("the standby was cancelled\nstatus 1\n"), "{said}");
+    assert!(pair.has(1, ADDRESS) && !pair.has(0, ADDRESS));
+    succeeds(&pair, 0, "hb_maintenance online --vrrp");
+    pair.owner(0, ADDRESS);
+    assert_eq!(pair.shell(0, "hb_maintenance; ls $HA_VARLIB | grep hb_vrrp"), "");
 }

@@ -13,19 +13,23 @@ words! {
 }
 
 words! {
-    /// What hb_standby or hb_takeover has done to an instance.
+    /// What hb_standby, hb_takeover or hb_maintenance has done to an instance.
     pub enum Switch {
         None = "none",
         /// The master is waiting for another router to take over.
         Leaving = "leaving",
         Standby = "standby",
         Takeover = "takeover",
+        /// The host is in a lasting standby, and takes nothing over.
+        Maintenance = "maintenance",
     }
 }
 
 json_structs! {
     pub struct Instance {
         pub name: String,
+        /// Its sync group.
+        pub group: Option<String>,
         pub state: State,
         pub interface: String,
         pub id: u64,
@@ -72,6 +76,9 @@ words! {
         Failback = "failback",
         Standby = "standby",
         Takeover = "takeover",
+        /// These two begin and end a lasting standby of the whole host.
+        Maintenance = "maintenance",
+        Online = "online",
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::host_status;
 use super::mover::PHASE;
+use super::vrrp_mover;
 use crate::groups::by_name;
 use crate::groups::maintenance::{COMMAND, OBJECT, Verb};
 use crate::report::evacuation::{self, Progress};
@@ -27,6 +28,39 @@ type Outcome<T> = Result<T, Box<dyn Error>>;
 
 fn status() -> Outcome<Status> {
     Ok(host_status::ask(&mut Client::connect(REPLY_WITHIN)?)?)
+}
+
+/// Whether the command applies to hb_vrrp even without `--vrrp`.
+pub fn is_for_vrrp() -> bool {
+    vrrp_mover::is_default()
+}
+
+/// Like [`list`] or [`run`], for hb_vrrp.
+pub fn run_for_vrrp(verb: Option<Verb>, node: Option<&str>, is_forced: bool) -> Outcome<Vec<String>> {
+    let host = ha_sys::files::host_name()?.to_ascii_lowercase();
+    let is_local =
+        |node: &str| [Some(host.as_str()), host.split('.').next()].contains(&Some(&node.to_ascii_lowercase()));
+    match verb {
+        None => Ok(Vec::from_iter(
+            vrrp_mover::is_in_maintenance()?.then(|| format!("standby {host}")),
+        )),
+        Some(Verb::Pause | Verb::Resume | Verb::Acknowledge) => Err("only standby and online apply to VRRP".into()),
+        Some(_) if is_forced => Err("--force does not apply to VRRP; stop the daemon instead".into()),
+        Some(_) if !node.is_none_or(is_local) => Err("for VRRP, run the command on that node".into()),
+        Some(Verb::Standby) => {
+            let mut report = Vec::new();
+            vrrp_mover::begin_maintenance(&mut report)?;
+            let mut lines: Vec<String> = String::from_utf8_lossy(&report).lines().map(str::to_owned).collect();
+            lines.push(format!(
+                "{host} is in standby; to end that, run: hb_maintenance online --vrrp"
+            ));
+            Ok(lines)
+        }
+        Some(Verb::Online) => {
+            vrrp_mover::end_maintenance()?;
+            Ok(vec![format!("{host} is online")])
+        }
+    }
 }
 
 /// One line for each standby, pause and unacknowledged split brain.
@@ -113,6 +147,9 @@ pub fn run(verb: Verb, object: Option<&str>, is_forced: bool) -> Outcome<Vec<Str
         }
     }
     lines.extend(lost(&before, &after).map(|id| format!("warning: {id} is no longer running; see cl_status status")));
+    if verb == Verb::Standby && name == after.node && vrrp_mover::is_in_maintenance() == Ok(false) {
+        lines.push("note: this does not move VRRP instances; for them, add --vrrp".to_owned());
+    }
     let absent = after.members().filter(|node| !node.is_running());
     lines.extend(absent.map(|node| format!("note: {} will learn of this when it rejoins", node.name)));
     lines.extend(

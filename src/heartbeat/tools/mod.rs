@@ -2,7 +2,7 @@
 //!
 //! * [`cl_status`], [`mover`], [`message_command`], [`node_command`], [`meatclient`]: the programs cl_status, hb_standby and
 //!   hb_takeover, hb_msg, hb_addnode and related commands, and meatclient;
-//! * `vrrp_mover`: hb_standby and hb_takeover for VRRP instances;
+//! * `vrrp_mover`: hb_standby, hb_takeover and hb_maintenance for VRRP instances;
 //! * [`report`]: the program hb_report; [`maintenance`]: hb_maintenance;
 //! * [`manager`]: the ResourceManager commands, for manual operation;
 //! * [`screen`], [`table`]: the human-readable status; [`prometheus`]: the metrics;

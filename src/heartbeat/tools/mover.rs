@@ -3,7 +3,7 @@
 //! The 3.0.6 commands only sent a message. These sign on first, so that no event is missed, then send the message
 //! with their PID as `reqid`, and print the daemon's `hb_phase` events for it.
 
-use super::vrrp_mover::Switchover;
+use super::vrrp_mover::{self, Switchover};
 use crate::groups::by_name;
 use crate::groups::fitness::{ACCEPTS, Fitness};
 use ha_base::json::Json;
@@ -58,11 +58,13 @@ Arguments:
   failback  The same as {home}: return groups to their preferred node,
             or VRRP instances to their configured priority
   GROUP     The group with this resource or IP address, or a VRRP instance
+            or sync group
 
 Options:
       --dry-run          Show what would move, without moving it
       --force            Move even to a node that is not ready, has failed,
-                         or has older DRBD data
+                         or has older DRBD data; not for VRRP, where the
+                         other host's checks are unknown
       --json             With --dry-run, print JSON
       --no-wait          Send the request and exit, like heartbeat 3.0.6
       --timeout SECONDS  Stop waiting after this time [default: 0, no limit]
@@ -250,7 +252,7 @@ pub fn main_of(command: Command) -> ExitCode {
 /// heartbeat 3.0.6.
 pub fn run(command: Command, args: &[String], state: &Path, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
     let has = |word| args.iter().any(|arg| arg == word);
-    let is_vrrp = has("--vrrp") || (vrrp_status::file().exists() && !ha_base::paths::ha_cf().exists());
+    let is_vrrp = has("--vrrp") || vrrp_mover::is_default();
     let mut args = args.to_vec();
     args.retain(|arg| !is_vrrp || (arg != "--vrrp" && arg != "failback"));
     // The terminal may have closed; the move continues regardless.

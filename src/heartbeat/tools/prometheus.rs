@@ -440,7 +440,7 @@ fn router(page: &mut Page, instances: &[vrrp::Instance], daemon: &vrrp::Daemon) 
     );
     page.gauge(
         "vrrp_switched",
-        "Whether hb_standby or hb_takeover has changed the priority of a VRRP instance.",
+        "Whether a switchover or a standby has changed the priority of a VRRP instance.",
         each(|i| (i.switch != vrrp::Switch::None).into()),
     );
     page.counter(

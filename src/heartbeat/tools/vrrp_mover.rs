@@ -1,9 +1,11 @@
-//! hb_standby and hb_takeover for VRRP instances. They write to hb_vrrp's FIFO, and read the result from its status.
+//! hb_standby, hb_takeover and hb_maintenance for VRRP instances. They write to hb_vrrp's FIFO, and read the result from
+//! its status.
 
 use ha_base::status::vrrp::{Instance, Request, State, Switch, Verb};
 use ha_base::time::Duration;
 use ha_ipc::vrrp_status;
 use ha_sys::fifo::{self, Access};
+use ha_sys::interrupt::Interrupts;
 use std::io::Write;
 use std::os::fd::AsFd;
 
@@ -23,6 +25,36 @@ pub struct Switchover {
     masters: Vec<String>,
 }
 
+/// Whether the commands apply to hb_vrrp even without `--vrrp`.
+pub fn is_default() -> bool {
+    vrrp_status::file().exists() && !ha_base::paths::ha_cf().exists()
+}
+
+/// Whether hb_maintenance has put this host into standby.
+pub fn is_in_maintenance() -> Result<bool, String> {
+    Ok(instances()?.iter().any(|i| i.switch == Switch::Maintenance))
+}
+
+/// Moves all instances away, and keeps them away. If one cannot move, all return to their configured priorities.
+pub fn begin_maintenance(out: &mut dyn Write) -> Result<(), String> {
+    if instances()?.is_empty() {
+        return Err("hb_vrrp has no VRRP instances".to_owned());
+    }
+    // A session through a virtual IP hangs up during the move, which takes only a moment.
+    let _signals = Interrupts::of_interruption_or_hangup().map_err(|e| format!("cannot block signals: {e}"))?;
+    let request = |verb| Switchover::send(verb, &[], false);
+    let moved = request(Verb::Standby)?.wait(None, &mut std::io::sink());
+    if let Err(why) = moved.and_then(|()| request(Verb::Maintenance)?.wait(None, out)) {
+        request(Verb::Failback)?.wait_for_answer()?;
+        return Err(format!("{why}; the standby was cancelled"));
+    }
+    Ok(())
+}
+
+pub fn end_maintenance() -> Result<(), String> {
+    Switchover::send(Verb::Online, &[], false)?.wait_for_answer()
+}
+
 fn instances() -> Result<Vec<Instance>, String> {
     let status = vrrp_status::read().filter(|(_, daemon)| daemon.running);
     Ok(status.ok_or("hb_vrrp is not running")?.0)
@@ -34,13 +66,15 @@ fn first_failure(all: &[Instance]) -> Option<String> {
 }
 
 impl Switchover {
-    /// Sends a request for the instances that have these names or addresses, or for all of them.
+    /// Sends a request for the instances that have these names, sync groups or addresses, or for all of them.
     pub fn send(verb: Verb, names: &[String], is_dry: bool) -> Result<Self, String> {
         let all = instances()?;
-        let has = |i: &Instance, name: &String| i.name == *name || i.addresses.contains(name);
+        let has = |i: &Instance, name: &String| {
+            i.name == *name || i.group.as_ref() == Some(name) || i.addresses.contains(name)
+        };
         if let Some(name) = names.iter().find(|name| !all.iter().any(|i| has(i, name))) {
             return Err(format!(
-                "{name}: unknown VRRP instance or virtual IP; see cl_status status"
+                "{name}: unknown VRRP instance, sync group or virtual IP; see cl_status status"
             ));
         }
         // Process IDs repeat, particularly in containers.
@@ -123,7 +157,7 @@ impl Switchover {
             Verb::Takeover if i.state != State::Master => {
                 Some(format!("{} is not master; see cl_status status", i.name))
             }
-            Verb::Standby | Verb::Takeover | Verb::Failback => None,
+            Verb::Standby | Verb::Takeover | Verb::Failback | Verb::Maintenance | Verb::Online => None,
         })
     }
 
@@ -135,9 +169,9 @@ impl Switchover {
         let plan = match (self.verb, i.state == State::Master) {
             _ if !self.is_dry => return format!("{}: {}, priority {}{master}", i.name, i.state.as_str(), i.priority),
             _ if i.request_failure.is_some() => "would not move",
-            (Verb::Failback, _) => "would have its configured priority",
-            (Verb::Standby, true) => "would move to another router",
-            (Verb::Standby, false) => "would stay on another router",
+            (Verb::Failback | Verb::Online, _) => "would have its configured priority",
+            (Verb::Standby | Verb::Maintenance, true) => "would move to another router",
+            (Verb::Standby | Verb::Maintenance, false) => "would stay on another router",
             (Verb::Takeover, true) => "would stay on this host",
             (Verb::Takeover, false) => "would move to this host",
         };

@@ -22,6 +22,8 @@ pub struct Global {
     pub strict: bool,
     /// `reload_check_config`
     pub checks_reload: bool,
+    /// `fifo_write_vrrp_states_on_reload`
+    pub writes_states_on_reload: bool,
     pub answer_lower: bool,
     pub answer_higher: bool,
     pub down_adverts: u32,
@@ -104,6 +106,7 @@ impl Default for Global {
             check_unicast_source: false,
             strict: false,
             checks_reload: false,
+            writes_states_on_reload: false,
             answer_lower: true,
             answer_higher: false,
             down_adverts: 3,
@@ -138,7 +141,7 @@ impl Default for Global {
 }
 
 /// keepalived keywords that hb_vrrp does not support, and that do not affect the addresses.
-const NOT_DONE: [&str; 27] = [
+const NOT_DONE: [&str; 26] = [
     "checker_log_all_failures",
     "config_save_dir",
     "dbus_service_name",
@@ -151,7 +154,6 @@ const NOT_DONE: [&str; 27] = [
     "enable_snmp_rfcv3",
     "enable_snmp_vrrp",
     "enable_traps",
-    "fifo_write_vrrp_states_on_reload",
     "log_unknown_vrids",
     "lvs_flush_on_stop",
     "lvs_flush_onstop",
@@ -267,6 +269,7 @@ pub(super) fn read(block: &Statement, global: &mut Global, complaints: &mut Comp
             "dynamic_interfaces" => {}
             // Scripts are always run by the path that is written.
             "use_symlink_paths" => {}
+            "fifo_write_vrrp_states_on_reload" => global.writes_states_on_reload = true,
             "reload_check_config" => global.checks_reload = true,
             word if is_tuning(word) => {}
             word if global

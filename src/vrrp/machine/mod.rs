@@ -10,12 +10,14 @@
 //! | `own_interface` | faults in an instance's interfaces and source address |
 //! | `routine` | the fast path for the steady state |
 //! | `tracking` | the effect of tracked objects on priority and faults |
-//! | `switchover` | hb_standby and hb_takeover |
+//! | `judging` | the resulting changes of priority and state |
+//! | `switchover` | hb_standby, hb_takeover and hb_maintenance |
 //! | `show` | the status for `cl_status` |
 //! | `dump`, `history` | keepalived's data, statistics and JSON files, and the records that they need |
 
 pub mod dump;
 mod history;
+mod judging;
 mod own_interface;
 mod receive;
 mod routine;
@@ -39,7 +41,8 @@ pub use running::lease;
 use running::{Running, Series, State};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use tracking::{Source, Status, Statuses, judge};
+pub use switchover::Standbys;
+use tracking::{Source, Status, Statuses};
 
 /// The minimum interval between responses to another host's claim on an address.
 const ANSWER_EVERY: Duration = Duration::from_secs(1);
@@ -62,7 +65,7 @@ pub enum Event<'a> {
     AddressesGone(BTreeSet<IpAddr>),
     /// Another host claims to have the address.
     Claimed(IpAddr),
-    /// hb_standby or hb_takeover was run.
+    /// hb_standby, hb_takeover or hb_maintenance was run.
     Requests(&'a [Request]),
     Timer,
 }
@@ -131,6 +134,8 @@ pub struct Notice {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change {
     Entered(Role),
+    /// A reload has left the state as it was. Only FIFOs are told.
+    Kept(Role),
     /// The master has received an advert with a lower priority.
     LowerPriorityHeard,
     Priority {
@@ -151,6 +156,8 @@ pub struct Machine {
     statuses: Statuses,
     /// The end of `vrrp_startup_delay`, or 0 once it has passed.
     begins: Instant,
+    /// Whether hb_maintenance has put this host into standby, so that no instance becomes master.
+    is_in_maintenance: bool,
     /// Whether the visible status has changed.
     changed: bool,
 }
@@ -165,6 +172,7 @@ impl Machine {
             interfaces: BTreeMap::new(),
             had_sources: BTreeSet::new(),
             statuses: Statuses::new(),
+            is_in_maintenance: false,
             changed: true,
         }
     }
@@ -228,12 +236,11 @@ impl Machine {
 
     /// When `Timer` is due.
     pub fn deadline(&self) -> Instant {
-        let first = self
-            .running
-            .iter()
-            .map(|r| r.deadline().min(r.refused_until.unwrap_or(Instant::NEVER)))
-            .min()
-            .unwrap_or(Instant::NEVER);
+        let of_instance = |r: &Running| {
+            let others = [r.refused_until, r.source.ride_deadline()];
+            others.into_iter().flatten().fold(r.deadline(), Instant::min)
+        };
+        let first = self.running.iter().map(of_instance).min().unwrap_or(Instant::NEVER);
         let waits = self.running.iter().any(|r| r.state == State::Waiting);
         if waits && self.begins != Instant::default() {
             first.min(self.begins)
@@ -283,8 +290,28 @@ impl Machine {
         self.judge_all(now, &mut out);
         self.timers(now, &mut out);
         self.tell_groups(&mut out);
+        if self.config.global.writes_states_on_reload {
+            self.tell_kept_states(&mut out);
+        }
         self.note_transitions(now);
         out
+    }
+
+    /// Reports the states that `out` does not. Like keepalived, this omits an instance that is master.
+    fn tell_kept_states(&self, out: &mut Vec<Action>) {
+        let of_groups = self.config.groups.iter().zip(&self.groups);
+        let of_groups = of_groups.filter_map(|(group, role)| Some(group_notice(group, Change::Kept((*role)?))));
+        let of_instances = self.running.iter().enumerate().filter_map(|(n, running)| {
+            let role = running.role().filter(|role| *role != Role::Master)?;
+            Some(self.notice(n, Change::Kept(role)))
+        });
+        let subject = |action: &Action| match action {
+            Action::Tell(notice) => Some((notice.group, notice.name.clone())),
+            _ => None,
+        };
+        let changed: Set<_> = out.iter().filter(|a| a.changes_role()).map(subject).collect();
+        let all = of_groups.chain(of_instances);
+        out.extend(all.filter(|action| !changed.contains(&subject(action))));
     }
 
     /// Returns the priority 0 adverts that another process can send if this one dies, so that backups take over
@@ -314,19 +341,15 @@ impl Machine {
             self.running[n].state = State::Waiting;
             self.tell(n, Role::Stop, &mut out);
         }
-        out.extend(self.config.groups.iter().map(|group| tell_of_group(group, Role::Stop)));
+        let stopped = |group| group_notice(group, Change::Entered(Role::Stop));
+        out.extend(self.config.groups.iter().map(stopped));
         out
     }
 
     /// Returns the members of the instance's sync group, or only the instance if it has no group.
     fn together(&self, n: usize) -> Vec<usize> {
         let instances = &self.config.instances;
-        match self
-            .config
-            .groups
-            .iter()
-            .find(|g| g.members.contains(&instances[n].name))
-        {
+        match self.group_of(n) {
             Some(group) => (0..instances.len())
                 .filter(|m| group.members.contains(&instances[*m].name))
                 .collect(),
@@ -352,87 +375,13 @@ impl Machine {
         }
     }
 
-    /// Recomputes all priorities and faults after one of their inputs has changed.
-    fn judge_all(&mut self, now: Instant, out: &mut Vec<Action>) {
-        for running in &mut self.running {
-            (running.routine, running.usual) = (None, None);
-        }
-        self.note_sources();
-        if now < self.begins {
-            return;
-        }
-        let mut open = Vec::new();
-        for n in 0..self.running.len() {
-            let i = &self.config.instances[n];
-            let group = self.config.groups.iter().find(|g| g.members.contains(&i.name));
-            let tracked = tracking::combined(&i.tracked, group.map_or(&[], |g| &g.tracked));
-            let mut verdict = judge(tracked, &self.statuses);
-            let mut of_interfaces = self.interface_faults(n);
-            // Avoid duplicates, because `track_interface` may list the same interface.
-            of_interfaces.retain(|fault| !verdict.faults.contains(fault));
-            verdict.faults.extend(of_interfaces);
-            if let Some(vmac) = i.vmac.as_ref().filter(|v| !self.interfaces.contains_key(&v.name)) {
-                verdict.faults.push(format!("cannot create interface {}", vmac.name));
-            }
-            open.push(verdict.open);
-            let running = &mut self.running[n];
-            running.tracked_priority = tracking::priority(i, verdict.adjustment);
-            running.loss = u8::try_from(verdict.loss).unwrap_or(u8::MAX);
-            let priority = running.manual.priority(running.tracked_priority, running.loss);
-            self.changed |= running.faults != verdict.faults || running.priority != priority;
-            self.changed |= running.failing != verdict.failing;
-            (running.faults, running.failing) = (verdict.faults, verdict.failing);
-            if priority != running.priority {
-                let before = running.skew(i);
-                log::info!(
-                    "({}) Changing effective priority from {} to {priority}",
-                    i.name,
-                    running.priority
-                );
-                running.priority = priority;
-                let after = running.skew(i);
-                if let State::Backup { until, .. } = &mut running.state {
-                    *until =
-                        Instant::from_millis((*until + after).as_millis().saturating_sub(before.as_millis() as u64));
-                }
-                let is_wanted = i
-                    .notify
-                    .priority_changes
-                    .or(group.and_then(|g| g.notify.priority_changes));
-                if is_wanted.unwrap_or(self.config.global.priority_changes) {
-                    let is_master = matches!(running.state, State::Master { .. });
-                    out.push(self.notice(n, Change::Priority { is_master }));
-                }
-            }
-        }
-        for n in 0..self.running.len() {
-            let together = self.together(n);
-            let fault = together.iter().find_map(|m| self.running[*m].faults.first().cloned());
-            let waits = together.iter().any(|m| open[*m]);
-            match (self.running[n].state, fault) {
-                (State::Fault, Some(_)) => {}
-                (State::Waiting | State::Backup { .. } | State::Master { .. }, Some(why)) => {
-                    log::info!("({}) Entering FAULT STATE: {why}", self.config.instances[n].name);
-                    self.leave(n, true, out);
-                    (self.running[n].state, self.running[n].master) = (State::Fault, None);
-                    self.tell(n, Role::Fault, out);
-                }
-                (State::Waiting, None) if !waits && together.iter().all(|m| self.running[*m].priority == 255) => {
-                    self.announce_source(n, out);
-                    self.be_master(now, n, out);
-                }
-                (State::Waiting | State::Fault, None) if !waits => {
-                    self.announce_source(n, out);
-                    self.be_backup(now, n, out);
-                }
-                (State::Waiting | State::Fault | State::Backup { .. } | State::Master { .. }, None) => {}
-            }
-        }
-    }
-
     fn timers(&mut self, now: Instant, out: &mut Vec<Action>) {
         if now >= self.begins && self.begins != Instant::default() {
             self.begins = Instant::default();
+            self.judge_all(now, out);
+        }
+        let is_due = |r: &Running| r.source.ride_deadline().is_some_and(|at| now >= at);
+        if self.running.iter().any(is_due) {
             self.judge_all(now, out);
         }
         self.end_pauses(now, out);
@@ -454,6 +403,11 @@ impl Machine {
             preempts,
             ready: true,
         };
+        if self.is_in_maintenance {
+            self.running[n].usual = None;
+            self.changed |= self.running[n].master.take().is_some();
+            return;
+        }
         let together = self.together(n);
         let agreed = together.iter().all(|m| match self.running[*m].state {
             State::Backup { ready, .. } => ready,
@@ -463,6 +417,7 @@ impl Machine {
         if !agreed {
             return;
         }
+        self.end_standby(now, n, "there is no other master", out);
         for member in together {
             if matches!(self.running[member].state, State::Backup { .. }) {
                 self.be_master(now, member, out);
@@ -475,7 +430,8 @@ impl Machine {
         log::info!("({}) Entering MASTER STATE", i.name);
         let running = &mut self.running[n];
         running.counts.became_master += 1;
-        running.counts.failovers += u64::from(running.master.is_some() && !running.counts.is_invited);
+        let silent = running.master.filter(|_| !running.counts.is_invited);
+        running.counts.failovers += u64::from(silent.is_some());
         running.master_interval = i.interval;
         (running.master, running.usual) = (None, None);
         running.state = State::Master {
@@ -483,6 +439,7 @@ impl Machine {
             renew: now + i.interval,
             announce: Series::begin(now, &i.announcing),
             answered: Instant::default(),
+            replaced: silent.map(|(ip, _)| ip),
         };
         let (priority, addresses): (_, Vec<Address>) = (running.priority, all(i).collect());
         let (lease, times) = (lease(i), i.announcing.repeat);
@@ -540,6 +497,7 @@ impl Machine {
             out.push(Action::Announce { addresses, times });
         }
         if now >= *advert {
+            announce.note_advert(now, *advert, i);
             *advert = now + i.interval;
             let (priority, numbers) = (running.priority, running.numbers);
             self.running[n].routine = self.source(n).and_then(|from| Routine::new(i, priority, from, numbers));
@@ -561,7 +519,7 @@ impl Machine {
         running.counts.released_master += 1;
         running.counts.failovers += u64::from(!running.faults.is_empty() || running.loss > 0);
         running.manual.has_left();
-        running.priority = running.manual.priority(running.tracked_priority, running.loss);
+        self.running[n].priority = self.effective_priority(n);
         let addresses = all(&self.config.instances[n]).collect();
         out.push(Action::Withdraw { addresses });
     }
@@ -607,18 +565,18 @@ impl Machine {
             if roles.all(|r| r == Some(role)) && *told != Some(role) {
                 *told = Some(role);
                 log::info!("VRRP_Group({}) entering {} state", group.name, role.as_str());
-                out.push(tell_of_group(group, role));
+                out.push(group_notice(group, Change::Entered(role)));
             }
         }
     }
 }
 
-fn tell_of_group(group: &Group, role: Role) -> Action {
+fn group_notice(group: &Group, change: Change) -> Action {
     Action::Tell(Notice {
         group: true,
         name: group.name.clone(),
         priority: 0,
-        change: Change::Entered(role),
+        change,
     })
 }
 

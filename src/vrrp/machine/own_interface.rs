@@ -1,7 +1,9 @@
 //! An instance's interfaces: its source address, and the interface faults that prevent it from being master.
 
+use super::running::State;
 use super::{Action, Machine, all};
 use crate::conf::Address;
+use ha_base::time::Instant;
 use ha_base::wire::Mac;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -34,11 +36,29 @@ impl Interface {
     }
 }
 
+/// What an instance remembers of its source address. A master rides out its loss for as long as a backup waits for an
+/// advert, because a restart of the network configuration removes all addresses for a moment.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct SourceAddress {
+    /// The last address of the interface.
+    last: Option<IpAddr>,
+    /// When the current loss becomes a fault.
+    rides_until: Option<Instant>,
+}
+
+impl SourceAddress {
+    pub fn ride_deadline(&self) -> Option<Instant> {
+        self.rides_until
+    }
+}
+
 impl Machine {
     /// Returns the source address of the instance's adverts.
     pub(super) fn source(&self, n: usize) -> Option<IpAddr> {
         let written = self.config.instances[n].source;
-        written.or_else(|| self.first_address(n))
+        written
+            .or_else(|| self.first_address(n))
+            .or(self.running[n].source.last)
     }
 
     fn first_address(&self, n: usize) -> Option<IpAddr> {
@@ -51,11 +71,26 @@ impl Machine {
         self.interfaces.values().any(|at| at.addresses.contains(ip))
     }
 
-    pub(super) fn note_sources(&mut self) {
+    pub(super) fn note_sources(&mut self, now: Instant) {
         let written = self.config.instances.iter().filter_map(|i| i.source);
         self.had_sources = written
             .filter(|ip| self.has(ip) || self.had_sources.contains(ip))
             .collect();
+        for n in 0..self.running.len() {
+            let i = &self.config.instances[n];
+            let before = self.running[n].source;
+            let is_missing = self.missing_source(n).is_some();
+            let is_master = matches!(self.running[n].state, State::Master { .. });
+            let until = before.rides_until.unwrap_or(now + i.interval * i.down_adverts);
+            let rides = is_missing && is_master && now < until;
+            if rides && before.rides_until.is_none() {
+                log::info!("({}) the source address is gone; waiting for it to return", i.name);
+            }
+            self.running[n].source = SourceAddress {
+                last: self.first_address(n).or(before.last),
+                rides_until: rides.then_some(until),
+            };
+        }
     }
 
     /// Announces the source address of a unicast instance. The master may have cached another MAC address for it, or none,
@@ -118,17 +153,26 @@ impl Machine {
 
     fn own_fault(&self, n: usize) -> Option<String> {
         let i = &self.config.instances[n];
-        let (name, family) = (&i.interface, if i.is_v6() { "IPv6" } else { "IPv4" });
+        match self.interfaces.get(&i.interface) {
+            None => Some(format!("interface {} does not exist", i.interface)),
+            Some(at) if !at.up && i.track_interface => Some(format!("interface {} is down", i.interface)),
+            Some(_) if self.running[n].source.rides_until.is_some() => None,
+            Some(_) => self.missing_source(n),
+        }
+    }
+
+    /// Describes the lack of an address that the instance needs for its adverts.
+    fn missing_source(&self, n: usize) -> Option<String> {
+        let i = &self.config.instances[n];
+        let family = if i.is_v6() { "IPv6" } else { "IPv4" };
         let is_bare = self.first_address(n).is_none();
         // Peers send to the source address, so an instance that loses it receives nothing. An address that was never
         // local may be translated by NAT.
         let is_lost = |ip: &IpAddr| !i.peers.is_empty() && !self.has(ip) && (is_bare || self.had_sources.contains(ip));
-        match (self.interfaces.get(name), i.source) {
-            (None, _) => Some(format!("interface {name} does not exist")),
-            (Some(at), _) if !at.up && i.track_interface => Some(format!("interface {name} is down")),
-            (Some(_), None) if is_bare => Some(format!("interface {name} has no {family} address")),
-            (Some(_), Some(ip)) if is_lost(&ip) => Some(format!("unicast_src_ip {ip} is not on this machine")),
-            (Some(_), _) => None,
+        match i.source {
+            None if is_bare => Some(format!("interface {} has no {family} address", i.interface)),
+            Some(ip) if is_lost(&ip) => Some(format!("unicast_src_ip {ip} is not on this machine")),
+            None | Some(_) => None,
         }
     }
 }

@@ -48,6 +48,7 @@ impl Machine {
                     running.numbers.old_checksum = heard.old_checksum;
                     running.counts.received += 1;
                     running.counts.zero_received += u64::from(heard.priority == 0);
+                    self.watch_master(now, n, &heard, out);
                     self.heard(now, n, heard, out);
                     self.note_usual(n, &heard, bytes);
                 }
@@ -106,10 +107,13 @@ impl Machine {
                     self.advertise(n, ours, out);
                 }
             }
-            State::Master { .. } => {
+            State::Master { replaced, .. } => {
+                // That master may not know that it was replaced: its clock stood still, or its link was blocked. An
+                // advert makes it announce the addresses.
+                let answers = i.answer_higher || *replaced == Some(from);
                 log::info!("({name}) Master received advert from {from} with higher priority {theirs}, ours {ours}");
                 self.changed |= running.follow(i, &heard);
-                if i.answer_higher && !running.manual.is_leaving {
+                if answers && !running.manual.is_leaving {
                     self.advertise(n, ours, out);
                 }
                 for member in self.together(n) {
@@ -118,6 +122,7 @@ impl Machine {
                         self.be_backup(now, member, out);
                     }
                 }
+                self.watch_master(now, n, &heard, out);
             }
         }
     }

@@ -73,6 +73,7 @@ impl Machine {
     pub(super) fn note_usual(&mut self, n: usize, heard: &Heard, bytes: &[u8]) {
         let (i, running) = (&self.config.instances[n], &mut self.running[n]);
         let follows = heard.priority >= running.priority || (heard.priority > 0 && !i.preempt);
+        let follows = follows && running.manual.standby().is_none_or(|master| heard.priority >= master);
         let is_alone = self.config.instances.iter().filter(|other| other.id == i.id).count() == 1;
         let is_usual = follows && is_alone && heard.sequence.is_none() && matches!(running.state, State::Backup { .. });
         running.usual = is_usual.then(|| bytes.to_vec());
@@ -114,10 +115,20 @@ impl Machine {
     #[inline(always)]
     fn repeat_adverts(&mut self, now: Instant, driver: &mut impl Again) {
         for (i, running) in self.config.instances.iter().zip(&mut self.running) {
-            let (State::Master { advert, renew, .. }, Some(routine)) = (&mut running.state, &running.routine) else {
+            let (
+                State::Master {
+                    advert,
+                    renew,
+                    announce,
+                    ..
+                },
+                Some(routine),
+            ) = (&mut running.state, &running.routine)
+            else {
                 continue;
             };
             if now >= *advert {
+                announce.note_advert(now, *advert, i);
                 (*advert, *renew) = (now + i.interval, now);
                 running.counts.sent += 1;
                 for (to, packet) in &routine.packets {

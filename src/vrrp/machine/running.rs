@@ -1,6 +1,7 @@
 //! The runtime state and timers of one instance.
 
 use super::history::History;
+use super::own_interface::SourceAddress;
 use super::switchover::Manual;
 use super::{Role, Routine};
 use crate::conf::{Announcing, Instance};
@@ -30,12 +31,16 @@ pub(super) enum State {
         announce: Series,
         /// The time of the last response to another host's claim.
         answered: Instant,
+        /// The master whose silence has caused this one to take over.
+        replaced: Option<IpAddr>,
     },
 }
 
 /// The pending announcements.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Series {
+    /// The end of a pause that has not been followed by announcements yet.
+    resumed: Option<Instant>,
     pub again: Option<(Instant, u32)>,
     pub refresh: Option<Instant>,
 }
@@ -43,16 +48,29 @@ pub(super) struct Series {
 impl Series {
     pub fn begin(now: Instant, a: &Announcing) -> Self {
         Self {
+            resumed: None,
             again: (!a.delay.is_zero()).then(|| (now + a.delay, a.repeat)),
             refresh: a.refresh.map(|every| now + every),
         }
     }
 
+    /// Begins again if an advert that was `due` has missed a whole interval. A backup may have taken over meanwhile, and
+    /// clients would keep its MAC address.
+    #[inline(always)]
+    pub fn note_advert(&mut self, now: Instant, due: Instant, i: &Instance) {
+        if now >= due + i.interval {
+            *self = Self {
+                resumed: Some(now),
+                ..Self::begin(now, &i.announcing)
+            };
+        }
+    }
+
     /// Returns the number of announcements to send now.
     pub fn due(&mut self, now: Instant, a: &Announcing) -> u32 {
-        let mut times = 0;
+        let mut times = self.resumed.take().map_or(0, |_| a.repeat);
         if let Some((_, n)) = self.again.take_if(|(at, _)| now >= *at) {
-            times = n;
+            times = times.max(n);
         }
         if let (Some(at), Some(every)) = (&mut self.refresh, a.refresh)
             && now >= *at
@@ -64,8 +82,8 @@ impl Series {
     }
 
     pub fn deadline(&self) -> Instant {
-        let again = self.again.map_or(Instant::NEVER, |(at, _)| at);
-        again.min(self.refresh.unwrap_or(Instant::NEVER))
+        let all = [self.resumed, self.again.map(|(at, _)| at), self.refresh];
+        all.into_iter().flatten().min().unwrap_or(Instant::NEVER)
     }
 }
 
@@ -97,7 +115,10 @@ pub(super) struct Running {
     /// The priority after the tracking adjustments, and how much of it failed checks have taken away.
     pub tracked_priority: u8,
     pub loss: u8,
+    /// The sum of the tracking adjustments.
+    pub adjustment: i64,
     pub manual: Manual,
+    pub source: SourceAddress,
     /// The advert interval of the last master seen. Version 3 bases its timeout on this value.
     pub master_interval: Duration,
     pub numbers: Numbers,
@@ -129,7 +150,9 @@ impl Running {
             priority: i.priority,
             tracked_priority: i.priority,
             loss: 0,
+            adjustment: 0,
             manual: Manual::default(),
+            source: SourceAddress::default(),
             master_interval: i.interval,
             numbers: Numbers::default(),
             sequences: Map::new(),

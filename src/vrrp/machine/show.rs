@@ -14,13 +14,14 @@ impl Running {
 impl Machine {
     /// Returns the status of all instances, for `cl_status status`.
     pub fn status(&self) -> Vec<Instance> {
-        let all = self.config.instances.iter().zip(&self.running);
-        let all = all.map(|(i, running)| {
+        let all = self.config.instances.iter().zip(&self.running).enumerate();
+        let all = all.map(|(n, (i, running))| {
             let state = State::parse(running.word()).unwrap_or_default();
             let master = running.master.filter(|_| state == State::Backup);
             let refused = running.refused.as_ref().filter(|_| running.refused_until.is_some());
             Instance {
                 name: i.name.clone(),
+                group: self.group_of(n).map(|group| group.name.clone()),
                 state,
                 interface: i.interface.clone(),
                 id: i.id.into(),
@@ -31,7 +32,8 @@ impl Machine {
                 request_failure: running.manual.answer.1.map(str::to_owned),
                 switch: match running.manual.switch {
                     _ if running.manual.is_leaving => vrrp::Switch::Leaving,
-                    Some(Switch::Standby) => vrrp::Switch::Standby,
+                    _ if self.is_in_maintenance => vrrp::Switch::Maintenance,
+                    Some(Switch::Standby { .. }) => vrrp::Switch::Standby,
                     Some(Switch::Raised(_)) => vrrp::Switch::Takeover,
                     None => vrrp::Switch::None,
                 },

@@ -1,23 +1,28 @@
-//! hb_standby and hb_takeover. They change only this host's priority, so they work with any peer.
+//! hb_standby, hb_takeover and hb_maintenance. They change only this host's priority, so they work with any peer.
 //!
 //! A master that goes into standby sends priority 0 and pauses its adverts, but keeps its addresses until another
 //! router advertises. Clients therefore lose nothing, even if there is no other router.
+//!
+//! A move holds only until anything gets worse on the master. All routers then use their configured priorities again,
+//! so a failed check has the effect that the files describe.
 
-use super::running::State;
+use super::running::{Running, State};
 use super::{Action, Machine, all};
-use ha_base::sorted::Set;
+use crate::packet::Heard;
+use ha_base::sorted::{Map, Set};
 use ha_base::status::vrrp::{Request, Verb};
 use ha_base::time::{Duration, Instant};
 
 /// The highest priority that is not reserved for the address owner.
 const HIGHEST: u8 = 254;
+const LOWEST: u8 = 1;
 
 /// A change to an instance's priority.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Switch {
-    /// The priority is 1, so the instance is master only if no other router can be.
-    Standby,
-    /// The priority is at least this, less the weights of failed checks. It ends when the instance stops being master.
+    /// The priority is 1, until a master advertises less than `master`, which is the most that it has advertised.
+    Standby { master: u8 },
+    /// The priority is at least this, until a tracked object gets worse or the instance stops being master.
     Raised(u8),
 }
 
@@ -31,36 +36,57 @@ pub(super) struct Manual {
     pub answer: (u64, Option<&'static str>),
 }
 
-impl Manual {
-    /// Returns the priority to advertise. `tracked` is the usual one, which failed checks have lowered by `loss`.
-    pub fn priority(&self, tracked: u8, loss: u8) -> u8 {
-        match self.switch {
-            _ if self.is_leaving => 1,
-            Some(Switch::Standby) => 1,
-            Some(Switch::Raised(to)) => to.saturating_sub(loss).max(tracked),
-            None => tracked,
-        }
-    }
+/// What survives a restart.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Standbys {
+    /// Whether hb_maintenance has put the host into standby.
+    pub of_host: bool,
+    /// The instances that hb_standby has moved away, each with the priority of its master.
+    pub of_instances: Map<String, u8>,
+}
 
+impl Manual {
     /// The instance is no longer master.
     pub fn has_left(&mut self) {
-        let is_standby = std::mem::take(&mut self.is_leaving) || self.switch == Some(Switch::Standby);
-        self.switch = is_standby.then_some(Switch::Standby);
+        self.switch = std::mem::take(&mut self.is_leaving).then_some(Switch::Standby { master: LOWEST });
+    }
+
+    /// The priority of the master, if the instance is in standby.
+    pub fn standby(&self) -> Option<u8> {
+        match self.switch {
+            Some(Switch::Standby { master }) => Some(master),
+            Some(Switch::Raised(_)) | None => None,
+        }
     }
 }
 
 impl Machine {
-    /// The names of the instances that are in standby.
-    pub fn standbys(&self) -> Vec<String> {
+    /// Returns the priority to advertise.
+    pub(super) fn effective_priority(&self, n: usize) -> u8 {
+        let running = &self.running[n];
+        match running.manual.switch {
+            _ if running.manual.is_leaving || self.is_in_maintenance => LOWEST,
+            Some(Switch::Standby { .. }) => LOWEST,
+            Some(Switch::Raised(to)) => to.max(running.tracked_priority),
+            None => running.tracked_priority,
+        }
+    }
+
+    pub fn standbys(&self) -> Standbys {
         let all = self.config.instances.iter().zip(&self.running);
-        let all = all.filter(|(_, running)| running.manual.switch == Some(Switch::Standby));
-        all.map(|(i, _)| i.name.clone()).collect()
+        let all = all.filter_map(|(i, running)| Some((i.name.clone(), running.manual.standby()?)));
+        Standbys {
+            of_host: self.is_in_maintenance,
+            of_instances: all.collect(),
+        }
     }
 
     /// Restores the standbys of an earlier run. Call this before the first event.
-    pub fn restore(&mut self, standbys: &[String]) {
+    pub fn restore(&mut self, standbys: &Standbys) {
+        self.is_in_maintenance = standbys.of_host;
         for (i, running) in self.config.instances.iter().zip(&mut self.running) {
-            running.manual.switch = standbys.contains(&i.name).then_some(Switch::Standby);
+            let master = standbys.of_instances.get(&i.name).copied();
+            running.manual.switch = master.map(|master| Switch::Standby { master });
         }
     }
 
@@ -97,13 +123,17 @@ impl Machine {
                         self.resume(now, m, self.bid(m));
                         taken.insert(m);
                     }
+                    Verb::Maintenance | Verb::Online => {
+                        self.resume(now, m, None);
+                        self.is_in_maintenance = request.verb == Verb::Maintenance;
+                    }
                 }
             }
         }
         self.changed = true;
         self.judge_all(now, out);
         for n in taken {
-            if matches!(self.running[n].state, State::Backup { .. }) {
+            if matches!(self.running[n].state, State::Backup { .. }) && !self.is_in_maintenance {
                 self.be_master(now, n, out);
             }
         }
@@ -114,6 +144,10 @@ impl Machine {
         match (verb, running.state, running.master) {
             (Verb::Standby, ..) if all(&self.config.instances[n]).any(|a| self.has(&a.ip)) => {
                 Some("a virtual IP is an address of this host")
+            }
+            (Verb::Maintenance, ..) if self.masters().next().is_some() => Some("this host is still a master"),
+            (Verb::Takeover, ..) if self.is_in_maintenance => {
+                Some("this host is in standby; run hb_maintenance online first")
             }
             (Verb::Takeover, State::Fault, _) => Some("it is in the FAULT state; see cl_status status"),
             (Verb::Takeover, State::Waiting, _) | (Verb::Takeover, State::Backup { ready: false, .. }, None) => {
@@ -136,7 +170,10 @@ impl Machine {
             (State::Backup { .. }, Some((_, theirs))) => {
                 (theirs >= running.tracked_priority).then(|| Switch::Raised(theirs + 1))
             }
-            _ => running.manual.switch.filter(|switch| *switch != Switch::Standby),
+            _ => running
+                .manual
+                .switch
+                .filter(|switch| matches!(switch, Switch::Raised(_))),
         }
     }
 
@@ -148,7 +185,10 @@ impl Machine {
                 (*advert, running.manual.is_leaving) = (pause_until, true);
                 self.advertise(n, 0, out);
             }
-            State::Waiting | State::Fault | State::Backup { .. } => running.manual.switch = Some(Switch::Standby),
+            State::Waiting | State::Fault | State::Backup { .. } => {
+                let master = running.master.map_or(LOWEST, |(_, priority)| priority);
+                running.manual.switch = Some(Switch::Standby { master });
+            }
         }
     }
 
@@ -158,6 +198,51 @@ impl Machine {
         (running.manual.switch, running.manual.is_leaving) = (switch, false);
         if let State::Master { advert, .. } = &mut running.state {
             *advert = now;
+        }
+    }
+
+    /// Ends a standby if the priority in an advert has fallen, or makes the standby needless.
+    pub(super) fn watch_master(&mut self, now: Instant, n: usize, heard: &Heard, out: &mut Vec<Action>) {
+        let Some(before) = self.running[n].manual.standby() else {
+            return;
+        };
+        let theirs = heard.priority;
+        // The loser of an election sends one advert, so a new sender counts only from its second.
+        let is_master = self.running[n].master.is_some_and(|(ip, _)| ip == heard.from);
+        if theirs == 0 || (theirs < before && is_master) {
+            self.end_standby(now, n, "the master's priority has fallen", out);
+        } else if theirs > before {
+            self.running[n].manual.switch = Some(Switch::Standby { master: theirs });
+            self.changed = true;
+            let is_outranked = |running: &Running| {
+                let best = running.tracked_priority.saturating_add(running.loss);
+                running.manual.standby().is_none_or(|master| master >= best)
+            };
+            if self.together(n).iter().all(|m| is_outranked(&self.running[*m])) {
+                self.end_standby(now, n, "the master's priority is high enough without it", out);
+            }
+        }
+    }
+
+    /// Ends the standby of the instance and the rest of its sync group.
+    pub(super) fn end_standby(&mut self, now: Instant, n: usize, why: &str, out: &mut Vec<Action>) {
+        let mut members = self.together(n);
+        members.retain(|m| self.running[*m].manual.standby().is_some());
+        for m in &members {
+            log::info!("({}) standby ended: {why}", self.config.instances[*m].name);
+            self.running[*m].manual.switch = None;
+        }
+        if !members.is_empty() {
+            self.changed = true;
+            self.judge_all(now, out);
+        }
+    }
+
+    /// Ends the raised priority of the instance and the rest of its sync group.
+    pub(super) fn end_raises(&mut self, n: usize) {
+        for m in self.together(n) {
+            let switch = &mut self.running[m].manual.switch;
+            self.changed |= switch.take_if(|switch| matches!(switch, Switch::Raised(_))).is_some();
         }
     }
 

@@ -59,6 +59,7 @@ impl Simulation {
                     name, change, priority, ..
                 }) => match change {
                     Change::Entered(role) => format!("{name} {}", role.as_str()),
+                    Change::Kept(role) => format!("{name} still {}", role.as_str()),
                     Change::LowerPriorityHeard => "lower".to_owned(),
                     Change::Priority { .. } => format!("priority {priority}"),
                 },
@@ -371,7 +372,7 @@ fn a_lease_is_renewed_with_every_advert_and_ends_within_an_interval_of_the_takeo
 }
 
 #[test]
-fn an_instance_that_has_lost_the_address_to_which_its_peers_send_is_in_fault() {
+fn a_master_is_in_fault_if_its_source_address_stays_away_for_three_intervals() {
     const NEW: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 3);
     let unicast = |source| format!("unicast_src_ip {source}\nunicast_peer {{\n10.0.0.2\n}}");
     #[rustfmt::skip]
@@ -388,10 +389,23 @@ fn an_instance_that_has_lost_the_address_to_which_its_peers_send_is_in_fault() {
     for (lines, addresses, in_fault) in table {
         let mut sim = Simulation::new(config(&lines, ""));
         sim.until(4000, None);
+        sim.told.clear();
         sim.interface_with(true, addresses);
-        assert_eq!(sim.machine.masters().count() == 0, in_fault, "{lines} {addresses:?}");
+        sim.until(6900, None);
+        assert_eq!(
+            sim.told.iter().filter(|t| t.ends_with("advert 128")).count(),
+            3,
+            "{lines}"
+        );
         sim.interface(true);
         sim.until(8000, None);
+        sim.expect(&[]);
+        sim.interface_with(true, addresses);
+        sim.until(11_000, None);
+        assert_eq!(sim.machine.masters().count() == 0, in_fault, "{lines} {addresses:?}");
+        assert_eq!(sim.told.contains(&"11000 advert 0".to_owned()), in_fault, "{lines}");
+        sim.interface(true);
+        sim.until(15_000, None);
         assert_eq!(sim.machine.masters().count(), 1, "{lines} {addresses:?}");
     }
 }
@@ -411,18 +425,21 @@ fn a_master_in_standby_keeps_its_addresses_until_another_router_advertises() {
     sim.request(Verb::Standby);
     sim.until(9000, None);
     sim.expect(&["4000 advert 0"]);
-    assert_eq!((sim.machine.masters().count(), sim.machine.standbys()), (1, vec![]));
+    assert_eq!(
+        (sim.machine.masters().count(), sim.machine.standbys()),
+        (1, Standbys::default())
+    );
     sim.request(Verb::Standby);
     sim.until(20_000, Some(100));
     sim.expect(&["9000 advert 0", "10000 withdraw", "10000 V BACKUP"]);
     // It still takes over from a master that has died.
     sim.until(24_500, None);
-    sim.expect(&["23997 advert 1", "23997 announce 5", "23997 V MASTER"]);
+    sim.expect(&["23997 announce 5", "23997 V MASTER"]);
 }
 
 #[test]
-fn a_takeover_outbids_the_master_by_one_so_that_a_failed_script_still_counts() {
-    for (theirs, priority, after_failure) in [(200, 201, 101), (100, 128, 28)] {
+fn a_takeover_outbids_the_master_until_a_script_fails() {
+    for (theirs, priority, after_failure) in [(200, 201, 28), (100, 128, 28)] {
         let mut sim = Simulation::new(config("nopreempt\ntrack_script {\ns\n}", ""));
         sim.until(5000, Some(theirs));
         sim.request(Verb::Takeover);
@@ -499,4 +516,47 @@ fn only_a_silent_master_or_a_fault_counts_as_a_failover() {
         sim.interface(false);
         assert_eq!(sim.machine.status()[0].failovers, count + 1);
     }
+}
+
+#[test]
+fn a_master_announces_its_addresses_after_a_pause() {
+    for (pause, expected) in [(900, &[][..]), (6000, &["16500 announce 5", "21500 announce 5"])] {
+        let mut sim = Simulation::new(config("", ""));
+        sim.until(10_499, None);
+        sim.told.clear();
+        sim.now = 10_500 + pause;
+        sim.until(30_000, None);
+        sim.expect(expected);
+    }
+}
+
+#[test]
+fn a_master_that_was_silent_is_told_that_it_had_been_replaced() {
+    for (last_priority, answers) in [(200, true), (0, false)] {
+        let mut sim = Simulation::new(config("", ""));
+        sim.hear(200);
+        sim.hear(last_priority);
+        sim.until(8000, None);
+        sim.told.clear();
+        sim.hear(200);
+        assert_eq!(sim.told.contains(&"8000 advert 128".to_owned()), answers);
+        sim.expect(&["8000 withdraw", "8000 V BACKUP"]);
+    }
+}
+
+#[test]
+fn a_host_in_maintenance_takes_nothing_over_until_it_is_online() {
+    let mut sim = Simulation::new(config("", ""));
+    sim.until(4000, None);
+    assert!(sim.request(Verb::Maintenance).is_some());
+    sim.until(6000, Some(200));
+    assert_eq!(sim.request(Verb::Maintenance), None);
+    assert!(sim.request(Verb::Takeover).is_some());
+    sim.request(Verb::Failback);
+    sim.until(20_000, None);
+    let status = sim.machine.status().remove(0);
+    assert_eq!((status.state.as_str(), status.master), ("BACKUP", None));
+    sim.request(Verb::Online);
+    sim.until(24_000, None);
+    assert_eq!(sim.machine.masters().count(), 1);
 }

@@ -1,5 +1,6 @@
 //! The main thread, which receives adverts, runs the state machine, sends adverts and manages addresses.
 
+use super::Options;
 use super::accept::{self, AcceptFilter};
 use super::addresses::Addresses;
 use super::dumps::{self, Dump, SIGNAL_CLEAR, SIGNAL_JSON};
@@ -15,10 +16,10 @@ use super::status_file::{self, Part};
 use super::sysctls::Sysctls;
 use super::vmacs::Vmacs;
 use super::worker::{News, Worker, WorkerOrder};
-use super::{CHECK_EVERY, Options};
 use crate::conf::{Address, Config};
 use crate::machine::tracking::{Source, Status};
 use crate::machine::{self, Action, Again, Event, Machine, SLICE};
+use crate::stall::{OBSERVE_EVERY, Stall};
 use ha_address::Survey;
 use ha_base::problem::Condition;
 use ha_base::time::{Duration, Instant};
@@ -66,6 +67,7 @@ pub struct Daemon {
     watch: Option<Watch>,
     /// The host's own addresses that an instance with priority 255 advertises. They are never removed.
     own: BTreeSet<IpAddr>,
+    stall: Stall,
     /// Whether the worker thread is hung, and that has been logged.
     hangs: bool,
 }
@@ -132,7 +134,7 @@ impl Daemon {
             );
             return Ok(None);
         }
-        let pid_files = PidFiles::new(&options, &loaded.config);
+        let mut pid_files = PidFiles::new(&options, &loaded.config);
         if loaded.startup.is_some() {
             // No second daemon may start while the script is running.
             pid_files.write();
@@ -189,6 +191,7 @@ impl Daemon {
             next_heir: Instant::default(),
             watch: None,
             own,
+            stall: Stall::default(),
             hangs: false,
             next_refresh: Instant::NEVER,
             options,
@@ -250,7 +253,7 @@ impl Daemon {
             let checks = if self.machine.config().scripts.is_empty() {
                 Instant::NEVER
             } else {
-                ha_sys::now() + CHECK_EVERY
+                ha_sys::now() + OBSERVE_EVERY
             };
             let heir = match self.heir {
                 None if !self.machine.config().instances.is_empty() => self.next_heir,
@@ -378,7 +381,7 @@ impl Daemon {
 
     /// Treats scripts as failed while the worker thread is hung, as if they had timed out.
     fn check_scripts(&mut self) {
-        let hangs = self.worker.hangs(ha_sys::now());
+        let hangs = self.stall.observe(ha_sys::now(), self.worker.due());
         if hangs == self.hangs {
             return;
         }

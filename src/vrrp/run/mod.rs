@@ -82,8 +82,6 @@ const NAME: &str = "keepalived";
 /// How long to wait for a background daemon to write its PID file.
 const START_WITHIN: Duration = Duration::from_secs(30);
 const PID_FILES_WITHIN: Duration = Duration::from_secs(5);
-/// The interval for checking that the worker thread is responsive.
-const CHECK_EVERY: Duration = Duration::from_secs(1);
 const LAST_LINES_WITHIN: Duration = Duration::from_secs(1);
 
 /// The `-P` and `-C` options.

@@ -69,7 +69,7 @@ impl Notifier {
             other => other,
         };
         let word = match *change {
-            Change::Entered(role) => reported(role).as_str(),
+            Change::Entered(role) | Change::Kept(role) => reported(role).as_str(),
             Change::LowerPriorityHeard => "MASTER_RX_LOWER_PRI",
             Change::Priority { is_master: true } => "MASTER_PRIORITY",
             Change::Priority { is_master: false } => "BACKUP_PRIORITY",
@@ -83,7 +83,7 @@ impl Notifier {
             (Change::LowerPriorityHeard, Some(call)) if !self.commands.waits(&title) => {
                 return self.commands.queue(subject, title, call, &[]);
             }
-            (Change::LowerPriorityHeard | Change::Priority { .. }, _) => return,
+            (Change::Kept(_) | Change::LowerPriorityHeard | Change::Priority { .. }, _) => return,
         };
         let own = match role {
             Role::Master => &calls.master,

@@ -1,14 +1,19 @@
 //! The PID files, which have the same names as keepalived's. All of them contain the same process ID.
+//!
+//! They keep a second daemon from starting. keepalived 2.2 reads them, and 2.3 tests their locks.
 
 use super::Options;
 use crate::conf::Config;
 use ha_base::paths;
-use ha_sys::files::put;
+use ha_sys::files::{put, write_lock};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 #[derive(Debug)]
-pub struct PidFiles(Vec<PathBuf>);
+pub struct PidFiles {
+    paths: Vec<PathBuf>,
+    locks: Vec<fs::File>,
+}
 
 impl PidFiles {
     pub fn new(options: &Options, config: &Config) -> Self {
@@ -30,12 +35,15 @@ impl PidFiles {
             .into_iter()
             .zip(defaults)
             .map(|(given, default)| given.clone().unwrap_or(default));
-        Self(both.chain(options.checkers_pid_file.clone()).collect())
+        Self {
+            paths: both.chain(options.checkers_pid_file.clone()).collect(),
+            locks: Vec::new(),
+        }
     }
 
     /// Returns the PID in the files, if it belongs to a running hb_vrrp or keepalived.
     pub fn running(&self) -> Option<u32> {
-        self.0.iter().filter_map(|file| pid_in(file)).find(|pid| {
+        self.paths.iter().filter_map(|file| pid_in(file)).find(|pid| {
             let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
             *pid != std::process::id() && ["hb_vrrp", "keepalived"].contains(&name.trim())
         })
@@ -43,25 +51,26 @@ impl PidFiles {
 
     /// Whether every file contains this PID.
     pub fn all_contain(&self, pid: u32) -> bool {
-        self.0.iter().all(|file| pid_in(file) == Some(pid))
+        self.paths.iter().all(|file| pid_in(file) == Some(pid))
     }
 
-    pub fn write(&self) {
-        for file in &self.0 {
+    pub fn write(&mut self) {
+        for file in &self.paths {
             let directory = file
                 .parent()
                 .filter(|_| file.starts_with(paths::run().join("keepalived")));
             let written = directory
                 .map_or(Ok(()), fs::create_dir_all)
                 .and_then(|()| put(file, format!("{}\n", std::process::id()).as_bytes(), 0o644, true));
-            if let Err(e) = written {
-                log::warn!("cannot write pid file {}: {e}", file.display());
+            match written.and_then(|()| write_lock(file)) {
+                Ok(lock) => self.locks.push(lock),
+                Err(e) => log::warn!("cannot write pid file {}: {e}", file.display()),
             }
         }
     }
 
     pub fn remove(&self) {
-        for file in &self.0 {
+        for file in &self.paths {
             let _ = fs::remove_file(file);
         }
     }

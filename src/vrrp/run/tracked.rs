@@ -20,6 +20,9 @@ use std::path::Path;
 /// The polling interval for processes and files.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
+/// If a timer fires this late, the process or the machine has been paused.
+const PAUSE: Duration = Duration::from_millis(200);
+
 pub struct Tracked {
     jobs: Jobs,
     last: u64,
@@ -30,6 +33,8 @@ pub struct Tracked {
     /// The last value read from each file.
     values: Map<String, i64>,
     inspect: Instant,
+    /// The end of the last pause.
+    resumed: Instant,
 }
 
 fn of_script(name: &str, check: &Check) -> Option<(Source, Status)> {
@@ -58,6 +63,7 @@ impl Tracked {
             processes: Processes::default(),
             values: Map::new(),
             inspect: Instant::NEVER,
+            resumed: Instant::default(),
         }
     }
 
@@ -105,6 +111,9 @@ impl Tracked {
 
     /// Runs the checks that are due, and returns the changes.
     pub fn turn(&mut self, now: Instant, loaded: &Loaded) -> Vec<(Source, Status)> {
+        if !self.running.is_empty() && now - self.deadline() > PAUSE {
+            self.resumed = now;
+        }
         for (script, call) in &loaded.scripts {
             if self.checks.get_mut(&script.name).is_some_and(|check| check.begins(now)) {
                 let limit = script.timeout.unwrap_or(script.interval);
@@ -131,6 +140,11 @@ impl Tracked {
     fn ended(&mut self, now: Instant, ended: &Ended) -> Option<(Source, Status)> {
         let name = self.running.remove(&ended.job)?;
         let (check, exit) = (self.checks.get_mut(&name)?, &ended.outcome.exit);
+        let was_paused = now - self.resumed < ended.outcome.took;
+        if *exit == Exit::TimedOut && was_paused && check.repeats_after_pause(now) {
+            log::info!("VRRP_Script({name}) timed out while this host was paused; running it again");
+            return None;
+        }
         let how = match exit {
             Exit::Code(0) => "succeeded".to_owned(),
             Exit::Code(code) => format!("failed (exited with status {code})"),

@@ -11,7 +11,7 @@ use super::routes::Routes;
 use super::status_file::{self, Part};
 use super::tracked::Tracked;
 use crate::machine::tracking::{Source, Status};
-use crate::machine::{Change, Notice, Role};
+use crate::machine::{Change, Notice, Role, Standbys};
 use ha_base::problem::Condition;
 use ha_base::sorted::Map;
 use ha_base::status::vrrp::Request;
@@ -33,16 +33,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 const PAUSE: Duration = Duration::from_secs(1);
 /// The maximum number of queued requests while the thread is hung. Beyond this, the oldest are dropped.
 const MOST_ORDERS: usize = 1000;
-/// If an iteration is late or runs for this long, the thread is considered hung on a disk or name service.
-const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub enum WorkerOrder {
     /// Reload the configuration.
     Load,
     Tell(Notice),
-    /// Record the instances that are in standby.
-    Save(Vec<String>),
+    Save(Standbys),
     /// Write a dump that was requested by a signal.
     Write {
         path: PathBuf,
@@ -109,9 +106,9 @@ impl Worker {
         self.bell.as_fd()
     }
 
-    /// Whether the thread is blocked, and therefore cannot run scripts.
-    pub fn hangs(&self, now: Instant) -> bool {
-        now > Instant::from_millis(self.due.load(Ordering::Relaxed)) + PATIENCE
+    /// When the thread's next iteration is due, or when the current one began.
+    pub fn due(&self) -> Instant {
+        Instant::from_millis(self.due.load(Ordering::Relaxed))
     }
 
     pub fn order(&self, order: WorkerOrder) {

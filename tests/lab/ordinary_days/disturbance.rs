@@ -19,6 +19,21 @@ const OWN_SYSLOG: &str =
     mount --bind /run/dev /dev; busybox syslogd -n -O /dev/null >/dev/null 2>&1 & echo $! >/run/syslog.pid
     until [ -S /dev/log ]; do sleep 0.1; done";
 
+/// What a disturbance needs to know of the daemon.
+#[derive(Clone, Copy, Debug)]
+pub struct Daemon {
+    /// Part of the title of its process.
+    pub title: &'static str,
+    pub reload: &'static str,
+}
+
+impl Daemon {
+    pub const HEARTBEAT: Self = Self {
+        title: "master",
+        reload: "heartbeat -r",
+    };
+}
+
 /// Times are in seconds.
 #[derive(Clone, Copy, Debug)]
 pub enum Disturbance {
@@ -82,7 +97,8 @@ impl Disturbance {
     }
 
     /// Returns when the disturbance is over.
-    pub fn cause(self, c: &Cluster, control_group: &Group) {
+    pub fn cause(self, c: &Cluster, control_group: &Group, daemon: Daemon) {
+        let reload = daemon.reload;
         let on_owner = |script: &str| drop(c.shell("a", &format!("set -e; {script}")).good(script));
         match self {
             Self::Pause(nodes, seconds) => pause(c, nodes, seconds),
@@ -103,16 +119,16 @@ impl Disturbance {
                  chain o { type filter hook output priority 0; policy drop; }; }'; sleep 2; nft flush ruleset",
             ),
             Self::FrozenDisk => on_owner("fsfreeze -f /run/disk; sleep 20; fsfreeze -u /run/disk"),
-            Self::FullDisk => on_owner(
-                "mv /var/log/ha-log /var/log/old; cat /dev/zero >/var/log/full || :; heartbeat -r; sleep 15; rm /var/log/full",
-            ),
-            Self::BlockedSyslog => on_owner(
-                "kill -STOP $(cat /run/syslog.pid); yes | timeout 1 logger || :; heartbeat -r; sleep 17; kill -CONT $(cat /run/syslog.pid)",
-            ),
+            Self::FullDisk => on_owner(&format!(
+                "mv /var/log/ha-log /var/log/old; cat /dev/zero >/var/log/full || :; {reload}; sleep 15; rm /var/log/full",
+            )),
+            Self::BlockedSyslog => on_owner(&format!(
+                "kill -STOP $(cat /run/syslog.pid); yes | timeout 1 logger || :; {reload}; sleep 17; kill -CONT $(cat /run/syslog.pid)",
+            )),
             Self::NoForks => shortage(
                 c,
                 "a",
-                "master",
+                daemon.title,
                 control_group,
                 Shortage::Processes,
                 0,

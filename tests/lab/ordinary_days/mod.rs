@@ -1,12 +1,15 @@
 //! Disturbances that must cause no needless restart, move or reset. A client's open TCP connection is the judge.
 
 mod disturbance;
+mod routers;
 pub mod site;
 
 use crate::cluster::skipped;
 use crate::shortage::Group;
 use crate::witness::{Mode, was_reset, writer};
+use disturbance::Daemon;
 use disturbance::Disturbance::{self, *};
+use routers::Router;
 use site::{Connection, NODES};
 use std::thread;
 use std::time::Duration;
@@ -26,30 +29,32 @@ const STANDBY: &[&str] = &["b"];
 /// For each of the [`SITES`]: `k` if the connection is kept, and `-` if the service may be restarted or moved.
 /// With `s`, the owner's service keeps running, but the standby has the address too, and may reset the connection.
 /// Deadtime is 5 s. In every row with a `-`, Pacemaker 2.1.5 restarts the service too.
+///
+/// The last column is hb_vrrp, with the same timeout and `nopreempt`. keepalived runs beside it, and must do no better.
 #[rustfmt::skip]
 const TABLE: [(Disturbance, &str); 22] = [
-    (Pause(OWNER, 4),       "kkkk"),
-    (Cut(&NODES, 4),        "kkkk"),
-    (Pause(&NODES, 4),      "kkkk"),
-    (Pause(OWNER, 6),       "-k-k"),
-    (Pause(&NODES, 10),     "kkkk"),
-    (Pause(STANDBY, 10),    "kkkk"),
-    (Cut(&NODES, 6),        "s---"),
-    (Cut(&NODES, 60),       "s---"),
-    (NoCarrier(&NODES, 15), "--k-"),
-    (SpanningTree,          "----"),
-    (Cut(STANDBY, 30),      "sk-k"),
-    (NoCarrier(OWNER, 1),   "kkkk"),
-    (NoCarrier(OWNER, 3),   "kkkk"),
-    (DeletedAddress,        "kk--"),
-    (FlushedAddresses,      "kk--"),
-    (FirewallReload,        "kkkk"),
-    (FrozenDisk,            "kkkk"),
-    (FullDisk,              "kkkk"),
-    (BlockedSyslog,         "kkkk"),
-    (NoForks,               "kkkk"),
-    (HungCheck,             "kk--"),
-    (ClockSteps,            "kkkk"),
+    (Pause(OWNER, 4),       "kkkk k"),
+    (Cut(&NODES, 4),        "kkkk k"),
+    (Pause(&NODES, 4),      "kkkk k"),
+    (Pause(OWNER, 6),       "-k-k -"),
+    (Pause(&NODES, 10),     "kkkk k"),
+    (Pause(STANDBY, 10),    "kkkk k"),
+    (Cut(&NODES, 6),        "s--- k"),
+    (Cut(&NODES, 60),       "s--- k"),
+    (NoCarrier(&NODES, 15), "--k- -"),
+    (SpanningTree,          "---- -"),
+    (Cut(STANDBY, 30),      "sk-k k"),
+    (NoCarrier(OWNER, 1),   "kkkk -"),
+    (NoCarrier(OWNER, 3),   "kkkk -"),
+    (DeletedAddress,        "kk-- k"),
+    (FlushedAddresses,      "kk-- k"),
+    (FirewallReload,        "kkkk k"),
+    (FrozenDisk,            "kkkk k"),
+    (FullDisk,              "kkkk k"),
+    (BlockedSyslog,         "kkkk k"),
+    (NoForks,               "kkkk k"),
+    (HungCheck,             "kk-- -"),
+    (ClockSteps,            "kkkk k"),
 ];
 
 fn judge_cell(row: usize, column: usize) {
@@ -64,7 +69,7 @@ fn judge_cell(row: usize, column: usize) {
     };
     let connection = Connection::open(&c, "old");
     let service = writer(&c, "a", "echo");
-    disturbance.cause(&c, &control_group);
+    disturbance.cause(&c, &control_group, Daemon::HEARTBEAT);
     thread::sleep(AFTERMATH);
 
     let what = format!("{disturbance:?}, column {column}");
@@ -97,17 +102,51 @@ fn judge_row(row: usize) {
     });
 }
 
+fn judge_routers(row: usize) {
+    let (disturbance, results) = TABLE[row];
+    let [ours, theirs] = thread::scope(|scope| {
+        let runs = [Router::HbVrrp, Router::Keepalived].map(|router| {
+            scope.spawn(move || routers::run(&format!("day-{row}-r{}", router as u8), router, disturbance))
+        });
+        runs.map(|run| run.join().expect("no panic"))
+    });
+    let Some((ours, theirs)) = ours.zip(theirs) else {
+        return;
+    };
+    println!("{disturbance:?}: hb_vrrp {ours}; keepalived {theirs}");
+    assert!(
+        ours.is_kept || results.ends_with('-'),
+        "{disturbance:?}: {ours}\n{}",
+        ours.logs
+    );
+    assert!(
+        !ours.is_worse_than(&theirs),
+        "{disturbance:?}: {ours} against {theirs}\n{}",
+        ours.logs
+    );
+}
+
+/// `HA_TEST_SEED` selects one row.
+fn judge_rows(judge: fn(usize)) {
+    match std::env::var("HA_TEST_SEED") {
+        Ok(row) => judge(row.parse().expect("the number of a row")),
+        Err(_) => (0..TABLE.len()).for_each(judge),
+    }
+}
+
 #[test]
 fn a_pause_of_both_nodes_keeps_the_connection() {
     judge_row(4);
 }
 
-/// `HA_TEST_SEED` selects one row.
 #[test]
 #[ignore = "long: about 40 s for each row"]
 fn no_disturbance_does_needless_harm() {
-    match std::env::var("HA_TEST_SEED") {
-        Ok(row) => judge_row(row.parse().expect("the number of a row")),
-        Err(_) => (0..TABLE.len()).for_each(judge_row),
-    }
+    judge_rows(judge_row);
+}
+
+#[test]
+#[ignore = "long: about 40 s for each row"]
+fn no_disturbance_harms_hb_vrrp_more_than_keepalived() {
+    judge_rows(judge_routers);
 }

@@ -9,12 +9,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub const NODES: [&str; 2] = ["a", "b"];
-const ECHO: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/ordinary_days/echo.py");
+pub const ECHO: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/ordinary_days/echo.py");
 /// TCP's retransmissions can be a minute apart after a long cut.
 const REPLY_WITHIN: Duration = Duration::from_secs(120);
 
 /// One `status` hangs after /run/hang has been created.
-const SERVICE: &str = r#"#!/bin/sh
+pub const SERVICE: &str = r#"#!/bin/sh
 running() { [ -s /run/echo.pid ] && read -r pid </run/echo.pid && kill -0 "$pid" 2>/dev/null; }
 case $1 in
 start) running || { setsid python3 @ECHO@ serve </dev/null >/dev/null 2>&1 & echo $! >/run/echo.pid; } ;;
@@ -103,17 +103,26 @@ pub struct Connection {
 
 impl Connection {
     pub fn open(c: &Cluster, name: &str) -> Self {
+        let connection = Self::start(c, name);
+        assert!(connection.is_alive(c), "a new connection was lost\n{}", c.lab.logs());
+        connection
+    }
+
+    /// Waits until any node answers, even if the address moves again afterwards.
+    pub fn first_reply(c: &Cluster, name: &str) {
+        Self::start(c, name).is_alive(c);
+    }
+
+    fn start(c: &Cluster, name: &str) -> Self {
         let record = c.lab.plan.directory.join(name);
         let client = c.spawn(
             "client",
             &["python3", ECHO, &VIP.to_string(), &record.display().to_string()],
         );
-        let connection = Self {
+        Self {
             record,
             _client: client,
-        };
-        assert!(connection.is_alive(c), "a new connection was lost\n{}", c.lab.logs());
-        connection
+        }
     }
 
     /// Waits for the next reply.

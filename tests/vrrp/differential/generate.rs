@@ -181,8 +181,11 @@ fn tracking(r: &mut Random) -> Vec<String> {
         ("track_file", "value", 5),
     ] {
         if r.one_in(n) {
-            let line = format!("{name}{}", r.pick(&weights));
-            all.push(r.block(head, &[line]));
+            let mut lines = vec![format!("{name}{}", r.pick(&weights))];
+            if r.one_in(6) {
+                lines.push(format!("{name}{}", r.pick(&weights)));
+            }
+            all.push(r.block(head, &lines));
         }
     }
     all
@@ -343,6 +346,7 @@ fn head(r: &mut Random) -> String {
         global.push(format!(
             "vrrp_notify_fifo /run/fifo {user}\nvrrp_notify_fifo_script /run/reader {user}"
         ));
+        global.extend(r.some(2, &["fifo_write_vrrp_states_on_reload"]));
     }
     let file = [
         "file /run/value".to_owned(),

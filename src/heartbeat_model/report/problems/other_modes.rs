@@ -60,6 +60,10 @@ pub(super) fn vrrp(status: &Status, found: &mut Found) {
         let text = "hb_vrrp is not running: it has been killed or suspended";
         return found.bad(Kind::VrrpStopped, text.to_owned(), None);
     }
+    if status.vrrp.iter().flatten().any(|i| i.switch == Switch::Maintenance) {
+        let text = "VRRP failover is off: this host is in standby; run hb_maintenance online --vrrp when it is ready";
+        found.warning(Kind::Maintenance, text.to_owned(), None);
+    }
     for i in status.vrrp.iter().flatten() {
         let last = daemon.transitions.iter().rev().find(|t| t.subject == i.name);
         let (name, since) = (&i.name, last.map(|t| status.ago(t.time)));
@@ -73,7 +77,9 @@ pub(super) fn vrrp(status: &Status, found: &mut Found) {
                 );
             }
             State::Init | State::Backup if i.master.is_none() => {
-                found.warning(
+                // Otherwise, this host is about to take over.
+                found.add(
+                    i.switch == Switch::Maintenance && i.state == State::Backup,
                     Kind::VrrpNoMaster,
                     format!("VRRP instance {name} has no known master"),
                     since,
@@ -82,7 +88,7 @@ pub(super) fn vrrp(status: &Status, found: &mut Found) {
             State::Init | State::Backup | State::Master => {}
         }
         let switched = match i.switch {
-            Switch::None => None,
+            Switch::None | Switch::Maintenance => None,
             Switch::Leaving | Switch::Standby => Some("is in standby; undo with hb_takeover failback"),
             Switch::Takeover => Some("has a raised priority after hb_takeover; undo with hb_standby failback"),
         };

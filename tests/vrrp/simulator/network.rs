@@ -1,28 +1,27 @@
-//! Two to four machines on a virtual network and clock, some of them keepalived, with cuts, crashes, stops, freezes and
-//! switchovers.
+//! The simulated nodes, their network and their clock.
 
-use crate::original::Original;
-use ha::base::status::vrrp::{Request, Verb};
-use ha::time::{Duration, Instant};
+use super::original::Original;
+use ha::base::status::vrrp::{self, Request, Verb};
+use ha::time::Instant;
 use ha::vrrp::conf::{self, Config, Site};
-use ha::vrrp::machine::{Action, Again, Change, Event, Interface, Machine, Notice, Role};
+use ha::vrrp::machine::tracking::{Source, Status};
+use ha::vrrp::machine::{Action, Again, Change, Event, Interface, Machine, Notice, Role, Standbys};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 
-const SCHEDULES: u64 = 2000;
-/// The time at which faults end.
-const FAULTS_UNTIL: u64 = 40_000;
-/// The end of the run, which leaves time for all nodes to converge.
-const END: u64 = 60_000;
 /// The maximum packet delay, in milliseconds.
-const DELAY: u64 = 10;
+pub const DELAY: u64 = 10;
 
 /// xorshift64*. The same seed gives the same schedule.
-struct Random(u64);
+pub struct Random(u64);
 
 impl Random {
-    fn below(&mut self, n: u64) -> u64 {
+    pub fn new(seed: u64) -> Self {
+        Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
+    }
+
+    pub fn below(&mut self, n: u64) -> u64 {
         self.0 ^= self.0 >> 12;
         self.0 ^= self.0 << 25;
         self.0 ^= self.0 >> 27;
@@ -35,19 +34,23 @@ enum Program {
     Theirs(Box<Original>),
 }
 
-struct Node {
-    config: Config,
-    own: IpAddr,
+pub struct Node {
+    pub config: Config,
+    pub own: IpAddr,
     ours: bool,
     /// `None` if the program is not running.
     program: Option<Program>,
     frozen: bool,
     /// The packets that arrived while the node was frozen.
     inbox: VecDeque<Vec<u8>>,
+    /// Whether the script `check` is failing.
+    pub is_failing: bool,
+    /// What a restart keeps.
+    standbys: Standbys,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Fault {
+pub enum Fault {
     Cut(usize, usize),
     Heal(usize, usize),
     Crash(usize),
@@ -56,6 +59,8 @@ enum Fault {
     Freeze(usize),
     Thaw(usize),
     Request(usize, Verb),
+    /// Whether the node's script fails from now on.
+    Failing(usize, bool),
 }
 
 enum Happening {
@@ -63,13 +68,14 @@ enum Happening {
     Fault(Fault),
 }
 
-struct Network {
-    random: Random,
-    nodes: Vec<Node>,
+pub struct Network {
+    pub random: Random,
+    pub nodes: Vec<Node>,
     cuts: BTreeSet<(usize, usize)>,
     coming: BTreeMap<(u64, u64), Happening>,
     count: u64,
-    trace: Vec<String>,
+    pub trace: Vec<String>,
+    pub now: u64,
 }
 
 fn pair(a: usize, b: usize) -> (usize, usize) {
@@ -111,7 +117,50 @@ impl Again for Repeated {
 }
 
 impl Node {
-    fn start(&mut self, now: Instant) -> Vec<Vec<u8>> {
+    pub fn new(n: usize, text: &str, ours: bool) -> Self {
+        Self {
+            config: config(text),
+            own: Ipv4Addr::new(10, 0, 0, n as u8 + 1).into(),
+            ours,
+            program: None,
+            frozen: false,
+            inbox: VecDeque::new(),
+            is_failing: false,
+            standbys: Standbys::default(),
+        }
+    }
+
+    /// The priority that the file gives the node in its current health.
+    pub fn configured_priority(&self) -> u8 {
+        let weight = self.config.scripts.first().map_or(0, |script| script.weight.value);
+        let adjustment = if self.is_failing { weight.min(0) } else { weight.max(0) };
+        (i32::from(self.config.instances[0].priority) + adjustment) as u8
+    }
+
+    pub fn status(&self) -> Vec<vrrp::Instance> {
+        match &self.program {
+            Some(Program::Ours { machine, .. }) => machine.status(),
+            Some(Program::Theirs(_)) | None => Vec::new(),
+        }
+    }
+
+    fn run_check(&mut self, now: Instant) -> Vec<Vec<u8>> {
+        let priority = self.configured_priority();
+        match &mut self.program {
+            Some(Program::Ours { machine, is_master }) => {
+                let source = Source::Script("check".to_owned());
+                let status = if self.is_failing { Status::Bad } else { Status::Good };
+                sends(machine.handle(now, Event::Status { source, status }), is_master)
+            }
+            Some(Program::Theirs(original)) => {
+                original.set_priority(priority);
+                Vec::new()
+            }
+            None => Vec::new(),
+        }
+    }
+
+    pub fn start(&mut self, now: Instant) -> Vec<Vec<u8>> {
         let Config { instances, .. } = &self.config;
         if !self.ours {
             self.program = Some(Program::Theirs(Box::new(Original::new(
@@ -119,9 +168,10 @@ impl Node {
                 instances[0].clone(),
                 self.own,
             ))));
-            return Vec::new();
+            return self.run_check(now);
         }
         let (mut machine, mut is_master) = (Machine::new(now, self.config.clone()), false);
+        machine.restore(&self.standbys);
         let eth0 = Interface {
             up: true,
             mac: None,
@@ -131,7 +181,7 @@ impl Node {
         let packets = sends(machine.handle(now, Event::Interfaces(interfaces)), &mut is_master);
         let machine = Box::new(machine);
         self.program = Some(Program::Ours { machine, is_master });
-        packets
+        [packets, self.run_check(now)].concat()
     }
 
     fn stop(&mut self) -> Vec<Vec<u8>> {
@@ -139,7 +189,10 @@ impl Node {
             Some(Program::Ours {
                 mut machine,
                 mut is_master,
-            }) => sends(machine.stop(), &mut is_master),
+            }) => {
+                self.standbys = machine.standbys();
+                sends(machine.stop(), &mut is_master)
+            }
             Some(Program::Theirs(mut original)) => original.stop().into_iter().collect(),
             None => Vec::new(),
         }
@@ -168,7 +221,7 @@ impl Node {
         }
     }
 
-    fn deadline(&self) -> u64 {
+    pub fn deadline(&self) -> u64 {
         match &self.program {
             Some(Program::Ours { machine, .. }) if !self.frozen => machine.deadline().as_millis(),
             Some(Program::Theirs(original)) if !self.frozen => original.due.as_millis(),
@@ -176,7 +229,7 @@ impl Node {
         }
     }
 
-    fn is_master(&self) -> bool {
+    pub fn is_master(&self) -> bool {
         match &self.program {
             Some(Program::Ours { is_master, .. }) => *is_master,
             Some(Program::Theirs(original)) => original.is_master,
@@ -186,6 +239,51 @@ impl Node {
 }
 
 impl Network {
+    pub fn new(random: Random, nodes: Vec<Node>) -> Self {
+        Self {
+            random,
+            nodes,
+            cuts: BTreeSet::new(),
+            coming: BTreeMap::new(),
+            count: 0,
+            trace: Vec::new(),
+            now: 0,
+        }
+    }
+
+    pub fn schedule(&mut self, at: u64, fault: Fault) {
+        self.plan(at, Happening::Fault(fault));
+    }
+
+    /// Runs the next event. Returns false if there is none before `end`.
+    pub fn advance(&mut self, end: u64) -> bool {
+        let due = self.nodes.iter().map(Node::deadline).min().unwrap_or(u64::MAX);
+        let coming = self.coming.keys().next().map_or(u64::MAX, |(at, _)| *at);
+        // After a freeze, a timer may be long overdue.
+        let now = due.min(coming).max(self.now);
+        self.now = now.min(end);
+        if now >= end {
+            return false;
+        }
+        if coming <= due {
+            let (_, what) = self.coming.pop_first().expect("it is there");
+            self.step(now, what);
+        } else {
+            let n = self
+                .nodes
+                .iter()
+                .position(|n| n.deadline() == due)
+                .expect("it is one of them");
+            let packets = self.nodes[n].turn(Instant::from_millis(now), None);
+            self.send(now, n, packets);
+        }
+        true
+    }
+
+    pub fn masters(&self) -> Vec<usize> {
+        (0..self.nodes.len()).filter(|n| self.nodes[*n].is_master()).collect()
+    }
+
     fn plan(&mut self, at: u64, what: Happening) {
         self.count += 1;
         self.coming.insert((at, self.count), what);
@@ -236,6 +334,11 @@ impl Network {
                     self.send(now, n, packets);
                 }
             }
+            Fault::Failing(n, is_failing) => {
+                self.nodes[n].is_failing = is_failing;
+                let packets = self.nodes[n].run_check(at);
+                self.send(now, n, packets);
+            }
             Fault::Freeze(n) => self.nodes[n].frozen = true,
             Fault::Thaw(n) => {
                 self.nodes[n].frozen = false;
@@ -248,7 +351,7 @@ impl Network {
     }
 
     /// The pairs of masters that can currently reach each other.
-    fn rivals(&self) -> BTreeSet<(usize, usize)> {
+    pub fn rivals(&self) -> BTreeSet<(usize, usize)> {
         let masters: Vec<usize> = (0..self.nodes.len())
             .filter(|n| self.nodes[*n].is_master() && !self.nodes[*n].frozen)
             .collect();
@@ -279,159 +382,4 @@ fn config(text: &str) -> Config {
         include: &mut |_, _| Vec::new(),
     };
     conf::parse(Path::new("k"), text, site).0
-}
-
-/// Runs one schedule, and returns a description of any failure.
-fn run_schedule(seed: u64) -> Result<(), String> {
-    let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
-    let count = 2 + random.below(3) as usize;
-    let (kind, interval) = match random.below(5) {
-        0 => ("version 3", 1000),
-        1 => ("version 3\nadvert_int 0.25", 250),
-        2 => ("authentication {\nauth_type AH\nauth_pass x\n}", 1000),
-        3 => ("authentication {\nauth_pass x\n}", 1000),
-        _ => ("", 1000),
-    };
-    let preempt = random.below(3) > 0;
-    // At most one node runs the keepalived model, and at least one runs hb_vrrp.
-    let original = random.below(count as u64 + 1) as usize;
-    let nodes = (0..count).map(|n| {
-        let priority = 100 + 50 * random.below(3);
-        let more = if preempt { "" } else { "nopreempt" };
-        let text = format!(
-            "vrrp_instance V {{\ninterface eth0\nvirtual_router_id 1\npriority {priority}\n{kind}\n{more}\nvirtual_ipaddress {{\n10.0.0.99\n}}\n}}"
-        );
-        Node {
-            config: config(&text),
-            own: Ipv4Addr::new(10, 0, 0, n as u8 + 1).into(),
-            ours: n != original,
-            program: None,
-            frozen: false,
-            inbox: VecDeque::new(),
-        }
-    });
-    let nodes: Vec<Node> = nodes.collect();
-    let mut net = Network {
-        random,
-        nodes,
-        cuts: BTreeSet::new(),
-        coming: BTreeMap::new(),
-        count: 0,
-        trace: Vec::new(),
-    };
-    for n in 0..count {
-        let at = net.random.below(3000);
-        net.plan(at, Happening::Fault(Fault::Start(n)));
-    }
-    for _ in 0..net.random.below(8) {
-        let (a, at) = (
-            net.random.below(count as u64) as usize,
-            net.random.below(FAULTS_UNTIL - 10_000),
-        );
-        let b = (a + 1 + net.random.below(count as u64 - 1) as usize) % count;
-        let until = at + 1 + net.random.below(9_000);
-        let (begin, end) = match net.random.below(4) {
-            0 => (Fault::Cut(a, b), Fault::Heal(a, b)),
-            1 => (Fault::Crash(a), Fault::Start(a)),
-            2 => (Fault::Stop(a), Fault::Start(a)),
-            _ => (Fault::Freeze(a), Fault::Thaw(a)),
-        };
-        net.plan(at, Happening::Fault(begin));
-        net.plan(until, Happening::Fault(end));
-    }
-    for _ in 0..net.random.below(4) {
-        let (n, at) = (net.random.below(count as u64) as usize, net.random.below(FAULTS_UNTIL));
-        let request = Verb::ALL[net.random.below(3) as usize];
-        net.plan(at, Happening::Fault(Fault::Request(n, request)));
-    }
-    // Overlapping faults may not all have been undone.
-    for a in 0..count {
-        net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Thaw(a)));
-        net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Start(a)));
-        net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Request(a, Verb::Failback)));
-        for b in a + 1..count {
-            net.plan(FAULTS_UNTIL, Happening::Fault(Fault::Heal(a, b)));
-        }
-    }
-    let mut since = BTreeMap::<(usize, usize), u64>::new();
-    let failed = |net: &Network, what: String| Err(format!("seed {seed}: {what}\n{}", net.trace.join("\n")));
-    let mut now = 0;
-    loop {
-        let due = net.nodes.iter().map(Node::deadline).min().unwrap_or(u64::MAX);
-        let coming = net.coming.keys().next().map_or(u64::MAX, |(at, _)| *at);
-        // After a freeze, a timer may be long overdue.
-        now = due.min(coming).max(now);
-        if now >= END {
-            break;
-        }
-        if coming <= due {
-            let (_, what) = net.coming.pop_first().expect("it is there");
-            net.step(now, what);
-        } else {
-            let n = net
-                .nodes
-                .iter()
-                .position(|n| n.deadline() == due)
-                .expect("it is one of them");
-            let packets = net.nodes[n].turn(Instant::from_millis(now), None);
-            net.send(now, n, packets);
-        }
-        let rivals = net.rivals();
-        since.retain(|pair, _| rivals.contains(pair));
-        for (a, b) in rivals {
-            let begun = *since.entry((a, b)).or_insert(now);
-            if now - begun > interval + 2 * DELAY + 2 {
-                return failed(
-                    &net,
-                    format!("{a} and {b} hear each other and are both master since {begun}, now it is {now}"),
-                );
-            }
-        }
-    }
-    let masters: Vec<usize> = (0..count).filter(|n| net.nodes[*n].is_master()).collect();
-    let strength = |n: &usize| (net.nodes[*n].config.instances[0].priority, net.nodes[*n].own);
-    let strongest = (0..count).max_by_key(strength).expect("there are nodes");
-    match masters[..] {
-        // With equal priorities, the first master stays.
-        [one] if !preempt || strength(&one).0 == strength(&strongest).0 => Ok(()),
-        _ => failed(
-            &net,
-            format!("masters at the end: {masters:?}, the strongest is {strongest}"),
-        ),
-    }
-}
-
-#[test]
-fn one_of_two_connected_masters_yields_within_an_interval() {
-    let number = |name: &str| std::env::var(name).ok().and_then(|v| v.parse().ok());
-    let (first, count) = (
-        number("HA_TEST_SEED").unwrap_or(1),
-        number("HA_TEST_COUNT").unwrap_or(SCHEDULES),
-    );
-    let failed: Vec<String> = (first..first + count)
-        .filter_map(|seed| run_schedule(seed).err())
-        .collect();
-    assert!(
-        failed.is_empty(),
-        "{} of {count} schedules failed; the first: {}",
-        failed.len(),
-        failed[0]
-    );
-}
-
-#[test]
-fn a_backup_takes_over_after_three_intervals_and_its_skew() {
-    // Priority 100: 3 s + 156/256 s, in whole milliseconds.
-    let text = "vrrp_instance V {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.0.0.99\n}\n}";
-    let mut node = Node {
-        config: config(text),
-        own: Ipv4Addr::new(10, 0, 0, 1).into(),
-        ours: true,
-        program: None,
-        frozen: false,
-        inbox: VecDeque::new(),
-    };
-    node.start(Instant::from_millis(0));
-    let patience = Duration::from_secs(3) + Duration::from_secs(1) * 156 / 256;
-    assert_eq!(node.deadline(), patience.as_micros().div_ceil(1000) as u64);
 }

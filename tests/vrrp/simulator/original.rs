@@ -30,6 +30,10 @@ impl Original {
         new
     }
 
+    pub fn set_priority(&mut self, priority: u8) {
+        self.i.priority = priority;
+    }
+
     fn skew(&self) -> Duration {
         let unit = if self.i.version == 3 {
             self.interval
