@@ -3,6 +3,8 @@
 #
 #   init/build-deb.sh [OPTION...]    writes heartbeat-PART_*.deb and the metapackage heartbeat_*.deb to target/debian
 #
+# heartbeat-keepalived is not a part: it only gives hb_vrrp the names of keepalived.
+#
 # The packages replace Debian's heartbeat 1:3.0.6-13, so their epoch is 2. Requires dpkg-dev and binutils. DEBFULLNAME and
 # DEBEMAIL set the maintainer.
 set -eu
@@ -22,7 +24,7 @@ arch=$(dpkg --print-architecture)
 maintainer="${DEBFULLNAME:-heartbeat maintainers} <${DEBEMAIL:-maintainers@heartbeat.invalid}>"
 mkdir -p "$to"
 
-# Installs a part in $tree, in Debian's layout.
+# Installs a part in $tree.
 stage() { # PART
 	if [ "$1" = core ]; then
 		# install.sh adds the apt preference only where apt is present.
@@ -32,6 +34,10 @@ stage() { # PART
 	DESTDIR=$tree PREFIX=/usr sh "$source_dir/init/install.sh" --from "$from" "$1" >/dev/null
 	# dpkg keeps the list of files, update-rc.d makes the rcN.d links, and postinst makes the directory for the witness's keys.
 	rm -rf "$tree/usr/lib/heartbeat/installed" "$tree"/usr/share/doc/heartbeat/LICENSE-* "$tree"/etc/rc?.d "$tree/etc/ha.d/witness.d"
+	use_debian_layout
+}
+
+use_debian_layout() {
 	if [ -d "$tree/usr/lib/systemd" ]; then
 		mkdir "$tree/lib"
 		mv "$tree/usr/lib/systemd" "$tree/lib/"
@@ -109,13 +115,14 @@ libraries() {
 	fi
 }
 
-add_scripts() {
+add_scripts() { # DIR
 	service=$(find "$tree" -path '*/etc/init.d/*' -printf %f)
 	sed -e "s|@PACKAGE@|$package|" -e "s|@SERVICE@|$service|" -e "/^@LINKS@\$/{r $tree.links" -e 'd}' \
 		-e "/^@DIVERSIONS@\$/{r $tree.diversions" -e 'd}' "$source_dir/init/deb/functions" >"$work/functions"
 	for name in preinst postinst prerm postrm; do
+		[ -e "$1/$name" ] || continue
 		sed -e '/^# shellcheck source=/d' -e "/^\\. \\.\\/functions\$/{r $work/functions" -e 'd}' \
-			"$source_dir/init/deb/$name" >"$tree/DEBIAN/$name"
+			"$1/$name" >"$tree/DEBIAN/$name"
 		chmod 755 "$tree/DEBIAN/$name"
 	done
 	# When another package's file is purged, our link takes its place.
@@ -126,7 +133,7 @@ add_scripts() {
 
 add_control() {
 	size=$(du -sk --exclude=DEBIAN "$tree" | cut -f 1)
-	if [ -d "$tree/etc/init.d" ]; then
+	if [ -d "$tree/etc/needrestart" ]; then
 		find "$tree/etc" -type f ! -path "$tree/etc/apt/*" | sed "s|^$tree||" | sort >"$tree/DEBIAN/conffiles"
 	fi
 	(cd "$tree" && find . -path ./DEBIAN -prune -o -path ./etc -prune -o -type f -print | sed 's|^\./||' | sort |
@@ -147,10 +154,10 @@ add_control() {
 	} >"$tree/DEBIAN/control"
 }
 
-build() {
+build() { # [DIRECTORY_OF_SCRIPTS]
 	mkdir -p "$tree/DEBIAN"
 	add_documents
-	add_scripts
+	add_scripts "${1:-$source_dir/init/deb}"
 	add_control
 	file=$to/${package}_$(echo "$version" | sed 's/:/%3a/')_$arch.deb
 	dpkg-deb --root-owner-group -Zxz -z2 --build "$tree" "$file" >/dev/null
@@ -165,6 +172,17 @@ for part in $(parts); do
 	list_diversions >"$tree.diversions"
 	build
 done
+
+if [ -n "$(programs vrrp)" ]; then
+	package=heartbeat-keepalived
+	tree=$work/$package
+	sh "$source_dir/init/keepalived/stage" "$tree"
+	install -D "$source_dir/init/keepalived/init" "$tree/usr/share/heartbeat/keepalived"
+	use_debian_layout
+	: >"$tree.links"
+	: >"$tree.diversions"
+	build "$source_dir/init/keepalived"
+fi
 
 # The metapackage pre-depends on the parts. In an upgrade from a single package, they therefore take over its files before
 # dpkg would delete them, and the programs that a running daemon calls are never missing. It also declares the

@@ -14,6 +14,16 @@ fi}
 # followed, so the previous program is put there first.
 %define stand_in() %{expand:
 if [ -f /usr/lib/heartbeat/%1 ] && [ ! -e %2 ]; then mkdir -p "$(dirname %2)" && cp -L /usr/lib/heartbeat/%1 %2 || :; fi}
+# The scriptlets of keepalived stop or disable its service when that package is removed or installed. The state of the
+# service is therefore noted before a swap, and restored afterwards.
+%global noted /run/heartbeat-keepalived
+%define note_service() %{expand:
+if systemctl --quiet is-enabled %1.service 2>/dev/null; then : >%{noted}.enabled; fi
+if [ -d /run/systemd/system ] && systemctl --quiet is-active %1.service; then : >%{noted}.active; fi}
+%global restore_service %{expand:
+if rm %{noted}.enabled 2>/dev/null; then systemctl --no-reload enable keepalived.service >/dev/null 2>&1 || :; fi
+%{reload_systemd}
+if rm %{noted}.active 2>/dev/null; then systemctl restart keepalived.service; fi}
 
 Name:      heartbeat
 # The version of Linux-HA heartbeat is 3.0.6.
@@ -76,6 +86,19 @@ Requires:  systemd
 hb_vrrp provides virtual IP failover with VRRP, and load balancing with IPVS.
 It reads keepalived.conf, and runs independently of the heartbeat daemon.
 
+%package keepalived
+Summary:   hb_vrrp in place of keepalived
+Requires:  heartbeat-vrrp = %{this_version}
+Requires:  iproute
+Recommends: curl
+# With Obsoletes, a routine upgrade would replace keepalived.
+Provides:  keepalived = 2.2.7
+Conflicts: keepalived
+
+%description keepalived
+This package replaces keepalived. Its service and its command then run
+hb_vrrp, with the same configuration and options.
+
 %package gui
 Summary:   Web interface for heartbeat
 Requires:  heartbeat-core = %{this_version}
@@ -125,6 +148,9 @@ for part in core crm vrrp gui %{?with_witness:witness}; do
 		-o -printf '/%%P\n' >"$tree.files"
 	cp -a . %{buildroot}
 done
+sh "%{source}/init/keepalived/stage" %{buildroot}
+# Red Hat's unit has no condition, and the options may name another file.
+sed -i /^Condition/d %{buildroot}/usr/lib/systemd/system/keepalived.service
 
 %files
 
@@ -134,6 +160,17 @@ done
 %files crm -f %{_builddir}/crm.files
 
 %files vrrp -f %{_builddir}/vrrp.files
+
+%files keepalived
+/usr/bin/genhash
+/usr/sbin/keepalived
+/usr/lib/systemd/system/keepalived.service
+%doc /usr/share/man/man8/keepalived.8
+%config(noreplace) /etc/needrestart/conf.d/heartbeat-keepalived.conf
+%dir /etc/keepalived
+# Unless another package owns these, the removal of keepalived renames them.
+%ghost %config(noreplace) %attr(644,root,root) /etc/keepalived/keepalived.conf
+%ghost %config(noreplace) %attr(644,root,root) /etc/sysconfig/keepalived
 
 %files gui -f %{_builddir}/gui.files
 
@@ -207,6 +244,30 @@ fi
 
 %postun vrrp
 %{reload_systemd}
+
+%pre keepalived
+if [ "$1" -eq 1 ]; then
+%{note_service keepalived}
+%{note_service hb_vrrp}
+fi
+
+%posttrans keepalived
+if [ -e %{noted}.enabled ]; then systemctl --no-reload disable hb_vrrp.service >/dev/null 2>&1 || :; fi
+%{restore_service}
+
+%triggerprein keepalived -- keepalived
+%{note_service keepalived}
+
+%preun keepalived
+if [ "$1" -eq 0 ]; then
+	if [ -d /run/systemd/system ]; then systemctl stop keepalived.service || exit 1; fi
+	if [ -L /usr/sbin/keepalived ]; then systemctl --no-reload disable keepalived.service >/dev/null 2>&1 || :; fi
+fi
+
+%postun keepalived
+if [ "$1" -eq 0 ]; then
+%{restore_service}
+fi
 
 %if %{with witness}
 %files witness -f %{_builddir}/witness.files

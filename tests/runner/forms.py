@@ -113,6 +113,9 @@ def all_forms() -> list[Form]:
              "managers::a_client_cannot_start_a_released_service_through_its_socket",
              "managers::the_disk_stays_until_a_mariadb_that_systemd_cannot_stop_has_ended",
              "managers::nginx_keeps_running_while_systemd_executes_itself_again"]
+    replacements = ["keepalived::a_pair_migrates_there_and_back_with_apt",
+                    "keepalived::a_pair_migrates_there_and_back_with_dnf",
+                    "keepalived::heartbeat_vrrp_alone_keeps_keepalived_and_never_runs_beside_it"]
     installations = ["an_upgrade_keeps_the_installed_parts_and_adds_only_the_named_ones",
                      "an_installation_from_before_the_split_keeps_all_its_commands",
                      "a_program_that_became_a_link_is_replaced",
@@ -163,6 +166,8 @@ def all_forms() -> list[Form]:
         Form("junk", "a flood of random packets", [Test("lab", "storms::random_junk_moves_nothing")], ("lab",)),
         Form("ordinary-days", "22 disturbances in each mode, judged by an open connection",
              [Test("lab", "ordinary_days::no_disturbance_does_needless_harm")], ("lab",)),
+        Form("ordinary-days-vrrp", "the same disturbances with hb_vrrp beside keepalived",
+             [Test("lab", "ordinary_days::no_disturbance_harms_hb_vrrp_more_than_keepalived")], ("lab", "keepalived")),
         Form("oracle", "the status during 68 faults in each mode", random_walks(oracle, range(1, 3), 34), ("lab",)),
         Form("shortage", "50 moves on a node that is short of resources", random_walks(shortage, range(2, 3), 50), ("lab",)),
         Form("scripts", "each resource script monitored for a minute", [Test("lab", scripts, {"HA_TEST_COUNT": 60})], ("lab",)),
@@ -192,6 +197,8 @@ def all_forms() -> list[Form]:
         Form("keepalived", "500 configurations compared with keepalived",
              seed_ranges("vrrp", "differential::generated_configurations_behave_as_with_keepalived", 500, 100),
              ("lab", "keepalived")),
+        Form("keepalived-packages", "the migration of a running keepalived pair and back, with systemd, apt and dnf",
+             [Test("units", test, load=1.0) for test in replacements], ("lab", "units", "keepalived", "migration")),
         Form("fence-agents", "the parameters of all of Debian's fence agents",
              [Test("agents", "calls::every_fence_agent_can_be_configured_as_its_page_says")], ("lab", "agents")),
         Form("databases", "failover of PostgreSQL, Redis and Galera",

@@ -4,6 +4,7 @@ mod actions;
 mod container;
 mod first_day;
 mod hosts;
+mod keepalived;
 mod managers;
 mod node;
 mod notifications;
