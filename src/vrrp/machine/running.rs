@@ -100,7 +100,7 @@ pub(super) struct Counts {
     pub sent: u64,
     pub became_master: u64,
     pub failovers: u64,
-    /// The last advert invited this router to take over, so that would not be a failover.
+    /// The last advert or a command invited this router to take over, so that would not be a failover.
     pub is_invited: bool,
     pub released_master: u64,
     pub zero_received: u64,

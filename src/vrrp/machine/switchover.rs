@@ -134,6 +134,7 @@ impl Machine {
         self.judge_all(now, out);
         for n in taken {
             if matches!(self.running[n].state, State::Backup { .. }) && !self.is_in_maintenance {
+                self.running[n].counts.is_invited = true;
                 self.be_master(now, n, out);
             }
         }
