@@ -99,6 +99,9 @@ impl Machine {
             (State::Fault, Some(_)) => {}
             (State::Waiting | State::Backup { .. } | State::Master { .. }, Some(why)) => {
                 log::info!("({}) Entering FAULT STATE: {why}", self.config.instances[n].name);
+                if self.running[n].role() == Some(Role::Master) {
+                    self.note_link_loss(now, n);
+                }
                 self.leave(n, true, out);
                 self.running[n].state = State::Fault;
                 self.running[n].master = None;

@@ -461,10 +461,10 @@ impl Machine {
         let running = &mut self.running[n];
         let was_down = matches!(running.state, State::Waiting | State::Fault);
         running.state = running.backup(i, now);
-        // The address owner becomes master immediately.
+        // The address owner becomes master immediately, and so does a master whose absence no backup has noticed.
         if let State::Backup { until, .. } = &mut running.state
             && was_down
-            && running.priority == 255
+            && (running.priority == 255 || running.link_loss.is_unnoticed(now))
         {
             *until = now;
         }

@@ -3,7 +3,7 @@
 use super::running::State;
 use super::{Action, Machine, all};
 use crate::conf::Address;
-use ha_base::time::Instant;
+use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -52,7 +52,49 @@ impl SourceAddress {
     }
 }
 
+/// A master whose link is down cannot hand over. If the link returns before a backup has timed out, the instance becomes
+/// master again immediately, because the clients would otherwise wait for that timeout.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct LinkLoss {
+    /// Until when no backup can have taken over.
+    unnoticed_until: Instant,
+    /// Before this time, another loss means that the link is flapping, and a backup is the better master.
+    flaps_until: Instant,
+}
+
+const FLAPS_WITHIN: Duration = Duration::from_secs(60);
+
+impl LinkLoss {
+    pub fn is_unnoticed(&self, now: Instant) -> bool {
+        now < self.unnoticed_until
+    }
+}
+
 impl Machine {
+    /// Call this when master `n` enters the FAULT state.
+    pub(super) fn note_link_loss(&mut self, now: Instant, n: usize) {
+        let is_down = |m: &usize| {
+            let i = &self.config.instances[*m];
+            i.track_interface && self.interfaces.get(&i.interface).is_some_and(|at| !at.up)
+        };
+        let Some(silenced) = self.together(n).into_iter().find(is_down) else {
+            self.running[n].link_loss.unnoticed_until = now;
+            return;
+        };
+        let i = &self.config.instances[silenced];
+        let is_flapping = now < self.running[n].link_loss.flaps_until;
+        // The last advert may be one interval old.
+        let intervals = if is_flapping {
+            0
+        } else {
+            i.down_adverts.saturating_sub(1)
+        };
+        self.running[n].link_loss = LinkLoss {
+            unnoticed_until: now + i.interval * intervals,
+            flaps_until: now + FLAPS_WITHIN,
+        };
+    }
+
     /// Returns the source address of the instance's adverts.
     pub(super) fn source(&self, n: usize) -> Option<IpAddr> {
         let written = self.config.instances[n].source;

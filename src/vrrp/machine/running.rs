@@ -1,7 +1,7 @@
 //! The runtime state and timers of one instance.
 
 use super::history::History;
-use super::own_interface::SourceAddress;
+use super::own_interface::{LinkLoss, SourceAddress};
 use super::switchover::Manual;
 use super::{Role, Routine};
 use crate::conf::{Announcing, Instance};
@@ -119,6 +119,7 @@ pub(super) struct Running {
     pub adjustment: i64,
     pub manual: Manual,
     pub source: SourceAddress,
+    pub link_loss: LinkLoss,
     /// The advert interval of the last master seen. Version 3 bases its timeout on this value.
     pub master_interval: Duration,
     pub numbers: Numbers,
@@ -153,6 +154,7 @@ impl Running {
             adjustment: 0,
             manual: Manual::default(),
             source: SourceAddress::default(),
+            link_loss: LinkLoss::default(),
             master_interval: i.interval,
             numbers: Numbers::default(),
             sequences: Map::new(),

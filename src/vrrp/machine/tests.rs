@@ -220,8 +220,9 @@ fn a_failing_script_lowers_the_priority_and_a_dead_interface_ends_it() {
     sim.script(Status::Good);
     sim.interface(false);
     sim.expect(&["5000 advert 0", "5000 withdraw", "5000 V FAULT"]);
+    sim.until(8000, None);
     sim.interface(true);
-    sim.expect(&["5000 V BACKUP"]);
+    sim.expect(&["8000 V BACKUP"]);
 }
 
 #[test]
@@ -559,4 +560,20 @@ fn a_host_in_maintenance_takes_nothing_over_until_it_is_online() {
     sim.request(Verb::Online);
     sim.until(24_000, None);
     assert_eq!(sim.machine.masters().count(), 1);
+}
+
+#[test]
+fn a_master_resumes_if_its_link_returns_before_a_backup_can_have_noticed() {
+    let resumes_after = |sim: &mut Simulation, down: u64| {
+        sim.until(sim.now + 10_000, None);
+        sim.interface(false);
+        sim.until(sim.now + down, None);
+        sim.interface(true);
+        sim.machine.masters().count() == 1
+    };
+    let start = || Simulation::new(config("nopreempt", ""));
+    assert!(!resumes_after(&mut start(), 2000));
+    let mut sim = start();
+    assert!(resumes_after(&mut sim, 1900));
+    assert!(!resumes_after(&mut sim, 1900), "the link is flapping");
 }

@@ -16,8 +16,8 @@ const DAEMON: Daemon = Daemon {
     title: "/etc/ha.d/keepalived.conf",
     reload: "kill -HUP $(cat /run/keepalived.pid)",
 };
-/// Whether a client is served just before or after an election is chance.
-const ONE_ELECTION: Duration = Duration::from_secs(6);
+/// The client repeats its attempts and its ARP requests once a second.
+const RESOLUTION: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug)]
 pub enum Router {
@@ -35,7 +35,7 @@ pub struct Outcome {
 
 impl Outcome {
     pub fn is_worse_than(&self, other: &Self) -> bool {
-        (other.is_kept && !self.is_kept) || self.delay > other.delay + ONE_ELECTION
+        (other.is_kept && !self.is_kept) || self.delay > other.delay + RESOLUTION
     }
 }
 
@@ -89,7 +89,7 @@ fn start(name: &str, router: Router, preparation: &str) -> Option<Cluster> {
         });
     }
     // The second series of announcements would repair a client's cache.
-    thread::sleep(ONE_ELECTION);
+    thread::sleep(Duration::from_secs(6));
     Some(c)
 }
 
