@@ -178,6 +178,7 @@ if [ -n "$(programs vrrp)" ]; then
 	tree=$work/$package
 	sh "$source_dir/init/keepalived/stage" "$tree"
 	install -D "$source_dir/init/keepalived/init" "$tree/usr/share/heartbeat/keepalived"
+	install -D -m 644 "$source_dir/init/keepalived/lintian-overrides" "$tree/usr/share/lintian/overrides/$package"
 	use_debian_layout
 	: >"$tree.links"
 	: >"$tree.diversions"

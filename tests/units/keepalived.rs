@@ -25,6 +25,7 @@ struct Manager {
     /// Writes the option without which the configuration has no address.
     set_options: &'static str,
     there: &'static str,
+    upgrade: &'static str,
     back: &'static str,
 }
 
@@ -32,6 +33,7 @@ const APT: Manager = Manager {
     install_keepalived: "dpkg -i keepalived_*.deb",
     set_options: "echo 'DAEMON_ARGS=\"-i site\"' >/etc/default/keepalived",
     there: "apt-get -y install --no-install-recommends ./heartbeat-vrrp_*.deb ./heartbeat-keepalived_*.deb",
+    upgrade: "dpkg -i newer/heartbeat-vrrp_*.deb newer/heartbeat-keepalived_*.deb",
     back: "apt-get -y install --no-install-recommends ./keepalived_*.deb",
 };
 
@@ -39,6 +41,7 @@ const DNF: Manager = Manager {
     install_keepalived: "rpm -i keepalived-*.rpm",
     set_options: "echo 'KEEPALIVED_OPTIONS=\"-i site\"' >/etc/sysconfig/keepalived",
     there: "dnf -y --releasever 9 install --allowerasing ./heartbeat-vrrp-*.rpm ./heartbeat-keepalived-*.rpm",
+    upgrade: "rpm -U newer/heartbeat-vrrp-*.rpm newer/heartbeat-keepalived-*.rpm",
     back: "dnf -y --releasever 9 install --allowerasing ./keepalived-2*.rpm",
 };
 
@@ -161,9 +164,14 @@ impl Site {
         node.until("cl_status check");
     }
 
-    fn goes_there_and_back(&mut self, meanwhile: impl Fn(&Self)) {
+    /// `more_stops` are further commands with which a check may stop the daemon.
+    fn goes_there_and_back(&mut self, more_stops: &[&str]) {
         self.migrate(self.manager.there, "hb_vrrp");
-        meanwhile(self);
+        let pid = || self.hosts.nodes[1].run("systemctl show -P MainPID keepalived");
+        let before = pid();
+        self.install(1, self.manager.upgrade);
+        assert_eq!(pid(), before, "an upgrade has restarted the daemon");
+        more_stops.iter().for_each(|command| self.fails_over_by(command));
         self.reboot("hb_vrrp");
         self.obeys_the_usual_commands();
         for command in [
@@ -182,13 +190,7 @@ impl Site {
 #[ignore = "long: several minutes"]
 fn a_pair_migrates_there_and_back_with_apt() {
     let Some(mut site) = Site::start(APT) else { return };
-    site.goes_there_and_back(|site| {
-        let pid = || site.hosts.nodes[1].run("systemctl show -P MainPID keepalived");
-        let before = pid();
-        site.install(1, "dpkg -i newer/heartbeat-vrrp_*.deb newer/heartbeat-keepalived_*.deb");
-        assert_eq!(pid(), before);
-        site.fails_over_by("/etc/init.d/keepalived stop");
-    });
+    site.goes_there_and_back(&["/etc/init.d/keepalived stop"]);
     site.install(0, "dpkg -P heartbeat-keepalived heartbeat-vrrp");
     site.runs(0, "keepalived");
     site.install(0, APT.there);
@@ -201,7 +203,7 @@ fn a_pair_migrates_there_and_back_with_apt() {
 #[ignore = "long: several minutes"]
 fn a_pair_migrates_there_and_back_with_dnf() {
     let Some(mut site) = Site::start(DNF) else { return };
-    site.goes_there_and_back(|_| {});
+    site.goes_there_and_back(&[]);
     site.install(0, DNF.there);
     site.install(
         0,
