@@ -94,6 +94,7 @@ fn the_program_decides_a_check_whatever_becomes_of_its_output() {
         ("script \"/run/check >/run/missing/log\"", secure),
         ("script \"/run/check $(hostname) >/dev/null\"", secure),
         ("script \"/run/check 2>&1 | tee -a /run/output\"", ""),
+        ("script \"/run/check >>/dev/full 2>&1 || exit 1\"", secure),
         ("script \"/run/check &\"", ""),
         ("script \"/run/check (web) >/dev/null\"", ""),
     ];
@@ -101,7 +102,7 @@ fn the_program_decides_a_check_whatever_becomes_of_its_output() {
         let Some(host) = Host::with(&(tracking(statements) + global)) else {
             return;
         };
-        host.script("check", "echo checked; [ ! -e /run/broken ]");
+        host.script("check", "echo checked && [ ! -e /run/broken ]");
         host.start();
         host.wait(statements, || host.has("10.0.0.9"));
         host.write("broken", "");

@@ -8,6 +8,7 @@ use ha_sys::fifo::{self, Access};
 use ha_sys::interrupt::Interrupts;
 use std::io::Write;
 use std::os::fd::AsFd;
+use std::path::Path;
 
 /// How long to wait for the daemon's answer, and after a handover for the last of the new masters.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
@@ -27,7 +28,8 @@ pub struct Switchover {
 
 /// Whether the commands apply to hb_vrrp even without `--vrrp`.
 pub fn is_default() -> bool {
-    vrrp_status::file().exists() && !ha_base::paths::ha_cf().exists()
+    let is_configured = Path::new("/etc/keepalived/keepalived.conf").exists();
+    (vrrp_status::file().exists() || is_configured) && !ha_base::paths::ha_cf().exists()
 }
 
 /// Whether hb_maintenance has put this host into standby.

@@ -13,7 +13,7 @@ impl Machine {
             running.routine = None;
             running.usual = None;
         }
-        self.note_sources(now);
+        self.note_sources(now, out);
         if now < self.begins {
             return;
         }

@@ -417,7 +417,9 @@ impl Machine {
         if !agreed {
             return;
         }
-        self.end_standby(now, n, "there is no other master", out);
+        if self.running[n].counts.is_invited {
+            self.end_standby(now, n, "the master has handed over", out);
+        }
         for member in together {
             if matches!(self.running[member].state, State::Backup { .. }) {
                 self.be_master(now, member, out);

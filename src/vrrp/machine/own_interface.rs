@@ -113,7 +113,7 @@ impl Machine {
         self.interfaces.values().any(|at| at.addresses.contains(ip))
     }
 
-    pub(super) fn note_sources(&mut self, now: Instant) {
+    pub(super) fn note_sources(&mut self, now: Instant, out: &mut Vec<Action>) {
         let written = self.config.instances.iter().filter_map(|i| i.source);
         self.had_sources = written
             .filter(|ip| self.has(ip) || self.had_sources.contains(ip))
@@ -127,11 +127,26 @@ impl Machine {
             let rides = is_missing && is_master && now < until;
             if rides && before.rides_until.is_none() {
                 log::info!("({}) the source address is gone; waiting for it to return", i.name);
+                self.prepare_for_link_loss(now, n, out);
             }
             self.running[n].source = SourceAddress {
                 last: self.first_address(n).or(before.last),
                 rides_until: rides.then_some(until),
             };
+        }
+    }
+
+    /// ifdown removes the addresses just before it takes the link down, so this is the last chance to send priority 0. If
+    /// the link stays up, the next advert follows before a backup acts on it.
+    fn prepare_for_link_loss(&mut self, now: Instant, n: usize, out: &mut Vec<Action>) {
+        const LONGEST: Duration = Duration::from_millis(100);
+        let running = &mut self.running[n];
+        let pause = (running.skew(&self.config.instances[n]) / 2).min(LONGEST);
+        if let State::Master { advert, .. } = &mut running.state
+            && !running.manual.is_leaving
+        {
+            *advert = now + pause;
+            self.advertise(n, 0, out);
         }
     }
 

@@ -21,6 +21,7 @@ const LOWEST: u8 = 1;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Switch {
     /// The priority is 1, until a master advertises less than `master`, which is the most that it has advertised.
+    /// Silence does not end it, because this host may be the one that is cut off.
     Standby { master: u8 },
     /// The priority is at least this, until a tracked object gets worse or the instance stops being master.
     Raised(u8),
@@ -48,7 +49,11 @@ pub struct Standbys {
 impl Manual {
     /// The instance is no longer master.
     pub fn has_left(&mut self) {
-        self.switch = std::mem::take(&mut self.is_leaving).then_some(Switch::Standby { master: LOWEST });
+        if std::mem::take(&mut self.is_leaving) {
+            self.switch = Some(Switch::Standby { master: LOWEST });
+        } else if self.standby().is_none() {
+            self.switch = None;
+        }
     }
 
     /// The priority of the master, if the instance is in standby.
@@ -187,7 +192,8 @@ impl Machine {
                 self.advertise(n, 0, out);
             }
             State::Waiting | State::Fault | State::Backup { .. } => {
-                let master = running.master.map_or(LOWEST, |(_, priority)| priority);
+                // A master with the lowest priority may be in standby itself.
+                let master = running.master.map_or(0, |(_, priority)| priority).max(LOWEST + 1);
                 running.manual.switch = Some(Switch::Standby { master });
             }
         }
@@ -204,13 +210,15 @@ impl Machine {
 
     /// Ends a standby if the priority in an advert has fallen, or makes the standby needless.
     pub(super) fn watch_master(&mut self, now: Instant, n: usize, heard: &Heard, out: &mut Vec<Action>) {
-        let Some(before) = self.running[n].manual.standby() else {
+        let manual = &self.running[n].manual;
+        let Some(before) = manual.standby().filter(|_| !manual.is_leaving) else {
             return;
         };
         let theirs = heard.priority;
         // The loser of an election sends one advert, so a new sender counts only from its second.
-        let is_master = self.running[n].master.is_some_and(|(ip, _)| ip == heard.from);
-        if theirs == 0 || (theirs < before && is_master) {
+        let is_followed = self.running[n].master.is_some_and(|(ip, _)| ip == heard.from);
+        let is_master = matches!(self.running[n].state, State::Master { .. });
+        if theirs == 0 || (theirs < before && (is_followed || is_master)) {
             self.end_standby(now, n, "the master's priority has fallen", out);
         } else if theirs > before {
             self.running[n].manual.switch = Some(Switch::Standby { master: theirs });

@@ -400,7 +400,8 @@ fn a_master_is_in_fault_if_its_source_address_stays_away_for_three_intervals() {
         );
         sim.interface(true);
         sim.until(8000, None);
-        sim.expect(&[]);
+        assert_eq!(sim.told.contains(&"4100 advert 128".to_owned()), in_fault, "{lines}");
+        sim.expect(if in_fault { &["4000 advert 0"] } else { &[] });
         sim.interface_with(true, addresses);
         sim.until(11_000, None);
         assert_eq!(sim.machine.masters().count() == 0, in_fault, "{lines} {addresses:?}");
@@ -435,7 +436,10 @@ fn a_master_in_standby_keeps_its_addresses_until_another_router_advertises() {
     sim.expect(&["9000 advert 0", "10000 withdraw", "10000 V BACKUP"]);
     // It still takes over from a master that has died.
     sim.until(24_500, None);
-    sim.expect(&["23997 announce 5", "23997 V MASTER"]);
+    sim.expect(&["23997 advert 1", "23997 announce 5", "23997 V MASTER"]);
+    // It may only have been cut off.
+    sim.until(30_000, Some(100));
+    assert_eq!(sim.machine.masters().count(), 0);
 }
 
 #[test]

@@ -3,11 +3,16 @@
 //! keepalived passes that syntax to the program, which usually ignores it. Such a line therefore works there, and only
 //! the program decides its result. It must be the same here, even if the output cannot be written.
 
+use super::programs::Purpose;
 use regex_lite::Regex;
 use std::sync::LazyLock;
 
-/// Writing is the purpose of these programs, as in `echo >/dev/tcp/127.0.0.1/80`, so its failure must count.
-const WRITERS: [&str; 5] = ["cat", "date", "echo", "printf", "true"];
+/// Writing is the purpose of these programs, as in `date >/mnt/probe`, so its failure must count.
+const WRITERS: [&str; 6] = ["cat", "date", "echo", "hostname", "printf", "true"];
+/// These run the program that follows.
+const WRAPPERS: [&str; 4] = ["env", "nice", "sudo", "timeout"];
+/// Keeps a full disk from failing the program's writes.
+const DRAIN: &str = "exec > >(cat || exec cat >/dev/null); ";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LoggedCommand<'t> {
@@ -16,30 +21,37 @@ pub struct LoggedCommand<'t> {
     redirections: &'t str,
     /// The `tee` or `logger` command that receives the output.
     sink: Option<&'t str>,
+    /// `&& exit 0` and `|| exit 1`, which repeat the program's result.
+    exits: &'t str,
     pub is_background: bool,
 }
 
 impl<'t> LoggedCommand<'t> {
     pub fn parse(text: &'t str) -> Option<Self> {
         static SHAPE: LazyLock<Regex> = LazyLock::new(|| {
-            let redirection = r"(?:\s+\d|\s*&?)>>?\s*(?:&\d|[^\s<>|&;]+)";
+            let redirection = r"(?:\s+\d|\s*&?)>>?\s*(?:&\d|[^\s<>|&;]+)|\s*<\s*/dev/null";
+            let exits = r"(?:\s*&&\s*exit 0)?(?:\s*\|\|\s*exit 1)?";
             let sink = r"(?:\S*/)?(?:tee|logger)\b(?:>&|[^<|&;])*?";
-            let shape = format!(r"^([^<>|&;]+?)((?:{redirection})*)(?:\s*\|\s*({sink}))?\s*([&;]?)\s*$");
+            let shape = format!(r"^([^<>|&;]+?)((?:{redirection})*)(?:\s*\|\s*({sink})|({exits}))\s*([&;]?)\s*$");
             Regex::new(&shape).expect("the pattern is valid")
         });
         let masked = masked(text);
         let found = SHAPE.captures(&masked)?;
         let part = |n| found.get(n).map(|part| text[part.range()].trim());
         let command = part(1)?;
-        let name = command.split_whitespace().next()?.rsplit('/').next()?;
-        if WRITERS.contains(&name) {
+        let redirections = part(2)?;
+        let mut names = command.split_whitespace().filter_map(|word| word.rsplit('/').next());
+        let name = names.next()?;
+        let writes = WRITERS.contains(&name) || (WRAPPERS.contains(&name) && names.any(|name| WRITERS.contains(&name)));
+        if writes || redirections.contains("/dev/tcp/") || redirections.contains("/dev/udp/") {
             return None;
         }
         Some(Self {
             command,
-            redirections: part(2)?,
+            redirections,
             sink: part(3),
-            is_background: part(4) == Some("&"),
+            exits: part(4).unwrap_or_default(),
+            is_background: part(5) == Some("&"),
         })
     }
 
@@ -47,11 +59,19 @@ impl<'t> LoggedCommand<'t> {
         !self.redirections.is_empty() || self.sink.is_some()
     }
 
-    /// Returns the line for bash. It ends with the program's arguments, so more can be appended.
-    pub fn for_bash(&self) -> String {
+    /// Returns the line for bash. That of a report ends with the program's arguments, so more can be appended.
+    pub fn for_bash(&self, purpose: Purpose) -> String {
         let sink = self.sink.map_or(String::new(), |sink| format!("> >({sink}) "));
         // With `command`, a redirection that fails does not end the shell.
-        format!("command exec {sink}{}; {}", self.redirections, self.command)
+        let output = format!("command exec {sink}{}; ", self.redirections);
+        let command = self.command;
+        let has_file = self.has_output() && !self.redirections.contains("/dev/null");
+        match purpose {
+            Purpose::Check if has_file => format!("{output}{DRAIN}{command} {}", self.exits),
+            Purpose::Check => format!("{output}{command} {}", self.exits),
+            Purpose::Action if self.is_background => format!("{output}{command} &"),
+            Purpose::Action | Purpose::Report => output + command,
+        }
     }
 }
 
@@ -100,12 +120,20 @@ mod tests {
             ("/x | tee /l | grep y",         None),
             ("/x >/l && /y",                 None),
             ("/x >/l a",                     None),
-            ("/x </dev/null",                None),
+            ("/x </dev/null >/l || exit 1",  Some("command exec </dev/null >/l; /x")),
+            ("/x >/l || exit 0",             None),
+            ("/x </y",                       None),
+            ("/x >/dev/tcp/::1/80",          None),
+            ("timeout 1 date >/mnt/probe",   None),
             ("/bin/echo >/dev/tcp/::1/80",   None),
         ];
         for (text, line) in table {
             let parsed = LoggedCommand::parse(text);
-            assert_eq!(parsed.map(|parsed| parsed.for_bash()).as_deref(), line, "{text}");
+            assert_eq!(
+                parsed.map(|parsed| parsed.for_bash(Purpose::Report)).as_deref(),
+                line,
+                "{text}"
+            );
         }
     }
 }

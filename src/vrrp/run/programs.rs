@@ -266,8 +266,7 @@ fn choose(command: &Command, words: &[String], purpose: Purpose, is_secured: boo
         return Ok(direct);
     }
     let line = match logged.filter(|_| program("bash").is_some()) {
-        Some(logged) if logged.is_background && purpose == Purpose::Action => logged.for_bash() + " &",
-        Some(logged) => logged.for_bash(),
+        Some(logged) => logged.for_bash(purpose),
         None => command.text.clone(),
     };
     match in_shell(&command.text, line, is_secured) {

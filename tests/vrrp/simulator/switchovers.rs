@@ -34,16 +34,18 @@ fn run_for(net: &mut Network, time: u64) {
     while net.advance(end) {}
 }
 
-/// The requests that an administrator's command sends.
+/// Runs a command, or one of the interruptions that come with the work on a host.
 fn run_command(net: &mut Network) {
     let n = net.random.below(net.nodes.len() as u64) as usize;
+    let other = (n + 1) % net.nodes.len();
     let request = |verb| Fault::Request(n, verb);
-    let steps = match net.random.below(10) {
+    let steps = match net.random.below(11) {
         0..=2 => vec![request(Verb::Standby)],
         3..=5 => vec![request(Verb::Takeover)],
         6 => vec![request(Verb::Failback)],
         7 => vec![request(Verb::Standby), request(Verb::Maintenance)],
         8 => vec![request(Verb::Online)],
+        9 => vec![Fault::Cut(n, other), Fault::Heal(n, other)],
         _ => vec![Fault::Stop(n), Fault::Start(n)],
     };
     for step in steps {
@@ -121,7 +123,12 @@ fn a_move_holds_while_nothing_fails() {
                 continue;
             }
             net.schedule(net.now, Fault::Request(n, verb));
-            run_for(&mut net, 2 * SETTLE);
+            run_for(&mut net, SETTLE);
+            if net.nodes.len() == 2 && net.nodes[n].status()[0].switch == Switch::Standby {
+                net.schedule(net.now, Fault::Cut(0, 1));
+                net.schedule(net.now + 6000, Fault::Heal(0, 1));
+            }
+            run_for(&mut net, SETTLE);
             if net.masters().len() != 1 || net.nodes[n].is_master() != (verb == Verb::Takeover) {
                 return Err(format!(
                     "seed {seed}: the last move was undone\n{}",
