@@ -88,7 +88,7 @@ It reads keepalived.conf, and runs independently of the heartbeat daemon.
 
 %package keepalived
 Summary:   hb_vrrp in place of keepalived
-Requires:  heartbeat-vrrp = %{this_version}
+Requires:  heartbeat-vrrp >= %{this_version}
 Requires:  iproute
 Recommends: curl
 # With Obsoletes, a routine upgrade would replace keepalived.
@@ -252,7 +252,10 @@ if [ "$1" -eq 1 ]; then
 fi
 
 %posttrans keepalived
-if [ -e %{noted}.enabled ]; then systemctl --no-reload disable hb_vrrp.service >/dev/null 2>&1 || :; fi
+if [ -e %{noted}.enabled ]; then
+	systemctl --no-reload unmask keepalived.service >/dev/null 2>&1 || :
+	systemctl --no-reload disable hb_vrrp.service >/dev/null 2>&1 || :
+fi
 %{restore_service}
 
 %triggerprein keepalived -- keepalived

@@ -32,8 +32,8 @@ struct Manager {
 const APT: Manager = Manager {
     install_keepalived: "dpkg -i keepalived_*.deb",
     set_options: "echo 'DAEMON_ARGS=\"-i site\"' >/etc/default/keepalived",
-    there: "apt-get -y install --no-install-recommends ./heartbeat-vrrp_*.deb ./heartbeat-keepalived_*.deb",
-    upgrade: "dpkg -i newer/heartbeat-vrrp_*.deb newer/heartbeat-keepalived_*.deb",
+    there: "apt-get -y install --allow-downgrades --no-install-recommends ./heartbeat-vrrp_*.deb ./heartbeat-keepalived_*.deb",
+    upgrade: "apt-get -y install ./newer/heartbeat-vrrp_*.deb; dpkg -i newer/heartbeat-keepalived_*.deb",
     back: "apt-get -y install --no-install-recommends ./keepalived_*.deb",
 };
 
@@ -41,7 +41,7 @@ const DNF: Manager = Manager {
     install_keepalived: "rpm -i keepalived-*.rpm",
     set_options: "echo 'KEEPALIVED_OPTIONS=\"-i site\"' >/etc/sysconfig/keepalived",
     there: "dnf -y --releasever 9 install --allowerasing ./heartbeat-vrrp-*.rpm ./heartbeat-keepalived-*.rpm",
-    upgrade: "rpm -U newer/heartbeat-vrrp-*.rpm newer/heartbeat-keepalived-*.rpm",
+    upgrade: "rpm -U newer/heartbeat-vrrp-*.rpm; rpm -U newer/heartbeat-keepalived-*.rpm",
     back: "dnf -y --releasever 9 install --allowerasing ./keepalived-2*.rpm",
 };
 
@@ -193,6 +193,12 @@ fn a_pair_migrates_there_and_back_with_apt() {
     site.goes_there_and_back(&["/etc/init.d/keepalived stop"]);
     site.install(0, "dpkg -P heartbeat-keepalived heartbeat-vrrp");
     site.runs(0, "keepalived");
+    site.install(
+        1,
+        &format!("systemctl disable --now keepalived; {}; {}", APT.there, APT.back),
+    );
+    site.hosts.nodes[1].run("! systemctl is-enabled keepalived && ! systemctl is-active keepalived");
+    site.hosts.nodes[1].run("systemctl enable --now keepalived");
     site.install(0, APT.there);
     site.install(0, "dpkg -P keepalived");
     site.reboot("hb_vrrp");
@@ -204,7 +210,9 @@ fn a_pair_migrates_there_and_back_with_apt() {
 fn a_pair_migrates_there_and_back_with_dnf() {
     let Some(mut site) = Site::start(DNF) else { return };
     site.goes_there_and_back(&[]);
+    site.hosts.nodes[0].run("systemctl mask --now keepalived; systemctl enable --now hb_vrrp");
     site.install(0, DNF.there);
+    site.runs(0, "hb_vrrp");
     site.install(
         0,
         "rpm -e heartbeat-keepalived; grep site /etc/keepalived/keepalived.conf /etc/sysconfig/keepalived",
@@ -229,7 +237,8 @@ fn heartbeat_vrrp_alone_keeps_keepalived_and_never_runs_beside_it() {
     site.runs(0, "keepalived");
     node.run("! pgrep -f ^/usr/libexec/heartbeat/hb_vrrp");
     // A site that has moved to the service hb_vrrp.
-    node.run("systemctl disable keepalived; systemctl enable --now hb_vrrp");
+    node.run("systemctl mask keepalived; systemctl enable --now hb_vrrp");
+    node.run("echo 'true || systemctl stop hb_vrrp' >>/etc/keepalived/check");
     site.install(
         0,
         "apt-get -y install --no-install-recommends ./newer/heartbeat-keepalived_*.deb",
@@ -237,6 +246,9 @@ fn heartbeat_vrrp_alone_keeps_keepalived_and_never_runs_beside_it() {
     site.runs(0, "hb_vrrp");
     node.run("! systemctl is-enabled hb_vrrp && ! systemctl is-active hb_vrrp");
     site.served_by(0);
+    expect_failure(node, "cl_status check", 2, "name the service keepalived");
+    site.install(0, "dpkg -r heartbeat-keepalived");
+    expect_failure(node, "systemctl start keepalived", 5, "not found");
 }
 
 #[test]
@@ -257,6 +269,8 @@ fn a_start_with_an_unusable_file_fails_and_one_unit_stops_the_other() {
         expect_failure(&host, &format!("systemctl restart {unit}"), 1, "failed");
     }
     host.write(file, good);
+    host.run("systemctl start keepalived; kill -ABRT $(cat /run/keepalived.pid)");
+    host.until("[ $(systemctl show -P NRestarts keepalived) = 1 ]");
     for (unit, other) in [
         ("hb_vrrp", "keepalived"),
         ("keepalived", "hb_vrrp"),

@@ -132,6 +132,7 @@ fn the_pid_file_is_locked_while_the_daemon_runs() {
     host.wait("it is master", || host.has("10.0.0.9"));
     let is_locked = || ha::sys::files::write_lock_holder(&host.path("keepalived.pid")).is_some();
     assert!(is_locked());
+    assert_eq!(host.read("vrrp.pid"), host.read("keepalived.pid"));
     host.shell("kill -KILL $pid; wait $pid");
     assert!(host.path("keepalived.pid").exists() && !is_locked());
 }

@@ -18,7 +18,8 @@ pub struct PidFiles {
 impl PidFiles {
     pub fn new(options: &Options, config: &Config) -> Self {
         let namespace = options.namespace.as_ref().or(config.namespace.as_ref());
-        let defaults = if namespace.is_some() || config.daemon_name.is_some() || config.use_pid_dir {
+        let has_directory = namespace.is_some() || config.daemon_name.is_some() || config.use_pid_dir;
+        let defaults = if has_directory {
             let directory = paths::run()
                 .join("keepalived")
                 .join(namespace.map_or("", String::as_str));
@@ -35,8 +36,10 @@ impl PidFiles {
             .into_iter()
             .zip(defaults)
             .map(|(given, default)| given.clone().unwrap_or(default));
+        // keepalived documents the name above, but uses this one.
+        let actual = (!has_directory && options.vrrp_pid_file.is_none()).then(|| paths::run().join("vrrp.pid"));
         Self {
-            paths: both.chain(options.checkers_pid_file.clone()).collect(),
+            paths: both.chain(actual).chain(options.checkers_pid_file.clone()).collect(),
             locks: Vec::new(),
         }
     }

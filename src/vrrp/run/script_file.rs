@@ -71,7 +71,13 @@ pub fn inspect(file: Option<&Path>, line: &str) -> Result<Findings, String> {
             .chain([line])
             .filter(|line| !line.trim_start().starts_with('#'))
     };
-    if lines().any(stops_the_service) && !is_our_service() {
+    if lines().any(|line| stops_service(line, "hb_vrrp")) && replaces_keepalived() && !is_aliased() {
+        missed_stops.push(
+            "controls the service hb_vrrp, which heartbeat-keepalived has replaced, so it causes no failover; \
+             name the service keepalived",
+        );
+    }
+    if lines().any(|line| stops_service(line, "keepalived")) && !is_our_service() {
         missed_stops.push(
             "controls the service keepalived, which is not this daemon, so it causes no failover; \
              install heartbeat-keepalived and run that service, or name the service hb_vrrp",
@@ -108,12 +114,12 @@ fn words(line: &str) -> Vec<&str> {
     names.filter(|word| !word.is_empty()).collect()
 }
 
-fn stops_the_service(line: &str) -> bool {
+fn stops_service(line: &str, name: &str) -> bool {
     let words = words(line);
     let has = |names: &[&str]| words.iter().any(|word| names.contains(word));
     let by_manager =
-        has(&["systemctl", "service", "invoke-rc.d", "rc-service"]) && has(&["keepalived", "keepalived.service"]);
-    has(&["stop", "restart", "kill", "--now"]) && (by_manager || line.contains("init.d/keepalived"))
+        has(&["systemctl", "service", "invoke-rc.d", "rc-service"]) && has(&[name, &format!("{name}.service")]);
+    has(&["stop", "restart", "kill", "--now"]) && (by_manager || line.contains(&format!("init.d/{name}")))
 }
 
 fn searches_by_command_line(line: &str) -> bool {
@@ -181,7 +187,7 @@ mod tests {
         ];
         for (line, service, command) in table {
             assert_eq!(
-                (stops_the_service(line), searches_by_command_line(line)),
+                (stops_service(line, "keepalived"), searches_by_command_line(line)),
                 (service, command),
                 "{line}"
             );
