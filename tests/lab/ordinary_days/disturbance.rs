@@ -78,11 +78,14 @@ fn pause(c: &Cluster, nodes: &[&str], seconds: u64) {
 }
 
 fn unplug(c: &Cluster, nodes: &[&str], seconds: u64) {
-    for (state, time) in [("down", seconds), ("up", 0)] {
-        for node in nodes {
-            c.run(node, &["ip", "link", "set", "eth0", state]).good("ip");
-        }
-        sleep(Duration::from_secs(time));
+    for node in nodes {
+        c.shell(node, "ip link set eth0 down").good("ip");
+    }
+    sleep(Duration::from_secs(seconds));
+    // The kernel reports a bridge's carrier up to a second late, which would decide an election by chance.
+    for node in nodes {
+        let plug = "ip link set eth0 up; until ip link show br0 | grep -q 'state UP'; do sleep 0.02; done";
+        c.run(node, &["timeout", "30", "sh", "-c", plug]).good("ip");
     }
 }
 
