@@ -28,8 +28,6 @@ words! {
 json_structs! {
     pub struct Instance {
         pub name: String,
-        /// Its sync group.
-        pub group: Option<String>,
         pub state: State,
         pub interface: String,
         pub id: u64,
@@ -49,6 +47,8 @@ json_structs! {
         /// The ID of the last request from hb_standby or hb_takeover, and why it has failed.
         pub request: u64,
         pub request_failure: Option<String>,
+        /// Its sync group.
+        pub group: Option<String>,
     }
 
     /// Everything except the instances.
