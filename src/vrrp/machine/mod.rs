@@ -432,7 +432,11 @@ impl Machine {
         log::info!("({}) Entering MASTER STATE", i.name);
         let running = &mut self.running[n];
         running.counts.became_master += 1;
-        let silent = running.master.filter(|_| !running.counts.is_invited);
+        let silent = if running.counts.is_invited {
+            None
+        } else {
+            running.master
+        };
         running.counts.failovers += u64::from(silent.is_some());
         running.master_interval = i.interval;
         (running.master, running.usual) = (None, None);

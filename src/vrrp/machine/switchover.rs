@@ -211,7 +211,10 @@ impl Machine {
     /// Ends a standby if the priority in an advert has fallen, or makes the standby needless.
     pub(super) fn watch_master(&mut self, now: Instant, n: usize, heard: &Heard, out: &mut Vec<Action>) {
         let manual = &self.running[n].manual;
-        let Some(before) = manual.standby().filter(|_| !manual.is_leaving) else {
+        if manual.is_leaving {
+            return;
+        }
+        let Some(before) = manual.standby() else {
             return;
         };
         let theirs = heard.priority;

@@ -265,9 +265,9 @@ fn choose(command: &Command, words: &[String], purpose: Purpose, is_secured: boo
     if !command.has_operator || (only_backgrounds && purpose == Purpose::Report) {
         return Ok(direct);
     }
-    let line = match logged.filter(|_| program("bash").is_some()) {
-        Some(logged) => logged.for_bash(purpose),
-        None => command.text.clone(),
+    let line = match logged {
+        Some(logged) if program("bash").is_some() => logged.for_bash(purpose),
+        Some(_) | None => command.text.clone(),
     };
     match in_shell(&command.text, line, is_secured) {
         Ok(call) if works_directly && script_file::has_syntax_error(&call) => Ok(direct),
