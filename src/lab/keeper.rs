@@ -140,6 +140,8 @@ pub fn ask(kernel: &RouteSocket, what: &str, request: &[u8]) -> io::Result<()> {
 /// Mounts the node's own /proc, /run and /var/log. Its files are also mounted at the heartbeat 3.0.6 paths that exist.
 fn mounts(plan: &Plan, name: &str) -> io::Result<()> {
     let files = NodeFiles::of(plan, name);
+    // Debian mounts /run with noexec. Without root, the flag cannot be cleared, but the user's own directory lacks it.
+    let _ = namespace::allow_execution(&files.root);
     if let (Some(packages), true) = (&plan.packages, plan.is_hb3(name)) {
         hb3::mounts(packages, &files)?;
     }

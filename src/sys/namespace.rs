@@ -208,6 +208,15 @@ pub fn bind_mount(what: &Path, at: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Makes the files below `directory` executable even if their file system is mounted with `noexec`.
+pub fn allow_execution(directory: &Path) -> io::Result<()> {
+    let none: Option<&str> = None;
+    let flags = MsFlags::MS_REMOUNT | MsFlags::MS_BIND | MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
+    bind_mount(directory, directory)?;
+    mount(none, directory, none, flags, none)?;
+    Ok(())
+}
+
 /// Mounts an overlay of the `lower` directories, with the first on top. Writes go to `upper`. Paths must not contain
 /// colons or commas, which are separators in the mount options.
 pub fn overlay_mount(lower: &[&Path], upper: &Path, work: &Path, at: &Path) -> io::Result<()> {

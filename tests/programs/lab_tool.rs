@@ -351,6 +351,13 @@ fn the_demo_holds() {
 }
 
 #[test]
+fn the_demo_runs_its_script_where_run_is_mounted_with_noexec() {
+    let Some(lab) = up(&options("noexec")) else { return };
+    let script = "mkdir /run/labs && mount -t tmpfs -o noexec tmpfs /run/labs && HB_LAB_DIR=/run/labs hb_lab demo";
+    run(&lab, CLIENT, &["sh", "-c", script]);
+}
+
+#[test]
 fn the_split_brain_demo_shows_two_writers_only_without_a_witness() {
     let Some(lab) = up(&options("demo-split")) else { return };
     drop(lab);
