@@ -412,3 +412,26 @@ fn a_crm_monitor_that_cannot_run_does_not_restart_its_service() {
     c.shell(node, &format!("kill {first}")).good("kill");
     c.wait("a real failure is still repaired", || pid() != first && is_alive(4));
 }
+
+/// The kernel does not let a locked stack grow beyond the limit, and sends SIGSEGV instead.
+#[test]
+fn the_stack_of_the_core_can_grow_under_the_memory_lock_limit_of_a_container() {
+    let Some(c) = Setup::failback("off").make("memlock") else {
+        return;
+    };
+    let start = "prlimit --memlock=65536 setpriv --bounding-set -sys_resource heartbeat";
+    c.shell("web", start).good("heartbeat");
+    let core = c.processes("web", "core")[0];
+    let maps = c.shell("web", &format!("cat /proc/{core}/smaps")).good("cat");
+    let is_locked = |mapping: &str| {
+        let flags = maps
+            .split_once(mapping)
+            .unwrap()
+            .1
+            .lines()
+            .find(|line| line.starts_with("VmFlags:"));
+        flags.unwrap().contains(" lo")
+    };
+    assert!(is_locked("libc"));
+    assert!(!is_locked("[stack]"));
+}

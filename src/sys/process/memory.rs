@@ -23,12 +23,31 @@ pub fn lock_memory() -> io::Result<()> {
     let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
     let files = maps.lines().filter_map(file_mapping);
     let mut used = files.flat_map(|file| without(file.memory, &idle));
-    if on_use && !maps.is_empty() && used.all(lock_whole) {
-        return Ok(());
+    if !on_use || maps.is_empty() || !used.all(lock_whole) {
+        // SAFETY: takes no pointer.
+        Errno::result(unsafe { libc::mlockall(libc::MCL_CURRENT | later) })?;
     }
-    // SAFETY: takes no pointer.
-    Errno::result(unsafe { libc::mlockall(libc::MCL_CURRENT | later) })?;
+    if !lifted {
+        unlock_stack();
+    }
     Ok(())
+}
+
+/// A locked stack cannot grow beyond RLIMIT_MEMLOCK once privileges are dropped. The process would get SIGSEGV.
+fn unlock_stack() {
+    let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
+    let stack = maps.lines().find(|line| line.ends_with(" [stack]"));
+    if let Some(stack) = stack.and_then(memory_of) {
+        // SAFETY: munlock does not access the pages' contents.
+        unsafe { libc::munlock(stack.start as *const libc::c_void, stack.len()) };
+    }
+}
+
+/// Parses the address range in a line of /proc/PID/maps.
+fn memory_of(line: &str) -> Option<Range<usize>> {
+    let (from, to) = line.split(' ').next()?.split_once('-')?;
+    let number = |text| usize::from_str_radix(text, 16).ok();
+    Some(number(from)?..number(to)?)
 }
 
 /// Evicts the parts of the executable and its libraries that are no longer needed, and returns their address ranges.
@@ -72,13 +91,12 @@ struct FileMapping<'a> {
 
 /// Parses a line of /proc/PID/maps, if it describes a readable file mapping.
 fn file_mapping(line: &str) -> Option<FileMapping<'_>> {
-    let mut words = line.split_ascii_whitespace();
-    let (range, permissions, offset) = (words.next()?, words.next()?, words.next()?);
+    let mut words = line.split_ascii_whitespace().skip(1);
+    let permissions = words.next()?;
+    let offset = words.next()?;
     let path = line.find('/').map(|at| &line[at..])?;
-    let (from, to) = range.split_once('-')?;
-    let number = |text| usize::from_str_radix(text, 16).ok();
     permissions.starts_with('r').then_some(FileMapping {
-        memory: number(from)?..number(to)?,
+        memory: memory_of(line)?,
         offset: u64::from_str_radix(offset, 16).ok()?,
         path,
         is_changed: permissions.contains('w'),
