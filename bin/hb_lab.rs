@@ -1,7 +1,7 @@
 //! A cluster on one machine, for experiments and rehearsals.
 
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
-use ha::lab::{Config, Lab, Options, control, demo, files, handle, keeper, service, switch, verbs, vrrp};
+use ha::lab::{Config, Lab, Options, control, demo, drill, files, handle, keeper, service, switch, verbs, vrrp};
 use std::io::{self, Write};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
@@ -35,17 +35,10 @@ fn arguments() -> Command {
                     .help("What to demonstrate"),
             ),
         )
+        .subcommand(drill_arguments())
         .subcommand(
             verb("up", "Create a lab")
-                .arg(
-                    Arg::new("config")
-                        .short('c')
-                        .long("config")
-                        .value_name("HA_DIR")
-                        .value_parser(value_parser!(PathBuf))
-                        .action(ArgAction::Append)
-                        .help("Use this directory as /etc/ha.d; with --vrrp, give [NODE=]FILE for each node"),
-                )
+                .arg(config_option())
                 .arg(
                     Arg::new("real")
                         .long("real")
@@ -207,7 +200,46 @@ fn arguments() -> Command {
                 .arg(existing()),
         )
         .subcommand(verb("down", "Stop a lab and remove its files").arg(existing()))
-        .subcommands(["__switch", "__keeper", "__probe", "__serve", "__ask"].map(hidden))
+        .subcommands(["__switch", "__keeper", "__probe", "__serve", "__ask", "__client", "__stub"].map(hidden))
+}
+
+fn config_option() -> Arg {
+    Arg::new("config")
+        .short('c')
+        .long("config")
+        .value_name("HA_DIR")
+        .value_parser(value_parser!(PathBuf))
+        .action(ArgAction::Append)
+        .help("Use this directory as /etc/ha.d; with --vrrp, give [NODE=]FILE for each node")
+}
+
+fn drill_arguments() -> Command {
+    let flag = |name: &'static str, help: &'static str| Arg::new(name).long(name).action(ArgAction::SetTrue).help(help);
+    Command::new("drill")
+        .about("Show what each fault would do to a cluster")
+        .arg(config_option())
+        .arg(
+            Arg::new("cib")
+                .long("cib")
+                .value_name("FILE")
+                .value_parser(value_parser!(PathBuf))
+                .help("Read the resources of the crm from this output of \"cibadmin -Q\""),
+        )
+        .arg(
+            flag("vrrp", "Read keepalived.conf files instead of a directory")
+                .requires("config")
+                .conflicts_with("cib"),
+        )
+        .arg(
+            Arg::new("only")
+                .long("only")
+                .value_name("KIND")
+                .value_parser(drill::KINDS)
+                .value_delimiter(',')
+                .action(ArgAction::Append)
+                .help("Run only these kinds of faults"),
+        )
+        .arg(flag("json", "Print one JSON object at the end"))
 }
 
 fn seconds(word: &str) -> Result<f64, String> {
@@ -232,11 +264,15 @@ fn run(matches: &ArgMatches) -> io::Result<u8> {
         return Ok(2);
     };
     let text = |name: &str| args.get_one::<String>(name).cloned().unwrap_or_default();
+    if verb == "__stub" {
+        return stub(args);
+    }
     if verb.starts_with("__") {
         return inner(verb, args).map(|()| 0);
     }
     match verb {
         "demo" => return Ok(demo::run(text("TOPIC") == "split-brain")),
+        "drill" => return run_drill(args),
         "up" => return up(args).map(|()| 0),
         // The remains of a dead default lab take precedence over a running lab with another name.
         "down" if named(args)?.is_none() && files::lab(DEFAULT).exists() => return verbs::down(DEFAULT).map(|()| 0),
@@ -341,26 +377,74 @@ fn up(args: &ArgMatches) -> io::Result<()> {
     match &given[..] {
         files if args.get_flag("vrrp") => options.config = Config::Vrrp(vrrp::routers(files, count.into())?),
         [] => {}
-        [dir] if !dir.is_file() => options.config = Config::Site(dir.clone()),
-        _ => {
-            return Err(io::Error::other(
-                "-c: expected one directory, such as /etc/ha.d; for a keepalived.conf, add --vrrp",
-            ));
-        }
+        paths => options.config = Config::Site(one_directory(paths)?),
     }
     verbs::up(&options)
 }
 
+fn one_directory(paths: &[PathBuf]) -> io::Result<PathBuf> {
+    match paths {
+        [directory] if !directory.is_file() => Ok(directory.clone()),
+        _ => Err(io::Error::other(
+            "-c: expected one directory, such as /etc/ha.d; for a keepalived.conf, add --vrrp",
+        )),
+    }
+}
+
+fn run_drill(args: &ArgMatches) -> io::Result<u8> {
+    let given: Vec<PathBuf> = args.get_many("config").into_iter().flatten().cloned().collect();
+    let source = if args.get_flag("vrrp") {
+        drill::Source::Vrrp(vrrp::routers(&given, 2)?)
+    } else {
+        drill::Source::Heartbeat {
+            directory: if given.is_empty() {
+                ha::base::paths::config()
+            } else {
+                one_directory(&given)?
+            },
+            cib: args.get_one("cib").cloned(),
+        }
+    };
+    drill::run(&drill::Options {
+        source,
+        only: args.get_many("only").into_iter().flatten().cloned().collect(),
+        json: args.get_flag("json"),
+    })
+}
+
+fn words(args: &ArgMatches) -> Vec<&str> {
+    args.get_many("words")
+        .into_iter()
+        .flatten()
+        .map(String::as_str)
+        .collect()
+}
+
+/// Runs a stub in a node of a drill.
+fn stub(args: &ArgMatches) -> io::Result<u8> {
+    let words = words(args);
+    let [lab, stop, stub, call @ ..] = &words[..] else {
+        return Ok(2);
+    };
+    let node = drill::stubs::Node {
+        lab: Path::new(lab),
+        name: ha::sys::files::host_name()?,
+        stop: Duration::from_millis(stop.parse().map_err(io::Error::other)?),
+    };
+    node.run(drill::stubs::Stub::parse(stub).unwrap_or_default(), call)
+}
+
 /// Runs one of a lab's helper processes.
 fn inner(verb: &str, args: &ArgMatches) -> io::Result<()> {
-    let words: Vec<&String> = args.get_many("words").into_iter().flatten().collect();
-    let word = |n: usize| words.get(n).map_or("", |w| w.as_str());
+    let words = words(args);
+    let word = |n: usize| words.get(n).copied().unwrap_or("");
     let bad = |e: &dyn std::fmt::Display| io::Error::other(format!("{verb}: {e}"));
     let port = |n: usize| word(n).parse::<u16>().map_err(|e| bad(&e));
     match verb {
         "__switch" => switch::run(Path::new(word(0)), word(1) == "--owned"),
         "__keeper" => keeper::run(Path::new(word(0)), word(1)),
         "__probe" => verbs::probe(Path::new(word(0)), word(1).parse().map_err(|e| bad(&e))?),
+        "__client" => drill::client::run(Path::new(word(0)), words.get(1..).unwrap_or_default()),
         "__serve" => service::serve(port(0)?, word(1)),
         "__ask" => {
             let address: IpAddr = word(0).parse().map_err(|e| bad(&e))?;

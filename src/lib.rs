@@ -53,6 +53,11 @@
 //! | `witness` | yes | the votes of hb_witness |
 //! | `witness::run` | no | the program hb_witness |
 //! | `lab` | no | hb_lab: namespaces, faults and the observing client |
+//! | `lab::drill::cluster` | yes | what a drill knows about a site |
+//! | `lab::drill::faults` | yes | its faults |
+//! | `lab::drill::history` | yes | what was down or ran twice, according to a lab's events |
+//! | `lab::drill::verdict` | yes | whether that is good, and the advice if it is not |
+//! | `lab::drill::report` | yes | the table and the JSON |
 //! | `gui` | no | the program hb_gui |
 //! | `gui::http` | yes | HTTP requests and responses |
 //! | `gui::access` | yes | access control: host names, origins and the token |

@@ -180,7 +180,7 @@ impl Demo {
         screen.text(
             "\nThe lab has been removed. To experiment, run:\n\
              hb_lab up && hb_lab start node1 && hb_lab start node2 && hb_lab watch\n\
-             To test your own configuration, run \"hb_lab up -c /etc/ha.d\"; see hb_lab(8).\n",
+             To test your own configuration, run \"hb_lab drill -c /etc/ha.d\"; see hb_lab(8).\n",
         );
         Ok(())
     }

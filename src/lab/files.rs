@@ -11,6 +11,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 pub(super) const HOST_INIT_D: &str = "/etc/init.d";
+pub(super) const AUTHKEYS: &str = "auth 1\n1 sha1 a-lab-is-no-secret\n";
 
 /// The parent directory of all labs: `HB_LAB_DIR` if set, /run/hb_lab for root, or else a per-user directory.
 pub fn base() -> PathBuf {
@@ -79,6 +80,11 @@ impl NodeFiles {
         self.root.join("init.d")
     }
 
+    /// If this directory exists, it replaces /usr/lib/ocf for the crm.
+    pub fn ocf(&self) -> PathBuf {
+        self.root.join("ocf")
+    }
+
     pub fn serial(&self) -> PathBuf {
         self.root.join("ttyS0")
     }
@@ -94,7 +100,7 @@ impl NodeFiles {
             return hb3::environment();
         }
         let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/sbin:/usr/bin:/sbin:/bin".into());
-        vec![
+        let mut environment = vec![
             ("HA_DIR", self.ha_d()),
             ("HA_VARLIB", self.state()),
             ("HA_RUN", self.run()),
@@ -107,7 +113,11 @@ impl NodeFiles {
             ("HA_STONITHDIR", self.root.join("stonith")),
             ("HA_FENCEDIR", self.root.join("stonith")),
             ("PATH", format!("{}:{path}", plan.programs.display()).into()),
-        ]
+        ];
+        if self.ocf().exists() {
+            environment.push(("HA_LAB_OCF_ROOT", self.ocf()));
+        }
+        environment
     }
 
     /// Empties the node's /run, as a reboot would.
@@ -191,7 +201,7 @@ fn make_accounts(directory: &Path) -> io::Result<()> {
 }
 
 /// The path is the same on all nodes, so that ha.cf can be copied between them.
-const WATCHDOG: &str = "/run/watchdog";
+pub(super) const WATCHDOG: &str = "/run/watchdog";
 
 /// The resource scripts that are implemented by our binaries.
 const OUR_SCRIPTS: [(&str, &str); 5] = [

@@ -1,10 +1,11 @@
 //! The lab API used by tests, the demo and `hb_lab`.
 
-use super::files::{self, NodeFiles};
+use super::files::{self, Contents, NodeFiles};
 use super::options::{Config, Options, contents};
 use super::plan::Plan;
 use super::rehearsal::Note;
 use super::site::Site;
+use super::vrrp::Router;
 use super::watch::Watcher;
 use super::{CLIENT, control, hb3, keeper, vrrp, witness};
 use ha_base::paths;
@@ -99,6 +100,12 @@ impl Lab {
             );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
+        Self::launch(plan, contents, routers, options.owned)
+    }
+
+    /// Creates the directories and the hosts of a plan.
+    pub(super) fn launch(mut plan: Plan, contents: Contents, routers: &[Router], owned: bool) -> io::Result<Self> {
+        let directory = plan.directory.clone();
         files::make_base()?;
         fs::create_dir_all(&directory)
             .and_then(|()| files::make(&plan, &contents))
@@ -106,13 +113,13 @@ impl Lab {
             .and_then(|()| vrrp::give_files(&mut plan, routers))
             .and_then(|()| fs::write(directory.join("plan"), plan.to_text()))
             .map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", directory.display())))?;
-        let switch = start_switch(&plan, options.owned).inspect_err(|_| {
+        let switch = start_switch(&plan, owned).inspect_err(|_| {
             let _ = control::remove(&directory);
         })?;
         let lab = Self {
             plan,
             notes: contents.notes,
-            switch: options.owned.then_some(switch),
+            switch: owned.then_some(switch),
         };
         if lab.plan.has_witness() {
             lab.start(witness::NAME)?;
@@ -328,6 +335,12 @@ impl Lab {
         self.ask(&format!("fault {from} {to} {link} {percent}")).map(drop)
     }
 
+    /// Switches a network off or on, so that every node loses or regains its carrier.
+    pub fn set_switch(&self, link: &str, is_on: bool) -> io::Result<()> {
+        let state = if is_on { "on" } else { "off" };
+        self.ask(&format!("switch {link} {state}")).map(drop)
+    }
+
     /// Removes all network faults.
     pub fn heal(&self) -> io::Result<()> {
         self.ask("heal").map(drop)
@@ -433,7 +446,7 @@ fn start_switch(plan: &Plan, owned: bool) -> io::Result<Child> {
 }
 
 /// Locates hb_lab: this executable, or a file in its directory or the parent directory. Cargo runs tests from `deps`.
-fn this_program() -> io::Result<PathBuf> {
+pub(super) fn this_program() -> io::Result<PathBuf> {
     let me = std::env::current_exe()?;
     if me.file_name().is_some_and(|n| n == "hb_lab") {
         return Ok(me);
@@ -448,7 +461,7 @@ fn this_program() -> io::Result<PathBuf> {
 }
 
 /// Locates the heartbeat binaries: next to hb_lab in a build directory, or else in the installation directory.
-fn programs(hb_lab: &Path) -> PathBuf {
+pub(super) fn programs(hb_lab: &Path) -> PathBuf {
     match hb_lab.parent() {
         Some(dir) if dir.join("heartbeat").exists() && dir.join("ResourceManager").exists() => dir.to_owned(),
         _ => paths::lib(),
@@ -457,7 +470,7 @@ fn programs(hb_lab: &Path) -> PathBuf {
 
 /// Validates a name. It becomes a directory name, so it must not allow path traversal or clash with the lab's own
 /// files.
-fn check_name(what: &str, name: &str) -> io::Result<()> {
+pub(super) fn check_name(what: &str, name: &str) -> io::Result<()> {
     let ok = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     let own = what == "node" && [CLIENT, "plan", "hosts", "passwd", "group", "control", "switch.log"].contains(&name);
     if name.is_empty() || name.starts_with('.') || name.len() > 64 || !name.chars().all(ok) || own {

@@ -122,7 +122,7 @@ fn make_links(plan: &Plan, node: &Node, outside: BorrowedFd<'_>) -> io::Result<(
         ask(&kernel, &link.name, &links::link_up(index))?;
     }
     if node.role == Role::Cluster {
-        let index = namespace::interface_index("eth0")?;
+        let index = namespace::interface_index(&node.links[0].name)?;
         ask(&kernel, "default route", &links::default_route(index, Plan::gateway()))?;
     }
     Ok(())

@@ -15,6 +15,7 @@
 //! * [`handle`], [`options`], `verbs`, [`demo`]: the API, the `hb_lab` commands and the demo;
 //! * [`plan`], [`site`], [`files`]: the topology, the requirements of a site's configuration, and the directories;
 //! * [`rehearsal`]: keeping a site's configuration away from the host;
+//! * [`drill`], `events`: one lab for each fault, and the record of what happened in it;
 //! * [`vrrp`]: nodes that run hb_vrrp; [`witness`], `watchdog`: the quorum protocol;
 //! * `control`, `fabric`: the switch's control protocol and forwarding logic;
 //! * [`watch`], [`probe`], [`timeline`]: probing the owner of an address every millisecond;
@@ -27,6 +28,8 @@
 
 pub mod control;
 pub mod demo;
+pub mod drill;
+mod events;
 pub mod fabric;
 pub mod files;
 pub mod handle;

@@ -1,6 +1,6 @@
 //! The options for creating a lab.
 
-use super::files::Contents;
+use super::files::{AUTHKEYS, Contents};
 use super::rehearsal::{self, Note};
 use super::vrrp::Router;
 use ha_base::paths;
@@ -115,7 +115,7 @@ pub(super) fn contents(options: &Options, programs: &Path) -> io::Result<Content
                 } else {
                     haresources.clone()
                 },
-                authkeys: "auth 1\n1 sha1 a-lab-is-no-secret\n".into(),
+                authkeys: AUTHKEYS.into(),
                 ..Contents::default()
             })
         }

@@ -75,9 +75,10 @@ pub struct Plan {
 impl Plan {
     pub fn new(name: &str, directory: &Path, program: &Path, programs: &Path, site: &Site) -> Self {
         let mut links = site.links.clone();
-        // eth0 must always exist, for the client and the default route.
-        links.retain(|l| l != "eth0");
-        links.insert(0, "eth0".into());
+        // The first link must always exist, for the client and the default route.
+        let first = site.first_link.as_deref().unwrap_or("eth0");
+        links.retain(|l| l != first);
+        links.insert(0, first.into());
         let names = site.nodes.iter().map(String::as_str).chain([CLIENT]);
         let nodes = names
             .enumerate()
@@ -192,18 +193,25 @@ impl Plan {
     pub fn add_quorum(&mut self) {
         self.has_watchdogs = true;
         if self.cluster().count() == 2 {
-            self.nodes.push(Node {
-                name: witness::NAME.to_owned(),
-                hb3: false,
-                vrrp: None,
-                role: Role::Witness,
-                links: vec![Link {
-                    name: "eth0".to_owned(),
-                    mac: [0x02, 0x77, 0, 0, 0, witness::ADDRESS.octets()[3]],
-                    addresses: vec![(witness::ADDRESS.into(), 24)],
-                }],
-            });
+            self.add_witness(0);
         }
+    }
+
+    /// Adds the witness host to the network with this index.
+    pub fn add_witness(&mut self, link: usize) {
+        let address = witness::address(link);
+        let [.., segment, host] = address.octets();
+        self.nodes.push(Node {
+            name: witness::NAME.to_owned(),
+            hb3: false,
+            vrrp: None,
+            role: Role::Witness,
+            links: vec![Link {
+                name: self.nodes[0].links[link].name.clone(),
+                mac: [0x02, 0x77, 0, 0, segment, host],
+                addresses: vec![(address.into(), 24)],
+            }],
+        });
     }
 
     pub fn has_witness(&self) -> bool {
@@ -226,7 +234,16 @@ impl Plan {
 
     /// The default gateway. It is the client, which also answers for ping nodes.
     pub fn gateway() -> Ipv4Addr {
-        Ipv4Addr::new(10, 77, 0, CLIENT_HOST)
+        Self::client_address(0)
+    }
+
+    pub fn client_address(link: usize) -> Ipv4Addr {
+        Self::address(link, CLIENT_HOST)
+    }
+
+    /// An address in the lab's own subnet on the network with this index. The nodes are numbered from 1.
+    pub fn address(link: usize, host: u8) -> Ipv4Addr {
+        Ipv4Addr::new(10, 77, link as u8, host)
     }
 
     /// The cluster nodes, excluding the client and ping nodes.
@@ -356,7 +373,7 @@ impl Plan {
     }
 }
 
-fn same_network(a: IpAddr, b: IpAddr, prefix: u8) -> bool {
+pub(super) fn same_network(a: IpAddr, b: IpAddr, prefix: u8) -> bool {
     match (a, b) {
         (IpAddr::V4(a), IpAddr::V4(b)) => (a.to_bits() ^ b.to_bits()) >> (32 - prefix.min(31)) == 0 && prefix < 32,
         (IpAddr::V6(a), IpAddr::V6(b)) => (a.to_bits() ^ b.to_bits()) >> (128 - prefix.min(127)) == 0 && prefix < 128,
@@ -372,7 +389,7 @@ fn base_link(node: usize, link: usize, name: &str, link_name: &str) -> Link {
         // A locally administered address. It is the same in every lab, so that captures can be compared.
         mac: [0x02, 0x77, 0, 0, segment, host],
         addresses: vec![
-            (Ipv4Addr::new(10, 77, segment, host).into(), 24),
+            (Plan::address(link, host).into(), 24),
             (
                 Ipv6Addr::new(0xfd77, 0, 0, u16::from(segment), 0, 0, 0, u16::from(host)).into(),
                 64,

@@ -6,11 +6,12 @@
 use super::plan::Plan;
 use super::timeline::{Micros, Pending};
 use ha_base::time::Instant;
+use ha_base::wire::icmp;
 use ha_sys::ethernet::ArpSocket;
 use ha_sys::namespace::now_micros;
 use ha_sys::poll::{Want, wait};
 use std::io;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 use std::os::fd::BorrowedFd;
 
 /// The reply timeout. A reply normally takes about 100 µs, but can take much longer on a busy machine.
@@ -20,7 +21,7 @@ const PATIENCE: Micros = 100_000;
 const MARK: [u8; 2] = [0x02, 0x68];
 
 /// Builds a broadcast ARP probe.
-fn question(mac: [u8; 6], number: u32, address: Ipv4Addr) -> Vec<u8> {
+pub(super) fn question(mac: [u8; 6], number: u32, address: Ipv4Addr) -> Vec<u8> {
     let mut out = Vec::with_capacity(42);
     out.extend([0xff; 6]);
     out.extend(mac);
@@ -35,7 +36,7 @@ fn question(mac: [u8; 6], number: u32, address: Ipv4Addr) -> Vec<u8> {
 }
 
 /// Parses a reply for `address`, and returns the probe number and the responder's MAC address.
-fn answer(frame: &[u8], address: Ipv4Addr) -> Option<(u32, [u8; 6])> {
+pub(super) fn answer(frame: &[u8], address: Ipv4Addr) -> Option<(u32, [u8; 6])> {
     let arp = frame.get(14..42)?;
     let is_answer = frame[12..14] == [0x08, 0x06] && arp[6..8] == [0, 2];
     if !is_answer || arp[14..18] != address.octets() || arp[18..20] != MARK {
@@ -43,6 +44,37 @@ fn answer(frame: &[u8], address: Ipv4Addr) -> Option<(u32, [u8; 6])> {
     }
     let number = u32::from_be_bytes(arp[20..24].try_into().ok()?);
     Some((number, arp[8..14].try_into().ok()?))
+}
+
+/// The source of IPv6 probes. Its neighbour entry on the nodes changes with every probe.
+const ASKER: Ipv6Addr = Ipv6Addr::new(0xfe80, 0, 0, 0, 0, 0, 0, 0x68);
+
+/// Builds a neighbour solicitation. The reply is sent to its link-layer address option, which has the number.
+pub(super) fn solicitation(mac: [u8; 6], number: u32, address: Ipv6Addr) -> Vec<u8> {
+    let [.., a, b, c] = address.octets();
+    let group = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 1, 0xff00 | u16::from(a), u16::from_be_bytes([b, c]));
+    let ends = [ASKER.octets(), group.octets()].concat();
+    let mut icmp = vec![135, 0, 0, 0, 0, 0, 0, 0];
+    icmp.extend(address.octets());
+    icmp.extend([1, 1]); // source link-layer address, 8 bytes
+    icmp.extend(MARK);
+    icmp.extend(number.to_be_bytes());
+    let length = icmp.len() as u8;
+    let sum = icmp::checksum(&[&ends[..], &[0, 0, 0, length, 0, 0, 0, 58], &icmp].concat());
+    icmp[2..4].copy_from_slice(&sum.to_be_bytes());
+    let header = [0x86, 0xdd, 0x60, 0, 0, 0, 0, length, 58, 255]; // IPv6, ICMPv6, hop limit
+    [&[0x33, 0x33, 0xff, a, b, c][..], &mac, &header, &ends, &icmp].concat()
+}
+
+/// Parses a neighbour advertisement for `address`, like [`answer`].
+pub(super) fn advertisement(frame: &[u8], address: Ipv6Addr) -> Option<(u32, [u8; 6])> {
+    let icmp = frame.get(54..78)?;
+    let is_answer = frame[12..14] == [0x86, 0xdd] && frame[20] == 58 && icmp[0] == 136;
+    if !is_answer || icmp[8..] != address.octets() || frame[..2] != MARK {
+        return None;
+    }
+    let number = u32::from_be_bytes(frame[2..6].try_into().ok()?);
+    Some((number, frame[6..12].try_into().ok()?))
 }
 
 /// The result of one probe. Results are reported in the order in which the probes were sent.

@@ -18,6 +18,8 @@ pub struct Site {
     pub nodes: Vec<String>,
     /// The interfaces, in order of first mention.
     pub links: Vec<String>,
+    /// The interface of the default route. The default is eth0.
+    pub first_link: Option<String>,
     /// The addresses in `ucast` lines. They are assigned to the nodes, unless they are virtual IPs.
     pub unicast: Vec<(String, Ipv4Addr)>,
     /// The addresses that the configuration requires, by node index and interface. The client's index follows the last
@@ -121,7 +123,7 @@ impl Site {
 }
 
 /// Parses `192.168.8.240/19/eth0/192.168.31.255`, `IPv6addr::fd00::1/64/eth1` or `OCF::IPaddr2::ip=10.0.0.1::nic=eth1`.
-fn service(word: &str) -> Option<Service> {
+pub(super) fn service(word: &str) -> Option<Service> {
     let (script, arguments) = match word.split_once("::") {
         Some((script, arguments)) if by_place(word).is_none() => (script, arguments),
         _ => ("", word),
@@ -133,7 +135,7 @@ fn service(word: &str) -> Option<Service> {
     }
 }
 
-fn by_place(argument: &str) -> Option<Service> {
+pub(super) fn by_place(argument: &str) -> Option<Service> {
     let mut parts = argument.split('/');
     let address: IpAddr = parts.next()?.parse().ok()?;
     let longest = if address.is_ipv4() { 32 } else { 128 };

@@ -1,10 +1,11 @@
 //! The lab's main process. It forwards frames between nodes, injects faults, and is the parent of the keepers.
 
+use super::drill::history::Change;
 use super::fabric::{Fault, Faults, Learned, SERIAL};
 use super::files::NodeFiles;
 use super::plan::{Node, Plan, Role};
 use super::watchdog::Watchdog;
-use super::{control, keeper};
+use super::{control, events, keeper};
 use ha_base::time::Instant;
 use ha_base::wire::links;
 use ha_sys::ethernet::{TAP_HEADER, Tap};
@@ -161,10 +162,15 @@ impl Switch {
 
     /// Simulates a power failure, which stops the node's traffic and processes at the same instant.
     fn switch_off(&mut self, node: usize) {
+        let was_on = self.ports.iter().any(|p| p.node == node);
         self.ports.retain(|p| p.node != node);
         // Kill the processes first, so that they do not see their links and addresses disappear.
         let _ = self.order(node, keeper::KILL);
         let Node { name, links, .. } = &self.plan.nodes[node];
+        if was_on {
+            // Only the labs of a drill have a record.
+            let _ = events::record(&self.plan.directory, name, Change::Off, "");
+        }
         for link in links {
             // The kernel destroys a namespace asynchronously, but a rebooting node needs the interface names
             // immediately.
@@ -351,6 +357,18 @@ impl Switch {
                     self.node(node)?;
                 }
                 self.faults.add(fault);
+                Ok(String::new())
+            }
+            ["switch", link, state @ ("on" | "off")] => {
+                let request = if *state == "on" {
+                    links::link_up
+                } else {
+                    links::link_down
+                };
+                for port in self.ports.iter().filter(|port| port.link == *link) {
+                    let name = self.plan.port(&self.plan.nodes[port.node].name, link);
+                    keeper::ask(&self.kernel, &name, &request(namespace::interface_index(&name)?))?;
+                }
                 Ok(String::new())
             }
             ["pid", node] => {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::{fs, io};
 
 #[cfg(feature = "vrrp")]
-mod network;
+pub(super) mod network;
 
 #[cfg(not(feature = "vrrp"))]
 mod network {

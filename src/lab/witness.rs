@@ -16,6 +16,11 @@ pub(super) const START: &str = "kill -0 \"$(cat /run/hb_witness.pid 2>/dev/null)
 setsid hb_witness </dev/null >>/var/log/hb_witness 2>&1 & echo $! >/run/hb_witness.pid";
 pub(super) const STOP: &str = "kill \"$(cat /run/hb_witness.pid)\" && rm /run/hb_witness.pid";
 
+/// The address of a witness on the network with this index.
+pub(super) fn address(link: usize) -> Ipv4Addr {
+    Plan::address(link, ADDRESS.octets()[3])
+}
+
 /// Whether ha.cf uses the quorum protocol.
 pub(super) fn is_configured(ha_cf: &str) -> bool {
     ha_cf.lines().any(|line| match words(line)[..] {

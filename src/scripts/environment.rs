@@ -45,7 +45,11 @@ pub fn script_env(cf: &HaCf, me: &NodeName) -> Vec<(String, String)> {
     let text = |path: &Path| path.display().to_string();
     // Old scripts call helpers such as send_arp without a path.
     set("PATH", &format!("{SAFE_PATH}:{}", text(&paths::lib())));
-    set("OCF_ROOT", OCF_ROOT);
+    // A drill replaces all agents.
+    set(
+        "OCF_ROOT",
+        &std::env::var("HA_LAB_OCF_ROOT").unwrap_or_else(|_| OCF_ROOT.to_owned()),
+    );
     set("HA_DATEFMT", DATE_FORMAT);
     set("HA_CURHOST", me.as_str());
     set("HA_LOGD", "no");

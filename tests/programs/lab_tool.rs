@@ -1,5 +1,9 @@
 //! The lab itself: real namespaces, real frames, real processes. Needs root or user namespaces, and `ip`.
 
+#[path = "lab_tool/drill.rs"]
+mod drill;
+#[path = "lab_tool/host.rs"]
+mod host;
 #[path = "lab_tool/rehearsal.rs"]
 mod rehearsal;
 #[path = "../common/wait.rs"]

@@ -168,6 +168,8 @@ def all_forms() -> list[Form]:
              [Test("lab", "ordinary_days::no_disturbance_does_needless_harm")], ("lab",)),
         Form("ordinary-days-vrrp", "the same disturbances with hb_vrrp beside keepalived",
              [Test("lab", "ordinary_days::no_disturbance_harms_hb_vrrp_more_than_keepalived")], ("lab", "keepalived")),
+        Form("drill", "five drills of the README's cluster",
+             [Test("lab_tool", "drill::five_drills_of_the_readmes_cluster_agree", load=1.0)], ("lab",)),
         Form("oracle", "the status during 68 faults in each mode", random_walks(oracle, range(1, 3), 34), ("lab",)),
         Form("shortage", "50 moves on a node that is short of resources", random_walks(shortage, range(2, 3), 50), ("lab",)),
         Form("scripts", "each resource script monitored for a minute", [Test("lab", scripts, {"HA_TEST_COUNT": 60})], ("lab",)),

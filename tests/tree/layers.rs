@@ -304,6 +304,7 @@ fn products_do_not_depend_on_each_other() {
         ("heartbeat", "heartbeat_model"),
         ("crm", "crm_model"),
         ("deploy", "heartbeat"),
+        ("lab", "crm_model"),
         ("lab", "vrrp"),
         ("gui", "heartbeat_model"),
         ("gui", "heartbeat"),

@@ -18,7 +18,7 @@ pub(crate) fn advertised(file: &Path, node: &str) -> io::Result<Vec<IpAddr>> {
 }
 
 /// Parses the file as `node` would.
-fn read(file: &Path, node: &str) -> io::Result<Config> {
+pub(crate) fn read(file: &Path, node: &str) -> io::Result<Config> {
     let named = |why: String| io::Error::other(format!("{}: {why}", file.display()));
     let (config, _) = run::read(file, node.split('.').next().unwrap_or(node)).map_err(|e| named(e.to_string()))?;
     if config.instances.is_empty() {
@@ -32,6 +32,10 @@ fn read(file: &Path, node: &str) -> io::Result<Config> {
 pub(crate) fn site(routers: &[Router]) -> io::Result<Site> {
     let configs = routers.iter().filter_map(|r| Some(read(r.file.as_ref()?, &r.name)));
     let configs: Vec<Config> = configs.collect::<io::Result<_>>()?;
+    site_for(routers, &configs)
+}
+
+pub(crate) fn site_for(routers: &[Router], configs: &[Config]) -> io::Result<Site> {
     let mut site = Site {
         nodes: routers.iter().map(|r| r.name.clone()).collect(),
         ..Site::default()
@@ -39,7 +43,7 @@ pub(crate) fn site(routers: &[Router]) -> io::Result<Site> {
     configs.iter().for_each(|config| add_networks(&mut site, config));
     for (node, config) in configs.iter().enumerate() {
         for i in &config.instances {
-            let Some(ip) = source(i, &configs) else { continue };
+            let Some(ip) = source(i, configs) else { continue };
             if let Some((other, ..)) = site.own.iter().find(|(n, _, a)| *a == ip && *n != node) {
                 let (file, line) = (i.place.file.display(), i.place.line);
                 return Err(io::Error::other(format!(
@@ -50,7 +54,7 @@ pub(crate) fn site(routers: &[Router]) -> io::Result<Site> {
             site.own.push((node, i.interface.clone(), ip));
         }
     }
-    add_servers(&mut site, &configs);
+    add_servers(&mut site, configs);
     Ok(site)
 }
 

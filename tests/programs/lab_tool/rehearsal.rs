@@ -1,85 +1,17 @@
 //! `hb_lab up -c DIR`, run from the command line: what is replaced, and that the result still fails over.
 
-use crate::{hb_lab, options, run, up, wait};
+use crate::host::{Host, names, passages, source};
+use crate::{run, wait};
 use ha::lab::Lab;
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
 /// Far longer than a start and a failover with the timers of hb_setup.
 const BOUND: Duration = Duration::from_secs(120);
 const HA_CF: &str = "keepalive 100ms\ndeadtime 2\ninitdead 10\nbcast eth0\nauto_failback on\nnode node1 node2\n";
-
-/// A directory that stands for the host and contains a site's ha.d, and a lab of the same name.
-struct Host {
-    name: String,
-    root: PathBuf,
-}
-
-impl Host {
-    fn new(test: &str) -> Option<Self> {
-        let name = up(&options(test))?.plan.name.clone();
-        let root = std::env::temp_dir().join(&name);
-        let host = Self { name, root };
-        host.write("ha.d/authkeys", "auth 1\n1 sha256 a-key-for-the-rehearsal\n");
-        Some(host)
-    }
-
-    /// HOST is replaced by the directory.
-    fn write(&self, file: &str, text: &str) {
-        let path = self.root.join(file);
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, text.replace("HOST", self.root.to_str().unwrap())).unwrap();
-    }
-
-    /// Writes a program that leaves a trace on the host.
-    fn program(&self, file: &str, comment: &str) {
-        let body = "touch \"HOST/ran.${0##*/}\"\ncase $* in *status) echo stopped; exit 3;; '') sleep 999;; esac";
-        self.write(file, &format!("#!/bin/sh\n# {comment}\n{body}\n"));
-        ha::sys::files::set_mode(&self.root.join(file), 0o755).unwrap();
-    }
-
-    fn traces(&self) -> Vec<String> {
-        let mut all = names(&self.root);
-        all.retain(|name| name.starts_with("ran."));
-        all
-    }
-
-    fn hb_lab(&self, line: &str) -> String {
-        let mut command = Command::new(hb_lab());
-        command.args(line.split(' ')).args(["-l", &self.name]);
-        let output = command.current_dir(&self.root).output().unwrap();
-        assert!(output.status.success(), "{line}: {output:?}");
-        String::from_utf8(output.stdout).unwrap()
-    }
-
-    /// Creates the lab, and starts its nodes only if the output contains all of `listed`.
-    fn start(&self, line: &str, listed: &[&str]) -> Lab {
-        let said = self.hb_lab(line).replace(self.root.to_str().unwrap(), "HOST");
-        for words in listed {
-            assert!(said.contains(words), "{words}: {said}");
-        }
-        self.hb_lab("start node1");
-        self.hb_lab("start node2");
-        Lab::attach(&self.name).unwrap()
-    }
-}
-
-impl Drop for Host {
-    fn drop(&mut self) {
-        let _ = Lab::remove(&self.name);
-        let _ = fs::remove_dir_all(&self.root);
-    }
-}
-
-fn names(directory: &Path) -> Vec<String> {
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    let mut all: Vec<String> = entries.map(|e| e.file_name().into_string().unwrap()).collect();
-    all.sort();
-    all
-}
 
 fn until(lab: &Lab, node: &str, script: &str) {
     if !wait::holds_within(BOUND, || {
@@ -91,19 +23,6 @@ fn until(lab: &Lab, node: &str, script: &str) {
 
 fn started(lab: &Lab, node: &str) -> Vec<String> {
     names(&lab.files(node).run().join("stubs"))
-}
-
-fn source(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
-}
-
-/// Joins all passages of a page from `start` to `end`.
-fn passages(page: &str, start: &str, end: &str) -> String {
-    let text = fs::read_to_string(source(page)).unwrap().replace("\\e", "\\");
-    text.split(start)
-        .skip(1)
-        .map(|rest| rest.split(end).next().unwrap())
-        .collect()
 }
 
 fn serves(lab: &Lab, node: &str, stubs: usize) {

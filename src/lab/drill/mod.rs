@@ -1,0 +1,179 @@
+//! `hb_lab drill`: rehearses a site under one fault at a time, each in a lab of its own.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | `read` | turns the site's files into a `cluster` and a `blueprint` |
+//! | `faults` | lists the faults for that cluster |
+//! | `trial` | runs one fault, while the `client` and the `stubs` record events |
+//! | `history`, `verdict`, `report` | replay the events, judge the outcome, and print it |
+
+mod blueprint;
+pub mod client;
+mod cluster;
+mod faults;
+pub(crate) mod history;
+mod read;
+mod report;
+pub mod stubs;
+#[cfg(test)]
+mod tests;
+mod trial;
+mod verdict;
+
+pub use faults::KINDS;
+pub use read::Source;
+pub use report::{Report, Row};
+
+use blueprint::Blueprint;
+use cluster::{Cluster, Part};
+use faults::Fault;
+use ha_base::json::Typed;
+use ha_base::text;
+use history::State;
+use report::{Table, shown, some_of};
+use std::io::{self, Write};
+use std::sync::{Mutex, PoisonError, mpsc};
+use std::thread;
+use trial::Trial;
+
+/// The exit status if a row is bad.
+const BAD_ROW: u8 = 3;
+/// A lab mostly waits, and takes about 2 % of a core.
+const LABS_PER_CORE: usize = 4;
+const MOST_LABS: usize = 16;
+
+#[derive(Clone, Debug)]
+pub struct Options {
+    pub source: Source,
+    /// The kinds of faults to run. If empty, all are run.
+    pub only: Vec<String>,
+    pub json: bool,
+}
+
+/// Returns the exit status.
+pub fn run(options: &Options) -> io::Result<u8> {
+    let (mut cluster, blueprint) = read::site(&options.source)?;
+    let state = survey(&mut cluster, &blueprint)?;
+    let mut faults = faults::list(&mut cluster, &state);
+    if !options.only.is_empty() {
+        faults.retain(|fault| options.only.iter().any(|kind| kind == fault.kind()));
+    }
+    if faults.is_empty() {
+        return Err(io::Error::other("--only: no such fault applies to this cluster"));
+    }
+    let table = Table::new(&cluster, &faults);
+    let print = |lines: &str| {
+        if options.json {
+            Ok(())
+        } else {
+            io::stdout().write_all(lines.as_bytes())
+        }
+    };
+    print(&format!(
+        "{}\n{}",
+        report::introduction(&cluster, &state),
+        table.heading()
+    ))?;
+    let rows = run_all(&cluster, &blueprint, &faults, |row| print(&table.row(row)))?;
+    let report = Report {
+        good: rows.iter().all(|row| row.good),
+        owner: state.owner(&cluster.parts).map(str::to_owned),
+        rows,
+        not_tested: cluster.untested.iter().map(|what| shown(what)).collect(),
+    };
+    print(&report::summary(&report))?;
+    if options.json {
+        writeln!(io::stdout(), "{}", report.to_json())?;
+    }
+    Ok(if report.good { 0 } else { BAD_ROW })
+}
+
+fn lab_name(number: usize) -> String {
+    format!("drill-{}-{number}", std::process::id())
+}
+
+/// Starts the cluster without a fault to see where everything runs. Parts that do not start are dropped.
+fn survey(cluster: &mut Cluster, blueprint: &Blueprint) -> io::Result<State> {
+    let trial = Trial::start(cluster, blueprint, &lab_name(0))?;
+    let state = trial.settle()?;
+    let twice = names(cluster, |part| state.is_twice(part));
+    if !twice.is_empty() {
+        let text = format!(
+            "{} runs twice without any fault; make the nodes' files agree",
+            some_of(&twice)
+        );
+        return Err(io::Error::other(text));
+    }
+    if cluster.parts.iter().all(|part| state.providers(part).is_empty()) {
+        return Err(failed_start(&trial, "no resource started in the lab"));
+    }
+    drop(trial);
+    let missing = names(cluster, |part| state.is_down(part));
+    if !missing.is_empty() {
+        cluster.leave_untested(format!("{}, which did not start in the lab", some_of(&missing)));
+        cluster.parts.retain(|part| !state.is_down(part));
+    }
+    Ok(state)
+}
+
+fn names(cluster: &Cluster, is_wanted: impl Fn(&Part) -> bool) -> Vec<String> {
+    let parts = cluster.parts.iter().filter(|part| is_wanted(part));
+    parts.map(|part| shown(&part.name)).collect()
+}
+
+fn failed_start(trial: &Trial<'_>, what: &str) -> io::Error {
+    io::Error::other(format!("{what}\n{}", text::lines(trial.logs().trim_end())))
+}
+
+/// Runs several labs at once, and calls `finished` for each row. Returns the rows in the order of the faults.
+fn run_all(
+    cluster: &Cluster,
+    blueprint: &Blueprint,
+    faults: &[Fault],
+    finished: impl Fn(&Row) -> io::Result<()>,
+) -> io::Result<Vec<Row>> {
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    // A start takes far more CPU time than the rest, so only the holder of this lock starts a lab.
+    let waiting = Mutex::new(faults.iter().enumerate());
+    let next = || {
+        let mut waiting = waiting.lock().unwrap_or_else(PoisonError::into_inner);
+        let (index, fault) = waiting.next()?;
+        Some((index, fault, Trial::start(cluster, blueprint, &lab_name(index + 1))))
+    };
+    let mut rows = Vec::new();
+    thread::scope(|scope| {
+        let (sender, receiver) = mpsc::channel();
+        for _ in 0..(LABS_PER_CORE * cores).min(MOST_LABS) {
+            let sender = sender.clone();
+            scope.spawn(move || {
+                while let Some((index, fault, trial)) = next() {
+                    let row = trial.and_then(|trial| run_one(cluster, fault, &trial));
+                    if sender.send((index, row)).is_err() {
+                        return;
+                    }
+                }
+            });
+        }
+        drop(sender);
+        for (index, row) in receiver {
+            let row = row?;
+            finished(&row)?;
+            rows.push((index, row));
+        }
+        io::Result::Ok(())
+    })?;
+    rows.sort_by_key(|(index, _)| *index);
+    Ok(rows.into_iter().map(|(_, row)| row).collect())
+}
+
+fn run_one(cluster: &Cluster, fault: &Fault, trial: &Trial<'_>) -> io::Result<Row> {
+    let state = trial.settle()?;
+    let unhealthy = names(cluster, |part| state.is_down(part) || state.is_twice(part));
+    if !unhealthy.is_empty() {
+        return Err(failed_start(
+            trial,
+            &format!("{} did not start properly in the lab", some_of(&unhealthy)),
+        ));
+    }
+    Ok(Row::new(cluster, fault, &trial.run(fault)?))
+}

@@ -1,0 +1,250 @@
+//! `hb_lab drill`: it finds a weakness, and the row is good once its advice has been followed.
+
+use crate::hb_lab;
+use crate::host::{Host, passages};
+use ha::base::json::{Json, Typed};
+use ha::lab::drill::{Report, Row};
+use std::fs;
+use std::process::{Command, Output};
+
+const HA_CF: &str = "keepalive 200ms\ndeadtime 2\nauto_failback off\nnode node1 node2\nbcast eth0\n";
+const HARESOURCES: &str = "node1 192.168.1.100 db\n";
+const WITNESS: &str = "witness 192.168.1.13\nwatchdog /dev/watchdog\n";
+const IPFAIL: &str = "ping gateway.example.com\nrespawn hacluster /usr/lib/heartbeat/ipfail\n";
+const MONITOR: &str = "respawn root /usr/lib/heartbeat/hb_monitor\n";
+
+fn site(test: &str, ha_cf: &str) -> Option<Host> {
+    let host = Host::new(test)?;
+    host.write("ha.d/ha.cf", &format!("{HA_CF}{ha_cf}"));
+    host.write("ha.d/haresources", HARESOURCES);
+    Some(host)
+}
+
+fn append(host: &Host, file: &str, lines: &str) {
+    let old = fs::read_to_string(host.root.join(file)).unwrap_or_default();
+    host.write(file, &(old + lines));
+}
+
+fn run(host: &Host, line: &str) -> Output {
+    let mut command = Command::new(hb_lab());
+    command
+        .arg("drill")
+        .args(line.split(' '))
+        .current_dir(&host.root)
+        .output()
+        .unwrap()
+}
+
+/// Also checks the exit status, and that nothing of the site has run.
+fn drill(host: &Host, line: &str) -> Report {
+    let output = run(host, &format!("--json {line}"));
+    let json = Json::parse(&String::from_utf8_lossy(&output.stdout));
+    let report = Report::from_json(&json.unwrap_or_else(|_| panic!("{output:?}")));
+    assert_eq!(output.status.code(), Some(if report.good { 0 } else { 3 }));
+    assert_eq!(host.traces(), [""; 0]);
+    report
+}
+
+#[track_caller]
+fn row<'a>(report: &'a Report, fault: &str) -> &'a Row {
+    let found = report.rows.iter().find(|row| row.fault == fault);
+    found.unwrap_or_else(|| panic!("{fault}: {report:#?}"))
+}
+
+#[track_caller]
+fn assert_only_bad(report: &Report, fault: &str, advice: &str) {
+    let bad: Vec<&Row> = report.rows.iter().filter(|row| !row.good).collect();
+    assert_eq!(bad, [row(report, fault)]);
+    assert!(bad[0].advice.as_ref().unwrap().contains(advice), "{bad:#?}");
+}
+
+#[track_caller]
+fn assert_good(report: &Report) {
+    assert!(report.good, "{report:#?}");
+}
+
+#[test]
+fn two_nodes_need_a_witness() {
+    let Some(host) = site("drill-witness", "") else { return };
+    let before = drill(&host, "-c ha.d --only kill");
+    assert_only_bad(&before, "daemons of node1 are killed", "Add a witness");
+    assert_eq!(before.rows[0].twice, ["db"]);
+    append(&host, "ha.d/ha.cf", WITNESS);
+    let after = drill(&host, "-c ha.d --only kill,witness");
+    assert_good(&after);
+    assert_eq!(after.rows[0].reset, ["node1"]);
+    assert!(after.rows[0].downtime_ms > 0, "{after:#?}");
+    assert_eq!(row(&after, "witness loses power").downtime_ms, 0);
+}
+
+#[test]
+fn two_networks_need_a_witness_or_a_ping_node() {
+    let Some(host) = site("drill-networks", "bcast eth1\n") else {
+        return;
+    };
+    let before = drill(&host, "-c ha.d --only link");
+    assert_only_bad(&before, "node1 loses eth0", "Add a witness");
+    assert_only_bad(&before, "node1 loses eth0", "ipfail");
+    assert_eq!(row(&before, "node1 loses eth0").still_down, ["192.168.1.100", "db"]);
+    assert_eq!(row(&before, "node1 loses eth1").downtime_ms, 0);
+    for cure in [WITNESS, IPFAIL] {
+        host.write("ha.d/ha.cf", &format!("{HA_CF}bcast eth1\n{cure}"));
+        assert_good(&drill(&host, "-c ha.d --only link"));
+    }
+}
+
+#[test]
+fn a_service_needs_a_check_and_none_of_the_sites_programs_runs() {
+    let Some(host) = site("drill-check", "respawn root HOST/ha.d/client\n") else {
+        return;
+    };
+    for program in [
+        "ha.d/resource.d/db",
+        "ha.d/resource.d/IPaddr",
+        "ha.d/rc.d/status",
+        "ha.d/client",
+        "ha.d/check",
+    ] {
+        host.program(program, "the site's own");
+    }
+    fs::remove_file(host.root.join("ha.d/authkeys")).unwrap();
+    let before = drill(&host, "-c ha.d --only crash");
+    assert_only_bad(&before, "db crashes on node1", "\"* status\"");
+    assert_only_bad(&before, "db crashes on node1", MONITOR.trim_end());
+    assert!(before.not_tested[0].ends_with("of db"), "{before:#?}");
+    append(&host, "ha.d/ha.cf", MONITOR);
+    for check in ["* status\n", "* script every=1s HOST/ha.d/check\n"] {
+        host.write("ha.d/monitors", check);
+        assert_good(&drill(&host, "-c ha.d --only crash"));
+    }
+}
+
+fn keepalived_conf(host: &Host, weight: &str) {
+    for (file, interface, priority) in [("master.conf", "ens3", 150), ("backup.conf", "eth0", 100)] {
+        let text = format!(
+            "vrrp_script web {{\n script HOST/check\n {weight}\n}}\n\
+             vrrp_instance a {{\n interface {interface}\n virtual_router_id 7\n priority {priority}\n nopreempt\n \
+             virtual_ipaddress {{\n 2001:db8::100/64\n }}\n track_script {{\n web\n }}\n notify HOST/notify\n}}\n"
+        );
+        host.write(file, &text);
+    }
+}
+
+#[test]
+fn nopreempt_needs_a_check_without_a_weight() {
+    let Some(host) = Host::new("drill-vrrp") else { return };
+    host.program("check", "a check");
+    host.program("notify", "a notification");
+    let line = "--vrrp -c master.conf -c backup.conf --only crash,move";
+    keepalived_conf(&host, "weight -60");
+    assert_only_bad(&drill(&host, line), "web crashes on node1", "Remove the weight of web");
+    keepalived_conf(&host, "");
+    assert_good(&drill(&host, line));
+}
+
+const CIB: &str = r#"<cib epoch="7" admin_epoch="0" num_updates="3"><configuration>
+<crm_config><cluster_property_set id="o"><nvpair id="o1" name="no-quorum-policy" value="ignore"/></cluster_property_set></crm_config>
+<nodes><node id="1" uname="node1"/><node id="2" uname="node2"/></nodes>
+<resources>
+<template id="t" class="systemd" type="db"><operations><op id="t1" name="monitor" interval="2s"/></operations></template>
+<master id="roles"><primitive id="db" template="t"/></master>
+<primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2">
+<instance_attributes id="v"><nvpair id="v1" name="ip" value="192.168.1.100"/></instance_attributes></primitive>
+<primitive id="ipmi" class="stonith" type="fence_ipmilan"/>
+</resources>
+<constraints><rsc_colocation id="c" score="INFINITY" rsc="vip" with-rsc="roles" with-rsc-role="Master"/></constraints>
+<alerts><alert id="alert" path="HOST/alert"/></alerts>
+</configuration></cib>"#;
+
+#[test]
+fn ipmi_alone_does_not_cover_a_power_failure() {
+    let Some(host) = site("drill-crm", "crm on\n") else {
+        return;
+    };
+    host.write("cib.xml", CIB);
+    host.program("alert", "an alert");
+    let before = drill(&host, "-c ha.d --cib cib.xml --only power,kill");
+    let owner = before.owner.clone().unwrap();
+    let power = row(&before, &format!("{owner} loses power"));
+    assert!(power.still_down.contains(&"db (promoted)".to_owned()), "{power:#?}");
+    assert!(power.advice.as_ref().unwrap().starts_with("Add a witness"));
+    let kill = row(&before, &format!("daemons of {owner} are killed"));
+    assert!(kill.good && kill.reset == [owner], "{kill:#?}");
+    append(&host, "ha.d/ha.cf", WITNESS);
+    assert_good(&drill(&host, "-c ha.d --cib cib.xml --only power"));
+}
+
+#[test]
+fn errors_name_the_file_and_start_no_lab() {
+    let Some(host) = site("drill-errors", "") else { return };
+    host.write("crm/ha.cf", &format!("{HA_CF}crm on\n"));
+    host.write("typo/ha.cf", &format!("{HA_CF}dedtime 3\n"));
+    host.write("other.xml", &CIB.replace("node2", "node3"));
+    #[rustfmt::skip]
+    let table = [
+        ("-c missing",                        "missing/ha.cf: No such file"),
+        ("-c typo",                           "typo/ha.cf:6: "),
+        ("-c crm",                            "add --cib"),
+        ("-c crm --cib ha.d/ha.cf",           "ha.d/ha.cf: "),
+        ("-c crm --cib other.xml",            "other.xml:3: node \"node3\" is not in ha.cf"),
+        ("-c ha.d --cib other.xml",           "--cib needs \"crm on\""),
+        ("-c ha.d/ha.cf",                     "add --vrrp"),
+        ("--vrrp -c ha.d/haresources",        "no instance can run"),
+    ];
+    for (line, expected) in table {
+        let output = run(&host, line);
+        assert_eq!(output.status.code(), Some(1), "{line}");
+        assert!(
+            String::from_utf8_lossy(&output.stderr).contains(expected),
+            "{line}: {output:?}"
+        );
+    }
+}
+
+#[test]
+fn a_user_without_privileges_gets_the_table() {
+    let Some(host) = site("drill-user", "") else { return };
+    let programs = hb_lab().with_file_name("{hb_lab,heartbeat,heartbeatd,hb_standby,IPaddr,ResourceManager}");
+    let copy = format!(
+        "mkdir programs && cp {} programs && chmod -R a+rwX .",
+        programs.display()
+    );
+    let user = if ha::sys::process::is_root() {
+        "setpriv --reuid 5001 --regid 5001 --clear-groups"
+    } else {
+        ""
+    };
+    let script = format!("{copy} && HB_LAB_DIR=$PWD/labs {user} programs/hb_lab drill -c ha.d --only move");
+    let output = Command::new("bash")
+        .args(["-c", &script])
+        .current_dir(&host.root)
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{output:?}");
+    let line = text.lines().find(|line| line.starts_with("planned move from node1"));
+    assert!(
+        line.is_some_and(|line| line.ends_with(" s  no         -      good")),
+        "{text}"
+    );
+    assert_eq!(fs::read_dir(host.root.join("labs")).unwrap().count(), 0);
+}
+
+#[test]
+#[ignore = "takes seven minutes"]
+fn five_drills_of_the_readmes_cluster_agree() {
+    let Some(host) = Host::new("drill-readme") else { return };
+    for file in ["ha.cf", "haresources", "monitors"] {
+        host.write(
+            &format!("ha.d/{file}"),
+            &passages("README.md", &format!("```{file}\n"), "```"),
+        );
+    }
+    for _ in 0..5 {
+        let report = drill(&host, "-c ha.d");
+        assert_good(&report);
+        let resets = report.rows.iter().filter(|row| !row.reset.is_empty());
+        assert_eq!(resets.map(|row| row.kind.as_str()).collect::<Vec<_>>(), ["kill"]);
+        assert_eq!(report.rows.len(), 11);
+    }
+}
