@@ -38,7 +38,7 @@ use trial::Trial;
 
 /// The exit status if a row is bad.
 const BAD_ROW: u8 = 3;
-/// A lab mostly waits, and takes about 2 % of a core.
+/// A lab mostly waits for timers.
 const LABS_PER_CORE: usize = 4;
 const MOST_LABS: usize = 16;
 

@@ -126,9 +126,10 @@ fn add_ipv6_subnets(blueprint: &mut Blueprint) {
     let site = &mut blueprint.site;
     for service in &site.services {
         if let (IpAddr::V6(address), Some(link)) = (service.address, &service.link) {
+            let [a, b, c, d, ..] = address.segments();
             for node in 0..site.nodes.len() {
-                let own = address.to_bits() >> 64 << 64 | 0x77_0000_0001 + node as u128;
-                site.own.push((node, link.clone(), IpAddr::V6(own.into())));
+                let own = [a, b, c, d, 0x77, 0, 0, node as u16 + 1];
+                site.own.push((node, link.clone(), own.into()));
             }
         }
     }
