@@ -254,6 +254,7 @@ fn make_ha_d(plan: &Plan, files: &NodeFiles, contents: &Contents) -> io::Result<
             ["serial", ..] => ha_cf.push_str(&format!("serial {}\n", files.serial().display())),
             ["watchdog", ..] if plan.has_watchdogs => ha_cf.push_str(&format!("watchdog {WATCHDOG}\n")),
             // Root is the only user in an unprivileged lab.
+            ["apiauth", "ipfail", ..] if !process::is_root() => ha_cf.push('\n'),
             [directive @ ("respawn" | "failfast"), _, ref command @ ..] if !process::is_root() => {
                 ha_cf.push_str(&format!("{directive} root {}\n", command.join(" ")));
             }
@@ -262,6 +263,9 @@ fn make_ha_d(plan: &Plan, files: &NodeFiles, contents: &Contents) -> io::Result<
                 ha_cf.push('\n');
             }
         }
+    }
+    if !process::is_root() {
+        ha_cf.push_str("apiauth ipfail uid=root\n");
     }
     fs::write(ha_d.join("ha.cf"), ha_cf)?;
     fs::write(ha_d.join("haresources"), &contents.haresources)?;

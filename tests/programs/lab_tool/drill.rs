@@ -204,22 +204,7 @@ fn errors_name_the_file_and_start_no_lab() {
 #[test]
 fn a_user_without_privileges_gets_the_table() {
     let Some(host) = site("drill-user", "") else { return };
-    let programs = hb_lab().with_file_name("{hb_lab,heartbeat,heartbeatd,hb_standby,IPaddr,ResourceManager}");
-    let copy = format!(
-        "mkdir programs && cp {} programs && chmod -R a+rwX .",
-        programs.display()
-    );
-    let user = if ha::sys::process::is_root() {
-        "setpriv --reuid 5001 --regid 5001 --clear-groups"
-    } else {
-        ""
-    };
-    let script = format!("{copy} && HB_LAB_DIR=$PWD/labs {user} programs/hb_lab drill -c ha.d --only move");
-    let output = Command::new("bash")
-        .args(["-c", &script])
-        .current_dir(&host.root)
-        .output()
-        .unwrap();
+    let output = host.as_user("hb_lab drill -c ha.d --only move");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{output:?}");
     let line = text.lines().find(|line| line.starts_with("planned move from node1"));

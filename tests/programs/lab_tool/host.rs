@@ -4,7 +4,7 @@ use crate::{hb_lab, options, up};
 use ha::lab::Lab;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 
 /// A directory that stands for the host and contains a site's ha.d, and a lab of the same name.
 pub struct Host {
@@ -47,6 +47,27 @@ impl Host {
         let output = command.current_dir(&self.root).output().unwrap();
         assert!(output.status.success(), "{line}: {output:?}");
         String::from_utf8(output.stdout).unwrap()
+    }
+
+    /// Runs a shell script as a user other than root, who has a copy of the programs in the path.
+    pub fn as_user(&self, script: &str) -> Output {
+        let names = "{hb_lab,heartbeat,heartbeatd,hb_standby,ipfail,IPaddr,ResourceManager}";
+        let copy = format!(
+            "mkdir programs && cp {} programs",
+            hb_lab().with_file_name(names).display()
+        );
+        let user = if ha::sys::process::is_root() {
+            "chown -R 5001 . && setpriv --reuid 5001 --regid 5001 --clear-groups"
+        } else {
+            ""
+        };
+        let line = format!("{copy} && {user} env HB_LAB_DIR=$PWD/labs PATH=$PWD/programs:$PATH sh -c \"$0\"");
+        let mut command = Command::new("bash");
+        command
+            .args(["-c", &line, script])
+            .current_dir(&self.root)
+            .output()
+            .unwrap()
     }
 
     /// Creates the lab, and starts its nodes only if the output contains all of `listed`.

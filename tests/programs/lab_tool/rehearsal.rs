@@ -179,3 +179,20 @@ fn unused_supplied_scripts_and_init_scripts_are_stubs_too() {
         "addresses are real"
     );
 }
+
+#[test]
+fn ipfail_may_sign_on_in_the_lab_of_a_user() {
+    let Some(host) = Host::new("user-ipfail") else { return };
+    let ipfail = "ping 10.77.0.250\nrespawn hacluster /usr/lib/heartbeat/ipfail\napiauth ipfail uid=hacluster\n";
+    host.write("ha.d/ha.cf", &format!("{HA_CF}{ipfail}"));
+    host.write("ha.d/haresources", "node1 10.77.0.100\n");
+    let output = host.as_user(
+        "hb_lab up -c ha.d && hb_lab start node1 && hb_lab start node2 && hb_lab watch --for 3
+         cat labs/lab/node1/log/*; hb_lab down",
+    );
+    let log = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        log.contains("ipfail\" as root") && !log.contains("refused"),
+        "{output:?}"
+    );
+}
