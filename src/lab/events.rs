@@ -16,8 +16,9 @@ pub fn now() -> Duration {
     Duration::from_micros(now_micros())
 }
 
+/// The name of a resource may contain a password.
 pub fn create(lab: &Path) -> io::Result<()> {
-    fs::write(file(lab), "")
+    crate::files::secret(&file(lab), "")
 }
 
 /// Records a change that is happening now.

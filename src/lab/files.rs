@@ -155,6 +155,8 @@ pub fn make(plan: &Plan, contents: &Contents) -> io::Result<()> {
     fs::write(plan.directory.join("hosts"), hosts)?;
     if process::is_root() {
         make_accounts(&plan.directory)?;
+    } else {
+        alias_accounts(&plan.directory)?;
     }
     for node in plan.cluster() {
         let files = NodeFiles::of(plan, node);
@@ -174,8 +176,6 @@ pub fn make(plan: &Plan, contents: &Contents) -> io::Result<()> {
 }
 
 /// Provides heartbeat's unprivileged user and group on a machine where heartbeat has never been installed.
-///
-/// Only root can switch users, so unprivileged labs do not use these accounts.
 fn make_accounts(directory: &Path) -> io::Result<()> {
     let read = |name: &str| fs::read_to_string(name).unwrap_or_default();
     let (mut users, mut groups) = (read("/etc/passwd"), read("/etc/group"));
@@ -198,6 +198,19 @@ fn make_accounts(directory: &Path) -> io::Result<()> {
     groups.push_str(&format!("haclient:x:{free}:\n"));
     fs::write(directory.join("passwd"), users)?;
     fs::write(directory.join("group"), groups)
+}
+
+/// Root is the only user in an unprivileged lab, so heartbeat's user and group become other names for it.
+fn alias_accounts(directory: &Path) -> io::Result<()> {
+    for (file, name, rest) in [
+        ("passwd", "hacluster:", "x:0:0::/:/bin/sh"),
+        ("group", "haclient:", "x:0:"),
+    ] {
+        let host = fs::read_to_string(Path::new("/etc").join(file)).unwrap_or_default();
+        let others: Vec<&str> = host.lines().filter(|line| !line.starts_with(name)).collect();
+        fs::write(directory.join(file), format!("{}\n{name}{rest}\n", others.join("\n")))?;
+    }
+    Ok(())
 }
 
 /// The path is the same on all nodes, so that ha.cf can be copied between them.
@@ -254,7 +267,6 @@ fn make_ha_d(plan: &Plan, files: &NodeFiles, contents: &Contents) -> io::Result<
             ["serial", ..] => ha_cf.push_str(&format!("serial {}\n", files.serial().display())),
             ["watchdog", ..] if plan.has_watchdogs => ha_cf.push_str(&format!("watchdog {WATCHDOG}\n")),
             // Root is the only user in an unprivileged lab.
-            ["apiauth", "ipfail", ..] if !process::is_root() => ha_cf.push('\n'),
             [directive @ ("respawn" | "failfast"), _, ref command @ ..] if !process::is_root() => {
                 ha_cf.push_str(&format!("{directive} root {}\n", command.join(" ")));
             }
@@ -263,9 +275,6 @@ fn make_ha_d(plan: &Plan, files: &NodeFiles, contents: &Contents) -> io::Result<
                 ha_cf.push('\n');
             }
         }
-    }
-    if !process::is_root() {
-        ha_cf.push_str("apiauth ipfail uid=root\n");
     }
     fs::write(ha_d.join("ha.cf"), ha_cf)?;
     fs::write(ha_d.join("haresources"), &contents.haresources)?;

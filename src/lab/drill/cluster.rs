@@ -23,11 +23,19 @@ pub struct Network {
     pub has_ping_node: bool,
 }
 
+impl Network {
+    pub fn is_only_for_heartbeats(&self) -> bool {
+        self.has_heartbeats && !self.has_clients
+    }
+}
+
 /// The best of a cluster's fence devices.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Fencing {
     #[default]
     None,
+    /// A device that only confirms a kernel panic.
+    Kdump,
     /// meatware.
     Manual,
     /// A device that loses power together with its node, such as IPMI.
@@ -45,10 +53,7 @@ pub enum Check {
     /// The cluster should have acted after this time.
     Within(Duration),
     /// The same for a check that only changes a VRRP priority.
-    Weighted {
-        within: Duration,
-        can_preempt: bool,
-    },
+    Weighted(Duration),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -104,6 +109,10 @@ pub struct Cluster {
     /// The time within which the timers should have reacted to a lost node or link.
     pub reaction: Duration,
     pub parts: Vec<Part>,
+    /// The constraints and attributes that keep resources off a node, each with that node.
+    pub bans: Vec<(String, String)>,
+    /// What is wrong with the files, although they can be used.
+    pub warnings: Vec<String>,
     /// What the files contain, but the drill does not test.
     pub untested: Vec<String>,
 }
@@ -123,6 +132,12 @@ impl Cluster {
 
     pub fn part(&self, name: &str) -> Option<&Part> {
         self.parts.iter().find(|part| part.name == name)
+    }
+
+    pub fn warn(&mut self, what: String) {
+        if !self.warnings.contains(&what) {
+            self.warnings.push(what);
+        }
     }
 
     pub fn leave_untested(&mut self, what: String) {

@@ -131,9 +131,7 @@ impl Fault {
             return 2 * cluster.reaction;
         };
         match cluster.part(service).and_then(|part| part.check()) {
-            Some(Check::Within(within) | Check::Weighted { within, .. }) => {
-                cluster.reaction + within.min(LONGEST_CHECK)
-            }
+            Some(Check::Within(within) | Check::Weighted(within)) => cluster.reaction + within.min(LONGEST_CHECK),
             Some(Check::Missing) | None => cluster.reaction,
         }
     }
@@ -203,7 +201,7 @@ fn crashes(cluster: &mut Cluster, state: &State, owner: &str) -> Vec<Fault> {
     }
     if faults.is_empty() {
         cluster.leave_untested(format!(
-            "a crashed service, because {owner} neither starts nor checks one"
+            "a crashed service, because none is started or tracked on {owner}"
         ));
     }
     if faults.len() > MOST_CRASHES {

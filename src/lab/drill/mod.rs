@@ -25,12 +25,11 @@ pub use read::Source;
 pub use report::{Report, Row};
 
 use blueprint::Blueprint;
-use cluster::{Cluster, Part};
+use cluster::Cluster;
 use faults::Fault;
 use ha_base::json::Typed;
 use ha_base::text;
-use history::State;
-use report::{Table, shown, some_of};
+use report::{Table, shown};
 use std::io::{self, Write};
 use std::sync::{Mutex, PoisonError, mpsc};
 use std::thread;
@@ -53,7 +52,8 @@ pub struct Options {
 /// Returns the exit status.
 pub fn run(options: &Options) -> io::Result<u8> {
     let (mut cluster, blueprint) = read::site(&options.source)?;
-    let state = survey(&mut cluster, &blueprint)?;
+    // A start without a fault shows where everything runs.
+    let state = Trial::start(&cluster, &blueprint, &lab_name(0))?.settle()?;
     let mut faults = faults::list(&mut cluster, &state);
     if !options.only.is_empty() {
         faults.retain(|fault| options.only.iter().any(|kind| kind == fault.kind()));
@@ -79,7 +79,12 @@ pub fn run(options: &Options) -> io::Result<u8> {
         good: rows.iter().all(|row| row.good),
         owner: state.owner(&cluster.parts).map(str::to_owned),
         rows,
-        not_tested: cluster.untested.iter().map(|what| shown(what)).collect(),
+        warnings: cluster.warnings.iter().map(|what| shown(what)).collect(),
+        not_tested: cluster
+            .untested
+            .iter()
+            .map(|what| text::line(what).into_owned())
+            .collect(),
     };
     print(&report::summary(&report))?;
     if options.json {
@@ -90,39 +95,6 @@ pub fn run(options: &Options) -> io::Result<u8> {
 
 fn lab_name(number: usize) -> String {
     format!("drill-{}-{number}", std::process::id())
-}
-
-/// Starts the cluster without a fault to see where everything runs. Parts that do not start are dropped.
-fn survey(cluster: &mut Cluster, blueprint: &Blueprint) -> io::Result<State> {
-    let trial = Trial::start(cluster, blueprint, &lab_name(0))?;
-    let state = trial.settle()?;
-    let twice = names(cluster, |part| state.is_twice(part));
-    if !twice.is_empty() {
-        let text = format!(
-            "{} runs twice without any fault; make the nodes' files agree",
-            some_of(&twice)
-        );
-        return Err(io::Error::other(text));
-    }
-    if cluster.parts.iter().all(|part| state.providers(part).is_empty()) {
-        return Err(failed_start(&trial, "no resource started in the lab"));
-    }
-    drop(trial);
-    let missing = names(cluster, |part| state.is_down(part));
-    if !missing.is_empty() {
-        cluster.leave_untested(format!("{}, which did not start in the lab", some_of(&missing)));
-        cluster.parts.retain(|part| !state.is_down(part));
-    }
-    Ok(state)
-}
-
-fn names(cluster: &Cluster, is_wanted: impl Fn(&Part) -> bool) -> Vec<String> {
-    let parts = cluster.parts.iter().filter(|part| is_wanted(part));
-    parts.map(|part| shown(&part.name)).collect()
-}
-
-fn failed_start(trial: &Trial<'_>, what: &str) -> io::Error {
-    io::Error::other(format!("{what}\n{}", text::lines(trial.logs().trim_end())))
 }
 
 /// Runs several labs at once, and calls `finished` for each row. Returns the rows in the order of the faults.
@@ -167,13 +139,6 @@ fn run_all(
 }
 
 fn run_one(cluster: &Cluster, fault: &Fault, trial: &Trial<'_>) -> io::Result<Row> {
-    let state = trial.settle()?;
-    let unhealthy = names(cluster, |part| state.is_down(part) || state.is_twice(part));
-    if !unhealthy.is_empty() {
-        return Err(failed_start(
-            trial,
-            &format!("{} did not start properly in the lab", some_of(&unhealthy)),
-        ));
-    }
+    trial.settle()?;
     Ok(Row::new(cluster, fault, &trial.run(fault)?))
 }

@@ -29,6 +29,7 @@ json_structs! {
         pub good: bool,
         pub owner: Option<String>,
         pub rows: Vec<Row>,
+        pub warnings: Vec<String>,
         pub not_tested: Vec<String>,
     }
 }
@@ -148,6 +149,9 @@ pub fn introduction(cluster: &Cluster, state: &State) -> String {
     }
     for network in &cluster.networks {
         lines += &format!("  network {}: {}\n", shown(&network.name), uses(network));
+    }
+    for warning in &cluster.warnings {
+        lines += &format!("{}\n", shown(warning));
     }
     lines
 }

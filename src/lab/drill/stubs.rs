@@ -167,7 +167,7 @@ impl Node<'_> {
                 let target = get("port");
                 let is_unreachable = parameters.get("ip").is_some_and(|address| !reaches(address));
                 let is_dead = parameters.contains_key("onboard") && unplugged(self.lab, target).exists();
-                if is_unreachable || is_dead {
+                if is_unreachable || is_dead || parameters.contains_key("kdump") {
                     return Ok(FAILED);
                 }
                 control::ask(self.lab, &format!("off {target}"))?;
@@ -179,7 +179,8 @@ impl Node<'_> {
 }
 
 const FENCE_METADATA: &str = r#"<resource-agent name="fence_lab">
-<parameters><parameter name="port"/><parameter name="ip"/><parameter name="onboard"/><parameter name="delay"/></parameters>
+<parameters><parameter name="port"/><parameter name="ip"/><parameter name="delay"/>
+<parameter name="onboard"/><parameter name="kdump"/></parameters>
 <actions><action name="on"/><action name="off"/><action name="reboot"/><action name="monitor"/></actions>
 </resource-agent>"#;
 

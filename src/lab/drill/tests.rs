@@ -129,15 +129,17 @@ fn the_advice_names_what_the_cluster_lacks() {
         c.has_quorum = true;
         c.networks[1].has_witness = true;
     };
+    let ban: Edit = |c| c.bans.push(("cli-ban".into(), "b".into()));
     let three_nodes_on_eth1: Edit = |c| {
         c.nodes.push("c".into());
         c.networks[0].has_heartbeats = false;
     };
     #[rustfmt::skip]
-    let table: [(Edit, Fault, Problem, &str); 8] = [
+    let table: [(Edit, Fault, Problem, &str); 9] = [
+        (ban,                              Fault::Power("a".into()),     Problem::Down,  "Remove cli-ban"),
         (|_| {},                           Fault::Kill("a".into()),      Problem::Twice, "Add a witness"),
         (|c| c.nodes.push("c".into()),     Fault::Kill("a".into()),      Problem::Twice, "quorum on"),
-        (|c| c.fencing = Fencing::Onboard, Fault::Power("a".into()),     Problem::Down,  "loses power together"),
+        (|c| c.fencing = Fencing::Onboard, Fault::Power("a".into()),     Problem::Down,  "loses power with"),
         (|_| {},                           Fault::Pause("a".into()),     Problem::Reset, "deadtime to 5"),
         (|_| {},                           link("a", "eth0"),            Problem::Down,  "Add a witness"),
         (misplaced_witness,                link("a", "eth0"),            Problem::Down,  "ipfail"),

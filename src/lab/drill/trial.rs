@@ -4,10 +4,12 @@ use super::blueprint::Blueprint;
 use super::cluster::{Cluster, Kind, Manager, SERIAL};
 use super::faults::Fault;
 use super::history::{self, Change, Event, Outcome, REACHABLE, State};
+use super::report::{shown, some_of};
 use super::{client, stubs};
 use crate::handle::{Inside, Lab};
 use crate::plan::Plan;
 use crate::{events, witness};
+use ha_base::text;
 use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
@@ -63,7 +65,7 @@ impl<'a> Trial<'a> {
         Ok((events::read(&self.lab.plan.directory)?, now))
     }
 
-    /// Waits until everything has started, or until the time for that has passed.
+    /// Waits until everything has started. If it does not, no verdict would mean anything.
     pub fn settle(&self) -> io::Result<State> {
         let limit = events::now() + START + self.cluster.reaction;
         loop {
@@ -71,19 +73,32 @@ impl<'a> Trial<'a> {
             let (events, now) = self.events()?;
             let state = State::after(&events);
             let is_quiet = events.last().is_some_and(|event| event.at + SETTLED < now);
-            let is_healthy = self
+            let wrong = self
                 .cluster
                 .parts
                 .iter()
-                .all(|part| !state.is_down(part) && !state.is_twice(part));
-            if (is_quiet && is_healthy) || now > limit {
+                .filter(|part| state.is_down(part) || state.is_twice(part));
+            let names: Vec<String> = wrong.map(|part| shown(&part.name)).collect();
+            if names.is_empty() && (is_quiet || now > limit) {
                 return Ok(state);
+            }
+            if now > limit {
+                return Err(self.failed_start(&names));
             }
         }
     }
 
-    pub fn logs(&self) -> String {
-        self.lab.logs()
+    fn failed_start(&self, names: &[String]) -> io::Error {
+        let node = &self.cluster.nodes[0];
+        let status = self
+            .lab
+            .exec(node, &["cl_status", "status"])
+            .map(|output| output.stdout);
+        io::Error::other(format!(
+            "even without a fault, this is down or runs twice in the lab: {}\nThe status on {node} is:\n{}",
+            some_of(names),
+            text::lines(String::from_utf8_lossy(&status.unwrap_or_default()).trim_end())
+        ))
     }
 
     pub fn run(&self, fault: &Fault) -> io::Result<Outcome> {

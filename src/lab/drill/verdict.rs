@@ -1,6 +1,6 @@
 //! Judges the outcome of a fault, and names the change that would cure it.
 
-use super::cluster::{Check, Cluster, Fencing, Manager};
+use super::cluster::{Check, Cluster, Fencing, Manager, Network};
 use super::faults::{Fault, PAUSE};
 use super::history::Outcome;
 use std::time::Duration;
@@ -32,6 +32,8 @@ pub fn resets(cluster: &Cluster, fault: &Fault, outcome: &Outcome) -> Vec<String
 pub fn problem(cluster: &Cluster, fault: &Fault, outcome: &Outcome) -> Option<Problem> {
     let allowed_resets = match fault {
         Fault::Link { .. } | Fault::Isolation(_) | Fault::Partition(_) | Fault::Kill(_) => 1,
+        // Only on-fail=fence causes this.
+        Fault::Crash { .. } => 1,
         _ => 0,
     };
     if !outcome.twice.is_empty() {
@@ -42,7 +44,7 @@ pub fn problem(cluster: &Cluster, fault: &Fault, outcome: &Outcome) -> Option<Pr
         Some(Problem::Reset)
     } else if outcome.downtime > NOTICEABLE && should_be_harmless(cluster, fault, outcome) {
         Some(Problem::Interrupted)
-    } else if matches!(fault, Fault::Move(node) if outcome.after.owner(&cluster.parts) == Some(node)) {
+    } else if matches!(fault, Fault::Move(node) if outcome.after.is_needed(node, &cluster.parts)) {
         Some(Problem::Stayed)
     } else {
         None
@@ -50,74 +52,74 @@ pub fn problem(cluster: &Cluster, fault: &Fault, outcome: &Outcome) -> Option<Pr
 }
 
 fn should_be_harmless(cluster: &Cluster, fault: &Fault, outcome: &Outcome) -> bool {
-    let has_clients = |link: &str| cluster.network(link).is_some_and(|network| network.has_clients);
+    let is_for_heartbeats = |link: &str| cluster.network(link).is_none_or(Network::is_only_for_heartbeats);
     let is_needed = |node: &str| outcome.before.is_needed(node, &cluster.parts);
     match fault {
         Fault::Power(node) | Fault::Isolation(node) => !is_needed(node),
-        Fault::Link { node, link } => !is_needed(node) || !has_clients(link),
-        Fault::Switch(link) => !has_clients(link),
+        Fault::Link { node, link } => !is_needed(node) || is_for_heartbeats(link),
+        Fault::Switch(link) => is_for_heartbeats(link),
         Fault::Witness => true,
         Fault::Partition(_) | Fault::Pause(_) | Fault::Kill(_) | Fault::Crash { .. } | Fault::Move(_) => false,
     }
 }
 
-/// The advice is an imperative sentence.
 pub fn advice(cluster: &Cluster, fault: &Fault, problem: Problem) -> String {
     let specific = match (fault, cluster.manager) {
         (Fault::Crash { service, .. }, _) => for_crash(cluster, service),
-        (_, Manager::Vrrp) => for_vrrp(cluster, fault, problem),
-        (_, Manager::Haresources | Manager::Crm) => for_heartbeat(cluster, fault, problem),
+        (_, Manager::Vrrp) => for_vrrp(cluster, fault),
+        (_, Manager::Haresources | Manager::Crm) => {
+            for_bans(cluster, fault, problem).or_else(|| for_heartbeat(cluster, fault, problem))
+        }
     };
-    specific.unwrap_or_else(|| match cluster.manager {
-        Manager::Crm => {
-            "Let every resource run on another node: check the constraints, the standby attributes and on-fail \
-                         with crm_simulate(8)."
-                .to_owned()
-        }
+    let general = match cluster.manager {
+        Manager::Crm => "Let every resource run on another node. crm_simulate(8) shows what prevents that.",
         Manager::Haresources | Manager::Vrrp => {
-            "Repeat this fault after \"hb_lab up\", and follow what \"cl_status status\" says on each node.".to_owned()
+            "Repeat this fault in \"hb_lab up\", and read \"cl_status status\" there."
         }
-    })
+    };
+    specific.unwrap_or(general.to_owned())
 }
 
 fn for_crash(cluster: &Cluster, service: &str) -> Option<String> {
     let advice = match (cluster.part(service)?.check()?, cluster.manager) {
-        (Check::Missing, Manager::Haresources) => "Check the service: put \"* status\" in the file monitors, and \
-                                                   \"respawn root /usr/lib/heartbeat/hb_monitor\" in ha.cf."
-            .to_owned(),
-        (Check::Missing, Manager::Crm) => format!("Check the service: add \"op monitor interval=10s\" to {service}."),
-        (Check::Missing, Manager::Vrrp) => format!("Track {service} in the instance, without a weight."),
-        (Check::Weighted { can_preempt: false, .. }, _) => {
-            format!("Remove the weight of {service}. With nopreempt, a lower priority does not cause a failover.")
+        (Check::Missing, Manager::Haresources) => {
+            "Add \"* status\" to the file monitors, and \"respawn root /usr/lib/heartbeat/hb_monitor\" to ha.cf."
         }
-        (Check::Weighted { can_preempt: true, .. }, _) => {
-            format!("Remove the weight of {service}, or make it larger than the difference between the priorities.")
+        (Check::Missing, Manager::Crm) => return Some(format!("Add \"op monitor interval=10s\" to {service}.")),
+        (Check::Missing, Manager::Vrrp) => "Its check is not tracked. Track it in the instance, without a weight.",
+        (Check::Weighted(_), _) => {
+            "Remove the weight of its check. A weight has no effect with nopreempt, or if it is too small."
         }
         (Check::Within(_), Manager::Crm) => return None,
-        (Check::Within(_), _) => format!("Check {service} on every node, at least once a minute."),
+        (Check::Within(_), _) => "Check it on every node, at least once a minute.",
     };
-    Some(advice)
+    Some(advice.to_owned())
 }
 
-fn for_vrrp(cluster: &Cluster, fault: &Fault, problem: Problem) -> Option<String> {
-    if let Fault::Pause(_) = fault {
-        return Some("Raise advert_int to 1.".to_owned());
-    }
+fn for_vrrp(cluster: &Cluster, fault: &Fault) -> Option<String> {
     let link = fault.link()?;
-    let network = cluster.network(link)?;
-    let advice = if !network.has_clients {
-        format!("Send the adverts on the clients' interface instead of {link}.")
-    } else if problem == Problem::Down || cluster.networks.len() > 1 {
-        format!("Track a vrrp_script that pings a host on {link}, without a weight.")
-    } else {
-        return None;
-    };
-    Some(advice)
+    if cluster.network(link)?.is_only_for_heartbeats() {
+        return Some(format!("Send the adverts on the clients' interface instead of {link}."));
+    }
+    Some(format!(
+        "Track a vrrp_script with \"ping -c1 -I {link} HOST\", without a weight."
+    ))
+}
+
+/// Applies if all nodes that could have taken over are banned.
+fn for_bans(cluster: &Cluster, fault: &Fault, problem: Problem) -> Option<String> {
+    let failed = fault.node()?;
+    let ban = |node: &String| cluster.bans.iter().find(|(_, banned)| banned == node);
+    let others = cluster.nodes.iter().filter(|node| *node != failed);
+    let bans: Vec<_> = others.map(ban).collect::<Option<_>>()?;
+    let (what, node) = bans.first()?;
+    matches!(problem, Problem::Down | Problem::Stayed)
+        .then(|| format!("Remove {what}, which keeps resources off {node}."))
 }
 
 fn for_heartbeat(cluster: &Cluster, fault: &Fault, problem: Problem) -> Option<String> {
     let add_quorum = match cluster.nodes.len() {
-        2 => "Add a witness in the clients' network; see hb_quorum(7).",
+        2 => "Add a witness in the clients' network, and a watchdog; see hb_quorum(7).",
         _ => "Add \"quorum on\" and a watchdog to ha.cf; see hb_quorum(7).",
     };
     let network = fault.link().and_then(|link| cluster.network(link));
@@ -136,8 +138,9 @@ fn for_heartbeat(cluster: &Cluster, fault: &Fault, problem: Problem) -> Option<S
             "Add a second heartbeat link that does not use this switch.".to_owned()
         }
         (Fault::Power(_), Problem::Down) if !cluster.has_quorum => match cluster.fencing {
-            Fencing::Onboard => format!("{add_quorum} The fence device loses power together with its node."),
-            Fencing::Manual => format!("{add_quorum} meatware waits for an operator."),
+            Fencing::Onboard => format!("The fence device loses power with its node. {add_quorum}"),
+            Fencing::Manual => format!("meatware waits for an operator. {add_quorum}"),
+            Fencing::Kdump => format!("fence_kdump confirms only a kernel panic. {add_quorum}"),
             Fencing::None | Fencing::Network | Fencing::Storage => add_quorum.to_owned(),
         },
         (Fault::Power(_), Problem::Interrupted) if cluster.manager == Manager::Crm => {

@@ -2,6 +2,7 @@
 
 use super::Router;
 use crate::site::{Service, Site, push_new};
+use ha_conf::Complaint;
 use ha_vrrp::conf::{Config, Instance, Tracked};
 use ha_vrrp::run;
 use std::io;
@@ -11,6 +12,7 @@ use std::path::Path;
 /// The virtual IP addresses that this node advertises.
 pub(crate) fn advertised(file: &Path, node: &str) -> io::Result<Vec<IpAddr>> {
     Ok(read(file, node)?
+        .0
         .instances
         .iter()
         .flat_map(|i| i.advertised())
@@ -18,19 +20,22 @@ pub(crate) fn advertised(file: &Path, node: &str) -> io::Result<Vec<IpAddr>> {
 }
 
 /// Parses the file as `node` would.
-pub(crate) fn read(file: &Path, node: &str) -> io::Result<Config> {
+pub(crate) fn read(file: &Path, node: &str) -> io::Result<(Config, Vec<Complaint>)> {
     let named = |why: String| io::Error::other(format!("{}: {why}", file.display()));
-    let (config, _) = run::read(file, node.split('.').next().unwrap_or(node)).map_err(|e| named(e.to_string()))?;
+    let (config, complaints) =
+        run::read(file, node.split('.').next().unwrap_or(node)).map_err(|e| named(e.to_string()))?;
     if config.instances.is_empty() {
         return Err(named(format!(
             "no instance can run on {node}; run \"hb_vrrp -t -i {node} -f FILE\" for details"
         )));
     }
-    Ok(config)
+    Ok((config, complaints))
 }
 
 pub(crate) fn site(routers: &[Router]) -> io::Result<Site> {
-    let configs = routers.iter().filter_map(|r| Some(read(r.file.as_ref()?, &r.name)));
+    let configs = routers
+        .iter()
+        .filter_map(|r| Some(read(r.file.as_ref()?, &r.name).map(|(config, _)| config)));
     let configs: Vec<Config> = configs.collect::<io::Result<_>>()?;
     site_for(routers, &configs)
 }

@@ -78,6 +78,22 @@ fn two_nodes_need_a_witness() {
 }
 
 #[test]
+fn a_fence_device_protects_only_the_nodes_that_it_names() {
+    let Some(host) = site("drill-fence", "") else { return };
+    host.write(
+        "ha.d/haresources",
+        "node1 OCF::IPaddr2::ip=192.168.1.100 OCF::mysql::passwd=secret\n",
+    );
+    append(&host, "ha.d/ha.cf", "stonith_host * external/libvirt hostlist=node2\n");
+    let before = drill(&host, "-c ha.d --only kill");
+    assert_eq!(before.rows[0].twice, ["192.168.1.100", "OCF::mysql"]);
+    append(&host, "ha.d/ha.cf", "stonith_host * external/libvirt hostlist=node1\n");
+    let after = drill(&host, "-c ha.d --only kill");
+    assert_good(&after);
+    assert_eq!(after.rows[0].reset, ["node1"]);
+}
+
+#[test]
 fn two_networks_need_a_witness_or_a_ping_node() {
     let Some(host) = site("drill-networks", "bcast eth1\n") else {
         return;
@@ -137,7 +153,11 @@ fn nopreempt_needs_a_check_without_a_weight() {
     host.program("notify", "a notification");
     let line = "--vrrp -c master.conf -c backup.conf --only crash,move";
     keepalived_conf(&host, "weight -60");
-    assert_only_bad(&drill(&host, line), "web crashes on node1", "Remove the weight of web");
+    assert_only_bad(
+        &drill(&host, line),
+        "service behind web crashes on node1",
+        "Remove the weight",
+    );
     keepalived_conf(&host, "");
     assert_good(&drill(&host, line));
 }
@@ -167,7 +187,7 @@ fn ipmi_alone_does_not_cover_a_power_failure() {
     let owner = before.owner.clone().unwrap();
     let power = row(&before, &format!("{owner} loses power"));
     assert!(power.still_down.contains(&"db (promoted)".to_owned()), "{power:#?}");
-    assert!(power.advice.as_ref().unwrap().starts_with("Add a witness"));
+    assert!(power.advice.as_ref().unwrap().contains("with its node. Add a witness"));
     let kill = row(&before, &format!("daemons of {owner} are killed"));
     assert!(kill.good && kill.reset == [owner], "{kill:#?}");
     append(&host, "ha.d/ha.cf", WITNESS);
@@ -180,8 +200,24 @@ fn errors_name_the_file_and_start_no_lab() {
     host.write("crm/ha.cf", &format!("{HA_CF}crm on\n"));
     host.write("typo/ha.cf", &format!("{HA_CF}dedtime 3\n"));
     host.write("other.xml", &CIB.replace("node2", "node3"));
+    host.write(
+        "paused.xml",
+        &CIB.replace(
+            r#""no-quorum-policy" value="ignore""#,
+            r#""maintenance-mode" value="true""#,
+        ),
+    );
+    keepalived_conf(&host, "");
+    let backup = fs::read_to_string(host.root.join("backup.conf")).unwrap();
+    host.write("other-id.conf", &backup.replace("id 7", "id 8"));
+    host.write("other-ip.conf", &backup.replace("::100", "::101"));
+    host.write("disabled.conf", &(backup + "vrrp_instance b {\n interface eth0\n}\n"));
     #[rustfmt::skip]
     let table = [
+        ("--vrrp -c backup.conf -c other-id.conf", "backup.conf:5: (a) no other node has virtual_router_id 7"),
+        ("--vrrp -c backup.conf -c other-ip.conf", "backup.conf:5: (a) virtual_ipaddress differs in "),
+        ("--vrrp -c disabled.conf",           "disabled.conf:18: "),
+        ("-c crm --cib paused.xml",           "maintenance mode"),
         ("-c missing",                        "missing/ha.cf: No such file"),
         ("-c typo",                           "typo/ha.cf:6: "),
         ("-c crm",                            "add --cib"),
@@ -203,11 +239,14 @@ fn errors_name_the_file_and_start_no_lab() {
 
 #[test]
 fn a_user_without_privileges_gets_the_table() {
-    let Some(host) = site("drill-user", "") else { return };
-    let output = host.as_user("hb_lab drill -c ha.d --only move");
+    let Some(host) = site("drill-user", "crm on\n") else {
+        return;
+    };
+    host.write("cib.xml", CIB);
+    let output = host.as_user("hb_lab drill -c ha.d --cib cib.xml --only move");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{output:?}");
-    let line = text.lines().find(|line| line.starts_with("planned move from node1"));
+    let line = text.lines().find(|line| line.starts_with("planned move from node"));
     assert!(
         line.is_some_and(|line| line.ends_with(" s  no         -      good")),
         "{text}"

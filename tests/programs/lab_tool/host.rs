@@ -51,7 +51,7 @@ impl Host {
 
     /// Runs a shell script as a user other than root, who has a copy of the programs in the path.
     pub fn as_user(&self, script: &str) -> Output {
-        let names = "{hb_lab,heartbeat,heartbeatd,hb_standby,ipfail,IPaddr,ResourceManager}";
+        let names = "{crm,crmd,crm_master,hb_lab,heartbeat,heartbeatd,ipfail,IPaddr,lrmd,ResourceManager}";
         let copy = format!(
             "mkdir programs && cp {} programs",
             hb_lab().with_file_name(names).display()

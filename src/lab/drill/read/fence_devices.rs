@@ -20,6 +20,7 @@ pub(super) fn replace(kind: &str, draft: &mut Draft) -> Option<Vec<(&'static str
     let (fencing, parameters) = match kind {
         "null" => return None,
         "meatware" => (Fencing::Manual, None),
+        _ if kind.contains("kdump") => (Fencing::Kdump, Some(vec![("kdump", "1".to_owned())])),
         _ if is_one_of(&STORAGE) => (Fencing::Storage, Some(Vec::new())),
         _ if is_one_of(&ONBOARD) => (Fencing::Onboard, Some(vec![address, ("onboard", "1".to_owned())])),
         _ => (Fencing::Network, Some(vec![address])),
@@ -34,4 +35,14 @@ pub(super) fn replace(kind: &str, draft: &mut Draft) -> Option<Vec<(&'static str
             .leave_untested(format!("the real fence device {kind}, and its parameters"));
     }
     parameters
+}
+
+/// A device controls the nodes that its parameters name. If they name none, it is assumed to control all.
+pub(super) fn hosts(parameters: &str, nodes: &[String]) -> Vec<String> {
+    let words: Vec<&str> = parameters
+        .split(|c: char| c.is_whitespace() || ",;:=\"".contains(c))
+        .collect();
+    let is_named = |node: &&String| words.iter().any(|word| word.eq_ignore_ascii_case(node));
+    let named: Vec<String> = nodes.iter().filter(is_named).cloned().collect();
+    if named.is_empty() { nodes.to_vec() } else { named }
 }

@@ -42,22 +42,20 @@ const PING_HOSTS: std::ops::Range<u8> = 210..250;
 pub(super) fn read(directory: &Path, cib: Option<&Path>, draft: &mut Draft) -> io::Result<()> {
     let file = directory.join("ha.cf");
     let text = text_of(&file)?;
-    let first = Site::read(&text, "")
-        .nodes
-        .first()
-        .map_or("none".to_owned(), String::clone);
+    let too_few = || {
+        io::Error::other(format!(
+            "{}: a drill needs \"node\" lines for at least two nodes",
+            file.display()
+        ))
+    };
+    // The parser reads the file as one of the nodes would.
+    let names = Site::read(&text, "").nodes;
+    let first = names.iter().find_map(|name| name.parse().ok()).ok_or_else(too_few)?;
     let parse = |node: &NodeName| valid(ha_cf::parse(&file, &text, node));
-    let cf = parse(
-        &first
-            .parse()
-            .map_err(|e| io::Error::other(format!("{}: {e}", file.display())))?,
-    )?;
+    let cf = parse(&first)?;
     let nodes: Vec<NodeName> = cf.normal_nodes().cloned().collect();
     if nodes.len() < 2 {
-        return Err(io::Error::other(format!(
-            "{}: a drill needs at least two nodes in \"node\" lines",
-            file.display()
-        )));
+        return Err(too_few());
     }
     draft.cluster.nodes = nodes.iter().map(NodeName::to_string).collect();
     draft.cluster.has_quorum = cf.quorum.is_some();
@@ -82,7 +80,7 @@ pub(super) fn read(directory: &Path, cib: Option<&Path>, draft: &mut Draft) -> i
             parse(node)?
                 .fencing
                 .iter()
-                .map(|device| fence_line(node, device, draft)),
+                .map(|device| fence_line(directory, node, device, draft)),
         );
         draft.blueprint.files.push(File {
             node: Some(node.to_string()),
@@ -212,8 +210,18 @@ fn clients(cf: &HaCf, draft: &mut Draft) -> Vec<String> {
     lines
 }
 
-fn fence_line(node: &NodeName, device: &FenceDevice, draft: &mut Draft) -> String {
-    let hosts = device.hosts().unwrap_or_else(|| draft.cluster.nodes.clone());
+fn fence_line(directory: &Path, node: &NodeName, device: &FenceDevice, draft: &mut Draft) -> String {
+    let text = match &device.parameters {
+        FenceParameters::Words(words) => words.join(" "),
+        // The directory may be a copy from another machine.
+        FenceParameters::File(file) => {
+            text_of(&directory.join(file.file_name().unwrap_or_default())).unwrap_or_default()
+        }
+        FenceParameters::Pairs(_) => String::new(),
+    };
+    let hosts = device
+        .hosts()
+        .unwrap_or_else(|| fence_devices::hosts(&text, &draft.cluster.nodes));
     let Some(mut parameters) = fence_devices::replace(&device.name(), draft) else {
         return format!("stonith_host {node} {} {}", device.name(), hosts.join(" "));
     };
@@ -230,4 +238,25 @@ fn fence_line(node: &NodeName, device: &FenceDevice, draft: &mut Draft) -> Strin
         .map(|(name, value)| format!("{name}={value}"))
         .collect();
     format!("stonith_host {node} {} {}", fence_devices::AGENT, words.join(" "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ha_conf::ha_cf::{DIRECTIVES, Effect};
+
+    #[test]
+    fn every_directive_is_copied_replaced_or_known_not_to_affect_a_failover() {
+        let replaced = "bcast failfast mcast mcast6 ping ping6 ping_group respawn serial stonith stonith_host ucast \
+                        ucast6 udp watchdog witness";
+        let irrelevant = "apiauth autojoin cluster debug debugfile env hbgenmethod hopfudge logfacility logfile msgfmt \
+                          realtime rtprio syslogmsgfmt tickle udpport use_apphbd use_logd uuidfrom";
+        let known: Vec<&str> = replaced.split(' ').chain(irrelevant.split(' ')).chain(COPIED).collect();
+        for directive in DIRECTIVES
+            .iter()
+            .filter(|directive| matches!(directive.effect, Effect::Works))
+        {
+            assert!(known.contains(&directive.name), "{}", directive.name);
+        }
+    }
 }

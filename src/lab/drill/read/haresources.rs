@@ -19,8 +19,10 @@ use std::time::Duration;
 #[derive(Debug)]
 pub(super) struct Groups(Haresources);
 
-/// The name under which the stub knows a resource.
+/// The name under which the stub knows a resource. The secrets of an OCF agent are not among its arguments.
 fn name_of(resource: &ResourceSpec) -> String {
+    let mut resource = resource.clone();
+    ha_scripts::ocf::take_secrets(&mut resource);
     let words = std::iter::once(&resource.script).chain(&resource.args);
     words.map(String::as_str).collect::<Vec<_>>().join("::")
 }

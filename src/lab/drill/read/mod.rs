@@ -14,7 +14,7 @@ use super::cluster::{Cluster, Kind, Part};
 use super::report::{shown, some_of};
 use crate::site::Service;
 use crate::vrrp::Router;
-use ha_conf::{HaCf, Parsed, Severity};
+use ha_conf::{Complaint, HaCf, Parsed, Severity};
 use networks::Networks;
 use std::io::{self, Read};
 use std::net::IpAddr;
@@ -72,9 +72,13 @@ fn missing_feature(name: &str) -> io::Error {
 impl Draft {
     fn add_address(&mut self, address: IpAddr, link: &str) {
         let name = address.to_string();
-        if self.cluster.part(&name).is_none() {
-            let kind = Kind::Address { link: link.to_owned() };
-            self.cluster.parts.push(Part { name, most: 1, kind });
+        let kind = Kind::Address { link: link.to_owned() };
+        match self.cluster.part(&name) {
+            None => self.cluster.parts.push(Part { name, most: 1, kind }),
+            Some(known) if known.kind != kind => {
+                self.cluster.leave_untested(format!("the downtime of {name} on {link}"))
+            }
+            Some(_) => {}
         }
     }
 
@@ -151,12 +155,13 @@ fn text_of(file: &Path) -> io::Result<String> {
 }
 
 fn valid<T>(parsed: Parsed<T>) -> io::Result<T> {
-    parsed.value.ok_or_else(|| {
-        let errors = parsed
-            .complaints
-            .iter()
-            .filter(|complaint| complaint.severity == Severity::Error);
-        let lines: Vec<String> = errors.map(|complaint| shown(&complaint.to_string())).collect();
-        io::Error::other(lines.join("\n"))
-    })
+    parsed.value.ok_or_else(|| errors(&parsed.complaints))
+}
+
+fn errors(complaints: &[Complaint]) -> io::Error {
+    let errors = complaints
+        .iter()
+        .filter(|complaint| complaint.severity == Severity::Error);
+    let lines: Vec<String> = errors.map(|complaint| shown(&complaint.to_string())).collect();
+    io::Error::other(lines.join("\n"))
 }

@@ -24,7 +24,7 @@ fn usual_prefix(address: IpAddr) -> u8 {
 }
 
 /// The subnet of a virtual IP. A long prefix says nothing about its neighbours.
-fn subnet(service: &Service) -> (IpAddr, u8) {
+pub(super) fn subnet(service: &Service) -> (IpAddr, u8) {
     let usual = usual_prefix(service.address);
     (
         service.address,
