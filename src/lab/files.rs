@@ -11,6 +11,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 pub(super) const HOST_INIT_D: &str = "/etc/init.d";
+pub(super) const STUB_AGENTS: &str = "stub-agents";
 pub(super) const AUTHKEYS: &str = "auth 1\n1 sha1 a-lab-is-no-secret\n";
 
 /// The parent directory of all labs: `HB_LAB_DIR` if set, /run/hb_lab for root, or else a per-user directory.
@@ -81,8 +82,8 @@ impl NodeFiles {
     }
 
     /// If this directory exists, it replaces /usr/lib/ocf for the crm.
-    pub fn ocf(&self) -> PathBuf {
-        self.root.join("ocf")
+    pub fn stub_agents(&self) -> PathBuf {
+        self.root.join(STUB_AGENTS)
     }
 
     pub fn serial(&self) -> PathBuf {
@@ -114,8 +115,8 @@ impl NodeFiles {
             ("HA_FENCEDIR", self.root.join("stonith")),
             ("PATH", format!("{}:{path}", plan.programs.display()).into()),
         ];
-        if self.ocf().exists() {
-            environment.push(("HA_LAB_OCF_ROOT", self.ocf()));
+        if self.stub_agents().exists() {
+            environment.push(("HA_LAB_OCF_ROOT", self.stub_agents()));
         }
         environment
     }

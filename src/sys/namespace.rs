@@ -7,6 +7,7 @@ use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::socket::{MsgFlags, recv, send};
 use nix::sys::stat::{Mode, fstat};
+use nix::sys::statvfs::{FsFlags, statvfs};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{Pid, getegid, geteuid};
 use std::ffi::OsStr;
@@ -211,7 +212,13 @@ pub fn bind_mount(what: &Path, at: &Path) -> io::Result<()> {
 /// Makes the files below `directory` executable even if their file system is mounted with `noexec`.
 pub fn allow_execution(directory: &Path) -> io::Result<()> {
     let none: Option<&str> = None;
-    let flags = MsFlags::MS_REMOUNT | MsFlags::MS_BIND | MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
+    let current = statvfs(directory)?.flags();
+    if !current.contains(FsFlags::ST_NOEXEC) {
+        return Ok(());
+    }
+    let mut flags = MsFlags::MS_REMOUNT | MsFlags::MS_BIND;
+    flags.set(MsFlags::MS_NOSUID, current.contains(FsFlags::ST_NOSUID));
+    flags.set(MsFlags::MS_NODEV, current.contains(FsFlags::ST_NODEV));
     bind_mount(directory, directory)?;
     mount(none, directory, none, flags, none)?;
     Ok(())

@@ -6,6 +6,7 @@ use crate::drill::cluster::{Check, Kind, Part};
 use crate::drill::read::networks::Networks;
 use crate::drill::read::{Draft, NOT_SERVICES, fence_devices};
 use crate::drill::stubs::{Stub, promoted};
+use crate::files::STUB_AGENTS;
 use crate::plan::Plan;
 use crate::site::is_off;
 use ha_crm_model::cib::{Element, words};
@@ -174,7 +175,7 @@ impl Replacement<'_> {
         set_parameters(primitive, parameters);
         self.draft
             .blueprint
-            .add(format!("ocf/resource.d/{PROVIDER}/{name}"), agent);
+            .add(format!("{STUB_AGENTS}/resource.d/{PROVIDER}/{name}"), agent);
     }
 
     fn ping(&mut self, primitive: &mut Element) {
