@@ -19,8 +19,6 @@ pub enum Health {
 pub struct Family {
     /// The unit that the resource names, and then the other members.
     pub members: Vec<Unit>,
-    /// heartbeat's unit is being stopped. Jobs for our units wait for that, although heartbeat waits for them.
-    pub is_blocked: bool,
 }
 
 impl Family {
@@ -234,10 +232,7 @@ mod tests {
         let mut members: Vec<Unit> = text.split(", ").map(member).collect();
         let parts: Vec<String> = members[1..].iter().map(|m| m.id.clone()).collect();
         (members[0].pulls_in, members[0].parts) = (parts.clone(), parts);
-        Family {
-            members,
-            is_blocked: false,
-        }
+        Family { members }
     }
 
     fn member(text: &str) -> Unit {

@@ -104,12 +104,16 @@ fn act(verb: &str, word: &str) -> Result<(), Failure> {
 }
 
 /// Observes the units until `step` gives a result, instead of saying what it is waiting for. While systemd has a job for
-/// one of them, only the caller's timeout ends the wait.
-fn watch<T>(mut systemd: Systemd, name: &str, mut step: impl FnMut(&Family) -> Result<T, String>) -> Result<T, String> {
+/// one of them, only the caller's timeout ends the wait. `step` is also told whether heartbeat's stop blocks such jobs.
+fn watch<T>(
+    mut systemd: Systemd,
+    name: &str,
+    mut step: impl FnMut(&Family, bool) -> Result<T, String>,
+) -> Result<T, String> {
     let (began, deadline, mut is_late) = (ha_sys::now(), systemd.patience.deadline(), false);
     loop {
-        let family = systemd.family(name)?;
-        let why = match step(&family) {
+        let (family, is_blocked) = systemd.family_and_blockage(name)?;
+        let why = match step(&family, is_blocked) {
             Ok(result) => return Ok(result),
             Err(why) => why,
         };
@@ -126,11 +130,16 @@ fn watch<T>(mut systemd: Systemd, name: &str, mut step: impl FnMut(&Family) -> R
 }
 
 fn status(systemd: Systemd, name: &str) -> Result<(), Failure> {
-    let settled = |family: &Family| match family.health() {
+    let settled = |family: &Family, _| match family.health() {
         Health::Changing(why) => Err(why),
         health => Ok(health),
     };
-    match watch(systemd, name, settled) {
+    // A health check runs this all the time, and each further unit in a query costs CPU time.
+    let health = systemd.family(name).and_then(|family| match family.health() {
+        Health::Changing(_) => watch(systemd, name, settled),
+        health => Ok(health),
+    });
+    match health {
         Ok(Health::Running) => Ok(()),
         Ok(Health::Stopped) => Err((NOT_RUNNING, STOPPED.to_owned())),
         Ok(Health::Broken(why)) => Err((BROKEN, why)),
@@ -154,12 +163,12 @@ fn start(systemd: Systemd, name: &str) -> Result<(), Failure> {
     }
     let is_on_probation = named.kind == Kind::Simple && named.active != Active::Up;
     queue_start(systemd, &family).map_err(failed)?;
-    let finished = |family: &Family| {
+    let finished = |family: &Family, is_blocked| {
         let Some(waiting) = family.starting().first().map(|unit| describe(unit)) else {
             return Ok(family.clone());
         };
-        for unit in family.starting().into_iter().filter(|_| family.is_blocked) {
-            if !systemd.waits_for_predecessor(unit)? {
+        for unit in family.starting() {
+            if is_blocked && !systemd.waits_for_predecessor(unit)? {
                 systemd.tell(&[&QUEUE_START[..], &[OUT_OF_ORDER]].concat(), &[unit])?;
             }
         }
@@ -210,7 +219,7 @@ fn queue_start(systemd: Systemd, family: &Family) -> Result<(), String> {
 
 fn stop(systemd: Systemd, name: &str) -> Result<(), Failure> {
     let mut signalled = Vec::new();
-    let finished = |family: &Family| {
+    let finished = |family: &Family, is_blocked| {
         let Some(running) = family.members.iter().find(|unit| !unit.is_down()) else {
             for unit in family.members.iter().filter(|unit| !unit.left_over.is_empty()) {
                 let (id, pids) = (&unit.id, family::pids(unit));
@@ -234,7 +243,7 @@ fn stop(systemd: Systemd, name: &str) -> Result<(), Failure> {
                 signalled.push(unit.id.clone());
             }
         }
-        if family.is_blocked {
+        if is_blocked {
             systemd.tell(&[&QUEUE_STOP[..], &[OUT_OF_ORDER]].concat(), &family.next_to_stop())?;
         }
         queued.and(Err(describe(running)))

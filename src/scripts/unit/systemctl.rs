@@ -38,9 +38,19 @@ impl Systemd {
     }
 
     pub fn family(self, name: &str) -> Result<Family, String> {
-        let mut members = self.show(&[name, HEARTBEAT])?;
-        let is_blocked = members.pop().is_some_and(|own| own.active == Active::Stopping);
-        let mut family = Family { members, is_blocked };
+        self.with_members(name, self.show(&[name])?)
+    }
+
+    /// Also finds out whether heartbeat's unit is being stopped. Jobs for the family then wait for that, although
+    /// heartbeat waits for them.
+    pub fn family_and_blockage(self, name: &str) -> Result<(Family, bool), String> {
+        let mut named = self.show(&[name, HEARTBEAT])?;
+        let is_blocked = named.pop().is_some_and(|own| own.active == Active::Stopping);
+        Ok((self.with_members(name, named)?, is_blocked))
+    }
+
+    fn with_members(self, name: &str, named: Vec<Unit>) -> Result<Family, String> {
+        let mut family = Family { members: named };
         super::alias::remember(name, &family.named().id);
         loop {
             let (missing, known) = (family.missing(), family.members.len());
