@@ -1,9 +1,9 @@
 //! Monitors services, and has failed ones restarted or moved; hb_monitor(8).
 
-use clap::{Arg, ArgAction, Command};
 use ha::ipc::client::ClientError;
 use ha::ipc::relay;
 use ha::monitor::{self, Cleared};
+use std::io::Write;
 use std::process::ExitCode;
 
 const FAILED: u8 = 1;
@@ -11,28 +11,45 @@ const WRONG_ARGUMENTS: u8 = 2;
 const NOT_PERMITTED: u8 = 4;
 const NOT_RUNNING: u8 = 7;
 
-pub fn main() -> ExitCode {
-    let command = Command::new("hb_monitor")
-        .about(
-            "Check services, and restart or move those that fail. To enable hb_monitor, add \
-             \"respawn root /usr/lib/heartbeat/hb_monitor\" to ha.cf on all nodes, and list the checks in \
-             /etc/ha.d/monitors.",
-        )
-        .arg(
-            Arg::new("clear")
-                .long("clear")
-                .action(ArgAction::SetTrue)
-                .help("Clear the failures on this node, so that it can run the groups again"),
-        )
-        .arg(
-            Arg::new("GROUP")
-                .requires("clear")
-                .help("With --clear, select one group by its first resource or its IP address"),
-        );
-    let matches = ha::cli::defined::matches(command, WRONG_ARGUMENTS);
-    if matches.get_flag("clear") {
-        return clear(matches.get_one::<String>("GROUP").map(String::as_str));
+// clap would make this program a sixth larger.
+const USAGE: &str = "\
+Usage: hb_monitor [--clear [GROUP]]
+
+Check services, and restart or move those that fail. To enable hb_monitor, add
+\"respawn root /usr/lib/heartbeat/hb_monitor\" to ha.cf on all nodes, and list the
+checks in /etc/ha.d/monitors.
+
+Arguments:
+  [GROUP]        With --clear, select one group by its first resource or its IP
+                 address
+
+Options:
+      --clear    Clear the failures on this node, so that it can run the groups
+                 again
+      --version  Print version
+  -h, --help     Print help
+";
+
+fn main() -> ExitCode {
+    let args = ha::cli::classic::arguments(USAGE, WRONG_ARGUMENTS);
+    let words: Vec<&str> = args.iter().map(String::as_str).filter(|word| *word != "--").collect();
+    match words[..] {
+        _ if words.contains(&"-h") => {
+            // A closed pipe is not an error.
+            let _ = std::io::stdout().write_all(USAGE.as_bytes());
+            ExitCode::SUCCESS
+        }
+        [] => run(),
+        ["--clear"] => clear(None),
+        ["--clear", group] | [group, "--clear"] if !group.starts_with('-') => clear(Some(group)),
+        _ => {
+            eprintln!("hb_monitor: expected no arguments, or --clear and at most one group (see hb_monitor --help)");
+            ExitCode::from(WRONG_ARGUMENTS)
+        }
     }
+}
+
+fn run() -> ExitCode {
     relay::init();
     match monitor::run() {
         Ok(()) => ExitCode::SUCCESS,

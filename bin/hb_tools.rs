@@ -1,5 +1,5 @@
 //! A multi-call binary for the core's commands, which keeps the installation small; hb_tools(8). Daemons are separate
-//! binaries to save memory, except the small dopd, hb_monitor, hb_notify and ipfail. IPaddr, which must start quickly, is
+//! binaries to save memory, except dopd, hb_notify and ipfail, which few sites run. IPaddr, which must start quickly, is
 //! separate too, and so is cl_status, which has its own privileges.
 
 #[macro_use]
@@ -17,7 +17,6 @@ commands! {
     hb_keygen "hb_keygen" "hb_keygen.rs",
     hb_lab "hb_lab" "hb_lab.rs",
     hb_maintenance "hb_maintenance" "hb_maintenance.rs",
-    hb_monitor "hb_monitor" "hb_monitor.rs",
     hb_msg "hb_msg" "hb_msg.rs",
     hb_notify "hb_notify" "hb_notify.rs",
     hb_report "hb_report" "hb_report_core.rs",

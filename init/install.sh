@@ -227,8 +227,9 @@ link_to_program() { # NAME
 }
 
 install_programs() { # PART
-	# Other programs link to these or execute them, so they are installed first.
-	first='hb_tools|crm_tools|heartbeatd'
+	# Other programs link to these or execute them, so they are installed first. In 0.3.0, hb_monitor is a link to hb_tools,
+	# and must be replaced before it.
+	first='hb_monitor|hb_tools|crm_tools|heartbeatd'
 	for name in $(programs "$1" | grep -xE "$first") $(programs "$1" | grep -vxE "$first"); do
 		put_program "$name"
 		link_to_program "$name"
