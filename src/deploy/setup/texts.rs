@@ -6,7 +6,7 @@ use crate::mirror::definition::Definition;
 use crate::protocol::WATCHDOG;
 use ha_base::wire::witness::DEFAULT_PORT;
 
-const MONITORS: &str = "# Restart or move a service that fails; see monitors(5).\n* status every=5s\n";
+const MONITORS: &str = "# Restart or move a service that fails; see monitors(5).\n* status\n";
 
 pub fn all(site: &Site, node: usize, protection: &Protection, checks: Option<&str>) -> [(&'static str, String); 3] {
     [

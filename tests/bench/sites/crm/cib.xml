@@ -14,7 +14,7 @@
         </primitive>
         <primitive id="nginx" class="systemd" type="nginx">
           <operations>
-            <op id="nginx-monitor" name="monitor" interval="5s"/>
+            <op id="nginx-monitor" name="monitor" interval="10s"/>
           </operations>
         </primitive>
       </group>
