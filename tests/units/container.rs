@@ -14,6 +14,22 @@ const NEEDS: [&str; 3] = [
     "/usr/bin/pg_createcluster",
 ];
 
+/// A version of heartbeat that can be installed in a container.
+pub struct Build {
+    pub source: PathBuf,
+    pub programs: PathBuf,
+}
+
+impl Build {
+    /// The one that cargo has built for this test.
+    pub fn own() -> Self {
+        Self {
+            source: env!("CARGO_MANIFEST_DIR").into(),
+            programs: Path::new(env!("CARGO_BIN_EXE_heartbeat")).parent().unwrap().to_owned(),
+        }
+    }
+}
+
 pub struct Container {
     boot: Child,
     directory: PathBuf,
@@ -23,6 +39,10 @@ pub struct Container {
 
 impl Container {
     pub fn boot() -> Option<Self> {
+        Self::boot_with(&Build::own())
+    }
+
+    pub fn boot_with(build: &Build) -> Option<Self> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let missing = NEEDS.into_iter().find(|program| !Path::new(program).exists());
         if let Some(what) = missing.or((!nix::unistd::geteuid().is_root()).then_some("root")) {
@@ -44,7 +64,7 @@ impl Container {
                 concat!(env!("CARGO_MANIFEST_DIR"), "/tests/units/boot"),
             ])
             .arg(directory.join("mounts"))
-            .arg(Path::new(env!("CARGO_BIN_EXE_heartbeat")).parent().unwrap())
+            .args([&build.programs, &build.source])
             .stdin(Stdio::null())
             .stdout(console.try_clone().unwrap())
             .stderr(console)

@@ -1,6 +1,6 @@
 //! Three containers on one network. The third is the switch, the witness and the client.
 
-use crate::container::Container;
+use crate::container::{Build, Container};
 use std::path::Path;
 use std::process::Command;
 
@@ -26,12 +26,17 @@ pub struct Hosts {
 
 impl Hosts {
     pub fn boot() -> Option<Self> {
+        Self::boot_with(&Build::own(), &Build::own())
+    }
+
+    /// With one build for the first node, and one for the other hosts.
+    pub fn boot_with(first: &Build, others: &Build) -> Option<Self> {
         if let Some(what) = NEEDS.into_iter().find(|path| !Path::new(path).exists()) {
             println!("SKIPPED: the tests with several hosts need {what}");
             return None;
         }
-        let third = Container::boot()?;
-        let nodes = [Container::boot()?, Container::boot()?];
+        let third = Container::boot_with(others)?;
+        let nodes = [Container::boot_with(first)?, Container::boot_with(others)?];
         third.run("ip link add eth0 address 02:00:00:00:00:03 type bridge mcast_snooping 0");
         for (i, node) in nodes.iter().enumerate() {
             let words = format!(

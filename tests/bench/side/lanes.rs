@@ -158,7 +158,9 @@ pub fn calm(pair: &Pair) -> Result<(), String> {
     thread::sleep(match pair.kind.program {
         Program::Ours | Program::OurCrm | Program::OurCrmScript | Program::Pacemaker => REST,
         Program::Hb3 => CALM,
-        Program::Keepalived | Program::Ucarp => REST.max(Duration::from_millis(u64::from(pair.kind.pace.dead) * 3 / 2)),
+        Program::HbVrrp | Program::Keepalived | Program::Ucarp => {
+            REST.max(Duration::from_millis(u64::from(pair.kind.pace.dead) * 3 / 2))
+        }
     });
     Ok(())
 }

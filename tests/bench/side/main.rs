@@ -21,6 +21,7 @@ mod pacemaker;
 mod plot;
 mod programs;
 mod race;
+mod recommended;
 mod results;
 mod scale;
 mod weather;
@@ -40,7 +41,8 @@ use std::time::{Duration, Instant};
 /// The name and function of a stage.
 type Stage = (&'static str, fn(&Bench, &ArgMatches));
 
-const STAGES: [Stage; 15] = [
+const STAGES: [Stage; 16] = [
+    ("recommended", |bench, _| recommended::run(bench)),
     ("gaps", |bench, _| gaps::run(bench)),
     ("owners", |bench, _| owners::run(bench)),
     ("crm", |bench, _| crm::run(bench)),
@@ -82,7 +84,7 @@ fn arguments() -> Command {
         .arg(number("loss", "60", "Drop 30 % of the packets for N seconds"))
         .arg(number("junk", "10", "Send each kind of junk for N seconds"))
         .arg(number("busy", "30", "Keep all cores busy for N seconds"))
-        .arg(number("minutes", "50", "Start no new measurement after N minutes"))
+        .arg(number("minutes", "65", "Start no new measurement after N minutes"))
         .arg(
             Arg::new("only")
                 .long("only")

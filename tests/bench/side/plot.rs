@@ -20,7 +20,7 @@ const MARKS: [(f64, &str); 5] = [
 
 fn colour(program: Program) -> &'static str {
     match program {
-        Program::Ours | Program::OurCrm | Program::OurCrmScript => "#0b6e4f",
+        Program::Ours | Program::HbVrrp | Program::OurCrm | Program::OurCrmScript => "#0b6e4f",
         Program::Hb3 | Program::Pacemaker => "#c8553d",
         Program::Keepalived => "#3d5a80",
         Program::Ucarp => "#9a8c98",

@@ -19,6 +19,7 @@ pub const NODES: [&str; 2] = ["node1", "node2"];
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Program {
     Ours,
+    HbVrrp,
     Hb3,
     Keepalived,
     Ucarp,
@@ -34,13 +35,16 @@ impl Program {
     /// The programs with a cluster resource manager, which are measured in a separate stage.
     pub const MANAGERS: [Self; 3] = [Self::OurCrm, Self::OurCrmScript, Self::Pacemaker];
 
+    /// The programs that are compared with the timers that their manuals recommend.
+    pub const RECOMMENDED: [Self; 3] = [Self::Ours, Self::HbVrrp, Self::Keepalived];
+
     /// The programs that read ha.cf.
     pub fn is_heartbeat(self) -> bool {
-        self.is_ours() || self == Self::Hb3
+        matches!(self, Self::Ours | Self::OurCrm | Self::OurCrmScript | Self::Hb3)
     }
 
     pub fn is_ours(self) -> bool {
-        matches!(self, Self::Ours | Self::OurCrm | Self::OurCrmScript)
+        matches!(self, Self::Ours | Self::HbVrrp | Self::OurCrm | Self::OurCrmScript)
     }
 
     pub fn is_manager(self) -> bool {
@@ -51,7 +55,8 @@ impl Program {
 impl fmt::Display for Program {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
-            Self::Ours => "ours",
+            Self::Ours => "our heartbeat",
+            Self::HbVrrp => "hb_vrrp",
             Self::Hb3 => "heartbeat 3.0.6",
             Self::Keepalived => "keepalived",
             Self::Ucarp => "ucarp",
@@ -89,7 +94,7 @@ impl Pace {
 pub fn fastest(program: Program) -> Pace {
     match program {
         Program::Hb3 => Pace::of(250),
-        Program::Ours | Program::Keepalived => Pace::of(129),
+        Program::Ours | Program::HbVrrp | Program::Keepalived => Pace::of(129),
         Program::Ucarp => Pace::of(3000),
         // These are compared at only one setting.
         Program::OurCrm | Program::OurCrmScript | Program::Pacemaker => Pace::of(1000),
@@ -108,7 +113,7 @@ impl Kind {
     /// Milliseconds from the last heartbeat until its sender counts as dead.
     pub fn waits(self) -> f64 {
         match self.program {
-            Program::Keepalived => f64::from(self.pace.heartbeat) * (3.0 + 56.0 / 256.0),
+            Program::HbVrrp | Program::Keepalived => f64::from(self.pace.heartbeat) * (3.0 + 56.0 / 256.0),
             _ => self.pace.dead.into(),
         }
     }
@@ -170,7 +175,7 @@ impl Pair {
         }
         for node in nodes
             .iter()
-            .filter(|_| matches!(kind.program, Program::Keepalived | Program::Ucarp))
+            .filter(|_| matches!(kind.program, Program::HbVrrp | Program::Keepalived | Program::Ucarp))
         {
             pair.lab
                 .write(node, "ha.d/keepalived.conf", &pair.keepalived(node, false))?;
@@ -205,6 +210,7 @@ impl Pair {
         match self.kind.program {
             Program::Ours | Program::Hb3 => String::new(),
             Program::OurCrm | Program::OurCrmScript | Program::Pacemaker => managers::BOOT.to_owned(),
+            Program::HbVrrp => "hb_vrrp --vrrp -f /etc/ha.d/keepalived.conf -p /run/k.pid -r /run/kv.pid".to_owned(),
             Program::Keepalived => {
                 "keepalived --vrrp -f /etc/ha.d/keepalived.conf -p /run/k.pid -r /run/kv.pid".to_owned()
             }
@@ -261,6 +267,7 @@ impl Pair {
         let node = NODES[0];
         match self.kind.program {
             Program::Ours | Program::Hb3 => self.lab.exec(node, &["hb_standby"]).and_then(well),
+            Program::HbVrrp => self.shell(node, "hb_standby --vrrp"),
             Program::Keepalived => self.reload("low"),
             Program::Ucarp => self.shell(node, "kill -USR2 $(cat /run/k.pid)"),
             Program::OurCrm | Program::OurCrmScript | Program::Pacemaker => self.shell(node, managers::GIVE),
@@ -271,6 +278,7 @@ impl Pair {
     pub fn take(&self) -> io::Result<()> {
         match self.kind.program {
             Program::Ours | Program::Hb3 => self.lab.exec(NODES[0], &["hb_takeover"]).and_then(well),
+            Program::HbVrrp => self.shell(NODES[0], "hb_standby --vrrp failback"),
             Program::Keepalived => self.reload("conf"),
             Program::Ucarp => Ok(()),
             Program::OurCrm | Program::OurCrmScript | Program::Pacemaker => self.shell(NODES[0], managers::TAKE),

@@ -1,7 +1,7 @@
 //! The results of each run, their medians, and their output as JSON and Markdown.
 
 use crate::programs::Program;
-use crate::{crm, race};
+use crate::{crm, race, recommended};
 use std::fmt::Write;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -152,7 +152,7 @@ pub fn markdown(occasion: &Occasion, results: &Results) -> String {
     let mut out = format!("{}\n\nMedian (minimum to maximum).\n", occasion.said());
     for section in unique(figures.iter().map(|f| f.section)) {
         let of = |f: &&Figure| f.section == section;
-        let programs: Vec<Program> = [&Program::ALL[..], &Program::MANAGERS]
+        let programs: Vec<Program> = [&Program::ALL[..], &[Program::HbVrrp], &Program::MANAGERS]
             .concat()
             .into_iter()
             .filter(|p| figures.iter().filter(of).any(|f| f.program == *p))
@@ -245,7 +245,7 @@ const SHOWN_OF_MANAGERS: [(&str, &str, &str); 8] = [
 ];
 
 /// The file names and contents of the published pages. Each has one table of selected medians.
-pub fn pages(occasion: &Occasion, results: &Results) -> [(&'static str, String); 2] {
+pub fn pages(occasion: &Occasion, results: &Results) -> [(&'static str, String); 3] {
     let figures = results.figures();
     let page = |title: &str, programs: &[Program], shown: &[(&str, &str, &str)]| {
         let rows: String = shown.iter().map(|shown| short_row(&figures, programs, shown)).collect();
@@ -260,12 +260,35 @@ pub fn pages(occasion: &Occasion, results: &Results) -> [(&'static str, String);
         )
     };
     [
+        ("recommended.md", recommended_page(occasion, results)),
         ("result.md", page("Failover of a virtual IP", &Program::ALL, &SHOWN)),
         (
             "managers.md",
             page("The crm and Pacemaker", &Program::MANAGERS, &SHOWN_OF_MANAGERS),
         ),
     ]
+}
+
+/// The source of the table in the project's README. It has every row of its stage, with the range.
+fn recommended_page(occasion: &Occasion, results: &Results) -> String {
+    let mut figures = results.figures();
+    figures.retain(|f| f.section == recommended::SECTION);
+    let mut table = head(&Program::RECOMMENDED);
+    for (row, unit) in unique(figures.iter().map(|f| (&f.row, f.unit))) {
+        let _ = write!(table, "| {row} ({unit}) |");
+        for program in Program::RECOMMENDED {
+            let found = figures.iter().find(|f| f.row == *row && f.program == program);
+            let _ = write!(table, " {} |", found.map_or_else(|| "–".to_owned(), cell));
+        }
+        table.push('\n');
+    }
+    format!(
+        "# Failover with the recommended timers\n\nLower is better. Each figure is a median, followed by the range. \
+         [README.md](README.md) has the method and the timers.\n\n{table}\nMeasured on {}. \
+         Measurements that ended early: {}.\n",
+        occasion.said(),
+        results.failures().len()
+    )
 }
 
 /// The first program is the baseline for the others. There is no row if it lacks the measurement.
