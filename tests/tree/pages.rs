@@ -310,7 +310,7 @@ fn readme_words(directory: &Path) -> usize {
 }
 
 #[test]
-fn the_documentation_has_at_most_50000_words() {
+fn the_documentation_has_at_most_45000_words() {
     let mut words = readme_words(root()) + read("CONTRIBUTING.md").split_whitespace().count();
     for page in pages().iter().filter(|p| text(p).is_ok()) {
         let Some(rendered) = crate::manual::render(page) else {
@@ -318,7 +318,7 @@ fn the_documentation_has_at_most_50000_words() {
         };
         words += rendered.split_whitespace().count();
     }
-    assert!(words <= 50_000, "{words} words");
+    assert!(words <= 45_000, "{words} words");
 }
 
 /// The arguments of a macro lose their double quotes, so the printed command would differ from the source.
