@@ -220,6 +220,8 @@ fn ha_cf_resets_the_lost_node_with_fence_agents() {
 fn with_the_crm(test: &str, kinds: &[Device]) -> Option<Vec<Vec<String>>> {
     let crm = are_installed().then(|| Crm::started(test, &THREE)).flatten()?;
     let room = Room::new(&crm.c, kinds.iter().any(|(kind, _)| *kind == SBD.0));
+    // A node can join before its crmd has reached lrmd, which runs the devices.
+    THREE.iter().for_each(|node| crm.c.wait_log(node, "connected to lrmd"));
     crm.c.stop("node2");
     crm.wait_partition(&["node1", "node3"], true);
     // A device need not be started to be used, and its monitor would only cost time.
@@ -232,6 +234,9 @@ fn with_the_crm(test: &str, kinds: &[Device]) -> Option<Vec<Vec<String>>> {
         }
         let said = crm.c.run("node1", &["stonith_admin", "--reboot", "node2"]);
         let switched = room.take_switched();
+        if switched.is_empty() {
+            println!("{kind} has switched nothing: {said:?}\n{}", crm.logs());
+        }
         assert_eq!(
             said.code == Some(0),
             !switched.is_empty(),
