@@ -364,3 +364,41 @@ fn three_nodes_have_one_owner_wherever_two_hear_each_other() {
         assert_eq!(sim.resets(), 0, "cuts {set:06b}");
     }
 }
+
+#[test]
+fn a_node_that_has_shut_down_cleanly_does_not_delay_a_takeover() {
+    let sick = Fault::Sick {
+        node: 0,
+        group: 0,
+        restarts: 0,
+    };
+    for (nodes, fault) in [(3, Fault::Standby(0, Set::ALL)), (3, sick), (5, Fault::Stop(0))] {
+        for ms in (200..10_000).step_by(700) {
+            let mut sim = settled(ms, config(nodes));
+            sim.fault(Fault::Stop(nodes - 1));
+            wait(&mut sim, Duration::from_millis(ms));
+            sim.fault(fault.clone());
+            wait(&mut sim, T);
+            assert_eq!(sim.owners(0), [1], "{fault:?} after {ms} ms{}", sim.state());
+        }
+    }
+}
+
+#[test]
+fn a_node_that_has_shut_down_may_have_taken_over_while_the_lease_was_lost() {
+    let config = Config {
+        auto_failback: "off",
+        ..config(3)
+    };
+    let mut sim = settled(1, config);
+    sim.fault(Fault::Stop(1));
+    wait(&mut sim, T);
+    apply(&mut sim, [cut(0, 1), cut(1, 0), cut(0, 2), cut(2, 0), Fault::Start(1)]);
+    wait(&mut sim, LONG);
+    assert_eq!(sim.owners(0), [1], "{}", sim.state());
+    for (from, to) in [(0, 2), (2, 0)] {
+        sim.fault(Fault::Reconnect { net: None, from, to });
+    }
+    wait(&mut sim, LONG);
+    assert_eq!(sim.owners(0), [1], "{}", sim.state());
+}

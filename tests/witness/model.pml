@@ -39,6 +39,7 @@ byte lease[2], bare[2], out[2];	/* at the node: how long the votes, and what the
 byte state[2], dog[2];	/* the ticks until the watchdog fires, or the address is gone */
 bit  feeding[2];	/* has checked the clock, but has not yet written to the device */
 bit  mark[2], bye[2], waived[2];	/* i's leave marker; its goodbye in transit; i has a waiver */
+bit  retired[2];	/* with a third node: i has heard its peer's clean shutdown, and has had a lease since */
 bit  manual[2];		/* i's waiver came from meatclient */
 bit  off[2];		/* the administrator keeps i from serving until the nodes can reach each other */
 bit  unable, known;	/* node 0 cannot self-fence, because its resources are unmanaged; node 1 has that on disk */
@@ -47,7 +48,7 @@ byte slewed;		/* the ticks until the clock of node 0 may lose another one */
 inline withdraw(i) { unable = unable && i == 1; state[i] = IDLE; dog[i] = 0; feeding[i] = 0; asked[i] = 0; says[PEER(i)] = 0; bare[i] = 0 }
 inline forget(i) {	/* a new daemon: its old stamps are worthless, and it may have just made a promise */
 	wire[PEER(i)] = 0; wire[THIRD(i)] = 0; says[PEER(i)] = 0; says[THIRD(i)] = 0;
-	asked[i] = 0; bare[i] = 0; out[i] = 0; feeding[i] = 0; bye[1 - i] = 0;
+	asked[i] = 0; bare[i] = 0; out[i] = 0; feeding[i] = 0; bye[1 - i] = 0; retired[i] = 0;
 	if :: state[i] == CLAIMS -> state[i] = IDLE :: else fi;
 #ifdef UNABLE_FORGOTTEN
 	if :: i == 1 -> known = 0 :: else fi;
@@ -60,7 +61,12 @@ inline forget(i) {	/* a new daemon: its old stamps are worthless, and it may hav
 }
 inline reset(i) { forget(i); lease[i] = 0; waived[i] = 0; manual[i] = 0; withdraw(i) }
 #define GUARDED(i) (i == 1 || !unable)
-inline lapse(i) { if :: state[i] == RUNS && GUARDED(i) && !LEASE(i) -> state[i] = STOPS :: else fi }
+inline lapse(i) {
+#ifndef RETIRED_FOR_GOOD
+	retired[i] = retired[i] && LEASE(i);
+#endif
+	if :: state[i] == RUNS && GUARDED(i) && !LEASE(i) -> state[i] = STOPS :: else fi
+}
 
 inline end_manual(i) { if :: manual[i] -> manual[i] = 0; waived[i] = 0 :: else fi }
 
@@ -72,6 +78,9 @@ inline tick(i) {	/* everything that the daemon of node i times */
 #endif
 	if :: off[i] -> promise[PEER(1 - i)] = D :: else fi;	/* its daemon has not started yet */
 	asked[i] = asked[i] && wire[PEER(i)] > 0;
+#ifdef RETIREMENT		/* the last heartbeat counts only while the stamp that it quotes is fresh */
+	bye[1 - i] = bye[1 - i] && promise[PEER(i)] >= D - T;
+#endif
 	lapse(i)
 }
 inline bark(i) {	/* the watchdog of node i */
@@ -127,7 +136,7 @@ inline receive(i, p, said) {
 #ifdef MARK_IGNORED
 #define MAY_START(i) (!off[i] && (bare[i] > 0 || FENCED(i) || waived[i]))
 #else
-#define MAY_START(i) (!off[i] && !mark[i] && (bare[i] > 0 || FENCED(i) || waived[i]))
+#define MAY_START(i) (!off[i] && !mark[i] && (bare[i] > 0 || FENCED(i) || waived[i] || retired[i]))
 #endif
 #ifdef EARLY_WITHDRAWAL
 #define EMPTY(i) (state[i] == IDLE || state[i] == STOPS)
@@ -148,7 +157,7 @@ active [2] proctype node() {
 	do
 	/* The voters answer a stamp of i. The second line of each pair is a request that took one tick to arrive. */
 	:: d_step { !manual[j] -> promise[PEER(i)] = D; wire[PEER(i)] = T + 1;
-		asked[i] = ASKS(i); says[PEER(i)] = asked[i] && EMPTY(j); waived[j] = 0; lapse(j);
+		asked[i] = ASKS(i); says[PEER(i)] = asked[i] && EMPTY(j); waived[j] = 0; retired[j] = 0; lapse(j);
 #ifndef OLD_GOODBYE
 		bye[i] = 0
 #endif
@@ -213,6 +222,10 @@ active [2] proctype node() {
 	:: d_step { state[i] == STOPS && waived[i] -> state[i] = RUNS }
 #endif
 	:: d_step { bye[j] -> bye[j] = 0; waived[i] = 1; manual[i] = 0 }
+#endif
+#ifdef RETIREMENT
+	:: d_step { state[i] == IDLE -> reset(i); bye[i] = 1 }
+	:: d_step { bye[j] -> bye[j] = 0; retired[i] = LEASE(i) }
 #endif
 #ifdef MEATCLIENT
 	:: d_step { i == 0 && !off[i] -> reset(j); bye[j] = 0; mark[i] = 0; waived[i] = 1; manual[i] = 1;

@@ -9,6 +9,8 @@
 //! * A node counts another as *fenced* when its own promise and those of a majority have expired. A promise does not expire
 //!   while its node may not self-fence under these settings.
 //! * One of two nodes that shuts down cleanly stores a *leave marker* and says goodbye. That gives its peer a *waiver*.
+//! * One of three or more nodes *retires* instead. Its next daemon can start nothing without this node's vote while this node
+//!   keeps its lease, so until then it need not be waited for.
 //! * A node that the administrator has *confirmed* to be off is fenced, and is no voter, until it is known to be alive.
 //!
 //! Limits:
@@ -360,6 +362,12 @@ impl Quorum {
         peer.has_expired(now) && self.expired_promises(now, peer) >= self.votes_needed()
     }
 
+    /// Whether this node can start resources without a report from the peer.
+    fn is_out_of_service(&self, now: Instant, peer: &Peer) -> bool {
+        let has_retired = peer.has_retired && peer.party_since.is_none() && self.has_lease(now);
+        has_retired || self.is_fenced(now, peer)
+    }
+
     /// The number of other voters that report that their promise to the peer has expired.
     ///
     /// A report counts only if it was made after the end of this node's last vote for the peer, which otherwise may have
@@ -411,7 +419,7 @@ impl Quorum {
         let has_lease = self.record.has_lease(now);
         let peers = self.peers.iter().map(|peer| PeerStanding {
             name: peer.name.to_string(),
-            is_fenced: self.is_fenced(now, peer),
+            is_fenced: self.is_out_of_service(now, peer),
             is_ready: peer.flags.is_ready,
             report: peer.vote(now).map(|vote| vote.report.clone()),
         });
@@ -495,6 +503,7 @@ impl Quorum {
                 self.out.push(QuorumAction::Mark(false));
             }
         }
+        peer.has_retired = is_fresh && ballot.flags.has_retired && !peer.is_unreliable;
         if is_fresh && ballot.flags.says_goodbye && has_witness {
             self.record.waiver = Waiver::Goodbye;
             peer.is_confirmed = false;
@@ -605,6 +614,9 @@ impl Quorum {
     /// Counts the votes, and moves to the state that follows from them and from the holdings.
     fn update(&mut self, now: Instant) {
         self.record_peers();
+        if !self.has_lease(now) {
+            self.peers.iter_mut().for_each(|peer| peer.has_retired = false);
+        }
         self.extend_lease(now);
         self.keep_watch(now);
         self.update_guard(now);
@@ -680,6 +692,7 @@ impl Quorum {
             has_waiver: self.record.waiver == Waiver::Goodbye,
             is_changing: false,
             is_shutting_down: self.is_shutting_down,
+            has_retired: self.leaving.is_final() && !self.holds() && !self.has_witness(),
         }
     }
 

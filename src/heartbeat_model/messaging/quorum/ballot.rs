@@ -22,6 +22,8 @@ pub struct Flags {
     /// The sender runs version 0.2.0, and stops obeying its settings as soon as its peers have heard this.
     pub is_changing: bool,
     pub is_shutting_down: bool,
+    /// The sender holds nothing, and this daemon will start nothing again.
+    pub has_retired: bool,
 }
 
 /// What the sender reports about one node.
@@ -104,6 +106,7 @@ impl Ballot {
             has_waiver,
             is_changing,
             is_shutting_down,
+            has_retired,
         ] = parse_flags(flags)?;
         let (stamp, round) = parse_stamp(stamp)?;
         Some(Self {
@@ -118,6 +121,7 @@ impl Ballot {
                 has_waiver,
                 is_changing,
                 is_shutting_down,
+                has_retired,
             },
             digest: parse_number(digest)?,
             stamp,
@@ -139,6 +143,7 @@ impl fmt::Display for Ballot {
             self.flags.has_waiver,
             self.flags.is_changing,
             self.flags.is_shutting_down,
+            self.flags.has_retired,
         ]);
         let stamp = format_stamp(self.stamp, self.round);
         write!(f, "{:x} {flags:x} {:x} {stamp}", self.settings, self.digest)?;

@@ -38,6 +38,10 @@ impl Leaving {
         matches!(self, Self::Goodbye { .. } | Self::Left { after_goodbye: true })
     }
 
+    pub fn is_final(self) -> bool {
+        matches!(self, Self::Lingering { .. } | Self::Left { .. })
+    }
+
     pub fn finish(&mut self) {
         let after_goodbye = self.says_goodbye();
         *self = Self::Left { after_goodbye };

@@ -38,6 +38,8 @@ pub(super) struct Peer {
     pub is_eligible: bool,
     /// The administrator has confirmed that it is off.
     pub is_confirmed: bool,
+    /// Its last heartbeat was the last step of a clean shutdown, and this node has had a lease ever since.
+    pub has_retired: bool,
     pub heard_until: Instant,
     /// The peer's newest stamp that this node may ever have quoted is not younger than this.
     pub heard_at: Instant,
@@ -64,6 +66,7 @@ impl Peer {
             party_since: None,
             is_eligible: true,
             is_confirmed: false,
+            has_retired: false,
             heard_until: Instant::default(),
             heard_at: now,
             watched_until: Instant::default(),
@@ -120,6 +123,7 @@ impl Peer {
 
     pub fn take_heartbeat(&mut self, heard_until: Instant, heartbeat: Heartbeat, has_witness: bool) {
         self.heard_until = heard_until;
+        self.has_retired = false;
         self.is_different = !matches!(heartbeat, Heartbeat::SameSettings(_));
         self.is_unreliable = match heartbeat {
             Heartbeat::NoBallot => true,

@@ -108,7 +108,7 @@ impl Quorum {
         }
         self.peers
             .iter()
-            .filter(|peer| peer.vote(now).is_none() && !self.is_fenced(now, peer))
+            .filter(|peer| peer.vote(now).is_none() && !self.is_out_of_service(now, peer))
             .map(|peer| shown::Awaited {
                 node: peer.name.to_string(),
                 fenced_in_ms: self.fenced_at(now, peer).map(|at| (at - now).as_millis() as u64),
