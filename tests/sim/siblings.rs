@@ -335,3 +335,27 @@ fn a_new_line_does_not_make_its_family_fail_back() {
     }
     expect(&mut sim, 0, "web", &[1]);
 }
+
+#[test]
+fn a_family_stays_together_if_each_peer_has_failed_another_line() {
+    let unstartable = |node, group, fails| Fault::Unstartable { node, group, fails };
+    for seed in 0..10 {
+        let config = Config {
+            groups: vec![(0, &["10.0.0.1", "Filesystem"]), (0, &["10.0.0.3", "db"])],
+            ..unchained(3, "off")
+        };
+        let mut sim = settled(seed, config);
+        for (node, group) in [(1, 0), (2, 1)] {
+            sim.fault(unstartable(node, group, true));
+            sim.fault(Fault::Takeover(node, Set::ALL));
+            run(&mut sim, 30_000);
+            sim.fault(unstartable(node, group, false));
+            sim.fault(Fault::Takeover(0, Set::ALL));
+            run(&mut sim, 30_000);
+        }
+        sim.fault(Fault::Stop(0));
+        run(&mut sim, 120_000);
+        assert_eq!(sim.owners(0).len(), 1, "{}", sim.state());
+        assert_eq!(sim.owners(0), sim.owners(1), "{}", sim.state());
+    }
+}

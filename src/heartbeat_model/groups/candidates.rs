@@ -78,25 +78,26 @@ fn lag_of_failover(group: &Group) -> Lag {
 
 /// The node that a released group is reserved for. A node where the group has failed would decline it.
 pub(super) fn after_release<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
-    let accepts = |peer: &Peer, fitness| fitness < Fitness::Dark && peer.failure(group.key()).is_none();
+    let accepts = |peer: &Peer, line: &Group| {
+        Fitness::of_peer(cluster, peer, line.key()) < Fitness::Dark && peer.failure(line.key()).is_none()
+    };
     let is_chosen = |peer: &Peer| matches!(&group.place.next_owner, Some(NextOwner::Peer(to)) if *to == peer.name);
-    best(cluster, &[group], lag_of_failover(group), |peer, fitness| {
-        is_chosen(peer) && accepts(peer, fitness)
-    })
-    .or_else(|| {
-        for_whole_family(cluster, group).filter(|peer| accepts(peer, Fitness::of_peer(cluster, peer, group.key())))
-    })
-    .or_else(|| best(cluster, &[group], lag_of_failover(group), accepts))
-}
-
-/// If there are several peers, the lines of a family must not choose different ones.
-fn for_whole_family<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
-    if cluster.peers.len() < 2 {
-        return None;
+    let lag = lag_of_failover(group);
+    let chosen = best(cluster, &[group], lag, |peer, _| {
+        is_chosen(peer) && accepts(peer, group)
+    });
+    if chosen.is_some() {
+        return chosen;
     }
     let family = siblings::family_of(cluster, group);
+    if family.len() < 2 || cluster.peers.len() < 2 {
+        return best(cluster, &[group], lag, |peer, _| accepts(peer, group));
+    }
+    // The lines of a family must not choose different peers. One that is declined follows the others as an orphan.
     let lines: Vec<&Group> = siblings::members(cluster, &family).collect();
-    best(cluster, &lines, lag_of_failover(group), |_, _| true)
+    let accepts_all = |peer: &Peer, _| lines.iter().all(|line| accepts(peer, line));
+    let peer = best(cluster, &lines, lag, accepts_all).or_else(|| best(cluster, &lines, lag, |_, _| true))?;
+    accepts(peer, group).then_some(peer)
 }
 
 /// The node that would get a single group that does not work here.
