@@ -442,3 +442,20 @@ fn two_survivors_with_different_files_do_not_split_the_family_when_they_get_quor
         expect_together(&mut sim, 60, "disk::a");
     }
 }
+
+#[test]
+fn an_addition_that_awaits_its_turn_is_cancelled_by_a_move() {
+    let files = ["n1 disk\nn1 10.0.0.1 db\n", "n1 disk cache\nn1 10.0.0.1 db mail\n"];
+    for millis in (0..3000).step_by(100) {
+        let config = Config {
+            auto_failback: "off",
+            files: files.map(str::to_owned).to_vec(),
+            ..config(&[])
+        };
+        let mut sim = settled(1, config);
+        sim.fault(Fault::Reload(1));
+        run(&mut sim, millis);
+        sim.fault(Fault::Standby(0, Set::ALL));
+        expect(&mut sim, 20, "mail", &[1]);
+    }
+}

@@ -117,6 +117,14 @@ impl Member {
         self.is_interrupted = false;
     }
 
+    /// Cancels its probe, its restart after an earlier service, and an addition that has not begun.
+    fn cancel_preparation(&mut self) {
+        self.end_interruption();
+        if !self.is_managed() {
+            self.due = None;
+        }
+    }
+
     fn may_be_up(&self) -> bool {
         self.actual != Actual::Down
     }
@@ -373,7 +381,7 @@ impl Members {
 
     /// Marks the selected positions in [`Self::resources`] for a stop, and cancels all other work.
     pub fn stop(&mut self, is_selected: impl Fn(usize) -> bool) {
-        self.0.iter_mut().for_each(Member::end_interruption);
+        self.0.iter_mut().for_each(Member::cancel_preparation);
         for (at, member) in self.0.iter_mut().filter(|m| m.is_managed()).enumerate() {
             member.due = match member.due {
                 Some(Due::Stopping) => Some(Due::Stopping),
@@ -509,7 +517,7 @@ impl Members {
 
     /// Cancels all work after a failure. The administrator may start anything now, so a later stop covers everything.
     pub fn abandon(&mut self) {
-        self.0.iter_mut().for_each(Member::end_interruption);
+        self.0.iter_mut().for_each(Member::cancel_preparation);
         for member in self.0.iter_mut().filter(|m| m.is_managed()) {
             member.due = None;
             if member.actual != Actual::Up {
