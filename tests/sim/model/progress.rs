@@ -318,7 +318,8 @@ impl Progress {
 fn can_take(world: &World, node: usize) -> bool {
     // 3.0.6 can take indefinitely to shut down.
     let is_leaving = world.machines[node].hb3 && world.machines[node].is_stopping();
-    world.is_able(node) && !world.is_in_standby(node) && !is_leaving
+    let lacks_votes = world.config.quorum && world.net.is_mute(node);
+    world.is_able(node) && !world.is_in_standby(node) && !is_leaving && !lacks_votes
 }
 
 impl Group {
