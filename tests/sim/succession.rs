@@ -334,3 +334,31 @@ fn a_core_that_is_not_active_yet_takes_part_in_a_conflict() {
         assert_eq!(sim.status(1).groups[0].owners.len(), 1, "{}", sim.state());
     }
 }
+
+#[test]
+fn a_killed_process_does_not_cause_a_failback_after_a_manual_move() {
+    let config = Config {
+        auto_failback: "on",
+        ..Config::slow(2)
+    };
+    for command in [Fault::Standby(0, Set::ALL), Fault::Takeover(1, Set::ALL)] {
+        for victim in Victim::ALL {
+            let mut sim = settled(&config);
+            sim.fault(command.clone());
+            run(&mut sim, 30_000);
+            let stops = sim.stops();
+            for node in [0, 0, 1] {
+                sim.fault(Fault::Kill { node, victim, steps: 0 });
+                run(&mut sim, 90_000);
+                assert!(sim.has_killed());
+            }
+            assert_eq!(sim.stops(), stops, "{command:?} {victim:?}{}", sim.state());
+
+            sim.fault(Fault::Stop(0));
+            run(&mut sim, 30_000);
+            sim.fault(Fault::Start(0));
+            run(&mut sim, 60_000);
+            assert_eq!(sim.owners(0), [0], "{}", sim.state());
+        }
+    }
+}

@@ -10,7 +10,7 @@ use super::manager::Groups;
 use super::marks::{MARKS, Marks};
 use super::messages::{self, is_ours};
 use super::peer::Hears;
-use super::{carrier, changes, cut_off, legacy, maintenance, repair, split_brain, tickle};
+use super::{carrier, changes, cut_off, inheritance, legacy, maintenance, repair, split_brain, tickle};
 use crate::messaging::quorum::record::Record;
 use crate::messaging::{ClusterEvent, NodeStatus};
 use ha_base::ids::{Generation, NodeName, Seq};
@@ -159,7 +159,7 @@ impl Groups {
         }
         let mut say = None;
         match kind {
-            "starting" => say = messages::peer_starts(cluster, from),
+            "starting" => say = messages::peer_starts(cluster, from, message),
             "resource" | "hb_claims" => {
                 let say = messages::peer_reports(cluster, from, message);
                 self.say(say);
@@ -288,7 +288,11 @@ impl Groups {
         // A set without any group is "held" by the node that it is local to, as in heartbeat 3.0.6.
         self.cluster.empty.local = true;
         if self.cluster.mode != AutoFailback::Legacy {
-            self.say(Say::Message(Message::new("starting")));
+            let mut message = Message::new("starting");
+            if inheritance::sent_away(&self.cluster).next().is_some() {
+                message.set(messages::NO_FAILBACK, "1");
+            }
+            self.say(Say::Message(message));
         } else {
             legacy::request_local_groups(&mut self.cluster);
         }

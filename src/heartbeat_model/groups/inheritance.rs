@@ -84,6 +84,8 @@ record! {
         /// The sets that were released for a peer that is still starting them, and cannot tell a new core.
         pub unreported: Vec<(NodeName, Set)>,
         pub open_move: Option<OpenMove>,
+        /// The groups that prefer this node, and that a command has moved to another.
+        pub sent_away: Vec<ResourceName>,
         /// The groups for which this node has reset itself. This list also survives a boot.
         pub reset_for: Vec<ResourceName>,
         /// The text of the [`super::marks`], which survive a boot too.
@@ -170,10 +172,22 @@ pub(super) fn inherit(
             cluster.groups[i].inherit_failure(failed);
         }
     }
+    if !inheritance.sent_away.is_empty() {
+        for group in cluster.groups.iter_mut().filter(|g| g.spec.node == cluster.me) {
+            group.place.sent_away = inheritance.sent_away.contains(group.key());
+            // The peers will not offer the others; see `messages::NO_FAILBACK`.
+            group.place.wants_failback = !group.place.sent_away && group.is_stopped();
+        }
+    }
     replication::restore(cluster, &inheritance.drbd_leads);
     for (node, set) in &inheritance.unreported {
         hb3::gave(cluster, node, *set);
     }
+}
+
+pub(super) fn sent_away(cluster: &Cluster) -> impl Iterator<Item = &Group> {
+    let own = cluster.groups.iter().filter(|g| g.spec.node == cluster.me);
+    own.filter(|g| g.place.sent_away && !g.is_wanted_here())
 }
 
 /// What a successor would inherit now.
@@ -194,6 +208,7 @@ pub(super) fn current(cluster: &Cluster, open_move: Option<OpenMove>, reset_for:
             .filter_map(|p| p.dialect.unreported().map(|set| (p.name.clone(), set)))
             .collect(),
         open_move,
+        sent_away: sent_away(cluster).map(|g| g.key().clone()).collect(),
         reset_for: reset_for.to_vec(),
         drbd_leads: replication::stored(cluster),
         marks: cluster.marks.text().to_owned(),

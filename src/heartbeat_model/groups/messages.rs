@@ -45,6 +45,8 @@ pub(super) const UNHEARD: &str = "hb_unheard";
 pub(super) const AWAITS: &str = "hb_awaits";
 /// Extension field: the target of a standby request, in a cluster of more than two nodes.
 pub(super) const TO: &str = "hb_to";
+/// Extension field of `starting`: the sender replaces a core whose groups were moved away, and wants no failback.
+pub(super) const NO_FAILBACK: &str = "hb_no_failback";
 
 /// Formats a list of names as the value of a field.
 pub(super) fn words<'a>(names: impl Iterator<Item = &'a str>) -> String {
@@ -178,10 +180,10 @@ pub(super) fn note_claims(cluster: &mut Cluster, from: &NodeName, before: &Claim
 }
 
 /// Handles `starting`.
-pub(super) fn peer_starts(cluster: &mut Cluster, from: &NodeName) -> Option<Say> {
+pub(super) fn peer_starts(cluster: &mut Cluster, from: &NodeName, message: &Message) -> Option<Say> {
     let peer = cluster.peers.get_mut(from)?;
     (peer.leaving, peer.stable, peer.stopped_at) = (false, false, None);
-    peer.failback_due = cluster.mode == AutoFailback::On;
+    peer.failback_due = cluster.mode == AutoFailback::On && message.get(NO_FAILBACK).is_none();
     cluster.end_pauses();
     (cluster.phase == Phase::Serving).then_some(Say::Report(None))
 }
