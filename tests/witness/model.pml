@@ -79,7 +79,7 @@ inline tick(i) {	/* everything that the daemon of node i times */
 	if :: off[i] -> promise[PEER(1 - i)] = D :: else fi;	/* its daemon has not started yet */
 	asked[i] = asked[i] && wire[PEER(i)] > 0;
 #ifdef RETIREMENT		/* the last heartbeat counts only while the stamp that it quotes is fresh */
-	bye[1 - i] = bye[1 - i] && promise[PEER(i)] >= D - T;
+	bye[i] = bye[i] && promise[PEER(1 - i)] >= D - T;
 #endif
 	lapse(i)
 }
