@@ -76,6 +76,16 @@ const FAULTS: [Fault; 10] = [
     Fault::AllInterfacesDown,
 ];
 
+impl Fault {
+    /// Whether the peers take over while the victim's service may still be running. Nothing fences it here.
+    fn may_split(self) -> bool {
+        matches!(
+            self,
+            Self::KillDaemons | Self::Freeze | Self::CutFromPeers | Self::AllInterfacesDown
+        )
+    }
+}
+
 struct Bed {
     mode: Mode,
     crm: Crm,
@@ -298,11 +308,15 @@ impl Bed {
         self.crm.nodes.iter().flat_map(of).collect()
     }
 
-    fn wait_until_ok(&self, what: &str) {
+    /// A split brain is acknowledged if one was possible. Otherwise its report is a false alarm.
+    fn wait_until_ok(&self, what: &str, may_split: bool) {
         let is_healthy = || matches!(self.probe(), (true, 0 | 1));
         self.c().wait(&format!("{what}: the service recovers"), is_healthy);
         let mut recovered = Instant::now();
         for _ in 0..100 {
+            if may_split && self.mode != Mode::Vrrp {
+                self.everywhere("hb_maintenance acknowledge");
+            }
             let problems = self.problems();
             match is_healthy() {
                 true if problems.is_empty() => return,
@@ -325,7 +339,7 @@ fn run(mode: Mode) {
     let Some(bed) = Bed::new(mode, &format!("oracle-{mode:?}{seed}").to_lowercase()) else {
         return;
     };
-    bed.wait_until_ok("at the start");
+    bed.wait_until_ok("at the start", false);
     let mut verdicts = 0;
     for step in 0..number("HA_TEST_COUNT", 3) {
         let mut hasher = DefaultHasher::new();
@@ -340,7 +354,7 @@ fn run(mode: Mode) {
         eprintln!("{what}");
         verdicts += bed.observe(&what, &bed.inject(fault, victim));
         bed.repair(fault, victim);
-        bed.wait_until_ok(&what);
+        bed.wait_until_ok(&what, fault.may_split());
     }
     assert!(verdicts > 0, "the client never saw a fault");
 }
