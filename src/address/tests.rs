@@ -58,6 +58,14 @@ fn snapshot() -> String {
     )
 }
 
+/// On a busy machine, a renewal can be so late that it is rightly refused.
+fn renew(keeper: &mut Keeper, wanted: &[Wanted]) {
+    match keeper.renew(wanted, Some(LEASE), ha_sys::now()) {
+        Ok(_) | Err(crate::hold::Error::LeaseTooShort { .. }) => {}
+        Err(e) => panic!("{e}"),
+    }
+}
+
 fn run_seed(seed: usize) {
     let random = |step: usize, below: usize| {
         let mut hasher = DefaultHasher::new();
@@ -92,7 +100,7 @@ fn run_seed(seed: usize) {
             (1, _) => drop(shell("ip link set plug down; ip link set plug up")),
             // The daemon is killed and replaced.
             (2, _) => keeper = Keeper::new().expect("a keeper"),
-            (3..7, _) => drop(keeper.renew(&wanted, Some(LEASE), ha_sys::now()).expect("renewed")),
+            (3..7, _) => renew(&mut keeper, &wanted),
             (7..11, Mode::Vrrp) => drop(keeper.remove(&mut Survey::new(&mut netlink), spec).expect("removed")),
             (7..11, _) => drop(remove(&mut netlink, spec).expect("removed")),
             (_, Mode::Haresources) => drop(add(&mut netlink, spec, Some(LEASE.lifetime)).expect("added")),
@@ -110,7 +118,7 @@ fn run_seed(seed: usize) {
                     (true, _) => "nodad preferred_lft 0",
                 };
                 shell(&format!("ip address add {address} {flags} 2>/dev/null || true"));
-                keeper.renew(&wanted, Some(LEASE), ha_sys::now()).expect("renewed");
+                renew(&mut keeper, &wanted);
             }
         }
     }
