@@ -203,7 +203,13 @@ impl Cluster {
                 Action::PolicyInput(text) => crate::save_input(self.now, &text),
                 Action::Exit(Some(_)) => return self.reset(node),
                 Action::Exit(None) => return self.crmd_has_exited(node),
-                Action::Holdings(holdings) => self.soon(node, 2, Due::Vote(Input::Holdings(holdings))),
+                Action::Holdings(holdings) => {
+                    // The node is about to be reset, and the others have to wait for that.
+                    if holdings.fault.is_some() {
+                        self.disturb(Disturbance::Membership);
+                    }
+                    self.soon(node, 2, Due::Vote(Input::Holdings(holdings)));
+                }
                 Action::Answer { .. } | Action::KeepAside { .. } => {}
                 Action::Alert(_) | Action::Changed { .. } | Action::Joined => {}
                 Action::RememberQuorum => self.machines[node].had_quorum = true,
