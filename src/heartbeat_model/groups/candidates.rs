@@ -76,28 +76,37 @@ fn lag_of_failover(group: &Group) -> Lag {
     group.place.accepted_lag.max(Lag::Dependent)
 }
 
-/// The node that a released group is reserved for. A node where the group has failed would decline it.
+/// A node where the line has failed would decline it.
+fn accepts(cluster: &Cluster, peer: &Peer, line: &Group) -> bool {
+    Fitness::of_peer(cluster, peer, line.key()) < Fitness::Dark && peer.failure(line.key()).is_none()
+}
+
+/// The best node for a line, whatever becomes of its siblings.
+fn for_line<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer> {
+    best(cluster, &[line], lag_of_failover(line), |peer, _| {
+        accepts(cluster, peer, line)
+    })
+}
+
+/// The node that a released group is reserved for.
 pub(super) fn after_release<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
-    let accepts = |peer: &Peer, line: &Group| {
-        Fitness::of_peer(cluster, peer, line.key()) < Fitness::Dark && peer.failure(line.key()).is_none()
-    };
     let is_chosen = |peer: &Peer| matches!(&group.place.next_owner, Some(NextOwner::Peer(to)) if *to == peer.name);
     let lag = lag_of_failover(group);
     let chosen = best(cluster, &[group], lag, |peer, _| {
-        is_chosen(peer) && accepts(peer, group)
+        is_chosen(peer) && accepts(cluster, peer, group)
     });
     if chosen.is_some() {
         return chosen;
     }
     let family = siblings::family_of(cluster, group);
     if family.len() < 2 || cluster.peers.len() < 2 {
-        return best(cluster, &[group], lag, |peer, _| accepts(peer, group));
+        return for_line(cluster, group);
     }
-    // The lines of a family must not choose different peers. One that is declined follows the others as an orphan.
+    // The lines of a family must not choose different peers. A declined line follows the others as an orphan.
     let lines: Vec<&Group> = siblings::members(cluster, &family).collect();
-    let accepts_all = |peer: &Peer, _| lines.iter().all(|line| accepts(peer, line));
+    let accepts_all = |peer: &Peer, _| lines.iter().all(|line| accepts(cluster, peer, line));
     let peer = best(cluster, &lines, lag, accepts_all).or_else(|| best(cluster, &lines, lag, |_, _| true))?;
-    accepts(peer, group).then_some(peer)
+    accepts(cluster, peer, group).then_some(peer)
 }
 
 /// The node that would get a single group that does not work here.
@@ -106,5 +115,45 @@ pub(super) fn failover_target<'a>(cluster: &'a Cluster, group: &Group) -> Option
         Fitness::of_peer(cluster, peer, group.key()) <= Fitness::ANY_DEGRADED
             || group.failures.is_worth_a_risk(&cluster.clock)
     };
-    after_release(cluster, group).filter(is_promising)
+    let target = after_release(cluster, group).or_else(|| for_line(cluster, group));
+    target.filter(is_promising)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::hb3::Dialect;
+    use crate::groups::peer::read_claims;
+    use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn a_family_is_reserved_for_one_node_but_a_single_line_can_fail_over_to_another() {
+        #[rustfmt::skip]
+        let table = [
+            // claims of b                claims of c    reservations             target of disk
+            ("",                          "",            [Some("b"), Some("b")],  Some("b")),
+            ("db failed 1",               "",            [Some("c"), Some("c")],  Some("c")),
+            ("disk failed 1",             "db failed 1", [None, Some("b")],       Some("c")),
+            ("db failed 1 disk failed 1", "db failed 1", [None, None],            Some("c")),
+        ];
+        for (of_b, of_c, reservations, target) in table {
+            let mut cluster = Cluster::new(at(0), node("a"), &ha_cf("node c\n"));
+            let lines = file("a disk\na db\n").groups;
+            cluster.groups = lines.into_iter().map(|spec| Group::new(spec, at(0).mono)).collect();
+            cluster.make_index();
+            siblings::find_families(&mut cluster);
+            for (name, claims) in [("b", of_b), ("c", of_c)] {
+                let peer = cluster.peers.get_mut(&node(name)).unwrap();
+                peer.alive = true;
+                peer.active = true;
+                peer.dialect = Dialect::CLAIMS;
+                peer.fitness = Some(Default::default());
+                peer.claims = read_claims(claims).unwrap();
+            }
+            let reserved = [0, 1].map(|i| after_release(&cluster, &cluster.groups[i]).map(|p| p.name.as_str()));
+            assert_eq!(reserved, reservations, "{of_b}; {of_c}");
+            let found = failover_target(&cluster, &cluster.groups[0]).map(|p| p.name.as_str());
+            assert_eq!(found, target, "{of_b}; {of_c}");
+        }
+    }
 }
