@@ -176,7 +176,7 @@ pub(super) fn inherit(
         for group in cluster.groups.iter_mut().filter(|g| g.spec.node == cluster.me) {
             group.place.sent_away = inheritance.sent_away.contains(group.key());
             // The peers will not offer the others; see `messages::NO_FAILBACK`.
-            group.place.wants_failback = !group.place.sent_away && group.is_stopped();
+            group.place.wants_failback = !group.place.sent_away && group.is_stopped() && !group.has_failed();
         }
     }
     replication::restore(cluster, &inheritance.drbd_leads);
