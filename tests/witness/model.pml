@@ -62,7 +62,7 @@ inline forget(i) {	/* a new daemon: its old stamps are worthless, and it may hav
 inline reset(i) { forget(i); lease[i] = 0; waived[i] = 0; manual[i] = 0; withdraw(i) }
 #define GUARDED(i) (i == 1 || !unable)
 inline lapse(i) {
-#ifndef RETIRED_FOR_GOOD
+#ifndef LAPSE_IGNORED
 	retired[i] = retired[i] && LEASE(i);
 #endif
 	if :: state[i] == RUNS && GUARDED(i) && !LEASE(i) -> state[i] = STOPS :: else fi

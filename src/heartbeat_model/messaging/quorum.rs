@@ -9,8 +9,8 @@
 //! * A node counts another as *fenced* when its own promise and those of a majority have expired. A promise does not expire
 //!   while its node may not self-fence under these settings.
 //! * One of two nodes that shuts down cleanly stores a *leave marker* and says goodbye. That gives its peer a *waiver*.
-//! * One of three or more nodes *retires* instead. Its next daemon can start nothing without this node's vote while this node
-//!   keeps its lease, so until then it need not be waited for.
+//! * One of three or more nodes *retires* instead. While a peer keeps its lease, the retired node's next daemon needs that
+//!   peer's vote to start anything, so the peer need not wait for it.
 //! * A node that the administrator has *confirmed* to be off is fenced, and is no voter, until it is known to be alive.
 //!
 //! Limits:
