@@ -77,12 +77,13 @@ const FAULTS: [Fault; 10] = [
 ];
 
 impl Fault {
-    /// Whether the peers take over while the victim's service may still be running. Nothing fences it here.
-    fn may_split(self) -> bool {
-        matches!(
-            self,
-            Self::KillDaemons | Self::Freeze | Self::CutFromPeers | Self::AllInterfacesDown
-        )
+    /// Whether a node may take over while the service is still running on another. These clusters have no fencing.
+    fn may_split(self, is_victim_owner: bool) -> bool {
+        match self {
+            Self::KillDaemons | Self::Freeze => is_victim_owner,
+            Self::CutFromPeers | Self::AllInterfacesDown => true,
+            _ => false,
+        }
     }
 }
 
@@ -352,9 +353,10 @@ fn run(mode: Mode) {
         let victim = owner.unwrap_or(nodes[(random >> 24) % nodes.len()]);
         let what = format!("{mode:?}, seed {seed}, step {step}: {fault:?} on {victim}");
         eprintln!("{what}");
+        let may_split = fault.may_split(bed.crm.holders().contains(&victim));
         verdicts += bed.observe(&what, &bed.inject(fault, victim));
         bed.repair(fault, victim);
-        bed.wait_until_ok(&what, fault.may_split());
+        bed.wait_until_ok(&what, may_split);
     }
     assert!(verdicts > 0, "the client never saw a fault");
 }
