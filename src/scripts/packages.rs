@@ -29,7 +29,8 @@ fn has_dpkg_just_run() -> bool {
 
 /// The package manager that is changing this host's packages.
 pub fn busy_manager() -> Option<&'static str> {
-    let holder = |lock: &&str| files::write_lock_holder(Path::new(lock));
+    // A holder with the ID 0 is outside this PID namespace. A node of a lab sees the locks of its host in that way.
+    let holder = |lock: &&str| files::write_lock_holder(Path::new(lock)).filter(|pid| *pid != 0);
     if DPKG_LOCKS
         .iter()
         .filter_map(holder)

@@ -8,6 +8,9 @@ use crate::witness::{
     was_reset, writer,
 };
 use ha::lab::Watcher;
+use nix::fcntl::{FcntlArg, fcntl};
+use nix::libc;
+use std::fs::File;
 use std::time::Duration;
 
 in_both_modes!(
@@ -153,8 +156,8 @@ printf 'Package: db\nVersion: 2\nArchitecture: all\nMaintainer: none\nDescriptio
 printf '#!/bin/sh\n$HA_DIR/resource.d/db stop\nuntil [ -e /run/go ]; do sleep 0.1; done\n' >preinst
 chmod 755 . preinst; dpkg-deb -b .. /run/db.deb; dpkg -i /run/db.deb"#;
 
-fn a_repair_waits_for_dpkg(mode: Mode) {
-    let Some(c) = pair("dpkg", mode, "") else { return };
+fn monitored_pair(test: &str, mode: Mode) -> Option<Cluster> {
+    let c = pair(test, mode, "")?;
     if mode == Mode::Haresources {
         c.monitor_status();
         for node in NODES {
@@ -164,6 +167,33 @@ fn a_repair_waits_for_dpkg(mode: Mode) {
         }
     }
     start(&c, mode, "property stonith-enabled=false");
+    Some(c)
+}
+
+/// The nodes of a lab see the files of its host, including dpkg's locks.
+#[test]
+fn a_repair_does_not_wait_for_the_dpkg_of_the_labs_host() {
+    let Some(c) = monitored_pair("host-dpkg", Mode::Haresources) else {
+        return;
+    };
+    c.shell("a", "mkdir /run/dpkg && mount --bind /run/dpkg /var/lib/dpkg")
+        .good("mount");
+    let lock = File::create(c.lab.files("a").run().join("dpkg/lock")).expect("created");
+    let whole_file = libc::flock {
+        l_type: libc::F_WRLCK as _,
+        l_whence: 0,
+        l_start: 0,
+        l_len: 0,
+        l_pid: 0,
+    };
+    fcntl(&lock, FcntlArg::F_SETLK(&whole_file)).expect("locked");
+    c.shell("a", "$HA_DIR/resource.d/db stop").good("stop");
+    let written = c.writes("db").len();
+    c.wait("the service is repaired", || c.writes("db").len() > written + 1);
+}
+
+fn a_repair_waits_for_dpkg(mode: Mode) {
+    let Some(c) = monitored_pair("dpkg", mode) else { return };
     let mut dpkg = c.spawn("a", &["sh", "-c", UPGRADE]);
     wait_problem(&c, "a", "waiting for the package manager (dpkg)");
     assert_eq!(c.shell("a", "cl_status check").code, Some(2));
