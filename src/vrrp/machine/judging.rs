@@ -1,9 +1,9 @@
 //! Recomputes the priorities and faults of the instances, and moves them into and out of the FAULT state.
 
 use super::running::State;
-use super::tracking::{self, Verdict, judge};
+use super::tracking::{self, Source, Verdict, judge};
 use super::{Action, Change, Machine, Role};
-use crate::conf::Group;
+use crate::conf::{Group, Tracked};
 use ha_base::time::Instant;
 
 impl Machine {
@@ -36,10 +36,19 @@ impl Machine {
         self.config.groups.iter().find(|g| g.members.contains(name))
     }
 
+    fn tracked(&self, n: usize) -> impl Iterator<Item = &Tracked> {
+        let of_group = self.group_of(n).map_or(&[][..], |g| &g.tracked);
+        tracking::combined(&self.config.instances[n].tracked, of_group)
+    }
+
+    fn has_unread_file(&self, n: usize) -> bool {
+        let mut sources = self.tracked(n).map(tracking::source);
+        sources.any(|source| matches!(source, Source::File(_)) && self.statuses.get(&source).is_none())
+    }
+
     fn verdict(&self, n: usize) -> Verdict {
         let i = &self.config.instances[n];
-        let tracked = tracking::combined(&i.tracked, self.group_of(n).map_or(&[], |g| &g.tracked));
-        let mut verdict = judge(tracked, &self.statuses);
+        let mut verdict = judge(self.tracked(n), &self.statuses);
         let mut of_interfaces = self.interface_faults(n);
         // Avoid duplicates, because `track_interface` may list the same interface.
         of_interfaces.retain(|fault| !verdict.faults.contains(fault));
@@ -97,6 +106,8 @@ impl Machine {
         let waits = together.iter().any(|m| open[*m]);
         match (self.running[n].state, fault) {
             (State::Fault, Some(_)) => {}
+            // The notification includes the priority.
+            (State::Waiting, Some(_)) if together.iter().any(|m| self.has_unread_file(*m)) => {}
             (State::Waiting | State::Backup { .. } | State::Master { .. }, Some(why)) => {
                 log::info!("({}) Entering FAULT STATE: {why}", self.config.instances[n].name);
                 if self.running[n].role() == Some(Role::Master) {

@@ -581,3 +581,17 @@ fn a_master_resumes_if_its_link_returns_before_a_backup_can_have_noticed() {
     assert!(resumes_after(&mut sim, 1900));
     assert!(!resumes_after(&mut sim, 1900), "the link is flapping");
 }
+
+#[test]
+fn the_first_fault_is_reported_with_the_priority_that_a_tracked_file_gives() {
+    let config = config("track_file {\nf weight 10\n}", "track_file f {\nfile /f\n}");
+    let mut sim = Simulation::new(config);
+    sim.interface(false);
+    sim.expect(&[]);
+    sim.event(Event::Status {
+        source: Source::File("f".to_owned()),
+        status: Status::Value(2),
+    });
+    sim.expect(&["0 V FAULT"]);
+    assert_eq!(sim.machine.running[0].priority, 148);
+}
