@@ -33,9 +33,9 @@ def schedules(count: int, **variables: str) -> list[Test]:
     return [Test("sim", test, {**variables, "SIM_FIRST": first, "SIM_COUNT": size}) for first in range(0, count, size)]
 
 
-def seed_ranges(program: str, test: str, count: int, size: int) -> list[Test]:
+def seed_ranges(program: str, test: str, count: int, size: int, load: float = Test.load) -> list[Test]:
     """For a test that runs HA_TEST_COUNT consecutive seeds, beginning with HA_TEST_SEED."""
-    return [Test(program, test, {"HA_TEST_SEED": first, "HA_TEST_COUNT": size}) for first in range(0, count, size)]
+    return [Test(program, test, {"HA_TEST_SEED": first, "HA_TEST_COUNT": size}, load) for first in range(0, count, size)]
 
 
 def random_walks(tests: list[str], seeds: range, steps: int) -> list[Test]:
@@ -197,7 +197,7 @@ def all_forms() -> list[Form]:
              [Job("gui", file.stem, ("env", "HA_TEST_LONG=1", "tests/gui/run", "-p", file.name))
               for file in sorted(ROOT.glob("tests/gui/test_*.py"))], ("tests", "lab", "browser")),
         Form("keepalived", "500 configurations compared with keepalived",
-             seed_ranges("vrrp", "differential::generated_configurations_behave_as_with_keepalived", 500, 100),
+             seed_ranges("vrrp", "differential::generated_configurations_behave_as_with_keepalived", 500, 100, MAX_LOAD),
              ("lab", "keepalived")),
         Form("keepalived-packages", "the migration of a running keepalived pair and back, with systemd, apt and dnf",
              [Test("units", test, load=1.0) for test in replacements], ("lab", "units", "keepalived", "migration")),
