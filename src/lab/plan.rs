@@ -266,10 +266,11 @@ impl Plan {
         self.node(name)?.vrrp.as_deref()
     }
 
-    /// Returns the interface on which the client probes `address`. With `use_vmac`, nodes answer only on the address's
-    /// own segment.
+    /// Returns the interface on which the client probes `address`. A node may also answer ARP on its other interfaces,
+    /// which would hide a cut of this one.
     pub fn link_to(&self, address: Ipv4Addr) -> &str {
-        let mut links = self.nodes.iter().filter(|n| n.vrrp.is_some()).flat_map(|n| &n.links);
+        let nodes = self.nodes.iter().filter(|n| n.role == Role::Cluster);
+        let mut links = nodes.flat_map(|n| &n.links);
         let near = links.find(|l| l.addresses.iter().any(|(a, p)| same_network(*a, address.into(), *p)));
         near.map_or("eth0", |l| &l.name)
     }
@@ -442,6 +443,13 @@ mod tests {
         assert_eq!(addresses(&plan, 1, 0), ["10.77.0.2/24"]);
         assert_eq!(addresses(&plan, 2, 0), ["10.77.0.200/24"]);
         assert_eq!(plan.owner_of(plan.nodes[1].links[0].mac), Some("b"));
+    }
+
+    #[test]
+    fn an_address_is_probed_on_its_own_network() {
+        let plan = plan("bcast eth1\nnode a b\n", "a 10.0.0.100/24/bond0 10.0.1.100\n");
+        assert_eq!(plan.link_to(Ipv4Addr::new(10, 0, 0, 100)), "bond0");
+        assert_eq!(plan.link_to(Ipv4Addr::new(10, 0, 1, 100)), "eth0");
     }
 
     #[test]
