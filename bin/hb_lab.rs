@@ -392,6 +392,9 @@ fn one_directory(paths: &[PathBuf]) -> io::Result<PathBuf> {
 }
 
 fn run_drill(args: &ArgMatches) -> io::Result<u8> {
+    if args.contains_id("lab") {
+        return Err(io::Error::other("a drill creates its own labs; omit --lab"));
+    }
     let given: Vec<PathBuf> = args.get_many("config").into_iter().flatten().cloned().collect();
     let source = if args.get_flag("vrrp") {
         drill::Source::Vrrp(vrrp::routers(&given, 2)?)

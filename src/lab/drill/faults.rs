@@ -201,7 +201,7 @@ fn crashes(cluster: &mut Cluster, state: &State, owner: &str) -> Vec<Fault> {
     }
     if faults.is_empty() {
         cluster.leave_untested(format!(
-            "a crashed service, because none is started or tracked on {owner}"
+            "a crashed service, because there is none to simulate on {owner}"
         ));
     }
     if faults.len() > MOST_CRASHES {

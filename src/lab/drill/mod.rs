@@ -59,7 +59,11 @@ pub fn run(options: &Options) -> io::Result<u8> {
         faults.retain(|fault| options.only.iter().any(|kind| kind == fault.kind()));
     }
     if faults.is_empty() {
-        return Err(io::Error::other("--only: no such fault applies to this cluster"));
+        let mut error = "--only: no such fault applies to this cluster".to_owned();
+        for what in &cluster.untested {
+            error += &format!("; not tested: {}", text::line(what));
+        }
+        return Err(io::Error::other(error));
     }
     let table = Table::new(&cluster, &faults);
     let print = |lines: &str| {

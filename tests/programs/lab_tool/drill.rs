@@ -162,6 +162,22 @@ fn nopreempt_needs_a_check_without_a_weight() {
     assert_good(&drill(&host, line));
 }
 
+#[test]
+fn a_reversed_check_gets_a_warning_and_no_crash() {
+    let Some(host) = Host::new("drill-reversed") else {
+        return;
+    };
+    host.program("check", "a check");
+    host.program("notify", "a notification");
+    keepalived_conf(&host, "weight 0 reverse");
+    let output = run(&host, "--vrrp -c master.conf -c backup.conf --only crash");
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(error.contains("the reversed check web"), "{output:?}");
+    let report = drill(&host, "--vrrp -c master.conf -c backup.conf --only move");
+    let is_warned = report.warnings.iter().any(|text| text.contains("only while web fails"));
+    assert!(is_warned, "{report:#?}");
+}
+
 const CIB: &str = r#"<cib epoch="7" admin_epoch="0" num_updates="3"><configuration>
 <crm_config><cluster_property_set id="o"><nvpair id="o1" name="no-quorum-policy" value="ignore"/></cluster_property_set></crm_config>
 <nodes><node id="1" uname="node1"/><node id="2" uname="node2"/></nodes>
@@ -218,6 +234,7 @@ fn errors_name_the_file_and_start_no_lab() {
         ("--vrrp -c backup.conf -c other-ip.conf", "backup.conf:5: (a) virtual_ipaddress differs in "),
         ("--vrrp -c disabled.conf",           "disabled.conf:18: "),
         ("-c crm --cib paused.xml",           "maintenance mode"),
+        ("-c ha.d -l mine",                   "a drill creates its own labs"),
         ("-c missing",                        "missing/ha.cf: No such file"),
         ("-c typo",                           "typo/ha.cf:6: "),
         ("-c crm",                            "add --cib"),

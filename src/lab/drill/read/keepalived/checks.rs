@@ -87,9 +87,12 @@ impl Tracker<'_> {
             draft.blueprint.add("run/reach", Content::Stub(Stub::Reach));
             format!("/run/reach {}", Plan::client_address(link))
         } else if is_reversed {
-            draft
-                .cluster
-                .leave_untested(format!("the reversed check {}", self.tracked.name()));
+            let name = self.tracked.name();
+            if users.iter().any(|(_, weight)| weight.reverse && weight.value == 0) {
+                let text = format!("with \"weight 0 reverse\", a node can be master only while {name} fails");
+                draft.cluster.warn(text);
+            }
+            draft.cluster.leave_untested(format!("the reversed check {name}"));
             "/bin/false".to_owned()
         } else {
             self.add_service(node, config, &users, draft);
