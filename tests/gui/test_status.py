@@ -1,5 +1,6 @@
 """The status page: haresources and crm clusters, faults while the page is open, links, and foreign requests."""
 
+import contextlib
 import http.client
 import json
 import socket
@@ -233,7 +234,9 @@ class Requests(unittest.TestCase):
 
     def raw(self, data, wait=8):
         with socket.create_connection(("127.0.0.1", 5560), timeout=wait) as connection:
-            connection.sendall(data)
+            # A tunnel may stop accepting data when the server has responded and closed the connection.
+            with contextlib.suppress(TimeoutError):
+                connection.sendall(data)
             answer = b""
             while part := connection.recv(4096):
                 answer += part
