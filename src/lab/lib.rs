@@ -17,7 +17,7 @@
 //! * [`rehearsal`]: keeping a site's configuration away from the host;
 //! * [`drill`], `events`: one lab for each fault, and the record of what happened in it;
 //! * [`vrrp`]: nodes that run hb_vrrp; [`witness`], `watchdog`: the quorum protocol;
-//! * `control`, `fabric`: the switch's control protocol and forwarding logic;
+//! * `control`, `machine`, `network`, `fabric`: the switch's control protocol, nodes, cables and forwarding logic;
 //! * [`watch`], [`probe`], [`timeline`]: probing the owner of an address every millisecond;
 //! * [`hb3`]: nodes that run heartbeat 3.0.6; [`service`]: a small TCP service and its client.
 //!
@@ -35,6 +35,8 @@ pub mod files;
 pub mod handle;
 pub mod hb3;
 pub mod keeper;
+mod machine;
+mod network;
 pub mod options;
 pub mod plan;
 pub mod probe;

@@ -1,57 +1,35 @@
 //! The lab's main process. It forwards frames between nodes, injects faults, and is the parent of the keepers.
 
 use super::drill::history::Change;
-use super::fabric::{Fault, Faults, Learned, SERIAL};
-use super::files::NodeFiles;
-use super::plan::{Node, Plan, Role};
-use super::watchdog::Watchdog;
+use super::fabric::Fault;
+use super::machine::{self, Machine, Remains};
+use super::network::Network;
+use super::plan::Plan;
 use super::{control, events, keeper};
 use ha_base::time::Instant;
 use ha_base::wire::links;
-use ha_sys::ethernet::{TAP_HEADER, Tap};
 use ha_sys::interrupt::Interrupts;
-use ha_sys::namespace::{self, FirstProcess, Pty, RouteSocket};
+use ha_sys::namespace::{self, FirstProcess, RouteSocket};
 use ha_sys::poll::{Ready, Want, wait};
 use ha_sys::process;
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::collections::BTreeSet;
 use std::io::{self, BufRead, BufReader, Read, Write};
-use std::os::fd::AsFd;
-use std::os::unix::fs::symlink;
+use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
-
-/// Space for a 64 KiB offloaded segment and its headers.
-const LARGEST_FRAME: usize = 66 * 1024;
-/// The maximum number of frames per port and iteration, so that a flood on one port cannot starve the others.
-const FRAMES_A_TURN: usize = 64;
-
-/// A node that is powered on.
-#[derive(Debug)]
-struct Running {
-    keeper: FirstProcess,
-    frozen: bool,
-    watchdog: Option<Watchdog>,
-}
+use std::{fs, thread};
 
 #[derive(Debug)]
-struct Port {
-    node: usize,
-    link: String,
-    tap: Tap,
-}
-
-#[derive(Debug)]
-struct Switch {
-    plan: Plan,
-    running: Vec<Option<Running>>,
+struct Switch<'a> {
+    plan: &'a Plan,
+    kernel: &'a RouteSocket,
+    network: Network<'a>,
+    running: Vec<Option<Machine>>,
     /// The nodes that their watchdogs have powered off.
     reset: BTreeSet<usize>,
-    ports: Vec<Port>,
-    learned: BTreeMap<String, Learned>,
-    faults: Faults,
-    serial: Option<[Pty; 2]>,
-    kernel: RouteSocket,
+    /// Removed before the next request is served.
+    remains: Vec<Remains>,
+    ended_keepers: Interrupts,
 }
 
 /// The switch's main function. If `owned` is set, it returns at the end of stdin, which means that the owner has
@@ -62,191 +40,76 @@ pub fn run(directory: &Path, owned: bool) -> io::Result<()> {
     namespace::own_session();
     // Keep forwarding latency low on a busy machine. Children do not inherit the priority, and it requires root.
     let _ = process::realtime(1);
-    let mut out = io::stdout();
-    match Switch::set_up(directory) {
-        Ok((switch, listener)) => {
-            writeln!(out, "{}", keeper::READY)?;
-            out.flush()?;
-            switch.run(&listener, owned)
-        }
-        Err(e) => {
-            writeln!(out, "{e}")?;
-            Err(e)
-        }
-    }
+    let plan = control::read_plan(directory).inspect_err(report)?;
+    let kernel = enter_namespaces().inspect_err(report)?;
+    let (switch, listener) = Switch::set_up(&plan, &kernel).inspect_err(report)?;
+    writeln!(io::stdout(), "{}", keeper::READY)?;
+    switch.run(&listener, owned)
 }
 
-impl Switch {
-    fn set_up(directory: &Path) -> io::Result<(Self, UnixListener)> {
-        let plan = control::read_plan(directory)?;
-        let why = |what: &str, e: io::Error| io::Error::new(e.kind(), format!("{what}: {e}"));
-        if !process::is_root() {
-            namespace::become_root_of_own_namespace().map_err(|e| {
-                why(
-                    "cannot create a user namespace (they may be disabled on this machine; root does not need one)",
-                    e,
-                )
-            })?;
-        }
-        namespace::own_network_and_mounts().map_err(|e| why("cannot create a network namespace", e))?;
-        // The switch's own interfaces must not send IPv6 traffic.
-        let _ = fs::write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
-        let listener = UnixListener::bind(control::socket(directory))?;
+fn report(error: &io::Error) {
+    let _ = writeln!(io::stdout(), "{error}");
+}
+
+/// Returns a socket for the new network namespace.
+fn enter_namespaces() -> io::Result<RouteSocket> {
+    let why = |what: &str, e: io::Error| io::Error::new(e.kind(), format!("{what}: {e}"));
+    if !process::is_root() {
+        namespace::become_root_of_own_namespace().map_err(|e| {
+            why(
+                "cannot create a user namespace (they may be disabled on this machine; root does not need one)",
+                e,
+            )
+        })?;
+    }
+    namespace::own_network_and_mounts().map_err(|e| why("cannot create a network namespace", e))?;
+    // The switch's own interfaces must not send IPv6 traffic.
+    let _ = fs::write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
+    RouteSocket::open()
+}
+
+impl<'a> Switch<'a> {
+    fn set_up(plan: &'a Plan, kernel: &'a RouteSocket) -> io::Result<(Self, UnixListener)> {
+        let listener = UnixListener::bind(control::socket(&plan.directory))?;
         listener.set_nonblocking(true)?;
-        let serial = if plan.serial {
-            Some([Pty::open()?, Pty::open()?])
-        } else {
-            None
-        };
-        if let Some(ends) = &serial {
-            for (end, node) in ends.iter().zip(plan.cluster()) {
-                symlink(&end.path, NodeFiles::of(&plan, node).serial())?;
-            }
-        }
-        let count = plan.nodes.len();
         let mut switch = Self {
             plan,
-            running: (0..count).map(|_| None).collect(),
+            kernel,
+            network: Network::new(plan)?,
+            running: plan.nodes.iter().map(|_| None).collect(),
             reset: BTreeSet::new(),
-            ports: Vec::new(),
-            learned: BTreeMap::new(),
-            faults: Faults::default(),
-            serial,
-            kernel: RouteSocket::open()?,
+            remains: Vec::new(),
+            ended_keepers: Interrupts::of_ended_children()?,
         };
-        for node in 0..count {
+        for node in 0..plan.nodes.len() {
             switch.switch_on(node)?;
         }
         Ok((switch, listener))
     }
 
-    fn switch_on(&mut self, node: usize) -> io::Result<()> {
-        if self.running[node].is_some() {
-            return Ok(());
-        }
-        let name = self.plan.nodes[node].name.clone();
-        NodeFiles::of(&self.plan, &name).clear_run()?;
-        self.reset.remove(&node);
-        let has_watchdog = self.plan.has_watchdogs && self.plan.nodes[node].role == Role::Cluster;
-        let watchdog = has_watchdog
-            .then(|| Watchdog::make(&NodeFiles::of(&self.plan, &name).watchdog()))
-            .transpose()?;
-        let words = ["__keeper".as_ref(), self.plan.directory.as_os_str(), name.as_ref()];
-        let mut keeper = FirstProcess::start(&self.plan.program, &words)?;
-        let line = first_line(&mut keeper.output)?;
-        if line != keeper::READY {
-            keeper.end();
-            return Err(io::Error::other(match line.as_str() {
-                "" => format!("node {name}: its init process died"),
-                reason => reason.to_owned(),
-            }));
-        }
-        self.running[node] = Some(Running {
-            keeper,
-            frozen: false,
-            watchdog,
-        });
-        for link in self.plan.nodes[node].links.clone() {
-            let port = self.plan.port(&name, &link.name);
-            let index = namespace::interface_index(&port)?;
-            keeper::ask(&self.kernel, &port, &links::link_up(index))?;
-            let tap = Tap::open(&port)?;
-            self.ports.push(Port {
-                node,
-                link: link.name,
-                tap,
-            });
-        }
-        Ok(())
-    }
-
-    /// Simulates a power failure, which stops the node's traffic and processes at the same instant.
-    fn switch_off(&mut self, node: usize) {
-        let was_on = self.ports.iter().any(|p| p.node == node);
-        self.ports.retain(|p| p.node != node);
-        // Kill the processes first, so that they do not see their links and addresses disappear.
-        let _ = self.order(node, keeper::KILL);
-        let Node { name, links, .. } = &self.plan.nodes[node];
-        if was_on {
-            // Only the labs of a drill have a record.
-            let _ = events::record(&self.plan.directory, name, Change::Off, "");
-        }
-        for link in links {
-            // The kernel destroys a namespace asynchronously, but a rebooting node needs the interface names
-            // immediately.
-            if let Ok(index) = namespace::interface_index(&self.plan.port(name, &link.name)) {
-                let _ = keeper::ask(&self.kernel, &link.name, &links::delete_link(index));
-            }
-        }
-        if let Some(running) = self.running[node].take() {
-            running.keeper.end();
-        }
-    }
-
-    /// Sends a command to a node's keeper, and waits for the acknowledgement.
-    fn order(&mut self, node: usize, order: u8) -> io::Result<u8> {
-        let name = self.plan.nodes[node].name.clone();
-        let Some(running) = &mut self.running[node] else {
-            return Err(io::Error::other(format!("node {name} is powered off")));
-        };
-        running.keeper.input.write_all(&[order])?;
-        let mut answer = [0];
-        running.keeper.output.read_exact(&mut answer)?;
-        match order {
-            keeper::FREEZE => running.frozen = true,
-            keeper::KILL | keeper::THAW => running.frozen = false,
-            _ => {}
-        }
-        Ok(answer[0])
-    }
-
     fn run(mut self, listener: &UnixListener, owned: bool) -> io::Result<()> {
-        let ends = Interrupts::of_ended_children()?;
         let stdin = io::stdin();
-        let mut buffer = vec![0; LARGEST_FRAME];
         // Control connections whose request has not arrived. Waiting for one would stall the network.
         let mut clients: Vec<UnixStream> = Vec::new();
         loop {
-            let mut wants = vec![Want::read(listener.as_fd()), Want::read(ends.fd())];
-            wants.extend(self.ports.iter().map(|p| Want::read(p.tap.fd())));
-            wants.extend(self.serial.iter().flatten().map(|p| Want::read(p.fd())));
-            let clients_from = wants.len();
-            wants.extend(clients.iter().map(|c| Want::read(c.as_fd())));
-            let watchdogs = self.running.iter().flatten().filter_map(|r| r.watchdog.as_ref());
-            let watchdogs_from = wants.len();
-            wants.extend(watchdogs.clone().map(|w| Want::read(w.fd())));
+            let mut others = vec![listener.as_fd()];
+            others.extend(clients.iter().map(UnixStream::as_fd));
             if owned {
-                wants.push(Want::read(stdin.as_fd()));
+                others.push(stdin.as_fd());
             }
-            let ready = wait(&wants, watchdogs.map(|w| w.fires_at).min().unwrap_or(Instant::NEVER))?;
-            let ports = self.ports.len();
-            for at in 0..ports {
-                if ready[2 + at].read {
-                    self.forward(at, &mut buffer);
-                }
-            }
-            if self.serial.is_some() {
-                for end in 0..2 {
-                    if ready[2 + ports + end].read {
-                        self.relay(end, &mut buffer);
-                    }
-                }
-            }
-            self.check_watchdogs(&ready[watchdogs_from..]);
+            let ready = self.turn(&others)?;
+            self.remove_remains()?;
             if owned && ready.last().is_some_and(|r| r.read) && stdin.lock().read(&mut [0]).unwrap_or(0) == 0 {
                 break;
             }
-            if ready[1].read {
-                ends.clear();
-                self.notice_ended_keepers();
-            }
-            if let Some(at) = ready[clients_from..watchdogs_from].iter().position(|r| r.read)
+            if let Some(at) = ready[1..=clients.len()].iter().position(|r| r.read)
                 && let Some(last) = self.serve(clients.remove(at))
             {
                 self.all_off();
                 drop(last);
                 return Ok(());
             }
+            self.remove_remains()?;
             if ready[0].read {
                 clients.extend(listener.accept().ok().map(|(stream, _)| stream));
             }
@@ -254,6 +117,99 @@ impl Switch {
         self.all_off();
         // The owner has died, so nothing else will remove the directory.
         control::remove_directory(&self.plan.directory)
+    }
+
+    /// Waits for one event, and does what cannot be delayed: it forwards frames and cuts the power of failed nodes.
+    /// Returns the state of `others`.
+    fn turn(&mut self, others: &[BorrowedFd<'_>]) -> io::Result<Vec<Ready>> {
+        let mut wants = self.network.wants();
+        let cables = wants.len();
+        wants.push(Want::read(self.ended_keepers.fd()));
+        let watchdogs = self.running.iter().flatten().filter_map(|r| r.watchdog.as_ref());
+        wants.extend(watchdogs.clone().map(|w| Want::read(w.fd())));
+        let others_from = wants.len();
+        wants.extend(others.iter().copied().map(Want::read));
+        let mut ready = wait(&wants, watchdogs.map(|w| w.fires_at).min().unwrap_or(Instant::NEVER))?;
+        self.network.carry(&ready[..cables]);
+        self.check_watchdogs(&ready[cables + 1..others_from]);
+        if ready[cables].read {
+            self.ended_keepers.clear();
+            self.notice_ended_keepers();
+        }
+        Ok(ready.split_off(others_from))
+    }
+
+    /// Does slow work, while another thread takes the turns. A stalled network would be a fault that nobody injected.
+    fn meanwhile<T>(&mut self, work: impl FnOnce(&Plan, &RouteSocket) -> T) -> io::Result<T> {
+        let plan = self.plan;
+        let kernel = self.kernel;
+        let (finished, working) = io::pipe()?;
+        thread::scope(|scope| {
+            thread::Builder::new().spawn_scoped(scope, || {
+                let _ = process::realtime(1);
+                while self.turn(&[finished.as_fd()]).is_ok_and(|ready| !ready[0].read) {}
+            })?;
+            let result = work(plan, kernel);
+            drop(working);
+            Ok(result)
+        })
+    }
+
+    fn switch_on(&mut self, node: usize) -> io::Result<()> {
+        if self.running[node].is_some() {
+            return Ok(());
+        }
+        self.reset.remove(&node);
+        let (machine, ports) = self.meanwhile(|plan, kernel| {
+            let machine = Machine::boot(plan, node)?;
+            io::Result::Ok((machine, machine::open_ports(plan, node, kernel)))
+        })??;
+        self.running[node] = Some(machine);
+        self.network.plug(ports?);
+        Ok(())
+    }
+
+    /// Simulates a power failure, which stops the node's traffic and processes at the same instant.
+    fn cut_power(&mut self, node: usize) {
+        // Kill the processes first, so that they do not see their links and addresses disappear.
+        let _ = self.order(node, keeper::KILL);
+        let keeper = self.running[node].take().map(|machine| machine.keeper);
+        self.unplug(node, keeper);
+    }
+
+    fn unplug(&mut self, node: usize, keeper: Option<FirstProcess>) {
+        let ports = self.network.unplug(node);
+        if !ports.is_empty() {
+            // Only the labs of a drill have a record.
+            let _ = events::record(&self.plan.directory, &self.plan.nodes[node].name, Change::Off, "");
+        }
+        self.remains.push(Remains { node, ports, keeper });
+    }
+
+    fn remove_remains(&mut self) -> io::Result<()> {
+        while let Some(remains) = self.remains.pop() {
+            self.meanwhile(|plan, kernel| remains.remove(plan, kernel))?;
+        }
+        Ok(())
+    }
+
+    fn all_off(&mut self) {
+        for node in 0..self.running.len() {
+            self.cut_power(node);
+        }
+        for remains in self.remains.drain(..) {
+            remains.remove(self.plan, self.kernel);
+        }
+    }
+
+    fn order(&mut self, node: usize, order: u8) -> io::Result<u8> {
+        self.machine(node)?.order(order)
+    }
+
+    fn machine(&mut self, node: usize) -> io::Result<&mut Machine> {
+        let name = &self.plan.nodes[node].name;
+        let machine = self.running[node].as_mut();
+        machine.ok_or_else(|| io::Error::other(format!("node {name} is powered off")))
     }
 
     fn check_watchdogs(&mut self, ready: &[Ready]) {
@@ -267,57 +223,21 @@ impl Switch {
             }
             if ha_sys::now() >= watchdog.fires_at {
                 self.reset.insert(node);
-                self.switch_off(node);
+                self.cut_power(node);
             }
-        }
-    }
-
-    fn all_off(&mut self) {
-        for node in 0..self.running.len() {
-            self.switch_off(node);
         }
     }
 
     fn notice_ended_keepers(&mut self) {
         for node in 0..self.running.len() {
-            if self.running[node].as_ref().is_some_and(|r| r.keeper.has_ended()) {
-                // A daemon that resets its node has left the watchdog running.
-                let watchdog = self.running[node].take().and_then(|running| running.watchdog);
-                self.reset
-                    .extend(watchdog.filter(|w| w.fires_at != Instant::NEVER).map(|_| node));
-                self.switch_off(node);
-            }
-        }
-    }
-
-    fn forward(&mut self, at: usize, buffer: &mut [u8]) {
-        let from = &self.ports[at];
-        let from_name = &self.plan.nodes[from.node].name;
-        for _ in 0..FRAMES_A_TURN {
-            // A read fails if the interface has been deleted. The keeper's exit is handled elsewhere.
-            let Ok(Some(frame)) = from.tap.read(buffer) else {
-                return;
-            };
-            let Some(ethernet) = frame.get(TAP_HEADER..) else {
+            let Some(machine) = self.running[node].take_if(|machine| machine.keeper.has_ended()) else {
                 continue;
             };
-            let learned = self.learned.entry(from.link.clone()).or_default();
-            let only = learned.route(from.node, ethernet);
-            for to in &self.ports {
-                let wanted = to.node != from.node && to.link == from.link && only.is_none_or(|n| n == to.node);
-                if wanted && !self.faults.lost(from_name, &self.plan.nodes[to.node].name, &from.link) {
-                    to.tap.write(frame);
-                }
+            // A daemon that resets its node has left the watchdog running.
+            if machine.watchdog.is_some_and(|w| w.fires_at != Instant::NEVER) {
+                self.reset.insert(node);
             }
-        }
-    }
-
-    fn relay(&mut self, end: usize, buffer: &mut [u8]) {
-        let Some(ends) = &self.serial else { return };
-        let bytes = ends[end].read(buffer);
-        let (from, to) = (&self.plan.nodes[end].name, &self.plan.nodes[1 - end].name);
-        if !bytes.is_empty() && !self.faults.lost(from, to, SERIAL) {
-            ends[1 - end].write(bytes);
+            self.unplug(node, None);
         }
     }
 
@@ -348,7 +268,7 @@ impl Switch {
             [] => Err(io::Error::other("the request is empty")),
             ["status"] => Ok(self.status()),
             ["heal"] => {
-                self.faults.heal();
+                self.network.faults.heal();
                 Ok(String::new())
             }
             ["fault", rest @ ..] => {
@@ -356,7 +276,7 @@ impl Switch {
                 for node in fault.from.iter().chain(&fault.to) {
                     self.node(node)?;
                 }
-                self.faults.add(fault);
+                self.network.faults.add(fault);
                 Ok(String::new())
             }
             ["switch", link, state @ ("on" | "off")] => {
@@ -365,21 +285,17 @@ impl Switch {
                 } else {
                     links::link_down
                 };
-                for port in self.ports.iter().filter(|port| port.link == *link) {
-                    let name = self.plan.port(&self.plan.nodes[port.node].name, link);
-                    keeper::ask(&self.kernel, &name, &request(namespace::interface_index(&name)?))?;
-                }
+                let ports = self.network.ports_on(link);
+                self.meanwhile(|_, kernel| {
+                    ports
+                        .iter()
+                        .try_for_each(|name| keeper::ask(kernel, name, &request(namespace::interface_index(name)?)))
+                })??;
                 Ok(String::new())
             }
             ["pid", node] => {
                 let node = self.node(node)?;
-                match &self.running[node] {
-                    Some(running) => Ok(format!("{}\n", running.keeper.id())),
-                    None => Err(io::Error::other(format!(
-                        "node {} is powered off",
-                        self.plan.nodes[node].name
-                    ))),
-                }
+                Ok(format!("{}\n", self.machine(node)?.keeper.id()))
             }
             ["runs", node] => {
                 let node = self.node(node)?;
@@ -392,7 +308,10 @@ impl Switch {
                     "kill" => drop(self.order(node, keeper::KILL)?),
                     "freeze" => drop(self.order(node, keeper::FREEZE)?),
                     "thaw" => drop(self.order(node, keeper::THAW)?),
-                    "off" => self.switch_off(node),
+                    "off" => {
+                        self.cut_power(node);
+                        self.remove_remains()?;
+                    }
                     _ => self.switch_on(node)?,
                 }
                 Ok(String::new())
@@ -419,19 +338,9 @@ impl Switch {
             };
             out.push_str(&format!("node {} {state}\n", node.name));
         }
-        for fault in self.faults.list() {
+        for fault in self.network.faults.list() {
             out.push_str(&format!("fault {fault}\n"));
         }
         out
     }
-}
-
-/// Reads one line a byte at a time, so that later data is not consumed.
-fn first_line(from: &mut impl Read) -> io::Result<String> {
-    let mut line = Vec::new();
-    let mut byte = [0];
-    while from.read(&mut byte)? == 1 && byte[0] != b'\n' {
-        line.push(byte[0]);
-    }
-    Ok(String::from_utf8_lossy(&line).into_owned())
 }

@@ -79,8 +79,7 @@ pub struct FirstProcess {
 }
 
 impl FirstProcess {
-    /// Starts `program` as PID 1 of a new PID namespace. The caller must be single-threaded, because the child runs as
-    /// a copy of it between clone and exec.
+    /// Starts `program` as PID 1 of a new PID namespace.
     ///
     /// Using `unshare` followed by `std::process` would not work: a process that is root only in its own user namespace
     /// could not switch back to its original PID namespace for later children.
@@ -91,6 +90,9 @@ impl FirstProcess {
         for argument in arguments {
             words.push(text(argument)?);
         }
+        // The child must not allocate, because another thread may hold the allocator's lock at the time of the clone.
+        let mut pointers: Vec<*const libc::c_char> = words.iter().map(|word| word.as_ptr()).collect();
+        pointers.push(std::ptr::null());
         let (its_input, input) = nix::unistd::pipe2(OFlag::O_CLOEXEC)?;
         let (output, its_output) = nix::unistd::pipe2(OFlag::O_CLOEXEC)?;
         let flags = libc::CLONE_NEWPID | libc::SIGCHLD;
@@ -102,7 +104,8 @@ impl FirstProcess {
                 .and_then(|()| nix::unistd::dup2_stdout(&its_output))
                 .is_ok();
             if ready {
-                let _ = nix::unistd::execv(&path, &words);
+                // SAFETY: the array ends with a null pointer, and its strings outlive the call.
+                unsafe { libc::execv(path.as_ptr(), pointers.as_ptr()) };
             }
             // SAFETY: terminates the child without running the parent's exit handlers.
             unsafe { libc::_exit(127) }

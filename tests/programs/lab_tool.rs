@@ -4,6 +4,8 @@
 mod drill;
 #[path = "lab_tool/host.rs"]
 mod host;
+#[path = "lab_tool/power.rs"]
+mod power;
 #[path = "lab_tool/rehearsal.rs"]
 mod rehearsal;
 #[path = "../common/wait.rs"]
