@@ -6,6 +6,7 @@ pub mod levels;
 pub mod machine;
 mod messages;
 mod operations;
+pub mod race;
 mod requests;
 
 pub use messages::Order;

@@ -226,6 +226,13 @@ impl Cluster {
         self.machines[node].then.is_some()
     }
 
+    /// The nodes that are waiting for a fence device.
+    pub fn fencing_nodes(&self) -> Vec<usize> {
+        (0..self.site.nodes)
+            .filter(|node| self.machines[*node].fencings > 0)
+            .collect()
+    }
+
     /// Whether a one-shot agent or a fence device is at work, or a daemon is stalled.
     pub fn is_working(&self) -> bool {
         self.machines.iter().any(|machine| {

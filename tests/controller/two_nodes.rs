@@ -4,7 +4,7 @@ use crate::cluster::Cluster;
 use crate::execution::single;
 use crate::schedule::Step::{self, *};
 use crate::schedule::Who::*;
-use crate::site::Site;
+use crate::site::{Site, node_of};
 use crate::world::Role;
 use ha_crm_model::controller::ToolRequest;
 use ha_crm_model::fencing::edits;
@@ -65,6 +65,62 @@ fn a_lasting_cut_causes_one_fencing() {
             assert_eq!(cluster.world.outages, [""; 0], "{cut:?}");
         }
     }
+}
+
+/// Cuts the network, and asserts that the loser has not called its device 900 ms after the winner.
+fn assert_wins(cluster: &mut Cluster, winner: usize, case: &str) {
+    cluster.take(Isolate(Node(0)));
+    assert!(cluster.run_until(60_000, |c| !c.fencing_nodes().is_empty()), "{case}");
+    let is_contested = cluster.run_until(900, |c| c.fencing_nodes().contains(&(1 - winner)));
+    assert!(!is_contested, "{case}");
+}
+
+fn dc_of(cluster: &Cluster) -> usize {
+    node_of(cluster.controller(0).unwrap().cluster().dc.as_ref().unwrap())
+}
+
+#[test]
+fn the_dc_wins_a_fencing_race_unless_the_configuration_decides() {
+    let owned_by = |node| single("fs").with_preferences(&[("fs", node, 50)]);
+    let with_delay = |delay: &str| {
+        let mut site = owned_by(1);
+        site.objects[0] += &format!(" pcmk_delay_base={delay}");
+        site
+    };
+    let by_priority = [("priority-fencing-delay", "2s")];
+    let important_on = |node| {
+        Site::new(2)
+            .with_resources(&[("fs", "restart", "priority=1")])
+            .with_preferences(&[("fs", node, 50)])
+            .with_properties(&by_priority)
+    };
+    #[rustfmt::skip]
+    let table = [
+        ("node0 is the owner",           owned_by(0),                               None),
+        ("node1 is the owner",           owned_by(1),                               None),
+        ("equal delays",                 with_delay("5s"),                          None),
+        ("no priorities",                owned_by(1).with_properties(&by_priority), None),
+        ("a delay for node0",            with_delay("\"node0:2s;node1:0\""),        Some(0)),
+        ("a delay for node1",            with_delay("\"node0:0;node1:2s\""),        Some(1)),
+        ("a higher priority on node0",   important_on(0),                           Some(0)),
+        ("a higher priority on node1",   important_on(1),                           Some(1)),
+    ];
+    for (case, site, winner) in table {
+        for seed in 0..5 {
+            let mut cluster = Cluster::running(site.clone(), seed).unwrap();
+            let winner = winner.unwrap_or(dc_of(&cluster));
+            assert_wins(&mut cluster, winner, &format!("{case}, seed {seed}"));
+        }
+    }
+}
+
+#[test]
+fn the_head_start_passes_to_a_new_dc() {
+    let mut cluster = Cluster::running(single("fs"), 1).unwrap();
+    let first = dc_of(&cluster);
+    follow(&mut cluster, &[Reboot(Dc)]);
+    assert_eq!(dc_of(&cluster), 1 - first);
+    assert_wins(&mut cluster, 1 - first, "after a reboot");
 }
 
 #[test]

@@ -4,7 +4,7 @@
 //! only if the node's own device has acted since the start of the node's latest incarnation that was in such a
 //! partition.
 
-use crate::bed::{Bed, DEADTIME, Observed};
+use crate::bed::{Bed, DEADTIME, KEEPALIVE, Observed};
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_crm_model::agents::protocol::{Fencing, How};
 use ha_crm_model::cib::{Edit, Element};
@@ -207,7 +207,13 @@ impl FencingBed {
         if self.nodes.get(&n).is_none_or(|node| node.life != machine.life) {
             let node = Node {
                 life: machine.life,
-                fencer: Fencer::new(now, machine.name.clone(), Duration::from_millis(DEADTIME), machine.life),
+                fencer: Fencer::new(
+                    now,
+                    machine.name.clone(),
+                    Duration::from_millis(KEEPALIVE),
+                    Duration::from_millis(DEADTIME),
+                    machine.life,
+                ),
                 view: 0,
                 requested: BTreeSet::new(),
                 recorded: BTreeSet::new(),

@@ -6,8 +6,9 @@ use crate::agents::protocol::{Fencing, Request};
 use crate::alerts::Alert;
 use crate::fencing::machine::{Action, Event, Fencer, Reaction, Requester};
 use crate::membership;
+use crate::membership::Settings;
 use ha_base::ids::NodeName;
-use ha_base::time::{Duration, Now};
+use ha_base::time::Now;
 use std::collections::BTreeMap;
 
 #[derive(Debug)]
@@ -20,9 +21,9 @@ pub(super) struct Fence {
 }
 
 impl Fence {
-    pub fn new(now: Now, me: NodeName, deadtime: Duration, seed: u64) -> Self {
+    pub fn new(now: Now, me: NodeName, settings: &Settings, seed: u64) -> Self {
         Self {
-            machine: Fencer::new(now, me, deadtime, seed),
+            machine: Fencer::new(now, me, settings.keepalive, settings.deadtime, seed),
             asked: BTreeMap::new(),
             reaction: None,
         }

@@ -110,7 +110,7 @@ impl Controller {
             membership: Membership::new(&me, &uuid, nodes, settings, cib, mark, now.mono),
             losses: expiry::Losses::new(settings.deadtime),
             planning: planning::Planning::new(seed),
-            fence: fence::Fence::new(now, me.clone(), settings.deadtime, seed),
+            fence: fence::Fence::new(now, me.clone(), &settings, seed),
             quorum: quorum::Quorum::default(),
             tools: tools::Waiting::default(),
             attributes: attributes::Attributes::default(),

@@ -1,11 +1,10 @@
 //! One pass through the fencing levels of a node, until all devices of one level have succeeded.
 
 use super::levels::{self, Levels, Step};
+use super::race;
 use crate::agents::protocol::{Fencing, How};
 use crate::cib::{Cib, words};
-use crate::policy::index::NodeIndex;
-use crate::policy::input::{Input, Role};
-use crate::policy::{history, unpack};
+use crate::policy::unpack;
 use ha_base::time::{Duration, Instant, Now};
 use std::collections::VecDeque;
 
@@ -51,22 +50,29 @@ pub(super) struct Attempt {
 }
 
 impl Attempt {
-    pub fn new(now: Now, cib: &Cib, executor: &str, node: &str, how: How, random: u64) -> Self {
+    pub fn new(
+        now: Now,
+        cib: &Cib,
+        executor: &str,
+        node: &str,
+        how: How,
+        head_start: Option<Duration>,
+        random: u64,
+    ) -> Self {
         let mut input = unpack::unpack(cib, now.wall).seen_from(executor);
         let mut complaints = Vec::new();
         let levels = levels::of(cib, &input, node, how, &mut complaints);
         for complaint in complaints {
             log::error!("fencing node {node}: {complaint}");
         }
-        let time = |name| cib.property(name).and_then(words::interval);
-        let priority_delay = time("priority-fencing-delay").filter(|_| is_most_important(cib, &mut input, node));
+        let timeout = cib.property("stonith-timeout").and_then(words::interval);
         Self {
             node: node.to_owned(),
-            timeout: time("stonith-timeout").unwrap_or(USUAL_LIMIT),
+            timeout: timeout.unwrap_or(USUAL_LIMIT),
             levels,
             steps: VecDeque::new(),
             random,
-            extra_delay: priority_delay.unwrap_or_default(),
+            extra_delay: race::extra_delay(cib, &mut input, node, head_start),
             is_delayed: false,
             not_before: now.mono,
             tried: (now.mono, 0),
@@ -170,26 +176,4 @@ impl Attempt {
         }
         (self.tried.1, self.is_delayed) = (0, false);
     }
-}
-
-/// Whether a lost node runs more important resources than any other node, while at least half of the nodes are lost.
-/// Such a node is given time to fence this half first.
-fn is_most_important(cib: &Cib, input: &mut Input, node: &str) -> bool {
-    let Some(target) = input.node(node) else { return false };
-    let state = history::read(cib, input);
-    let mut weights = input.nodes.filled(0);
-    for ((rsc, on), history) in &state.on {
-        let priority = input.resources[*rsc].priority.value();
-        weights[*on] += match history.role {
-            _ if priority == 0 => 0,
-            Role::Stopped => 0,
-            Role::Started | Role::Slave => priority,
-            Role::Master => priority + 1,
-        };
-    }
-    let members: Vec<NodeIndex> = input.nodes.indices().filter(|n| !input.nodes[*n].ping).collect();
-    let online = members.iter().filter(|n| input.nodes[**n].online).count();
-    let of = |n: &NodeIndex| weights[*n];
-    let (least, most) = (members.iter().map(of).min(), members.iter().map(of).max());
-    !input.nodes[target].online && online * 2 <= members.len() && least != most && Some(weights[target]) == most
 }

@@ -74,6 +74,22 @@ impl Device {
         let room = u64::try_from(most.saturating_sub(base).as_millis()).unwrap_or(u64::MAX);
         base + Duration::from_millis(random % room.saturating_add(1))
     }
+
+    /// The shortest and the longest delay, including that of the agent.
+    pub fn delay_range(&self, node: &str) -> (Duration, Duration) {
+        let time = |name: &str| {
+            self.params
+                .get(name)
+                .and_then(|t| words::interval(t))
+                .unwrap_or_default()
+        };
+        let base = self.delay(node, 0);
+        let of_agent = time("delay");
+        (
+            base.saturating_add(of_agent),
+            base.max(time("pcmk_delay_max")).saturating_add(of_agent),
+        )
+    }
 }
 
 /// The levels that can fence this node. Configuration problems are added to `complaints`.

@@ -110,10 +110,13 @@ pub enum Reaction {
 #[derive(Debug)]
 pub struct Fencer {
     pub(super) me: NodeName,
+    pub(super) keepalive: Duration,
     pub(super) deadtime: Duration,
     pub(super) seed: u64,
     pub(super) now: Now,
     pub(super) view: Option<View>,
+    /// The DC of the last view in which this node was not alone.
+    pub(super) shared_dc: Option<NodeName>,
     /// The life of each node when it was last in a view with this one.
     pub(super) lives: BTreeMap<NodeName, u64>,
     pub(super) history: Vec<Fenced>,
@@ -128,13 +131,15 @@ pub struct Fencer {
 
 impl Fencer {
     /// `seed` varies the random delays of devices.
-    pub fn new(now: Now, me: NodeName, deadtime: Duration, seed: u64) -> Self {
+    pub fn new(now: Now, me: NodeName, keepalive: Duration, deadtime: Duration, seed: u64) -> Self {
         Self {
             me,
+            keepalive,
             deadtime,
             seed,
             now,
             view: None,
+            shared_dc: None,
             lives: BTreeMap::new(),
             history: Vec::new(),
             requests: Vec::new(),
@@ -284,6 +289,9 @@ impl Fencer {
     fn view_changed(&mut self, cib: &Cib, view: View) {
         self.lives
             .extend(view.members.iter().cloned().zip(view.lives.iter().copied()));
+        if view.members.len() > 1 {
+            self.shared_dc = Some(view.dc.clone());
+        }
         let had_quorum = self.view.replace(view.clone()).is_some_and(|old| old.quorum);
         let lost = view.lost.iter().map(|lost| &lost.node);
         // These nodes will never report the result of their pending operations.
@@ -324,7 +332,7 @@ mod tests {
         let (now, cib) = (Now { mono, wall }, Cib::empty());
         // The other node's clock shows the same second, or is ahead.
         for number in [100_009, 900_000] {
-            let mut fencer = Fencer::new(now, me.clone(), Duration::from_secs(1), 1);
+            let mut fencer = Fencer::new(now, me.clone(), Duration::from_millis(100), Duration::from_secs(1), 1);
             let view = View {
                 number: 1,
                 members: vec![me.clone(), other.clone()],

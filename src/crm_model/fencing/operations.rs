@@ -3,7 +3,7 @@
 use super::attempt::{Attempt, Progress};
 use super::machine::{Action, Fencer};
 use super::messages::{FenceMessage, Order, Ticket};
-use super::{Fenced, State, edits};
+use super::{Fenced, State, edits, race};
 use crate::agents::protocol::How;
 use crate::cib::Cib;
 use crate::membership::View;
@@ -87,6 +87,11 @@ impl Fencer {
         } else {
             log::warn!("node {node}: fencing requested ({action})");
         }
+        let was_dc = self
+            .shared_dc
+            .as_ref()
+            .is_some_and(|dc| dc.as_str().eq_ignore_ascii_case(&node));
+        let head_start = was_dc.then(|| race::head_start(self.keepalive));
         let number = self.next_id();
         let mut random = DefaultHasher::new();
         (self.seed, number).hash(&mut random);
@@ -108,6 +113,7 @@ impl Fencer {
                 self.me.as_str(),
                 &report.node,
                 how,
+                head_start,
                 random.finish(),
             )),
             report,
@@ -142,7 +148,7 @@ impl Fencer {
                 Progress::Wait => {}
                 Progress::Delay(delay) => {
                     log::info!(
-                        "fencing node {node}: starting in {} ms, as configured",
+                        "fencing node {node}: starting in {} ms, to avoid a fence race",
                         delay.as_millis()
                     );
                 }

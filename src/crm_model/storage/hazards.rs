@@ -3,8 +3,8 @@
 use super::corosync::Corosync;
 use super::dlm;
 use crate::agents::protocol::How;
-use crate::cib::words;
 use crate::fencing::levels;
+use crate::fencing::race::priority_delay;
 use crate::policy::input::Primitive;
 use crate::status::view::View;
 use ha_base::time::Duration;
@@ -97,7 +97,7 @@ pub fn hazards(view: &View<'_>, host: Option<&Host>) -> Vec<String> {
         let longest = nodes.iter().filter_map(|(_, delay)| Some(delay.as_ref()?.1)).max();
         check_o2cb(
             host,
-            longest.unwrap_or_default().saturating_add(priority_delay(view)),
+            longest.unwrap_or_default().saturating_add(priority_delay(view.cib)),
             &mut out,
         );
     }
@@ -111,25 +111,7 @@ type Delay = (Duration, Duration);
 fn fencing_delay(view: &View<'_>, node: &str) -> Option<Delay> {
     let levels = levels::of(view.cib, &view.input, node, How::Off, &mut Vec::new());
     let device = &levels.front()?.iter().find(|step| step.how == How::Off)?.device;
-    let time = |name: &str| {
-        device
-            .params
-            .get(name)
-            .and_then(|t| words::interval(t))
-            .unwrap_or_default()
-    };
-    let (base, of_agent) = (device.delay(node, 0), time("delay"));
-    Some((
-        base.saturating_add(of_agent),
-        base.max(time("pcmk_delay_max")).saturating_add(of_agent),
-    ))
-}
-
-fn priority_delay(view: &View<'_>) -> Duration {
-    view.cib
-        .property("priority-fencing-delay")
-        .and_then(words::interval)
-        .unwrap_or_default()
+    Some(device.delay_range(node))
 }
 
 fn check_fencing(view: &View<'_>, has_dlm: bool, nodes: &[(&str, Option<Delay>)], out: &mut Vec<String>) {
@@ -138,7 +120,7 @@ fn check_fencing(view: &View<'_>, has_dlm: bool, nodes: &[(&str, Option<Delay>)]
     let (is_decided, harm) = match has_dlm {
         false if settings.is_protected => return,
         false => (
-            !priority_delay(view).is_zero(),
+            !priority_delay(view.cib).is_zero(),
             "OCFS2 has no fencing, so a resource can run twice",
         ),
         true => (

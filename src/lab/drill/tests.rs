@@ -1,4 +1,4 @@
-use super::cluster::{Check, Cluster, Fencing, Kind, Manager, Network, Part};
+use super::cluster::{Check, Cluster, Fencing, Kind, Network, Part};
 use super::faults::{self, Fault};
 use super::history::{Change, Event, Outcome, REACHABLE, State, replay};
 use super::verdict::{Problem, advice, problem};
@@ -130,23 +130,18 @@ fn the_advice_names_what_the_cluster_lacks() {
         c.networks[1].has_witness = true;
     };
     let ban: Edit = |c| c.bans.push(("cli-ban".into(), "b".into()));
-    let fenced_crm: Edit = |c| {
-        c.manager = Manager::Crm;
-        c.fencing = Fencing::Network;
-    };
     let three_nodes_on_eth1: Edit = |c| {
         c.nodes.push("c".into());
         c.networks[0].has_heartbeats = false;
     };
     #[rustfmt::skip]
-    let table: [(Edit, Fault, Problem, &str); 10] = [
+    let table: [(Edit, Fault, Problem, &str); 9] = [
         (ban,                              Fault::Power("a".into()),     Problem::Down,  "Remove cli-ban"),
         (|_| {},                           Fault::Kill("a".into()),      Problem::Twice, "Add a witness"),
         (|c| c.nodes.push("c".into()),     Fault::Kill("a".into()),      Problem::Twice, "quorum on"),
         (|c| c.fencing = Fencing::Onboard, Fault::Power("a".into()),     Problem::Down,  "loses power with"),
         (|_| {},                           Fault::Pause("a".into()),     Problem::Reset, "deadtime to 5"),
         (|_| {},                           link("a", "eth0"),            Problem::Down,  "Add a witness"),
-        (fenced_crm,                       Fault::Partition("a".into()), Problem::Down,  "pcmk_delay_base"),
         (misplaced_witness,                link("a", "eth0"),            Problem::Down,  "ipfail"),
         (three_nodes_on_eth1,              link("a", "eth0"),            Problem::Down,  "heartbeat link on eth0"),
         (three_nodes_on_eth1,              Fault::Switch("eth1".into()), Problem::Twice, "heartbeat link on eth0"),

@@ -146,9 +146,6 @@ fn for_heartbeat(cluster: &Cluster, fault: &Fault, problem: Problem) -> Option<S
         (Fault::Power(_), Problem::Interrupted) if cluster.manager == Manager::Crm => {
             "Set resource-stickiness, and interleave=true on clones.".to_owned()
         }
-        (Fault::Partition(_), Problem::Down | Problem::Reset) if has_fence_race(cluster) => {
-            format!("{add_quorum} Or, if both nodes were reset, set pcmk_delay_base=10s on one node's fence device.")
-        }
         _ if !cluster.has_quorum => add_quorum.to_owned(),
         _ if cluster.has_witness() && !cluster.networks[0].has_witness => {
             format!("Move the witness to the clients' network, {clients}.")
@@ -156,12 +153,6 @@ fn for_heartbeat(cluster: &Cluster, fault: &Fault, problem: Problem) -> Option<S
         _ => return None,
     };
     Some(advice)
-}
-
-/// Whether two separated nodes can reset each other.
-fn has_fence_race(cluster: &Cluster) -> bool {
-    let can_reset = matches!(cluster.fencing, Fencing::Network | Fencing::Onboard);
-    cluster.manager == Manager::Crm && cluster.nodes.len() == 2 && !cluster.has_quorum && can_reset
 }
 
 /// The owner has lost the clients' network, but its peer still receives its heartbeats.
