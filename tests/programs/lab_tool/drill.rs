@@ -211,6 +211,24 @@ fn ipmi_alone_does_not_cover_a_power_failure() {
 }
 
 #[test]
+fn a_takeover_may_take_as_long_as_the_priority_fencing_delay() {
+    let Some(host) = site("drill-priority", "crm on\n") else {
+        return;
+    };
+    let options = r#"<nvpair id="o2" name="priority-fencing-delay" value="30s"/></cluster_property_set>"#;
+    let priority = r#"<meta_attributes id="m"><nvpair id="m1" name="priority" value="1"/></meta_attributes>"#;
+    let cib = CIB
+        .replace("fence_ipmilan", "fence_virsh")
+        .replace("</cluster_property_set>", options)
+        .replace("</instance_attributes>", &format!("</instance_attributes>{priority}"));
+    host.write("cib.xml", &cib);
+    let report = drill(&host, "-c ha.d --cib cib.xml --only power");
+    assert_good(&report);
+    let owner = report.owner.as_ref().unwrap();
+    assert!(row(&report, &format!("{owner} loses power")).downtime_ms >= 30_000);
+}
+
+#[test]
 fn errors_name_the_file_and_start_no_lab() {
     let Some(host) = site("drill-errors", "") else { return };
     host.write("crm/ha.cf", &format!("{HA_CF}crm on\n"));

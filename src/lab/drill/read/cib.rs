@@ -5,10 +5,11 @@ mod agents;
 use super::networks::Networks;
 use super::{Draft, bytes_of};
 use crate::drill::blueprint::Content;
-use crate::drill::cluster::Manager;
+use crate::drill::cluster::{Fencing, Manager};
 use crate::site::{self, Service};
 use ha_conf::HaCf;
 use ha_crm_model::cib::{Cib, Element, Score, words, xml};
+use ha_crm_model::fencing::race;
 use std::io;
 use std::path::Path;
 use std::time::Duration;
@@ -44,6 +45,9 @@ pub(super) fn read(file: &Path, cf: &HaCf, draft: &mut Draft) -> io::Result<Netw
     let networks = draft.add_networks(cf, &mut addresses);
     let delay = agents::replace(resources, &networks, draft);
     draft.cluster.reaction += delay + DECISION;
+    if draft.cluster.fencing != Fencing::None {
+        draft.cluster.reaction += race::priority_delay(&cib).max(race::head_start(cf.keepalive));
+    }
     draft
         .blueprint
         .add("lib/crm/cib.xml", Content::Text(root.to_indented()));
