@@ -185,11 +185,7 @@ impl Cluster {
         let is_dispensable = self.site.nodes > 3 || self.site.nodes == 3 && self.site.rules.len() < 2;
         let dead = (0..self.site.nodes).find(|node| !self.world.powered.contains(node));
         self.boot_all_but(dead.filter(|_| is_dispensable && !self.site.has("shutdown-lock", "true")))?;
-        self.take(Step::Restore);
-        for node in 0..self.site.nodes {
-            self.take(Step::Standby(Who::Node(node), false));
-            self.take(Step::NodeMaintenance(Who::Node(node), false));
-        }
+        self.take(Step::RestoreAll);
         self.boot_all()?;
         if self.world.has_failures {
             self.check_status(false)?;

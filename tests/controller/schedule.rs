@@ -76,6 +76,8 @@ pub enum Step {
     DeleteState(Who),
     /// Loads the original configuration again.
     Restore,
+    /// The same, and ends every standby and node maintenance, all in one change.
+    RestoreAll,
     // The remaining steps are for sites with the quorum protocol.
     /// Like [`Step::Isolate`], but the node still reaches the witness.
     Split(Who),
@@ -189,7 +191,9 @@ impl Step {
             Crash(_) | Expire | KillLrmd(_) => Some(Disturbance::Resource),
             StallCrmd(..) | StallLrmd(..) | Move(..) | Unmove(_) | Cleanup | Refresh(_) | Standby(..)
             | NodeMaintenance(..) | Switch(..) | Disable(..) | ChangeParameter(_) | ChangeInstance(_) | Tune(_)
-            | Delete(_) | Restore | Unmanage(..) | DeleteNode(_) | DeleteState(_) => Some(Disturbance::Operator),
+            | Delete(_) | Restore | RestoreAll | Unmanage(..) | DeleteNode(_) | DeleteState(_) => {
+                Some(Disturbance::Operator)
+            }
             _ => Some(Disturbance::Membership),
         }
     }
@@ -396,31 +400,37 @@ impl Cluster {
         self.configure(|draft| draft.load(text, Mode::Update).is_ok());
     }
 
-    fn set_pair(&mut self, section: &str, owner: Element, set: &str, name: &str, value: &str) {
-        let id = format!("{}-{set}", owner.id());
-        let pair = Element::new("nvpair")
-            .with("id", format!("{id}-{name}"))
-            .with("name", name)
-            .with("value", value);
-        let xml = owner.holding(Element::new(set).with("id", id).holding(pair));
+    fn edit(&mut self, edit: Edit) {
         let node = self.console();
-        self.apply(
-            node,
-            vec![Edit::Modify {
-                section: section.to_owned(),
-                xml,
-                or_create: false,
-            }],
-        );
+        self.apply(node, vec![edit]);
     }
 
     fn set_node(&mut self, who: Who, name: &str, on: bool) {
-        let owner = Element::new("node").with("id", format!("uuid-{}", self.resolve(who)));
-        self.set_pair("nodes", owner, "instance_attributes", name, &on.to_string());
+        self.edit(node_attribute(self.resolve(who), name, on));
     }
 
     fn set_resource(&mut self, rsc: &str, set: &str, name: &str, value: &str) {
-        self.set_pair("resources", Element::new("primitive").with("id", rsc), set, name, value);
+        self.edit(pair(
+            "resources",
+            Element::new("primitive").with("id", rsc),
+            set,
+            name,
+            value,
+        ));
+    }
+
+    /// Loads the original configuration, with further edits in the same change.
+    fn restore(&mut self, further: Vec<Edit>) {
+        let node = self.console();
+        let Some(controller) = self.controller(node) else {
+            return;
+        };
+        let text = self.site.text();
+        let mut draft = Draft::new(controller.cib().clone());
+        if let Err(error) = draft.load(&text, Mode::Exact) {
+            panic!("{error:?} in\n{text}");
+        }
+        self.apply(node, [draft.edits(), further].concat());
     }
 
     /// Only a member is deleted. For any other node, this would be the operator's word that it is off.
@@ -602,15 +612,29 @@ impl Cluster {
             }
             Step::DeleteNode(who) => self.delete("nodes", "node", who),
             Step::DeleteState(who) => self.delete("status", "node_state", who),
-            Step::Restore => {
-                let text = self.site.text();
-                self.configure(|draft| {
-                    draft
-                        .load(&text, Mode::Exact)
-                        .map_err(|e| panic!("{e:?} in\n{text}"))
-                        .is_ok()
-                });
+            Step::Restore => self.restore(Vec::new()),
+            Step::RestoreAll => {
+                let release = |node| ["standby", "maintenance"].map(|name| node_attribute(node, name, false));
+                self.restore((0..self.site.nodes).flat_map(release).collect());
             }
         }
     }
+}
+
+fn pair(section: &str, owner: Element, set: &str, name: &str, value: &str) -> Edit {
+    let id = format!("{}-{set}", owner.id());
+    let pair = Element::new("nvpair")
+        .with("id", format!("{id}-{name}"))
+        .with("name", name)
+        .with("value", value);
+    Edit::Modify {
+        section: section.to_owned(),
+        xml: owner.holding(Element::new(set).with("id", id).holding(pair)),
+        or_create: false,
+    }
+}
+
+fn node_attribute(node: usize, name: &str, on: bool) -> Edit {
+    let owner = Element::new("node").with("id", format!("uuid-{node}"));
+    pair("nodes", owner, "instance_attributes", name, &on.to_string())
 }
