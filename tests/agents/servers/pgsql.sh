@@ -26,6 +26,12 @@ rows() { sql "select n from t"; }
 writable() { sql "set synchronous_commit = local; insert into t values (-1)"; }
 rejoin() { copy_of "$1"; install -d -o postgres /var/log/db/tmp; pg touch /var/log/db/tmp/rep_mode.conf /var/log/db/tmp/recovery.conf; }
 send() { timeout 1 /usr/lib/postgresql/15/bin/psql -h 10.77.0.160 -U postgres -c "insert into t values ($1)"; }
-crash() { read -r pid <$data/postmaster.pid; kill -9 "$pid" $(pgrep -P "$pid"); }
+crash() {
+	read -r pid <$data/postmaster.pid
+	children=$(pgrep -P "$pid")
+	kill -9 "$pid"
+	# A client's backend may have exited in the meantime.
+	for child in $children; do kill -9 "$child" || true; done
+}
 # The agent refuses to start a former master until its data has been replaced.
 repair() { rejoin "$1"; crm_resource --cleanup -r db -N "$(uname -n)"; }
