@@ -38,12 +38,16 @@ pub(super) fn extra_delay(cib: &Cib, input: &mut Input, node: &str, head_start: 
     let least = members.iter().map(|n| weights[*n]).min();
     let most = members.iter().map(|n| weights[*n]).max();
     let by_priority = priority_delay(cib);
-    let delay = if !by_priority.is_zero() && least != most {
-        (Some(weights[target]) == most).then_some(by_priority)
-    } else {
-        head_start.filter(|_| is_race(cib, input, &members))
-    };
-    delay.unwrap_or_default()
+    if !by_priority.is_zero() && least != most {
+        let is_most_important = Some(weights[target]) == most;
+        return if is_most_important { by_priority } else { Duration::ZERO };
+    }
+    if let Some(head_start) = head_start
+        && is_race(cib, input, &members)
+    {
+        return head_start;
+    }
+    Duration::ZERO
 }
 
 /// The total priority of the resources on each node.
