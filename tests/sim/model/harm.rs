@@ -190,7 +190,10 @@ impl Harm {
                 let is_intact = resources
                     .iter()
                     .all(|r| m.passes_check(r) || (is_paused && m.is_stopped_manually(r)));
-                !is_intact || world.has_removed(node, g)
+                // A reload adds one more resource to the last group.
+                let has_failing_addition =
+                    g + 1 == self.groups.len() && m.status_fails && m.occupied().any(|r| r.as_str() == "extra");
+                !is_intact || has_failing_addition || world.has_removed(node, g)
             }
             Cause::Sibling => config
                 .family(g)

@@ -41,7 +41,9 @@ impl Pause {
         if world.machines[node].is_stopped_manually(resource) && !harm.is_excused(world, node, resource) {
             return Err(format!("n{} starts {resource} although it is paused", node + 1));
         }
-        if self.failed.contains(&(node, resource.clone())) {
+        // A retry of the group would follow a stop. An address that is still there is only being announced or restored.
+        let is_kept = is_address(resource.as_str()) && world.machines[node].occupies(resource);
+        if !is_kept && self.failed.contains(&(node, resource.clone())) {
             return Err(format!("n{} retries {resource} although it is paused", node + 1));
         }
         Ok(())
