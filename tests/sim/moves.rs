@@ -103,3 +103,15 @@ fn a_group_that_waits_for_the_rest_of_its_set_is_not_started_here_again() {
         assert_eq!(sim.acquisitions(0), 2);
     }
 }
+
+#[test]
+fn a_takeover_on_an_unplugged_node_is_not_carried_out_when_its_cable_returns() {
+    let mut sim = settled(1, Config::slow(2));
+    sim.fault(Fault::Unplug(1));
+    run(&mut sim, 60_000);
+    sim.fault(Fault::Takeover(1, Set::ALL));
+    run(&mut sim, 600_000);
+    sim.fault(Fault::Plug(1));
+    run(&mut sim, 60_000);
+    assert_eq!(sim.serving("db"), [0]);
+}

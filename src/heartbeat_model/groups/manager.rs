@@ -3,7 +3,7 @@
 use super::announcer::{Announced, Announcer, Say};
 use super::cables::Cables;
 use super::cluster::{Cluster, GroupOrder, Phase};
-use super::contact::Contact;
+use super::contact::{Contact, CutOff};
 use super::cut_off::{self, IsolationPolicy};
 use super::duplicates::Duplicates;
 use super::fencing::Fencing;
@@ -237,6 +237,10 @@ impl Groups {
         inheritance::stop_leftovers(&mut self.cluster);
         if self.cluster.is_self_fencing() && self.cluster.phase == Phase::Serving {
             self.moves.cancel_all(&mut self.cluster, SELF_FENCING);
+        }
+        // A command must not take effect hours later, when the cable is plugged in again.
+        if let Some(cause @ CutOff::Unplugged) = self.contact.withdrawal() {
+            self.moves.cancel_all(&mut self.cluster, &cause.to_string());
         }
         self.quorum.obey(&mut self.cluster);
         match self.cluster.phase {
