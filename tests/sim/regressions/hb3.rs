@@ -500,3 +500,25 @@ fn our_groups_keep_running_while_our_shutdown_waits_for_a_long_release() {
         },
     );
 }
+
+/// That report names only its foreign groups, so we kept its local one too.
+#[test]
+fn a_peer_that_returns_with_the_report_of_a_takeover_still_has_its_local_groups() {
+    let config = Config {
+        auto_failback: "off",
+        ..with_slow_scripts(mixed())
+    };
+    check(
+        config,
+        |f| {
+            f.cut_one_way(0..120_000, OURS, HB3);
+            f.power_off(0..20_000, HB3);
+            let lost = f.within(50_500..53_000);
+            f.cut_one_way(lost..lost + DEADTIME + 500, HB3, OURS);
+        },
+        |h| {
+            let report = first(h.received(OURS, HB3), 0, |p| p.reports("mach_down"));
+            report.is_some_and(|at| h.has(OURS, SECOND, at))
+        },
+    );
+}

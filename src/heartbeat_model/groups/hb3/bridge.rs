@@ -103,6 +103,8 @@ enum Failback {
 pub struct Bridge {
     /// The sets that it holds, from its own point of view.
     set: Set,
+    /// What it held when it was declared dead, until it restarts or reports again. It may only have been cut off.
+    presumed_free: Set,
     /// The sets that we have released for it, and that it has not reported yet. It is starting their groups.
     given: Set,
     /// When `set` or its stability last changed.
@@ -124,10 +126,20 @@ pub struct Bridge {
 impl Bridge {
     pub fn note(&mut self, now: Instant, event: Event) {
         match event {
-            Event::Restarted => (self.gives_up, self.given, self.release) = (None, Set::NONE, None),
+            Event::Restarted => {
+                self.gives_up = None;
+                self.given = Set::NONE;
+                self.presumed_free = Set::NONE;
+                self.release = None;
+            }
             Event::Returned => self.gives_up = Some(now + GIVES_UP_WITHIN),
             Event::Died => (self.gives_up, self.release) = (None, None),
-            Event::Emptied => (self.set, self.given, self.gives_up) = (Set::NONE, Set::NONE, None),
+            Event::Emptied => {
+                self.presumed_free = self.presumed_free.with(self.set);
+                self.set = Set::NONE;
+                self.given = Set::NONE;
+                self.gives_up = None;
+            }
             Event::Starts => (self.gives_up, self.calm_since, self.startup) = (None, now, Startup::Announced),
             Event::Accepted(request) => {
                 let begins_by = now + BEGINS_WITHIN;
@@ -165,7 +177,9 @@ impl Bridge {
             Scope::Additional | Scope::Takeover if report.set != Set::NONE => had.with(report.set),
             Scope::Full | Scope::Additional | Scope::Takeover => report.set,
         };
+        let presumed_free = std::mem::take(&mut self.presumed_free);
         if report.scope == Scope::Takeover {
+            self.set = self.set.with(presumed_free);
             (self.has_all, self.took_over) = (true, report.number.max(self.took_over));
         }
         self.set.foreign |= report.number < self.took_over;
