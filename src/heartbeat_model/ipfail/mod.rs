@@ -25,7 +25,7 @@ const SETTLE_HEARTBEATS: u32 = 3;
 /// The minimum, because heartbeat 3.0.6 checks for dead ping nodes only about once a second, however short the
 /// keepalive.
 const SETTLE_LEAST: Duration = Duration::from_millis(1500);
-/// A move that did not happen is requested again after this time, which then doubles …
+/// A move that did not happen is requested again after this time. It doubles with each move that was undone …
 const ASK_AGAIN: Duration = Duration::from_secs(30);
 /// … up to this. The same limit applies to the failback delay for a node whose ping nodes flap.
 const LONGEST: Duration = Duration::from_secs(600);
@@ -108,6 +108,8 @@ pub struct Ipfail {
     failback_wait: Duration,
     ask_at: Instant,
     ask_again: Duration,
+    /// No move has begun since our last request. Repeating a refused request interrupts nothing.
+    awaits_move: bool,
     tell_at: Instant,
 }
 
@@ -128,6 +130,7 @@ impl Ipfail {
             failback_wait: settings.deadping,
             ask_at: Instant::default(),
             ask_again: ASK_AGAIN,
+            awaits_move: false,
             tell_at: Instant::NEVER,
         }
     }
@@ -173,6 +176,11 @@ impl Ipfail {
                 } else if !self.holds.foreign && self.relation == Relation::Better {
                     self.guests = true;
                 }
+                if moving && self.awaits_move {
+                    self.awaits_move = false;
+                    self.ask_at = now + self.ask_again;
+                    self.ask_again = (self.ask_again * 2).min(LONGEST);
+                }
                 self.holds = set;
                 self.moving = moving;
             }
@@ -210,6 +218,7 @@ impl Ipfail {
         self.since = now;
         self.ask_at = now;
         self.ask_again = ASK_AGAIN;
+        self.awaits_move = false;
         match relation {
             Relation::Worse => log::warn!(
                 "this node reaches fewer ping nodes than its peer ({} versus {}); its resources will fail over if this lasts for {} ms",
@@ -252,8 +261,8 @@ impl Ipfail {
             }
             Relation::Worse | Relation::Equal | Relation::Better | Relation::Unknown => return,
         }
-        self.ask_at = now + self.ask_again;
-        self.ask_again = (self.ask_again * 2).min(LONGEST);
+        self.ask_at = now + ASK_AGAIN;
+        self.awaits_move = true;
     }
 
     /// When `Timer` is next due.

@@ -201,8 +201,8 @@ fn a_partner_that_uses_only_hb3_messages_is_understood() {
     assert_eq!(ours.handle(at(3700), Event::Told(0)), [Action::TellWorse]);
 }
 
-#[test]
-fn a_move_that_does_not_happen_is_asked_for_less_and_less() {
+/// The seconds at which a node with the lower count asks for a move during one hour, if each request leads to `events`.
+fn times_of_requests(events: &[Event]) -> Vec<u64> {
     let mut ours = Ipfail::new(settings(false));
     let hold = Event::Holds {
         set: Set::ALL,
@@ -218,12 +218,28 @@ fn a_move_that_does_not_happen_is_asked_for_less_and_less() {
         now = ours.deadline();
         for action in ours.handle(now, Event::Timer) {
             match action {
-                Action::GiveUp(_) => asked.push(now.as_millis() / 1000),
+                Action::GiveUp(_) => {
+                    asked.push(now.as_millis() / 1000);
+                    for event in events {
+                        assert_eq!(ours.handle(now, *event), []);
+                    }
+                }
                 Action::Tell(_) => assert_eq!(ours.handle(now, Event::Worse), []),
                 Action::TellWorse | Action::TellEqual => panic!("{action:?}"),
             }
         }
     }
+    asked
+}
+
+#[test]
+fn a_refused_move_is_requested_regularly() {
+    assert_eq!(times_of_requests(&[])[..5], [3, 33, 63, 93, 123]);
+}
+
+#[test]
+fn a_move_that_is_undone_is_requested_less_and_less() {
+    let asked = times_of_requests(&[true, false].map(|moving| Event::Holds { set: Set::ALL, moving }));
     assert_eq!(asked[..5], [3, 33, 93, 213, 453]);
     assert!(asked.len() < 12, "{asked:?}");
 }
