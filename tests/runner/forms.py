@@ -147,6 +147,8 @@ def all_forms() -> list[Form]:
              [Test("sim", edits, {"SIM_FIRST": first, "SIM_COUNT": 1000}) for first in range(150, 20_150, 1000)]),
         Form("routine-edits", "20,000 schedules with small edits, pauses and dependent lines",
              [Test("sim", small_edits, {"SIM_FIRST": first, "SIM_COUNT": 2000}) for first in range(0, 20_000, 2000)]),
+        Form("separation", "5,000 schedules with named moves in a family with storage",
+             [Test("sim", "separation::named_moves_and_faults_start_no_service_without_its_storage", {"SIM_COUNT": 5000})]),
         Form("membership", "1,000 schedules for each membership test", seed_ranges("membership", "", 1000, 250)),
         Form("fencing", "10,000 membership schedules with fencing", seed_ranges("membership", fencing, 10_000, 2000)),
         Form("crm-operator", "20,000 crm schedules with a witness or quorum, and operator actions",

@@ -12,19 +12,23 @@ use ha_heartbeat_model::groups::maintenance::Verb;
 use ha_heartbeat_model::groups::{Set, by_name};
 
 const ONE_LINE: [GroupLine; 1] = [(0, &["10.0.0.1", "disk", "db"])];
-const TWO_LINES: [GroupLine; 2] = [(0, &["disk"]), (0, &["10.0.0.1", "db"])];
-const KNOWN_STORAGE: [GroupLine; 2] = [(0, &["Filesystem"]), (0, &["10.0.0.1", "db"])];
+pub const TWO_LINES: [GroupLine; 2] = [(0, &["disk"]), (0, &["10.0.0.1", "db"])];
+pub const KNOWN_STORAGE: [GroupLine; 2] = [(0, &["Filesystem"]), (0, &["10.0.0.1", "db"])];
 const MOUNT_OPTION: [&str; 2] = ["n1 disk::a\nn1 10.0.0.1 db\n", "n1 disk::a::noatime\nn1 10.0.0.1 db\n"];
 
-fn move_away(sim: &mut Sim, name: &str) {
-    let message = Message::new(by_name::MOVE)
-        .with(fields::INFO, "standby")
-        .with(fields::RSC_HOLD, "all")
-        .with(by_name::GROUPS, name);
-    sim.event(0, Event::Local { message });
+pub fn move_away(sim: &mut Sim, name: &str) {
+    move_by_name(sim, 0, "standby", name);
 }
 
-fn config(groups: &[GroupLine]) -> Config {
+pub fn move_by_name(sim: &mut Sim, node: usize, direction: &str, name: &str) {
+    let message = Message::new(by_name::MOVE)
+        .with(fields::INFO, direction)
+        .with(fields::RSC_HOLD, "all")
+        .with(by_name::GROUPS, name);
+    sim.event(node, Event::Local { message });
+}
+
+pub fn config(groups: &[GroupLine]) -> Config {
     Config {
         groups: groups.to_vec(),
         strict: true,
@@ -33,14 +37,14 @@ fn config(groups: &[GroupLine]) -> Config {
     }
 }
 
-fn set_unstartable(sim: &mut Sim, resource: Option<&str>) {
+pub fn set_unstartable(sim: &mut Sim, resource: Option<&str>) {
     for node in 0..2 {
         sim.set_unstartable(node, resource);
     }
 }
 
 #[track_caller]
-fn expect_together(sim: &mut Sim, seconds: u64, storage: &str) {
+pub fn expect_together(sim: &mut Sim, seconds: u64, storage: &str) {
     run(sim, seconds * 1000);
     let nodes = sim.serving(storage);
     assert_eq!(nodes.len(), 1, "{}", sim.report(storage));
@@ -330,7 +334,7 @@ fn a_rolling_restart_starts_no_paused_group_that_is_down_even_if_it_renames_the_
     }
 }
 
-fn with_files(nodes: usize, files: &[&str]) -> Sim {
+pub fn with_files(nodes: usize, files: &[&str]) -> Sim {
     let files = files.iter().map(|file| (*file).to_owned()).collect();
     let mut sim = Sim::started(
         1,

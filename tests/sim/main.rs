@@ -31,6 +31,7 @@ mod routine_edits;
 mod scale;
 mod scenarios;
 mod seeds;
+mod separation;
 mod siblings;
 mod stalls;
 mod strays;

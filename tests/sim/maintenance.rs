@@ -457,3 +457,40 @@ fn a_resume_first_stops_what_was_started_manually_while_the_group_was_down() {
         assert_eq!(sim.serving("db").len(), 1);
     }
 }
+
+#[test]
+fn a_node_without_its_ping_node_gives_up_its_group_soon_after_a_long_standby_of_its_peer() {
+    let config = Config {
+        ping: true,
+        ipfail: true,
+        ..config(2)
+    };
+    let mut sim = settled(1, config);
+    sim.fault(Fault::EnterStandby { by: 1, node: 1 });
+    sim.fault(Fault::PingLoss { node: 0, loss: 100 });
+    expect(&mut sim, 1000, "web", &[0]);
+    sim.fault(Fault::LeaveStandby { by: 1, node: 1 });
+    expect(&mut sim, 35, "web", &[1]);
+}
+
+#[test]
+fn a_node_in_standby_starts_the_missing_line_of_a_family_that_cannot_leave() {
+    let config = Config {
+        auto_failback: "off",
+        groups: vec![(0, &["web"]), (0, &["db"])],
+        ..config(2)
+    };
+    let mut sim = settled(1, config);
+    sim.set_unstartable(1, Some("web"));
+    sim.fault(Fault::Takeover(1, Set::ALL));
+    expect(&mut sim, 30, "web", &[0]);
+    sim.fault(Fault::Move {
+        node: 1,
+        group: 1,
+        takes: true,
+    });
+    sim.fault(Fault::EnterStandby { by: 0, node: 0 });
+    expect(&mut sim, 30, "db", &[1]);
+    sim.fault(Fault::PowerOff(1));
+    expect(&mut sim, 15, "db", &[0]);
+}

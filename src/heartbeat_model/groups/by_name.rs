@@ -8,7 +8,7 @@ use super::group::Group;
 use super::hb3::Ability;
 use super::moves::{Progress, Request, names, refusal};
 use super::turns::Ordering;
-use super::{candidates, siblings};
+use super::{candidates, siblings, storage};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::json::{Json, object};
 use ha_base::msg::Message;
@@ -86,7 +86,7 @@ fn find(cluster: &Cluster, words: &str) -> Result<Vec<ResourceName>, String> {
 fn with_storage(cluster: &Cluster, key: &ResourceName) -> Vec<ResourceName> {
     if let Some(group) = cluster.group(key).filter(|group| group.spec.has_service()) {
         let family = siblings::family_of(cluster, group);
-        let lines = siblings::members(cluster, &family).skip_while(|line| line.final_storage().is_none());
+        let lines = storage::bound_lines(cluster, &family);
         let keys: Vec<ResourceName> = lines.map(|line| line.key().clone()).collect();
         if keys.contains(key) {
             return keys;

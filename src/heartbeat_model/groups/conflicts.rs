@@ -2,26 +2,66 @@
 
 use super::cluster::Cluster;
 use super::contact::Contact;
+use super::group::Group;
 use super::hb3::{self, Ability, Event, Stance};
-use super::peer::{ClaimState, Hears};
-use super::{place, replication, siblings, split_brain};
+use super::peer::{Claim, ClaimState, Hears, Peer};
+use super::{common_settings, files, place, replication, siblings, split_brain};
 use ha_base::problem::IN_STATE;
-use ha_conf::AutoFailback;
+use ha_conf::{AutoFailback, ResourceSpec};
+
+/// Whether the claimant has the line, and is not giving it up.
+fn is_kept(claim: &Claim) -> bool {
+    claim.holds() && claim.state != ClaimState::Stopping
+}
+
+/// The line whose claims decide a conflict. The group may rely on the earlier lines of its family, so it stays with the
+/// first storage that either node keeps, or else with the first service.
+fn deciding_line<'a>(cluster: &'a Cluster, peer: &Peer, group: &'a Group) -> &'a Group {
+    let is_blocked = peer
+        .claims
+        .get(group.key())
+        .is_some_and(|claim| claim.state == ClaimState::Blocked);
+    let has_same_rule = common_settings::places_families(peer) && !files::has_other_file(cluster, peer);
+    if is_blocked || !has_same_rule || !group.takes_turns() {
+        return group;
+    }
+    let family = siblings::family_of(cluster, group);
+    let mut kept = family
+        .iter()
+        .map(|i| &cluster.groups[*i])
+        .take_while(|line| line.spec.line <= group.spec.line)
+        .filter(|line| line.claim().iter().chain(peer.claims.get(line.key())).any(is_kept));
+    let has_storage = |line: &&Group| line.spec.resources.iter().any(ResourceSpec::is_storage);
+    let storage = kept.clone().find(has_storage);
+    storage
+        .or_else(|| kept.find(|line| line.spec.has_service()))
+        .unwrap_or(group)
+}
+
+fn peer_keeps(cluster: &Cluster, peer: &Peer, line: &Group) -> bool {
+    let Some(theirs) = peer.claims.get(line.key()).filter(|claim| is_kept(claim)) else {
+        return false;
+    };
+    let Some(mine) = line.claim().filter(is_kept) else {
+        return true;
+    };
+    let fails_back = cluster.mode != AutoFailback::Off && !replication::is_preferred_suspect(cluster, peer, line);
+    *place::keeper(&line.spec.node, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
+}
 
 /// Stops each group that another node also claims and is entitled to keep.
 pub(super) fn resolve(cluster: &mut Cluster, contact: &Contact) {
     let (mut overlaps, is_withdrawn) = (Vec::new(), contact.withdrawal().is_some());
-    let fails_back = cluster.mode != AutoFailback::Off;
     let mut lost = Vec::new();
     let mut is_repeat_useful = false;
     let is_enforced = cluster.standing.is_some();
     let heard_by_no_peer = cluster.peers.values().all(|p| !p.alive || p.hears != Hears::Us);
     for i in 0..cluster.groups.len() {
-        let Some(mine) = cluster.groups[i].claim().filter(|_| cluster.groups[i].is_wanted_here()) else {
+        if !cluster.groups[i].is_wanted_here() {
             cluster.groups[i].place.contested &= !cluster.groups[i].is_stopped();
             continue;
-        };
-        let (key, preferred) = (cluster.groups[i].key(), &cluster.groups[i].spec.node);
+        }
+        let key = cluster.groups[i].key();
         let mut contested = false;
         let mut lost_to = None;
         let mut unheard = false;
@@ -53,11 +93,7 @@ pub(super) fn resolve(cluster: &mut Cluster, contact: &Contact) {
             let it_keeps = match peer.dialect.stance() {
                 Stance::Keeps => true,
                 Stance::Releases => false,
-                Stance::Negotiates => {
-                    let fails_back =
-                        fails_back && !replication::is_preferred_suspect(cluster, peer, &cluster.groups[i]);
-                    *place::keeper(preferred, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
-                }
+                Stance::Negotiates => peer_keeps(cluster, peer, deciding_line(cluster, peer, &cluster.groups[i])),
             };
             if (cannot_know || it_keeps) && theirs.state != ClaimState::Stopping {
                 lost_to = Some(peer.name.clone());

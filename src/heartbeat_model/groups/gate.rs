@@ -11,7 +11,7 @@ use super::inquiry::Probe;
 use super::manager::Groups;
 use super::peer::{ClaimState, Hears, Peer};
 use super::placement::{self, Candidate};
-use super::{failover, files, replication, siblings, turns};
+use super::{failover, files, replication, siblings, storage, turns};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::status::drbd::Bar;
 use ha_conf::AutoFailback;
@@ -40,7 +40,7 @@ const X: bool = true;
 const O: bool = false;
 
 #[rustfmt::skip]
-const RULES: [(Rule, [bool; 6]); 23] = [
+const RULES: [(Rule, [bool; 6]); 24] = [
     //                Orphan  Handover  Manual  Extend  Restore  Script
     (other_owner,     [X,     X,        X,      O,      O,       O]),
     (not_serving,     [X,     X,        X,      X,      X,       O]),
@@ -62,6 +62,7 @@ const RULES: [(Rule, [bool; 6]); 23] = [
     (failed_here,     [O,     X,        O,      O,      O,       O]),
     (in_transit,      [X,     O,        O,      O,      O,       O]),
     (other_candidate, [X,     O,        O,      O,      O,       O]),
+    (distant_storage, [X,     X,        X,      O,      O,       X]),
     (retry_pause,     [X,     O,        O,      O,      O,       O]),
     (siblings_away,   [X,     O,        O,      O,      O,       O]),
     (address_probe,   [X,     O,        O,      O,      O,       O]),
@@ -236,10 +237,14 @@ fn not_serving(groups: &Groups, _: &Group) -> Option<Obstacle> {
     }
 }
 
-/// A group that this node already claims is started, and is then handed over.
+/// A group that this node already claims is started, and is then handed over. So is a line whose family is still here,
+/// because no other node would start it.
 fn in_standby(groups: &Groups, group: &Group) -> Option<Obstacle> {
     let is_claimed = group.is_leftover() || group.place.is_reserved_for(&groups.cluster.me);
-    if groups.cluster.is_in_standby && !is_claimed {
+    if !groups.cluster.is_in_standby || is_claimed {
+        return None;
+    }
+    if group.has_failed() || !failover::has_siblings_here(&groups.cluster, group) {
         return Some(Obstacle::Standby);
     }
     None
@@ -398,6 +403,15 @@ fn other_candidate(groups: &Groups, group: &Group) -> Option<Obstacle> {
         }
         _ => Some(Obstacle::OtherCandidate(node.clone())),
     }
+}
+
+/// A group that this node claims may still check what is running, and restore its addresses.
+fn distant_storage(groups: &Groups, group: &Group) -> Option<Obstacle> {
+    if !group.is_stopped() && !group.needs_earlier_lines() {
+        return None;
+    }
+    let line = storage::distant_line(&groups.cluster, group)?;
+    Some(Obstacle::EarlierLine(line.key().clone()))
 }
 
 /// Only the candidate knows when its retry is due.

@@ -20,7 +20,7 @@
 //! * `cluster`: the groups, the peers and the orders; `pace`, `clock`: when they are evaluated
 //! * `group`: one group, with its resources and its goal; `failures`, `place`, `peer`: what is known about it elsewhere
 //! * `scripts`, `task`: the orders that the master carries out; `shared`: resources in several groups
-//! * `siblings`: groups with the same preferred node; `turns`: the order of their scripts
+//! * `siblings`: groups with the same preferred node; `turns`: the order of their scripts; `storage`: their disks
 //! * `gate`: whether a resource may be started now; `placement`: which node starts it
 //! * `candidates`: which node is given a group; `failover`: moving the family of a line that has failed
 //! * `orphans`, `conflicts`: groups with no owner or with two; `ended`: groups that have reached their goal
@@ -109,6 +109,7 @@ mod shutdown;
 mod siblings;
 mod split_brain;
 mod starts;
+mod storage;
 pub mod strays;
 pub mod task;
 pub mod tickle;

@@ -12,6 +12,7 @@ use super::fitness::Fitness;
 use super::group::Group;
 use super::hb3::{self, Ability};
 use super::peer::{Claim, ClaimState, Peer};
+use super::storage::Weight;
 use super::{place, readiness, replication, siblings};
 use ha_base::ids::NodeName;
 use ha_base::sorted;
@@ -147,9 +148,9 @@ fn claims<'a>(cluster: &'a Cluster, line: &'a Group) -> impl Iterator<Item = (&'
         .filter(|(_, claim)| claim.state != ClaimState::Failed)
 }
 
-/// The node with the first line that is held, if there is one.
+/// The node with the first of the weightiest lines that are held, if there is one.
 fn host(cluster: &Cluster, lines: &[&Group]) -> Option<Candidate> {
-    let mut host = None;
+    let mut host: Option<(Weight, &NodeName)> = None;
     for line in lines {
         let mut holder = None;
         let mut is_moving = false;
@@ -168,9 +169,13 @@ fn host(cluster: &Cluster, lines: &[&Group]) -> Option<Candidate> {
         if holder.is_none() && (is_moving || is_in_transit(cluster, line)) {
             return Some(Candidate::Undecided);
         }
-        host = host.or(holder);
+        if let Some(node) = holder
+            && host.is_none_or(|(weight, _)| weight < Weight::of(line))
+        {
+            host = Some((Weight::of(line), node));
+        }
     }
-    host.cloned().map(Candidate::Node)
+    host.map(|(_, node)| Candidate::Node(node.clone()))
 }
 
 /// What a node's claims say about lines that it does not hold.

@@ -14,10 +14,12 @@ use super::moves::{Moves, names};
 use super::peer::{Hears, Peer};
 use super::place::{MOVING_FOR, NextOwner};
 use super::replication;
+use super::storage::Weight;
 use super::turns::Ordering;
 use ha_base::ids::NodeName;
 use ha_base::sorted::{self, Map};
 use ha_base::status::Notice;
+use std::cmp::Reverse;
 use std::rc::Rc;
 
 /// The positions of a family's groups, in the order of haresources.
@@ -205,14 +207,14 @@ fn host<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
         NextOwner::WithSiblings => None,
         NextOwner::ThisNode => return None,
     };
-    for sibling in members(cluster, &family_of(cluster, group)) {
+    let holder_of = |line: &Group| cluster.peers.values().find(|p| p.alive && p.holds(line.key()));
+    let family = family_of(cluster, group);
+    let held = members(cluster, &family).filter(|line| !line.is_stopped() || holder_of(line).is_some());
+    if let Some(sibling) = held.min_by_key(|line| Reverse(Weight::of(line))) {
         if !sibling.is_stopped() {
             return None;
         }
-        if let Some(holder) = cluster.peers.values().find(|p| p.alive && p.holds(sibling.key())) {
-            host = Some(holder);
-            break;
-        }
+        host = holder_of(sibling);
     }
     host.filter(|p| p.can_serve() && p.hears == Hears::Us && p.can(Ability::ReadClaims) && !group.is_leftover())
 }

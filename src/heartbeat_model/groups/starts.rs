@@ -11,7 +11,7 @@ use super::orphans::{LEFT_RUNNING, why_orphan};
 use super::replication::survey::Deferred;
 use super::scripts::was_kept_from_running;
 use super::turns::{self, Ordering, Turns};
-use super::{ended, failover, maintenance, placement, reload, repair, siblings};
+use super::{ended, failover, maintenance, placement, reload, repair, siblings, storage};
 use ha_base::ids::JobId;
 use ha_base::time::Now;
 use ha_scripts::job::{Exit, Outcome, Verb};
@@ -89,6 +89,7 @@ impl Groups {
                 }
             }
         }
+        storage::release_stranded_lines(&mut self.cluster);
         self.inquiries.put_question(&mut self.cluster);
     }
 

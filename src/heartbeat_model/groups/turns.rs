@@ -96,7 +96,7 @@ fn is_postponed(groups: &Groups, line: &Group) -> bool {
     }
     !matches!(
         obstacle(groups, line),
-        Some(Obstacle::HeldBy(_) | Obstacle::OtherCandidate(_) | Obstacle::Standby)
+        Some(Obstacle::HeldBy(_) | Obstacle::OtherCandidate(_))
     )
 }
 

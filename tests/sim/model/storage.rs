@@ -2,7 +2,8 @@
 //!
 //! The script `disk` is storage. The services that follow it need it, both on its line and on the later lines with the
 //! same preferred node. The daemon cannot know that this script is storage, so a later line may start without it if its
-//! line has failed on that node, or if a command has named a line.
+//! line has failed on that node, or has failed and is paused, or if a command has named a line. None of that applies to
+//! [`KNOWN_DISK`].
 
 use super::evidence::{Check, Evidence};
 use super::machine::{Machine, script_of};
@@ -70,6 +71,14 @@ fn was_without_disk(config: &Config, variant: usize, service: &str) -> bool {
     earlier.any(|(old, file)| file.contains(script_of(service)) && need(config, old, service).is_none())
 }
 
+/// Whether the node holds the resource in a group that its file no longer has.
+fn is_on_removed_line(config: &Config, machine: &Machine, resource: &str) -> bool {
+    let file = config.haresources(machine.variant);
+    let is_key = |name: &ResourceName| file.lines().any(|line| line.split(' ').nth(1) == Some(name.as_str()));
+    let mut groups = machine.held.iter().map(|group| &group.resources);
+    groups.any(|group| group.iter().any(|r| r.as_str() == resource) && !is_key(&group[0]))
+}
+
 fn running(machine: &Machine) -> impl Iterator<Item = &str> {
     machine
         .occupied()
@@ -132,7 +141,12 @@ impl Storage {
             && machine
                 .occupied()
                 .any(|name| is_storage(name.as_str()) && is_idle(name));
-        need == Need::EarlierLine && (self.may_separate || has_crashed || self.failed_on.contains(&node))
+        let is_known = world.config.haresources(machine.variant).contains(KNOWN_DISK);
+        let disk = DISK.parse().expect("a resource of ours");
+        let is_kept_down =
+            !self.failed_on.is_empty() && world.is_paused(node, &disk) && !world.machines.iter().any(|m| m.runs(&disk));
+        let has_failed = self.failed_on.contains(&node) || is_kept_down;
+        need == Need::EarlierLine && ((self.may_separate && !is_known) || has_crashed || has_failed)
     }
 
     pub fn allow_separation(&mut self) {
@@ -161,7 +175,9 @@ impl Storage {
             if has_disk {
                 self.users.contains(&(node, script_of(service).to_owned()))
             } else {
-                need_of(service).is_some()
+                let follows_old_file = is_on_removed_line(world.config, machine, name)
+                    && was_without_disk(world.config, machine.variant, service);
+                need_of(service).is_some() && !follows_old_file
             }
         };
         if changes_disk && let Some(service) = running(machine).find(is_endangered) {

@@ -69,12 +69,21 @@ impl Request {
         }
     }
 
-    /// Divides the groups into lists that go to one node each. Named groups move singly.
+    /// Divides the groups into lists that go to one node each. Named groups move singly, unless storage binds them.
     pub fn lists<'a>(&self, cluster: &'a Cluster, is_moved: impl Fn(&Group) -> bool) -> Vec<Vec<&'a Group>> {
-        match self.named {
-            Some(_) => cluster.groups.iter().filter(|g| is_moved(g)).map(|g| vec![g]).collect(),
-            None => siblings::together(cluster, is_moved),
+        let families = siblings::together(cluster, is_moved);
+        if self.named.is_none() {
+            return families;
         }
+        let mut lists = Vec::new();
+        for lines in families {
+            let single = lines.iter().take_while(|line| line.final_storage().is_none()).count();
+            lists.extend(lines[..single].iter().map(|line| vec![*line]));
+            if single < lines.len() {
+                lists.push(lines[single..].to_vec());
+            }
+        }
+        lists
     }
 
     /// Why this node does not take a group that another node is serving, if it is less fit than that node.

@@ -1,0 +1,197 @@
+//! A database stays with its storage when a command, an edit or a split brain has divided its family.
+
+use crate::dependencies::{
+    KNOWN_STORAGE, TWO_LINES, config, expect_together, move_away, move_by_name, set_unstartable, with_files,
+};
+use crate::edits::judge_seeds;
+use crate::model::plan::{GroupLine, MONITORS, Victim};
+use crate::model::{Config, Fault, Sim};
+use crate::retries::expect;
+use crate::unheard::{run, settled};
+use ha_base::time::Duration;
+use ha_heartbeat_model::groups::Set;
+use ha_heartbeat_model::messaging::random::Random;
+
+/// The second node has the older claim of the database, but its disk was still reserved by the frozen node.
+#[test]
+fn after_a_split_brain_the_node_with_the_disk_keeps_the_database() {
+    let config = Config {
+        auto_failback: "off",
+        strict: false,
+        ..config(&TWO_LINES)
+    };
+    let mut sim = settled(1, config);
+    sim.set_unstartable(1, Some("disk"));
+    sim.fault(Fault::Freeze(0));
+    run(&mut sim, 200_000);
+    assert!(sim.has_copy(1, "db"));
+    sim.fault(Fault::Thaw(0));
+    for _ in 0..300 {
+        run(&mut sim, 100);
+        assert!(sim.has_copy(0, "db"), "{}", sim.report("the database was stopped"));
+    }
+    expect_together(&mut sim, 0, "disk");
+}
+
+#[test]
+fn a_node_whose_master_has_hung_during_a_takeover_keeps_no_database_without_its_disk() {
+    let layouts: [&[GroupLine]; 2] = [
+        &[(0, &["10.0.0.1", "disk"]), (0, &["10.0.0.2", "db"])],
+        &[(0, &["10.0.0.1", "Filesystem"]), (0, &["10.0.0.2", "db"])],
+    ];
+    for lines in layouts {
+        let config = Config {
+            auto_failback: "off",
+            strict: false,
+            ..config(lines)
+        };
+        let mut sim = settled(1, config);
+        sim.fault(Fault::MasterStalls(1));
+        sim.fault(Fault::Freeze(0));
+        run(&mut sim, 26_000);
+        sim.fault(Fault::Thaw(0));
+        run(&mut sim, 2000);
+        sim.fault(Fault::MasterResumes(1));
+        expect_together(&mut sim, 30, lines[0].1[1]);
+    }
+}
+
+#[test]
+fn a_new_database_starts_beside_its_storage_if_the_first_line_has_been_moved_away() {
+    for first in ["10.0.0.1", "web"] {
+        let old = format!("n1 {first}\nn1 Filesystem\n");
+        let mut sim = with_files(2, &[&old, &format!("{old}n1 db\n")]);
+        move_away(&mut sim, first);
+        expect(&mut sim, 10, first, &[1]);
+        sim.fault(Fault::Reload(1));
+        expect_together(&mut sim, 30, "Filesystem");
+    }
+}
+
+#[test]
+fn a_database_is_retried_beside_its_storage_if_the_first_line_has_been_moved_away() {
+    let lines: [GroupLine; 3] = [(0, &["10.0.0.1"]), (0, &["Filesystem"]), (0, &["db"])];
+    let config = Config {
+        auto_failback: "off",
+        ..config(&lines)
+    };
+    let mut sim = Sim::started(1, config);
+    set_unstartable(&mut sim, Some("db"));
+    run(&mut sim, 200_000);
+    let node = sim.serving("Filesystem")[0];
+    move_by_name(&mut sim, node, "standby", "10.0.0.1");
+    expect(&mut sim, 10, "10.0.0.1", &[1 - node]);
+    set_unstartable(&mut sim, None);
+    expect_together(&mut sim, 400, "Filesystem");
+}
+
+#[test]
+fn a_named_move_takes_storage_only_to_a_node_that_can_run_its_database() {
+    for (nodes, expected) in [(2, 0), (3, 2)] {
+        let config = Config {
+            nodes,
+            ..config(&KNOWN_STORAGE)
+        };
+        let mut sim = settled(1, config);
+        sim.set_unstartable(1, Some("db"));
+        sim.fault(Fault::Takeover(1, Set::ALL));
+        expect(&mut sim, 60, "db", &[0]);
+        move_away(&mut sim, "db");
+        for _ in 0..300 {
+            run(&mut sim, 100);
+            assert!(
+                !sim.has_copy(1, "Filesystem"),
+                "{}",
+                sim.report("the storage has left its database")
+            );
+        }
+        expect(&mut sim, 0, "Filesystem", &[expected]);
+        expect(&mut sim, 0, "db", &[expected]);
+    }
+}
+
+#[test]
+fn a_database_that_an_edit_has_put_behind_distant_storage_moves_there_for_its_restart() {
+    let files = [
+        "n1 Filesystem\nn2 10.0.0.1 db::old\n",
+        "n1 Filesystem\nn1 10.0.0.1 db::new\n",
+    ];
+    let config = Config {
+        auto_failback: "off",
+        files: files.map(str::to_owned).to_vec(),
+        ..config(&[])
+    };
+    let mut sim = Sim::started(1, config);
+    expect(&mut sim, 30, "db::old", &[1]);
+    sim.fault(Fault::Reload(1));
+    expect(&mut sim, 30, "db::new", &[0]);
+}
+
+const FAMILY: &str = "n1 10.0.0.1\nn1 web\nn1 Filesystem\nn1 10.0.0.2 db\nn1 10.0.0.3\nn1 mail\n";
+const NAMES: [&str; 6] = ["10.0.0.1", "web", "Filesystem", "db", "10.0.0.3", "mail"];
+
+fn random_step(sim: &mut Sim, random: &mut Random) -> Result<(), String> {
+    let node = random.below(sim.config.nodes as u64) as usize;
+    let name = NAMES[random.below(NAMES.len() as u64) as usize];
+    let longest = [2000, 40_000][random.below(2) as usize];
+    let duration = Duration::from_millis(random.below(longest));
+    let mut repair = Fault::Start(node);
+    match random.below(12) {
+        0..=2 => move_by_name(sim, node, "standby", name),
+        3..=5 => move_by_name(sim, node, "takeover", name),
+        6 => sim.set_unstartable(node, Some(name)),
+        7 => sim.fault(Fault::Standby(node, Set::ALL)),
+        8 => sim.fault(Fault::PowerOff(node)),
+        9 => sim.fault(Fault::Stop(node)),
+        10 => sim.fault(Fault::Kill {
+            node,
+            victim: Victim::Core,
+            steps: 0,
+        }),
+        _ => {
+            sim.fault(Fault::EnterStandby { by: node, node });
+            repair = Fault::LeaveStandby { by: node, node };
+        }
+    }
+    sim.run_for(duration)?;
+    sim.fault(repair);
+    Ok(())
+}
+
+fn disturb_and_repair(sim: &mut Sim, random: &mut Random) -> Result<(), String> {
+    sim.run_for(Duration::from_secs(30))?;
+    for _ in 0..12 {
+        random_step(sim, random)?;
+    }
+    sim.run_for(Duration::from_secs(40))?;
+    for node in 0..sim.config.nodes {
+        sim.set_unstartable(node, None);
+        sim.fault(Fault::Start(node));
+        sim.run_for(Duration::from_secs(5))?;
+        sim.fault(Fault::LeaveStandby { by: node, node });
+    }
+    sim.fault(Fault::ClearFailures);
+    sim.run_for(Duration::from_secs(60))?;
+    match NAMES.iter().find(|name| sim.serving(name).len() != 1) {
+        Some(name) => Err(sim.report(&format!("{name} is not running"))),
+        None => Ok(()),
+    }
+}
+
+#[test]
+fn named_moves_and_faults_start_no_service_without_its_storage() {
+    judge_seeds("separation", 100, |seed| {
+        let mut random = Random::new(seed);
+        let config = Config {
+            auto_failback: ["on", "off"][random.below(2) as usize],
+            monitors: ["", MONITORS][random.below(2) as usize],
+            groups: Vec::new(),
+            files: vec![FAMILY.to_owned()],
+            script: (Duration::from_millis(5), Duration::from_millis(600)),
+            ..Config::slow(2 + seed as usize % 2)
+        };
+        let mut sim = Sim::started(seed, config);
+        let result = disturb_and_repair(&mut sim, &mut random);
+        (sim, result)
+    });
+}
