@@ -135,11 +135,6 @@ fn a_node_that_is_isolated_during_the_shutdown_of_another_keeps_its_locks() {
     for has_fencing in ["true", "false"] {
         let site = Site::new(4)
             .with_properties(&[("shutdown-lock", "true"), ("stonith-enabled", has_fencing)])
-            // The isolated node would add these, and its CIB would then be the newest.
-            .with_properties(&[
-                ("dc-version", env!("CARGO_PKG_VERSION")),
-                ("cluster-infrastructure", "Heartbeat"),
-            ])
             .with_resources(&[("fs", "restart", "")])
             .with_preferences(&[("fs", 0, 100)]);
         let mut cluster = after(&site, 1, &[]);

@@ -50,7 +50,7 @@ impl Planning {
     }
 }
 
-fn ignores_quorum(cib: &Cib) -> bool {
+pub(super) fn ignores_quorum(cib: &Cib) -> bool {
     cib.property("no-quorum-policy")
         .is_some_and(|policy| policy.eq_ignore_ascii_case("ignore"))
 }
@@ -128,13 +128,16 @@ impl Controller {
         if self.planning.is_view_expected {
             return;
         }
-        if !self.membership.is_dc() || self.planning.dc.is_some() {
-            return self.abort_transition("the partition has changed");
+        if self.membership.is_dc() && self.planning.dc.is_none() {
+            log::info!("node {} is the DC", self.me);
+            let term = u128::from(self.planning.seed) << 64 | u128::from(self.next_id());
+            self.planning.dc = Some(Dc::new(self.now.mono, uuid_text(&term.to_be_bytes()), self.cib()));
+        } else {
+            self.abort_transition("the partition has changed");
         }
-        log::info!("node {} is the DC", self.me);
-        let term = u128::from(self.planning.seed) << 64 | u128::from(self.next_id());
-        self.planning.dc = Some(Dc::new(self.now.mono, uuid_text(&term.to_be_bytes()), self.cib()));
-        self.write_properties();
+        if self.membership.is_dc() {
+            self.write_properties();
+        }
     }
 
     fn has_fencing(&self) -> bool {

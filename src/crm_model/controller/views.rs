@@ -1,6 +1,7 @@
 //! The output of the membership: changes of the view and of the CIB.
 
 use super::changes::{Submitter, node_id};
+use super::planning::ignores_quorum;
 use super::{Action, Controller};
 use crate::alerts::Alert;
 use crate::cib::{Cib, Edit, Element, Reach, words};
@@ -76,12 +77,19 @@ impl Controller {
 
     /// Writes the properties in which the cluster describes itself.
     pub(super) fn write_properties(&mut self) {
-        let mut wanted = vec![
-            ("dc-version", env!("CARGO_PKG_VERSION")),
-            ("cluster-infrastructure", INFRASTRUCTURE),
-        ];
         let cib = self.membership.cib();
-        if self.quorum.protection.mode().is_some() {
+        // An edit by an isolated node would make its CIB the newest, and the other nodes' record of clean shutdowns would be
+        // lost. Such a node writes only what the tools need to know about the quorum protocol.
+        let is_in_charge = self.membership.has_quorum() || ignores_quorum(cib);
+        let is_protected = self.quorum.protection.mode().is_some();
+        let mut wanted = Vec::new();
+        if is_in_charge {
+            wanted.push(("dc-version", env!("CARGO_PKG_VERSION")));
+        }
+        if is_in_charge || is_protected {
+            wanted.push(("cluster-infrastructure", INFRASTRUCTURE));
+        }
+        if is_protected {
             wanted.push(("have-watchdog", "true"));
         } else if claims_watchdog(cib) {
             wanted.push(("have-watchdog", "false"));
