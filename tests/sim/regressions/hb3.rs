@@ -522,3 +522,27 @@ fn a_peer_that_returns_with_the_report_of_a_takeover_still_has_its_local_groups(
         },
     );
 }
+
+/// Its first report after the partition says that it holds nothing, although its stop scripts have only just begun.
+#[test]
+fn a_standby_that_was_unplugged_waits_until_the_peer_has_stopped_its_groups() {
+    let config = Config {
+        groups: vec![(HB3, &[DB, "disk", "db"])],
+        auto_failback: "off",
+        ..with_slow_scripts(mixed())
+    };
+    check(
+        config,
+        |f| {
+            f.at(0, Fault::Unplug(OURS));
+            f.some_time(30_000..400_000, Fault::Plug(OURS));
+        },
+        |h| {
+            for at in h.scripts(OURS, DB, Verb::Start) {
+                assert!(!h.has(HB3, DB, at), "the peer still has the group");
+            }
+            let report = h.received(OURS, HB3).find(|p| p.is("resource"));
+            report.is_some_and(|p| p.reports("shutdown"))
+        },
+    );
+}

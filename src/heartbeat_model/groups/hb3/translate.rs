@@ -45,9 +45,17 @@ pub fn hear(cluster: &mut Cluster, from: &NodeName, number: (Generation, Seq), m
             if scope != Scope::Takeover {
                 peer.newest = number;
             }
+            peer.leaving = info == Some("shutdown");
+            if peer.leaving && !peer.has_reported {
+                // It reports `none` before it runs its stop scripts, and it may have had any group.
+                for group in cluster.groups.iter().filter(|group| !group.is_wanted_here()) {
+                    let state = ClaimState::Stopping;
+                    let stamp = cluster.clock.wall().0;
+                    peer.claims.insert(group.key().clone(), Claim { state, stamp });
+                }
+            }
             // `mach_down` says neither whether it holds `local` nor whether it is stable.
             peer.has_reported |= scope != Scope::Takeover || stable;
-            peer.leaving = info == Some("shutdown");
             derive_claims(cluster, from, |_| stable);
         }
         _ => {}
