@@ -12,6 +12,15 @@ use ha_base::time::Duration;
 use ha_heartbeat_model::groups::Set;
 use ha_heartbeat_model::messaging::random::Random;
 
+#[track_caller]
+fn expect_uninterrupted(sim: &mut Sim, node: usize, storage: &str) {
+    for _ in 0..300 {
+        run(sim, 100);
+        assert!(sim.has_copy(node, "db"), "{}", sim.report("the database was stopped"));
+    }
+    expect_together(sim, 0, storage);
+}
+
 /// The second node has the older claim of the database, but its disk was still reserved by the frozen node.
 #[test]
 fn after_a_split_brain_the_node_with_the_disk_keeps_the_database() {
@@ -26,11 +35,7 @@ fn after_a_split_brain_the_node_with_the_disk_keeps_the_database() {
     run(&mut sim, 200_000);
     assert!(sim.has_copy(1, "db"));
     sim.fault(Fault::Thaw(0));
-    for _ in 0..300 {
-        run(&mut sim, 100);
-        assert!(sim.has_copy(0, "db"), "{}", sim.report("the database was stopped"));
-    }
-    expect_together(&mut sim, 0, "disk");
+    expect_uninterrupted(&mut sim, 0, "disk");
 }
 
 #[test]
@@ -111,7 +116,7 @@ fn a_named_move_takes_storage_only_to_a_node_that_can_run_its_database() {
 }
 
 #[test]
-fn a_database_that_an_edit_has_put_behind_distant_storage_moves_there_for_its_restart() {
+fn a_database_that_an_edit_has_put_after_storage_on_another_node_moves_there_for_its_restart() {
     let files = [
         "n1 Filesystem\nn2 10.0.0.1 db::old\n",
         "n1 Filesystem\nn1 10.0.0.1 db::new\n",
@@ -125,6 +130,59 @@ fn a_database_that_an_edit_has_put_behind_distant_storage_moves_there_for_its_re
     expect(&mut sim, 30, "db::old", &[1]);
     sim.fault(Fault::Reload(1));
     expect(&mut sim, 30, "db::new", &[0]);
+}
+
+#[test]
+fn storage_that_an_edit_has_left_on_two_nodes_comes_together_for_a_new_service() {
+    let files = [
+        "n1 LVM\nn2 Raid1\nn1 db\n",
+        "n1 LVM\nn1 Raid1\nn1 db\n",
+        "n1 LVM\nn1 Raid1\nn1 db web\n",
+    ];
+    let mut sim = with_files(2, &files);
+    sim.fault(Fault::Reload(1));
+    expect(&mut sim, 30, "Raid1", &[1]);
+    sim.fault(Fault::Reload(2));
+    expect_together(&mut sim, 10, "Raid1");
+    expect(&mut sim, 0, "web", &[0]);
+}
+
+/// Partitions two nodes. The database must keep running on `keeper` when they meet again.
+fn split_and_heal(sim: &mut Sim, keeper: usize) {
+    for (from, to) in [(0, 1), (1, 0)] {
+        sim.fault(Fault::Cut { net: None, from, to });
+    }
+    run(sim, 100_000);
+    for (from, to) in [(0, 1), (1, 0)] {
+        sim.fault(Fault::Reconnect { net: None, from, to });
+    }
+    expect_uninterrupted(sim, keeper, "Filesystem");
+}
+
+#[test]
+fn after_a_split_brain_an_earlier_service_does_not_take_the_storage_with_it() {
+    let config = Config {
+        auto_failback: "off",
+        strict: false,
+        ..config(&[(0, &["web"]), (0, &["Filesystem"]), (0, &["db"])])
+    };
+    let mut sim = settled(1, config);
+    move_away(&mut sim, "web");
+    expect(&mut sim, 10, "web", &[1]);
+    split_and_heal(&mut sim, 0);
+}
+
+#[test]
+fn after_a_split_brain_a_preferred_node_with_half_of_the_storage_yields() {
+    let config = Config {
+        strict: false,
+        ..config(&[(0, &["LVM"]), (0, &["Filesystem"]), (0, &["db"])])
+    };
+    let mut sim = settled(1, config);
+    sim.fault(Fault::Standby(0, Set::ALL));
+    expect(&mut sim, 10, "db", &[1]);
+    sim.set_unstartable(0, Some("Filesystem"));
+    split_and_heal(&mut sim, 1);
 }
 
 const FAMILY: &str = "n1 10.0.0.1\nn1 web\nn1 Filesystem\nn1 10.0.0.2 db\nn1 10.0.0.3\nn1 mail\n";

@@ -14,8 +14,15 @@ fn is_kept(claim: &Claim) -> bool {
     claim.holds() && claim.state != ClaimState::Stopping
 }
 
-/// The line whose claims decide a conflict. The group may rely on the earlier lines of its family, so it stays with the
-/// first storage that either node keeps, or else with the first service.
+/// Why a line decides the conflicts of its family, in order of priority.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Reason {
+    StorageOnOne,
+    StorageOnBoth,
+    Service,
+}
+
+/// The line whose claims decide a conflict. Siblings may rely on each other, so one node has to keep them all.
 fn deciding_line<'a>(cluster: &'a Cluster, peer: &Peer, group: &'a Group) -> &'a Group {
     let is_blocked = peer
         .claims
@@ -26,16 +33,24 @@ fn deciding_line<'a>(cluster: &'a Cluster, peer: &Peer, group: &'a Group) -> &'a
         return group;
     }
     let family = siblings::family_of(cluster, group);
-    let mut kept = family
-        .iter()
-        .map(|i| &cluster.groups[*i])
-        .take_while(|line| line.spec.line <= group.spec.line)
-        .filter(|line| line.claim().iter().chain(peer.claims.get(line.key())).any(is_kept));
-    let has_storage = |line: &&Group| line.spec.resources.iter().any(ResourceSpec::is_storage);
-    let storage = kept.clone().find(has_storage);
-    storage
-        .or_else(|| kept.find(|line| line.spec.has_service()))
-        .unwrap_or(group)
+    let lines = family.iter().map(|i| &cluster.groups[*i]);
+    let rank = |line: &'a Group| {
+        let is_here = line.claim().as_ref().is_some_and(is_kept);
+        let is_there = peer.claims.get(line.key()).is_some_and(is_kept);
+        if !(is_here || is_there) || !line.spec.has_service() {
+            return None;
+        }
+        let reason = if !line.spec.resources.iter().any(ResourceSpec::is_storage) {
+            Reason::Service
+        } else if is_here == is_there {
+            Reason::StorageOnBoth
+        } else {
+            Reason::StorageOnOne
+        };
+        Some((reason, line))
+    };
+    let first = lines.filter_map(rank).min_by_key(|(reason, _)| *reason);
+    first.map_or(group, |(_, line)| line)
 }
 
 fn peer_keeps(cluster: &Cluster, peer: &Peer, line: &Group) -> bool {

@@ -62,7 +62,7 @@ const RULES: [(Rule, [bool; 6]); 24] = [
     (failed_here,     [O,     X,        O,      O,      O,       O]),
     (in_transit,      [X,     O,        O,      O,      O,       O]),
     (other_candidate, [X,     O,        O,      O,      O,       O]),
-    (distant_storage, [X,     X,        X,      O,      O,       X]),
+    (absent_storage,  [X,     X,        X,      O,      O,       X]),
     (retry_pause,     [X,     O,        O,      O,      O,       O]),
     (siblings_away,   [X,     O,        O,      O,      O,       O]),
     (address_probe,   [X,     O,        O,      O,      O,       O]),
@@ -406,11 +406,11 @@ fn other_candidate(groups: &Groups, group: &Group) -> Option<Obstacle> {
 }
 
 /// A group that this node claims may still check what is running, and restore its addresses.
-fn distant_storage(groups: &Groups, group: &Group) -> Option<Obstacle> {
+fn absent_storage(groups: &Groups, group: &Group) -> Option<Obstacle> {
     if !group.is_stopped() && !group.needs_earlier_lines() {
         return None;
     }
-    let line = storage::distant_line(&groups.cluster, group)?;
+    let line = storage::absent_line(&groups.cluster, group)?;
     Some(Obstacle::EarlierLine(line.key().clone()))
 }
 

@@ -148,7 +148,7 @@ fn claims<'a>(cluster: &'a Cluster, line: &'a Group) -> impl Iterator<Item = (&'
         .filter(|(_, claim)| claim.state != ClaimState::Failed)
 }
 
-/// The node with the first of the weightiest lines that are held, if there is one.
+/// The node that holds the family, if there is one. Of several, that is the one with the first line of the highest [`Weight`].
 fn host(cluster: &Cluster, lines: &[&Group]) -> Option<Candidate> {
     let mut host: Option<(Weight, &NodeName)> = None;
     for line in lines {

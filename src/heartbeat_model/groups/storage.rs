@@ -34,7 +34,7 @@ impl Weight {
 }
 
 /// Whether the line ends with storage, and another node has it or is to start it.
-fn is_distant(cluster: &Cluster, line: &Group) -> bool {
+fn is_elsewhere(cluster: &Cluster, line: &Group) -> bool {
     if !line.is_stopped() || line.final_storage().is_none() || line.place.is_reserved_for(&cluster.me) {
         return false;
     }
@@ -43,7 +43,7 @@ fn is_distant(cluster: &Cluster, line: &Group) -> bool {
 }
 
 /// The earlier line whose storage the group's services need, if that is not going to be on this node.
-pub(super) fn distant_line<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Group> {
+pub(super) fn absent_line<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Group> {
     if group.ordering != Ordering::WithAll {
         return None;
     }
@@ -51,19 +51,28 @@ pub(super) fn distant_line<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'
     let lines = family.iter().map(|i| &cluster.groups[*i]);
     lines
         .take_while(|line| line.spec.line < group.spec.line)
-        .find(|line| is_distant(cluster, line))
+        .find(|line| is_elsewhere(cluster, line))
 }
 
-/// Releases the lines that are waiting to start a service whose storage is elsewhere.
+/// Releases the lines that are waiting to start a service whose storage is elsewhere. If an edit has left the storage of
+/// a family on several nodes, it joins the first as soon as a service is waiting for all of it.
 pub(super) fn release_stranded_lines(cluster: &mut Cluster) {
     for f in 0..cluster.families.len() {
         let family = cluster.families[f].clone();
-        let Some(first) = siblings::members(cluster, &family).position(|line| is_distant(cluster, line)) else {
+        let Some(first) = siblings::members(cluster, &family).position(|line| is_elsewhere(cluster, line)) else {
             continue;
         };
-        for i in &family[first + 1..] {
+        let mut has_unowned_follower = false;
+        for i in family[first + 1..].iter().rev() {
             let line = &cluster.groups[*i];
-            if line.ordering == Ordering::WithAll && line.needs_earlier_lines() && !line.awaits_resume() {
+            if line.ordering != Ordering::WithAll {
+                continue;
+            }
+            has_unowned_follower |= matches!(line.place.candidate, Candidate::Node(_)) && line.is_stopped();
+            let is_waiting = line.needs_earlier_lines() && !line.awaits_resume();
+            let is_awaited =
+                has_unowned_follower && line.final_storage().is_some() && line.is_idle() && !line.is_paused;
+            if is_waiting || is_awaited {
                 let why = format!("it needs group {}", cluster.groups[family[first]].key());
                 cluster.groups[*i].release(&mut cluster.scripts, &why);
             }
