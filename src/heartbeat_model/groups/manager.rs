@@ -243,6 +243,7 @@ impl Groups {
             self.moves.cancel_all(&mut self.cluster, &cause.to_string());
         }
         self.quorum.obey(&mut self.cluster);
+        orphans::watch_claims(&mut self.cluster);
         match self.cluster.phase {
             Phase::Waiting => {
                 self.fencing.proceed(&mut self.cluster);
@@ -256,7 +257,6 @@ impl Groups {
             Phase::Serving if cut_off::must_stay_withdrawn(&self.cluster, &self.contact) => {}
             Phase::Serving => {
                 self.fencing.proceed(&mut self.cluster);
-                orphans::watch_claims(&mut self.cluster);
                 hb3::end_waits(&mut self.cluster);
                 conflicts::resolve(&mut self.cluster, &self.contact);
                 cut_off::serve_again(&mut self.cluster, &mut self.contact);

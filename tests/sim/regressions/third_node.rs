@@ -136,3 +136,29 @@ fn a_legacy_node_waits_for_the_reply_of_the_owner() {
         },
     );
 }
+
+/// It saw the giver drop its reservation, missed the claim of the taker, and started the group too.
+#[test]
+fn a_node_that_joins_during_a_handover_waits_for_the_claim_of_the_taker() {
+    let config = Config {
+        auto_failback: "off",
+        groups: vec![(1, &[SECOND])],
+        ..strict(4)
+    };
+    check(
+        config,
+        |f| {
+            f.power_off(0..30_000, 1);
+            // Without this node, the other one becomes active only after initdead.
+            f.power_off(0..100_000, 3);
+            let moved = f.some_time(49_000..50_000, Fault::Takeover(2, Set::ALL));
+            f.cut_one_way(moved..51_000, 2, 1);
+        },
+        |h| {
+            let says = |from, text| first(h.received(1, from), 0, |p| p.claims().is_some_and(|c| c.contains(text)));
+            let active = first(h.sent(1), 0, |p| p.is("starting"));
+            let dropped = says(0, "moving").and_then(|at| first(h.received(1, 0), at, |p| p.claims() == Some("")));
+            dropped.is_some() && dropped < active && active < says(2, SECOND)
+        },
+    );
+}
