@@ -4,6 +4,7 @@
 //!
 //! `SIM_COUNT` and `SIM_FIRST` select other seeds.
 
+use crate::dependencies::with_files;
 use crate::judge::number;
 use crate::model::evidence::Tally;
 use crate::model::machine::{instance, script_of};
@@ -367,4 +368,72 @@ fn an_edit_stops_nothing_until_the_dead_standby_has_been_fenced() {
         run(&mut sim, 200_000);
         assert_on(&sim, "db::new", &[0]);
     }
+}
+
+/// Reloads all nodes at once, with a fault at any moment from two seconds before that to two seconds after it.
+fn reload_around(nodes: usize, files: [&str; 2], faults: &[Fault]) {
+    for millis in (0..4000).step_by(100) {
+        let mut sim = with_files(nodes, &files);
+        for fault in faults {
+            sim.at(sim.now() + Duration::from_millis(millis), fault.clone());
+        }
+        for node in 0..nodes {
+            sim.at(sim.now() + Duration::from_secs(2), Fault::ReloadOne(node, 1));
+        }
+        let result = sim.run_for(Duration::from_secs(90));
+        if let Err(why) = result.and_then(|()| check_running(&sim, files[1])) {
+            panic!("at {millis} ms: {why}");
+        }
+    }
+}
+
+#[test]
+fn a_queued_move_does_not_block_the_reload_that_the_current_move_needs() {
+    let files = [
+        "n2 10.0.0.1 web::old\nn1 10.0.0.2 disk::old\nn2 10.0.0.3\n",
+        "n2 10.0.0.1 web::new\nn1 10.0.0.2 disk::new\nn2 10.0.0.3\n",
+    ];
+    reload_around(3, files, &[Fault::Standby(1, Set::ALL), Fault::Takeover(2, Set::ALL)]);
+}
+
+#[test]
+fn a_takeover_of_a_new_family_from_two_nodes_does_not_wait_for_itself() {
+    let files = [
+        "n1 10.0.0.2 mail\nn3 10.0.0.3 web\n",
+        "n2 10.0.0.1 db\nn2 10.0.0.2 mail\nn2 10.0.0.3 web\n",
+    ];
+    reload_around(3, files, &[Fault::Takeover(1, Set::ALL)]);
+}
+
+#[test]
+fn a_new_disk_is_not_mounted_while_the_old_line_of_its_database_is_stopping() {
+    reload_around(2, ["n1 db web mail\n", "n1 disk\nn1 10.0.0.1 db web mail\n"], &[]);
+}
+
+#[test]
+fn a_removed_line_does_not_restart_after_its_disk_has_been_handed_over() {
+    let files = ["n2 10.0.0.1 disk db\nn2 10.0.0.2 web\n", "n3 10.0.0.1\nn2 disk web\n"];
+    let mut sim = with_files(4, &files);
+    // The reload waits for this node's confirmation.
+    sim.fault(Fault::Freeze(3));
+    for node in 0..3 {
+        sim.fault(Fault::ReloadOne(node, 1));
+    }
+    sim.fault(Fault::Takeover(0, Set::ALL));
+    sim.run_for(Duration::from_secs(60)).unwrap();
+    check_running(&sim, files[1]).unwrap();
+}
+
+#[test]
+fn a_database_waits_for_a_disk_that_is_moving_into_its_line() {
+    let files = [
+        "n1 disk\nn2 10.0.0.2 web\nn1 10.0.0.1 db\n",
+        "n1 10.0.0.1 disk db web\n",
+    ];
+    let mut sim = with_files(2, &files);
+    for node in 0..2 {
+        sim.fault(Fault::ReloadOne(node, 1));
+        sim.run_for(Duration::from_secs(30)).unwrap();
+    }
+    check_running(&sim, files[1]).unwrap();
 }

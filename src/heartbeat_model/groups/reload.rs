@@ -185,10 +185,25 @@ pub(super) fn release_removed(cluster: &mut Cluster, files: &Files, i: usize) {
     }
 }
 
+/// Releases the groups without a line that follow a service which is leaving. They would otherwise be restarted without it.
+pub(super) fn release_removed_followers(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        let group = &cluster.groups[i];
+        if !group.removed || !group.is_making_way() {
+            continue;
+        }
+        let is_leaving = |line: &Group| line.position.precedes(&group.position) && line.is_losing_service();
+        if cluster.groups.iter().any(is_leaving) {
+            cluster.groups[i].release(&mut cluster.scripts, REMOVED);
+        }
+    }
+}
+
 /// Whether a group that is held here is ready for the next step towards its new line.
 pub(super) fn is_changeable(cluster: &Cluster, moves: &Moves, i: usize) -> bool {
     let group = &cluster.groups[i];
-    let is_disturbed = group.place.contested || moves.takes_away(group.key());
+    // A queued move does not count, because the move before it may be waiting for this change.
+    let is_disturbed = group.place.contested || moves.taker_of(group.key()).is_some();
     group.change().is_pending() && group.is_idle() && group.change_failure.is_none() && !is_disturbed
 }
 

@@ -223,7 +223,9 @@ fn host<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
 pub(super) fn obstacle(cluster: &Cluster, moves: &Moves, group: &Group) -> Option<Obstacle> {
     let is_leaving = |g: &Group| g.spec.node == group.spec.node && cluster.peers.values().any(|p| p.holds(g.key()));
     let mut awaited = moves.awaited().iter().filter_map(|key| cluster.group(key));
-    if !cluster.has_independent_groups && awaited.any(is_leaving) {
+    // A later line that has arrived waits for this one, and the next move waits for that line.
+    let is_waiting = |g: &Group| g.is_acquiring() && g.spec.node == group.spec.node && g.spec.line > group.spec.line;
+    if !cluster.has_independent_groups && awaited.any(is_leaving) && !cluster.groups.iter().any(is_waiting) {
         return Some(Obstacle::SiblingsMoving);
     }
     // This is evaluated for every unowned group, and the search for the host is expensive.

@@ -3,7 +3,7 @@
 use super::cluster::{Cluster, Phase};
 use super::contact::CutOff;
 use super::gate::{self, Intent, Obstacle, Permit};
-use super::group::{Done, Group};
+use super::group::{Done, Group, is_service};
 use super::hb3::Ability;
 use super::manager::Groups;
 use super::moves::Moves;
@@ -44,6 +44,7 @@ impl Groups {
         }
         self.files.update_layout(&mut self.cluster);
         maintenance::pass_on_pauses(&mut self.cluster);
+        reload::release_removed_followers(&mut self.cluster);
         let confirmed = self.files.unconfirmed_peers(&self.cluster).next().is_none();
         // Nothing is stopped for a replacement that could not be started.
         let is_due = confirmed && (self.may_take_over() || !reload::has_additions(&self.cluster));
@@ -129,14 +130,17 @@ impl Groups {
         (0..self.cluster.groups.len()).for_each(|i| self.run_next_script(i));
     }
 
-    /// The old line stays in force while the new one conflicts with the file of another node.
+    /// The old line stays in force while the new one conflicts with the file of another node. That is unsafe if its
+    /// services were stopped for one that is moving into it from another line.
     fn skip_outdated_starts(&mut self, i: usize) {
         let group = &self.cluster.groups[i];
         if !group.has_outdated_start() {
             return;
         }
         let obstacle = self.files.obstacle(&self.cluster, group, group.change().incoming());
-        if matches!(obstacle, Some(Obstacle::FileConflict(_))) {
+        let is_moving_in = |resource| is_service(resource) && !self.files.is_added(resource);
+        let needs_new_line = group.is_making_way() && group.change().incoming().any(is_moving_in);
+        if matches!(obstacle, Some(Obstacle::FileConflict(_))) && !needs_new_line {
             return;
         }
         self.cluster.touch();

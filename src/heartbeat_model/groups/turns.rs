@@ -7,7 +7,7 @@
 
 use super::cluster::{Cluster, Phase};
 use super::gate::{self, Intent, Obstacle};
-use super::group::Group;
+use super::group::{Group, is_service};
 use super::inquiry::Probe;
 use super::manager::Groups;
 use super::siblings;
@@ -107,7 +107,20 @@ fn may_overtake(group: &Group, line: &Group) -> bool {
     !has_service(group) && waits_alone && !has_storage
 }
 
-/// The earlier sibling that is being started or stopped here, or is about to be.
+/// Whether `old` is stopping a service that a reload has moved to a line after the services of `group`.
+fn is_stopping_follower(cluster: &Cluster, old: &Group, group: &Group) -> bool {
+    if !old.is_losing_service() || !has_service(group) {
+        return false;
+    }
+    let family = siblings::family_of(cluster, group);
+    let later = siblings::members(cluster, &family).filter(|line| line.spec.line > group.spec.line);
+    let follows = |resource| later.clone().any(|line| line.spec.resources.contains(resource));
+    old.change()
+        .outgoing()
+        .any(|resource| is_service(resource) && follows(resource))
+}
+
+/// The earlier sibling that is being started or stopped here, or is about to be. During a reload, it can be an old line.
 pub(super) fn awaited_line<'a>(groups: &'a Groups, group: &Group) -> Option<&'a Group> {
     let cluster = &groups.cluster;
     let old_lines = if cluster.has_old_order {
@@ -115,6 +128,9 @@ pub(super) fn awaited_line<'a>(groups: &'a Groups, group: &Group) -> Option<&'a 
     } else {
         &[]
     };
+    if let Some(line) = old_lines.iter().find(|line| is_stopping_follower(cluster, line, group)) {
+        return Some(line);
+    }
     let mut old_lines = old_lines
         .iter()
         .filter(|line| line.position.precedes(&group.position) && has_service(line));

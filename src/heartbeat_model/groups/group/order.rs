@@ -51,6 +51,11 @@ impl Group {
             && self.next_verb() == Some(Verb::Start)
     }
 
+    /// Whether a service is being stopped, and is not going to be restarted in this group.
+    pub fn is_losing_service(&self) -> bool {
+        matches!(self.state, State::Busy(Goal::Release(_) | Goal::Shrink, _)) && self.members.may_serve()
+    }
+
     /// Whether the next step of a reload starts a service in this group.
     pub fn is_incomplete(&self) -> bool {
         if !self.is_idle() || self.is_paused || self.change_failure.is_some() {
