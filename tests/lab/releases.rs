@@ -291,9 +291,10 @@ fn a_cluster_with_a_witness_upgrades_one_host_at_a_time() {
 /// The claims of so many lines are longer than one fragment, and version 0.3.0 places each line by itself.
 #[test]
 #[ignore = "needs the released commits; see tests/README.md"]
-fn a_large_family_stays_together_beside_the_last_release() {
+fn a_large_family_stays_together_beside_version_0_3() {
     let new = Version::current();
-    let Some((_, old)) = Version::released("heartbeat").pop() else {
+    let mut releases = Version::released("heartbeat").into_iter();
+    let Some((_, old)) = releases.find(|(commit, _)| *commit == "23a17140") else {
         return;
     };
     let addresses: String = (101..160).map(|n| format!("node1 10.77.0.{n}\n")).collect();
