@@ -258,26 +258,27 @@ fn every_recorded_packet_is_accepted_and_each_transition_detected_without_extra_
     let silent = |s: Session| Session { silent: true, ..s };
     let own = |s: Session| Session { own: true, ..s };
     // In 04, n1 is alone at first. Sessions 02, 03, 06, 07, 10 and 13 begin with both nodes running, and n2 is received
-    // from its first heartbeat on.
+    // from its first heartbeat on. In 03, 07 and 10, the first report of one node announces its shutdown, so it may have
+    // the group until it sends `shutdone`.
     #[rustfmt::skip]
     let table = [
         session("01-sha1-start-both.pcap", SHA1, "on", 1, &["init", "up", "active", "active has"]),
         session("01-sha1-start-both.pcap", SHA1, "on", 2, &["init", "up", "active"]),
         own(session("02-sha1-standby-takeover.pcap", SHA1, "on", 1, &["active", "active has", "active", "active has"])),
         own(session("02-sha1-standby-takeover.pcap", SHA1, "on", 2, &["init", "active", "active has", "active", "active has", "active"])),
-        session("03-sha1-shutdown-failback.pcap", SHA1, "on", 1, &["active", "init", "up", "active", "active has"]),
+        session("03-sha1-shutdown-failback.pcap", SHA1, "on", 1, &["active", "active has", "active", "init", "up", "active", "active has"]),
         session("03-sha1-shutdown-failback.pcap", SHA1, "on", 2, &["init", "active", "active has", "active"]),
         own(silent(session("04-md5-alone-join-crash-return.pcap", md5, "on", 2, &["init", "dead", "init", "up", "active", "active has", "active"]))),
         session("05-crc-start.pcap", crc, "on", 1, &["init", "up", "active", "active has"]),
         session("06-sha1-rexmit.pcap", SHA1, "on", 1, &["active"]),
         session("06-sha1-rexmit.pcap", SHA1, "on", 2, &["init", "active"]),
         own(silent(session("07-sha1-partition-heal.pcap", SHA1, "on", 1, &["active", "dead", "active", "active has", "active", "init", "up", "active", "active has"]))),
-        own(silent(session("07-sha1-partition-heal.pcap", SHA1, "on", 2, &["init", "active", "dead", "active", "init", "up", "active"]))),
+        own(silent(session("07-sha1-partition-heal.pcap", SHA1, "on", 2, &["init", "active", "dead", "active", "active has", "active", "init", "up", "active"]))),
         session("08-sha1-legacy.pcap", SHA1, "legacy", 2, &["init", "up", "active"]),
         session("09-crc-ping-ipfail.pcap", crc, "on", 1, &["init", "up", "active"]),
         session("09-crc-ping-ipfail.pcap", crc, "on", 2, &["init", "up", "active", "active has"]),
         session("10-sha1-dopd.pcap", SHA1, "on", 1, &["active", "active has"]),
-        session("10-sha1-dopd.pcap", SHA1, "on", 2, &["init", "active"]),
+        session("10-sha1-dopd.pcap", SHA1, "on", 2, &["init", "active", "active has", "active"]),
         session("11-sha1-mcast.pcap", SHA1, "on", 1, &["init", "up", "active"]),
         session("12-sha1-ucast.pcap", SHA1, "on", 2, &["init", "up", "active"]),
         session("13-sha1-reload.pcap", "auth 2\n2 sha1 keyB\n", "on", 1, &["active", "init", "up", "active", "active has"]),
