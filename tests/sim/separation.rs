@@ -147,15 +147,23 @@ fn storage_that_an_edit_has_left_on_two_nodes_comes_together_for_a_new_service()
     expect(&mut sim, 0, "web", &[0]);
 }
 
-/// Partitions two nodes. The database must keep running on `keeper` when they meet again.
-fn split_and_heal(sim: &mut Sim, keeper: usize) {
+fn split(sim: &mut Sim) {
     for (from, to) in [(0, 1), (1, 0)] {
         sim.fault(Fault::Cut { net: None, from, to });
     }
-    run(sim, 100_000);
+}
+
+fn heal(sim: &mut Sim) {
     for (from, to) in [(0, 1), (1, 0)] {
         sim.fault(Fault::Reconnect { net: None, from, to });
     }
+}
+
+/// Partitions two nodes. The database must keep running on `keeper` when they meet again.
+fn split_and_heal(sim: &mut Sim, keeper: usize) {
+    split(sim);
+    run(sim, 100_000);
+    heal(sim);
     expect_uninterrupted(sim, keeper, "Filesystem");
 }
 
@@ -183,6 +191,67 @@ fn after_a_split_brain_a_preferred_node_with_half_of_the_storage_yields() {
     expect(&mut sim, 10, "db", &[1]);
     sim.set_unstartable(0, Some("Filesystem"));
     split_and_heal(&mut sim, 1);
+}
+
+#[test]
+fn after_a_split_brain_a_node_that_cannot_stop_a_line_keeps_the_whole_family() {
+    let names = ["10.0.0.1", "drbddisk", "Filesystem", "db", "10.0.0.2"];
+    let lines: [GroupLine; 5] = [
+        (0, &["10.0.0.1"]),
+        (0, &["drbddisk"]),
+        (0, &["Filesystem"]),
+        (0, &["db"]),
+        (0, &["10.0.0.2"]),
+    ];
+    for auto_failback in ["off", "on"] {
+        for stuck in ["drbddisk", "Filesystem", "db"] {
+            let config = Config {
+                auto_failback,
+                strict: false,
+                ..config(&lines)
+            };
+            let mut sim = settled(1, config);
+            split(&mut sim);
+            run(&mut sim, 100_000);
+            sim.set_unstoppable(1, Some(stuck));
+            heal(&mut sim);
+            run(&mut sim, 120_000);
+            for name in names {
+                let is_only_there = sim.has_copy(1, name) && !sim.has_copy(0, name);
+                let problem = format!("{stuck} is stuck on n2, but {name} is not there alone");
+                assert!(is_only_there, "{}", sim.report(&problem));
+            }
+            sim.set_unstoppable(1, None);
+            sim.fault(Fault::Standby(1, Set::ALL));
+            run(&mut sim, 60_000);
+            for name in names {
+                expect(&mut sim, 0, name, &[0]);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_queued_start_of_other_storage_does_not_win_a_conflict() {
+    let config = Config {
+        auto_failback: "off",
+        strict: false,
+        script: (Duration::from_secs(2), Duration::from_secs(2)),
+        ..config(&[(0, &["LVM", "Filesystem", "db"]), (0, &["Raid1"])])
+    };
+    let mut sim = Sim::started(1, config);
+    set_unstartable(&mut sim, Some("Raid1"));
+    run(&mut sim, 400_000);
+    let owner = sim.serving("db")[0];
+    split(&mut sim);
+    while !sim.has_copy(1 - owner, "LVM") {
+        run(&mut sim, 100);
+    }
+    heal(&mut sim);
+    run(&mut sim, 5000);
+    // Afterwards, the failed line takes the family to the other node once, as any failed line does.
+    assert!(sim.has_copy(owner, "db"), "{}", sim.report("the database was stopped"));
+    assert!(!sim.has_copy(1 - owner, "Filesystem"));
 }
 
 const FAMILY: &str = "n1 10.0.0.1\nn1 web\nn1 Filesystem\nn1 10.0.0.2 db\nn1 10.0.0.3\nn1 mail\n";

@@ -5,7 +5,7 @@ use super::contact::Contact;
 use super::group::Group;
 use super::hb3::{self, Ability, Event, Stance};
 use super::peer::{Claim, ClaimState, Hears, Peer};
-use super::{common_settings, files, place, replication, siblings, split_brain};
+use super::{common_settings, files, place, replication, siblings, split_brain, turns};
 use ha_base::problem::IN_STATE;
 use ha_conf::{AutoFailback, ResourceSpec};
 
@@ -14,42 +14,55 @@ fn is_kept(claim: &Claim) -> bool {
     claim.holds() && claim.state != ClaimState::Stopping
 }
 
+fn is_blocked_on(peer: &Peer, line: &Group) -> bool {
+    let claim = peer.claims.get(line.key());
+    claim.is_some_and(|claim| claim.state == ClaimState::Blocked)
+}
+
 /// Why a line decides the conflicts of its family, in order of priority.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Reason {
+    /// A node cannot stop the line, and therefore cannot stop the lines before it either.
+    Blocked,
     StorageOnOne,
     StorageOnBoth,
+    /// The start may only be queued, and may fail as it has on the other node.
+    StorageStartingOnOne,
     Service,
+}
+
+fn reason(peer: &Peer, line: &Group) -> Option<Reason> {
+    if !line.spec.has_service() {
+        return None;
+    }
+    if line.is_blocked() || is_blocked_on(peer, line) {
+        return Some(Reason::Blocked);
+    }
+    let mine = line.claim().filter(is_kept);
+    let theirs = peer.claims.get(line.key()).filter(|claim| is_kept(claim));
+    let storage = match (mine.as_ref(), theirs) {
+        (None, None) => return None,
+        (Some(_), Some(_)) => Reason::StorageOnBoth,
+        (Some(claim), None) | (None, Some(claim)) if claim.state == ClaimState::Running => Reason::StorageOnOne,
+        (Some(_), None) | (None, Some(_)) => Reason::StorageStartingOnOne,
+    };
+    if line.spec.resources.iter().any(ResourceSpec::is_storage) {
+        Some(storage)
+    } else {
+        Some(Reason::Service)
+    }
 }
 
 /// The line whose claims decide a conflict. Siblings may rely on each other, so one node has to keep them all.
 fn deciding_line<'a>(cluster: &'a Cluster, peer: &Peer, group: &'a Group) -> &'a Group {
-    let is_blocked = peer
-        .claims
-        .get(group.key())
-        .is_some_and(|claim| claim.state == ClaimState::Blocked);
     let has_same_rule = common_settings::places_families(peer) && !files::has_other_file(cluster, peer);
-    if is_blocked || !has_same_rule || !group.takes_turns() {
+    if is_blocked_on(peer, group) || !has_same_rule || !group.takes_turns() {
         return group;
     }
     let family = siblings::family_of(cluster, group);
     let lines = family.iter().map(|i| &cluster.groups[*i]);
-    let rank = |line: &'a Group| {
-        let is_here = line.claim().as_ref().is_some_and(is_kept);
-        let is_there = peer.claims.get(line.key()).is_some_and(is_kept);
-        if !(is_here || is_there) || !line.spec.has_service() {
-            return None;
-        }
-        let reason = if !line.spec.resources.iter().any(ResourceSpec::is_storage) {
-            Reason::Service
-        } else if is_here == is_there {
-            Reason::StorageOnBoth
-        } else {
-            Reason::StorageOnOne
-        };
-        Some((reason, line))
-    };
-    let first = lines.filter_map(rank).min_by_key(|(reason, _)| *reason);
+    let ranked = lines.filter_map(|line| Some((reason(peer, line)?, line)));
+    let first = ranked.min_by_key(|(reason, _)| *reason);
     first.map_or(group, |(_, line)| line)
 }
 
@@ -62,6 +75,26 @@ fn peer_keeps(cluster: &Cluster, peer: &Peer, line: &Group) -> bool {
     };
     let fails_back = cluster.mode != AutoFailback::Off && !replication::is_preferred_suspect(cluster, peer, line);
     *place::keeper(&line.spec.node, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
+}
+
+/// A node that has lost a conflict, but cannot stop a line, keeps the family as soon as the other node has released it.
+fn keep_blocked_families(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        if !cluster.groups[i].is_blocked() {
+            continue;
+        }
+        let family = siblings::family_of(cluster, &cluster.groups[i]);
+        let is_lost = |j: &usize| cluster.groups[*j].place.contested && cluster.groups[*j].is_releasing();
+        let lost: Vec<usize> = family.iter().copied().filter(is_lost).collect();
+        let is_on_peer = |j: &usize| cluster.peers.values().any(|peer| peer.holds(cluster.groups[*j].key()));
+        if lost.is_empty() || lost.iter().any(is_on_peer) {
+            continue;
+        }
+        for j in lost {
+            cluster.groups[j].place.contested = false;
+        }
+        turns::stay_with(cluster, i);
+    }
 }
 
 /// Stops each group that another node also claims and is entitled to keep.
@@ -105,12 +138,14 @@ pub(super) fn resolve(cluster: &mut Cluster, contact: &Contact) {
                 Hears::OthersOnly => true,
                 Hears::NoNode => heard_by_no_peer,
             };
+            let decider = deciding_line(cluster, peer, &cluster.groups[i]);
             let it_keeps = match peer.dialect.stance() {
                 Stance::Keeps => true,
                 Stance::Releases => false,
-                Stance::Negotiates => peer_keeps(cluster, peer, deciding_line(cluster, peer, &cluster.groups[i])),
+                Stance::Negotiates => peer_keeps(cluster, peer, decider),
             };
-            if (cannot_know || it_keeps) && theirs.state != ClaimState::Stopping {
+            let is_leaving = theirs.state == ClaimState::Stopping && !is_blocked_on(peer, decider);
+            if (cannot_know || it_keeps) && !is_leaving {
                 lost_to = Some(peer.name.clone());
                 unheard |= cannot_know;
             }
@@ -144,6 +179,7 @@ pub(super) fn resolve(cluster: &mut Cluster, contact: &Contact) {
     for i in lost {
         siblings::release_later_lines(cluster, i);
     }
+    keep_blocked_families(cluster);
     split_brain::record(cluster, overlaps);
     if is_repeat_useful {
         // The peer may have missed our last message.

@@ -311,9 +311,13 @@ impl Sim {
 
     /// From now on this resource cannot be stopped on any machine.
     pub fn refuse_to_stop(&mut self, resource: &str) {
-        for machine in &mut self.machines {
-            machine.unstoppable = resource.parse().ok();
+        for node in 0..self.machines.len() {
+            self.set_unstoppable(node, Some(resource));
         }
+    }
+
+    pub fn set_unstoppable(&mut self, node: usize, resource: Option<&str>) {
+        self.machines[node].unstoppable = resource.and_then(|name| name.parse().ok());
     }
 
     pub fn set_stop_time(&mut self, node: usize, time: Duration) {
