@@ -232,6 +232,40 @@ fn after_a_split_brain_a_node_that_cannot_stop_a_line_keeps_the_whole_family() {
 }
 
 #[test]
+fn the_lines_after_a_blocked_one_start_again_only_if_its_storage_is_known_to_be_up() {
+    let plain: [GroupLine; 3] = [(0, &["drbddisk", "Filesystem"]), (0, &["db"]), (0, &["10.0.0.1"])];
+    let with_service: [GroupLine; 2] = [(0, &["drbddisk", "Filesystem", "web"]), (0, &["db"])];
+    #[rustfmt::skip]
+    let table: [(&[GroupLine], _, _, &[usize]); 5] = [
+        // lines        stuck         has status  nodes with db
+        (&plain,        "drbddisk",   true,       &[]),
+        (&plain,        "Filesystem", true,       &[0]),
+        (&plain,        "Filesystem", false,      &[]),
+        (&with_service, "drbddisk",   true,       &[]),
+        (&with_service, "web",        true,       &[0]),
+    ];
+    for (lines, stuck, has_status, expected) in table {
+        let config = Config {
+            strict: false,
+            ..config(lines)
+        };
+        let mut sim = settled(1, config);
+        sim.set_unstoppable(0, Some(stuck));
+        sim.fault(Fault::Standby(0, Set::ALL));
+        run(&mut sim, 3000);
+        if !has_status {
+            sim.fault(Fault::StatusFails(0));
+        }
+        expect(&mut sim, 300, "db", expected);
+        sim.fault(Fault::StatusRecovers(0));
+        sim.set_unstoppable(0, None);
+        sim.fault(Fault::Standby(0, Set::ALL));
+        expect(&mut sim, 60, "db", &[1]);
+        expect_together(&mut sim, 0, "Filesystem");
+    }
+}
+
+#[test]
 fn a_queued_start_of_other_storage_does_not_win_a_conflict() {
     let config = Config {
         auto_failback: "off",
@@ -254,8 +288,8 @@ fn a_queued_start_of_other_storage_does_not_win_a_conflict() {
     assert!(!sim.has_copy(1 - owner, "Filesystem"));
 }
 
-const FAMILY: &str = "n1 10.0.0.1\nn1 web\nn1 Filesystem\nn1 10.0.0.2 db\nn1 10.0.0.3\nn1 mail\n";
-const NAMES: [&str; 6] = ["10.0.0.1", "web", "Filesystem", "db", "10.0.0.3", "mail"];
+const FAMILY: &str = "n1 10.0.0.1\nn1 web\nn1 LVM Filesystem\nn1 10.0.0.2 db\nn1 10.0.0.3\nn1 mail\n";
+const NAMES: [&str; 7] = ["10.0.0.1", "web", "LVM", "Filesystem", "db", "10.0.0.3", "mail"];
 
 fn random_step(sim: &mut Sim, random: &mut Random) -> Result<(), String> {
     let node = random.below(sim.config.nodes as u64) as usize;
@@ -263,7 +297,7 @@ fn random_step(sim: &mut Sim, random: &mut Random) -> Result<(), String> {
     let longest = [2000, 40_000][random.below(2) as usize];
     let duration = Duration::from_millis(random.below(longest));
     let mut repair = Fault::Start(node);
-    match random.below(12) {
+    match random.below(13) {
         0..=2 => move_by_name(sim, node, "standby", name),
         3..=5 => move_by_name(sim, node, "takeover", name),
         6 => sim.set_unstartable(node, Some(name)),
@@ -275,6 +309,13 @@ fn random_step(sim: &mut Sim, random: &mut Random) -> Result<(), String> {
             victim: Victim::Core,
             steps: 0,
         }),
+        11 if NAMES.iter().all(|name| sim.serving(name) == [node]) => {
+            sim.set_unstoppable(node, Some(name));
+            sim.fault(Fault::Standby(node, Set::ALL));
+            sim.run_for(Duration::from_secs(60))?;
+            sim.set_unstoppable(node, None);
+            sim.fault(Fault::Standby(node, Set::ALL));
+        }
         _ => {
             sim.fault(Fault::EnterStandby { by: node, node });
             repair = Fault::LeaveStandby { by: node, node };

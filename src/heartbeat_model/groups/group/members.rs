@@ -163,7 +163,7 @@ pub enum Finding {
     StoppedForRestart,
     /// Nothing is known, and the resource is left as it is.
     Nothing,
-    /// The administrator has stopped it, and it is left as it is.
+    /// It may be down, and is left as it is: the administrator has stopped it, or its stop has failed.
     LeftDown,
     /// No script could be run, so nothing was started.
     NeverBegun,

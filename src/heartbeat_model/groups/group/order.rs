@@ -78,8 +78,12 @@ impl Group {
         last.filter(|resource| resource.is_storage())
     }
 
-    /// Whether that storage is down here after a fault.
+    /// Whether that storage is down here after a fault. A blocked group may have stopped any of its storage.
     pub fn lacks_storage(&self) -> bool {
+        if self.is_blocked() {
+            let mut storage = self.members.resources().filter(|resource| resource.is_storage());
+            return storage.any(|resource| !self.members.is_up(resource));
+        }
         let has_fault = self.has_failed() || self.is_kept_down() || self.has_limped || self.change_failure.is_some();
         if !has_fault || self.is_busy() {
             return false;

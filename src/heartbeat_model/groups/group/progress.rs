@@ -285,7 +285,7 @@ impl Group {
             stopping::Verdict::Verify => self.order_script(scripts),
             stopping::Verdict::Retry(why) => self.pause(scripts.now.mono, why),
             // The rest of the group keeps its addresses.
-            stopping::Verdict::Stuck(why)
+            stopping::Verdict::Stuck { why, .. }
                 if goal == Goal::Shrink && !self.members.has_suspended(&self.spec.resources) =>
             {
                 log::error!(
@@ -295,13 +295,16 @@ impl Group {
                 self.change_failure = Some((resource, why));
                 return self.reached(scripts.now, goal);
             }
-            stopping::Verdict::Stuck(why) => {
+            stopping::Verdict::Stuck { why, is_running } => {
                 log::error!(
                     target: IN_STATE, "CRIT: group {}: {why}; this node keeps the group so that no other node starts it. \
                      Stop the resource manually, then run hb_standby",
                     self.key()
                 );
                 self.last = format!("blocked: {why}");
+                if !is_running {
+                    self.members.end_job(Finding::LeftDown);
+                }
                 self.members.abandon();
                 self.enter(scripts.now.mono, State::Blocked);
                 return Some(Done::Blocked { why });

@@ -26,8 +26,11 @@ pub enum Verdict {
     Verify,
     /// [`Stopping::verb`] is run after a pause.
     Retry(String),
-    /// The resource cannot be stopped.
-    Stuck(String),
+    /// The resource cannot be stopped. `is_running` is false if `status` does not say whether it is.
+    Stuck {
+        why: String,
+        is_running: bool,
+    },
 }
 
 /// Identifies the program that a script reports as not installed. A script that lacks a different helper for each action
@@ -165,13 +168,14 @@ impl Stopping {
             (self.is_verifying, self.failures) = (false, self.failures.max(1));
             return Verdict::Retry("it was not down after its stop action".to_owned());
         }
-        let said = match says_running(&outcome.exit, &outcome.output) {
-            true => "is still running",
-            false => "does not report that it has stopped",
+        let is_running = says_running(&outcome.exit, &outcome.output);
+        let said = if is_running {
+            "is still running"
+        } else {
+            "does not report that it has stopped"
         };
-        Verdict::Stuck(format!(
-            "{resource} cannot be stopped ({MAX_STOPS} attempts) and {said}"
-        ))
+        let why = format!("{resource} cannot be stopped ({MAX_STOPS} attempts) and {said}");
+        Verdict::Stuck { why, is_running }
     }
 
     fn hindered(&self, stop: &Stop, outcome: &Outcome) -> Verdict {
