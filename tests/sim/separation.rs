@@ -8,7 +8,10 @@ use crate::model::plan::{GroupLine, MONITORS, Victim};
 use crate::model::{Config, Fault, Sim};
 use crate::retries::expect;
 use crate::unheard::{run, settled};
+use ha_base::msg::request::field;
+use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
+use ha_heartbeat_model::Event;
 use ha_heartbeat_model::groups::Set;
 use ha_heartbeat_model::messaging::random::Random;
 
@@ -263,6 +266,28 @@ fn the_lines_after_a_blocked_one_start_again_only_if_its_storage_is_known_to_be_
         expect(&mut sim, 60, "db", &[1]);
         expect_together(&mut sim, 0, "Filesystem");
     }
+}
+
+/// Heartbeat 3.0.6 accepts no move from a node on which a line is waiting to start.
+#[test]
+fn an_address_after_blocked_storage_does_not_prevent_a_move_to_heartbeat_3() {
+    let config = Config {
+        strict: false,
+        hb3: &[1],
+        ..config(&[(0, &["LVM", "Filesystem"]), (0, &["db"]), (0, &["10.0.0.1"])])
+    };
+    let mut sim = settled(1, config);
+    expect(&mut sim, 60, "db", &[0]);
+    sim.set_unstoppable(0, Some("LVM"));
+    sim.fault(Fault::Standby(0, Set::ALL));
+    expect(&mut sim, 60, "db", &[]);
+    sim.set_unstoppable(0, None);
+    let message = Message::new("ask_resources")
+        .with(fields::INFO, "me")
+        .with(fields::RSC_HOLD, "all")
+        .with(field::REQID, "1");
+    sim.event(0, Event::Local { message });
+    expect(&mut sim, 15, "db", &[1]);
 }
 
 #[test]

@@ -378,9 +378,9 @@ impl Group {
         matches!(self.state, State::Busy(Goal::Acquire, _))
     }
 
-    /// Whether the group is being acquired, but was on this node already.
+    /// Whether the group is being acquired, but may be up on this node already.
     pub fn is_adopting(&self) -> bool {
-        self.is_acquiring() && self.place.claimed_at.is_none()
+        self.is_acquiring() && self.place.claimed_at.is_none() && self.members.have_run().next().is_some()
     }
 
     pub fn is_releasing(&self) -> bool {
