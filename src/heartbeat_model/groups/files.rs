@@ -82,7 +82,7 @@ pub struct PeerFile {
     has_dropped: bool,
     /// The nodes have been out of contact since the peer last ran only what our file lists.
     was_out_of_contact: bool,
-    /// Since when we have been waiting for the peer to confirm our file. Older releases never do.
+    /// Since when the peer could have confirmed our file, if it has not done so. Older releases never do.
     unconfirmed: Option<Instant>,
 }
 
@@ -475,6 +475,11 @@ pub(super) fn note_contact(cluster: &mut Cluster, is_withdrawn: bool) {
             peer.has_reported && peer.file.digest == cluster.digest && peer.file.layout.outgoing.is_empty();
         let is_in_contact = peer.alive && peer.hears == Hears::Us && !is_withdrawn;
         peer.file.was_out_of_contact = !is_in_contact || (peer.file.was_out_of_contact && !has_same_file);
+        // A peer says what its groups contain only when it has learned that our file differs.
+        let has_unknown_groups = !has_same_file && peer.claims.values().any(Claim::holds);
+        if !is_in_contact && has_unknown_groups && peer.file.unconfirmed.is_some() {
+            peer.file.unconfirmed = Some(cluster.clock.now());
+        }
     }
 }
 

@@ -266,3 +266,40 @@ fn a_shared_service_that_has_died_is_not_started_by_its_second_line_without_a_ch
         at 82.289s: Dies script=Filesystem",
     );
 }
+
+/// The stop of a service that has died removes what it has left behind, such as its children and its lock.
+#[test]
+fn a_new_core_stops_a_dead_service_before_it_starts_the_replacement() {
+    endangers_no_data(
+        "seed 2018177
+        features Legacy
+        line n1 10.0.0.2 web
+        line n1 db
+        edit
+        line n1 10.0.0.2 web::option
+        line n1 db
+        at 33.045s: Dies script=web
+        at 35.417s: DaemonDies node=n1 back_after=61.378s
+        at 46.158s: ReloadOne node=n1 variant=1
+        at 49.034s: Dies script=db",
+    );
+}
+
+/// The failed stop resets n1. It boots with the new file while n2 cannot hear it, so n2 does not describe the old one.
+#[test]
+fn a_booting_node_starts_no_changed_line_before_a_peer_that_did_not_hear_it_has_answered() {
+    endangers_no_data(
+        "seed 2019397
+        features Quorum
+        line n1 disk
+        line n1 web
+        line n2 mail
+        edit
+        line n1 disk
+        line n1 web
+        line n2 mail::other1
+        at 42.118s: ReloadOne node=n1 variant=1
+        at 42.538s and on: Defect node=n1 script=disk defect=StopFails is_present=true
+        at 43.153s and on: Filter node=n1 outbound=true is_cut=true",
+    );
+}

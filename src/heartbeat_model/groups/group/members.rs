@@ -599,14 +599,15 @@ impl Members {
         self.resources().any(|r| !line.contains(r)) || earlier.any(|r| !self.added().any(|added| added == r))
     }
 
-    /// Leaves the next start to the reload.
+    /// Leaves the next start to the reload. A service that has died still needs its stop if the reload drops it.
     pub fn suspend_next(&mut self, listed: &[ResourceSpec]) {
         let Some(at) = self.next() else { return };
         let member = &mut self.0[at];
         member.end_interruption();
-        if member.due.take() == Some(Due::Start) || !member.may_be_up() {
-            // The first member names the group, so it always counts as one of its resources.
-            member.actual = if at == 0 { Actual::Tried } else { Actual::Down };
+        let was_to_start = member.due.take() == Some(Due::Start);
+        // The first member names the group, so it always counts as one of its resources.
+        if (was_to_start && member.may_be_up()) || (at == 0 && !member.may_be_up()) {
+            member.actual = Actual::Tried;
         }
         member.addition = member.addition.or(Some(Addition::Suspended));
         self.relist(listed);
