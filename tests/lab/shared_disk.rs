@@ -277,7 +277,8 @@ fn a_new_core_starts_no_service_after_its_mount_has_failed() {
     site.cluster.change_ha_cf("initdead 1500ms", "initdead 4");
     site.cluster.reload("hello").good("reload");
     site.cluster.lab.power_off("web").expect("off");
-    site.run("hello", "rm /run/disk");
+    // Filesystem would wait for a missing device until that time has passed, but it refuses a regular file at once.
+    site.run("hello", "rm /run/disk && touch /run/disk");
     site.lose_mount("hello");
     site.cluster.replace_process("hello", "core process");
     site.cluster.wait("the mount has failed, and hello is active", || {
@@ -286,7 +287,7 @@ fn a_new_core_starts_no_service_after_its_mount_has_failed() {
     assert_eq!(site.lost_rows_on("hello"), 0, "{}", site.cluster.log("hello"));
     site.run(
         "hello",
-        &format!("ln -s {} /run/disk; hb_monitor --clear", site.disk.device),
+        &format!("ln -sf {} /run/disk; hb_monitor --clear", site.disk.device),
     );
     site.cluster.wait("db has written its second row to the disk", || {
         let condition = "mountpoint -q /run/data && [ $(wc -l </run/data/rows) = 2 ]";
