@@ -57,17 +57,19 @@ pub(super) fn resolve(cluster: &mut Cluster, request: Request, message: &Message
 }
 
 fn find(cluster: &Cluster, words: &str) -> Result<Vec<ResourceName>, String> {
+    let mut named = Vec::new();
     let mut keys = Vec::new();
     for word in words.split_ascii_whitespace() {
         let key = find_one(cluster, word)?;
+        named.push(key);
         for key in with_storage(cluster, key) {
             if !keys.contains(&key) {
                 keys.push(key);
             }
         }
     }
-    let named = keys.len();
-    storage::add_tied_lines(cluster, &mut keys, named);
+    let bound = keys.len();
+    storage::add_tied_lines(cluster, &mut keys, bound);
     for group in keys.iter().filter_map(|key| cluster.group(key)) {
         let is_disturbed = |line: &&Group| {
             line.is_paused
@@ -78,7 +80,7 @@ fn find(cluster: &Cluster, words: &str) -> Result<Vec<ResourceName>, String> {
             .groups
             .iter()
             .filter(is_disturbed)
-            .find(|line| !keys[..named].contains(line.key()))
+            .find(|line| !named.contains(&line.key()))
         {
             return Err(format!(
                 "the paused group {} follows {}, and would be stopped; resume it, or name it too",
@@ -87,7 +89,10 @@ fn find(cluster: &Cluster, words: &str) -> Result<Vec<ResourceName>, String> {
             ));
         }
     }
-    let mut added = keys[named..].iter().filter_map(|key| cluster.group(key));
+    let mut added = keys
+        .iter()
+        .filter(|key| !named.contains(key))
+        .filter_map(|key| cluster.group(key));
     match added.find(|line| line.is_paused).map(Group::key) {
         Some(key) => Err(format!(
             "the paused group {key} would have to move too; resume it, or name it too"

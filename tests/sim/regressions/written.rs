@@ -303,3 +303,16 @@ fn a_booting_node_starts_no_changed_line_before_a_peer_that_did_not_hear_it_has_
         at 43.153s and on: Filter node=n1 outbound=true is_cut=true",
     );
 }
+
+#[test]
+fn a_named_move_does_not_take_along_a_paused_line_of_the_same_service() {
+    for (paused, named) in [(0, 1), (1, 0)] {
+        passes(&format!(
+            "line n1 Filesystem
+            line n1 10.0.0.1 db
+            at 30s and on: Pause by=n1 group={paused}
+            at 40s: Move node=n1 group={named} takes=false
+            at 60s: Expect node=n1 script=db"
+        ));
+    }
+}
