@@ -127,13 +127,12 @@ fn cannot_know(cluster: &Cluster, peer: &Peer) -> bool {
 /// the other cannot tell which of the added resources have been started.
 pub(super) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Contact) {
     let is_withdrawn = contact.withdrawal().is_some();
-    files::note_contact(cluster, is_withdrawn);
     retry_replaced(cluster, files);
     let mut lost = Vec::new();
     for peer in cluster.peers.values().filter(|peer| files::may_overlap(peer)) {
         let is_weaker = is_withdrawn || cannot_know(cluster, peer) || !files.is_newer_on(cluster, peer);
-        // A peer with our file stops what that no longer lists, unless it is blocked.
-        let yields = is_weaker && files::has_other_file(cluster, peer);
+        // A peer with our file has dropped the resource, and may be unable to stop it.
+        let yields = is_weaker || !files::has_other_file(cluster, peer);
         let prevails = |state: &ClaimState| *state == ClaimState::Blocked || (*state == ClaimState::Running && yields);
         for (i, group) in cluster
             .groups
@@ -158,23 +157,32 @@ pub(super) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Co
 }
 
 /// A resource that a reload has added may be a dropped one with other arguments. A group that could not stop the dropped
-/// one therefore keeps trying while a peer has a line with an addition.
+/// one therefore keeps trying while a peer has a line that may replace it. A new core does not know what was added, and
+/// goes by the name of the script.
 fn retry_replaced(cluster: &mut Cluster, files: &Files) {
     for i in 0..cluster.groups.len() {
         let group = &cluster.groups[i];
-        let is_due = group.is_blocked() && cluster.clock.has_passed(group.since + cluster.deadtime);
-        if !is_due || group.change().outgoing().next().is_none() {
+        // Another attempt would interrupt the later lines.
+        let has_kept_running = group.has_failed_removal() && turns::followers(cluster, group).next().is_none();
+        if !(group.is_blocked() || has_kept_running) || group.change().outgoing().next().is_none() {
             continue;
         }
-        let has_addition = |line: &&Group| line.listed_resources().iter().any(|resource| files.is_added(resource));
-        let holds_addition = |peer: &&Peer| {
-            cluster
-                .groups
-                .iter()
-                .filter(has_addition)
-                .any(|line| peer.holds(line.key()))
+        let may_replace = |resource: &ResourceSpec| {
+            files.is_added(resource) || group.change().outgoing().any(|old| old.script == resource.script)
         };
-        if let Some(peer) = cluster.peers.values().filter(|peer| peer.alive).find(holds_addition) {
+        let holds_replacement = |peer: &&Peer| {
+            let mut lines = cluster.groups.iter().filter(|line| peer.holds(line.key()));
+            lines.any(|line| line.listed_resources().iter().any(may_replace))
+        };
+        let Some(peer) = cluster.peers.values().filter(|peer| peer.alive).find(holds_replacement) else {
+            continue;
+        };
+        if !cluster.clock.has_passed(group.since + cluster.deadtime) {
+            continue;
+        }
+        if has_kept_running {
+            cluster.groups[i].change_failure = None;
+        } else {
             let why = format!("node {} may have its replacement", peer.name);
             cluster.groups[i].release(&mut cluster.scripts, &why);
         }

@@ -476,7 +476,8 @@ pub(super) fn note_contact(cluster: &mut Cluster, is_withdrawn: bool) {
         let is_in_contact = peer.alive && peer.hears == Hears::Us && !is_withdrawn;
         peer.file.was_out_of_contact = !is_in_contact || (peer.file.was_out_of_contact && !has_same_file);
         // A peer says what its groups contain only when it has learned that our file differs.
-        let has_unknown_groups = !has_same_file && peer.claims.values().any(Claim::holds);
+        let has_unknown_groups =
+            !has_same_file && peer.file.layout.listed.is_empty() && peer.claims.values().any(Claim::holds);
         if !is_in_contact && has_unknown_groups && peer.file.unconfirmed.is_some() {
             peer.file.unconfirmed = Some(cluster.clock.now());
         }

@@ -7,7 +7,7 @@ use super::contact::{Contact, CutOff};
 use super::cut_off::{self, IsolationPolicy};
 use super::duplicates::Duplicates;
 use super::fencing::Fencing;
-use super::files::{Digests, Files};
+use super::files::{self, Digests, Files};
 use super::group::Group;
 use super::hb3::{self, Event};
 use super::inheritance::{self, Inheritance};
@@ -242,8 +242,9 @@ impl Groups {
         if let Some(cause @ CutOff::Unplugged) = self.contact.withdrawal() {
             self.moves.cancel_all(&mut self.cluster, &cause.to_string());
         }
-        self.quorum.obey(&mut self.cluster);
+        self.quorum.obey(&mut self.cluster, &mut self.files);
         orphans::watch_claims(&mut self.cluster);
+        files::note_contact(&mut self.cluster, self.contact.withdrawal().is_some());
         match self.cluster.phase {
             Phase::Waiting => {
                 self.fencing.proceed(&mut self.cluster);

@@ -2,6 +2,7 @@
 //! claim. A node that is self-fencing releases everything.
 
 use super::cluster::{Cluster, Phase};
+use super::files::Files;
 use super::gate::Obstacle;
 use super::group::Group;
 use super::peer::Peer;
@@ -65,7 +66,7 @@ fn would_start(cluster: &Cluster, group: &Group) -> bool {
 }
 
 impl QuorumState {
-    pub(super) fn obey(&mut self, cluster: &mut Cluster) {
+    pub(super) fn obey(&mut self, cluster: &mut Cluster, files: &mut Files) {
         self.resets.decide(cluster);
         if cluster.is_self_fencing() {
             self_fence(cluster);
@@ -74,6 +75,7 @@ impl QuorumState {
         if !cluster.groups.iter().any(|group| group.awaited_grant().is_some()) {
             return;
         }
+        yield_to_other_files(cluster, files);
         let peers: Vec<(&Peer, u64)> = cluster
             .peers
             .values()
@@ -116,6 +118,24 @@ impl QuorumState {
             fault: self.resets.fault(),
             ..Holdings::default()
         });
+    }
+}
+
+/// A grant shows only that no peer holds a group of the same name. While the files differ, a peer may have claimed the
+/// same resources under another name at the same moment.
+fn yield_to_other_files(cluster: &mut Cluster, files: &mut Files) {
+    if !files.is_unsettled() {
+        return;
+    }
+    files.update_layout(cluster);
+    for i in 0..cluster.groups.len() {
+        let group = &cluster.groups[i];
+        if group.awaited_grant().is_some()
+            && !group.may_be_running()
+            && let Some(Obstacle::FileConflict(why)) = files.obstacle(cluster, group, group.resources())
+        {
+            cluster.groups[i].release(&mut cluster.scripts, &why);
+        }
     }
 }
 
@@ -170,7 +190,7 @@ mod tests {
             b_claims(&mut cluster, claims);
             cluster.groups[0].acquire(Permit::unchecked(), &mut cluster.scripts, "test");
             cluster.set_time(at(ms));
-            QuorumState::default().obey(&mut cluster);
+            QuorumState::default().obey(&mut cluster, &mut Files::default());
             let group = &cluster.groups[0];
             assert_eq!((word(group), group.may_be_running()), want, "row {row}");
         }

@@ -305,6 +305,71 @@ fn a_booting_node_starts_no_changed_line_before_a_peer_that_did_not_hear_it_has_
 }
 
 #[test]
+fn survivors_with_different_files_do_not_both_replace_a_dead_owner() {
+    for seed in 1..=6 {
+        passes(&format!(
+            "seed {seed}
+            nodes 3
+            features Quorum
+            line n2 mail
+            edit
+            line n2 mail::option
+            at 50s: ReloadOne node=n1 variant=1
+            at 100s for 100s: PowerOff node=n2"
+        ));
+    }
+}
+
+#[test]
+fn a_deaf_peer_whose_file_is_known_delays_no_failover() {
+    passes(
+        "nodes 3
+        features Ping
+        line n1 10.0.0.1 web
+        line n1 mail
+        line n3 10.0.0.2 db
+        edit
+        line n1 10.0.0.1 web
+        line n1 mail
+        line n3 10.0.0.2 db app
+        at 38s and on: Defect node=n3 script=db defect=StopFails is_present=true
+        at 40s for 500s: Filter node=n3 outbound=false is_cut=true
+        at 60s: ReloadOne node=n1 variant=1
+        at 61s: ReloadOne node=n2 variant=1
+        at 120s for 400s: PowerOff node=n1",
+    );
+}
+
+#[test]
+fn a_service_that_a_reload_could_not_stop_does_not_stay_beside_its_replacement() {
+    for service in ["db", "db::option"] {
+        endangers_no_data(&format!(
+            "line n1 10.0.0.1 db
+            line n2 10.0.0.2
+            edit
+            line n1 10.0.0.1
+            line n2 10.0.0.2 {service}
+            at 34s and on: Defect node=n1 script=db defect=StopFails is_present=true
+            at 35s: Reload variant=1
+            at 60s for 60s: Cut net=all from=n1 to=n2; Cut net=all from=n2 to=n1"
+        ));
+    }
+}
+
+#[test]
+fn a_new_core_retries_the_stop_of_a_replaced_service() {
+    endangers_no_data(
+        "line n1 web
+        edit
+        line n1 web::option
+        at 34s for 150s: Defect node=n1 script=web defect=StopFails is_present=true
+        at 35s: Reload variant=1
+        at 60s for 60s: Cut net=all from=n1 to=n2; Cut net=all from=n2 to=n1
+        at 100s: Kill node=n1 victim=Core steps=0",
+    );
+}
+
+#[test]
 fn a_named_move_does_not_take_along_a_paused_line_of_the_same_service() {
     for (paused, named) in [(0, 1), (1, 0)] {
         passes(&format!(
@@ -315,4 +380,18 @@ fn a_named_move_does_not_take_along_a_paused_line_of_the_same_service() {
             at 60s: Expect node=n1 script=db"
         ));
     }
+}
+
+#[test]
+fn a_core_that_was_replaced_late_ends_a_second_copy_under_another_name() {
+    passes(
+        "nodes 3
+        line n1 10.0.0.1 web db
+        edit
+        line n1 10.0.0.1 web
+        line n2 10.0.0.2 db
+        at 64.349s: ReloadOne node=n1 variant=1
+        at 98.105s: DaemonDies node=n1 back_after=30s
+        at 160s: Expect node=n2 script=db",
+    );
 }

@@ -70,6 +70,12 @@ impl Group {
         Change { members, listed }
     }
 
+    /// Whether the group keeps running with a resource that a reload could not stop.
+    pub fn has_failed_removal(&self) -> bool {
+        let failed = self.change_failure.as_ref().filter(|_| self.is_idle());
+        failed.is_some_and(|(resource, _)| !self.listed_resources().contains(resource))
+    }
+
     /// Whether a reload has yet to start a resource in this running group.
     pub fn awaits_addition(&self) -> bool {
         self.is_idle() && self.change_failure.is_none() && self.change().incoming().next().is_some()
