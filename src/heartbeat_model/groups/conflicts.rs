@@ -131,8 +131,8 @@ pub(super) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Co
     let mut lost = Vec::new();
     for peer in cluster.peers.values().filter(|peer| files::may_overlap(peer)) {
         let is_weaker = is_withdrawn || cannot_know(cluster, peer) || !files.is_newer_on(cluster, peer);
-        // A peer with our file has dropped the resource, and may be unable to stop it.
-        let yields = is_weaker || !files::has_other_file(cluster, peer);
+        // A peer with our file keeps trying to stop what that no longer lists.
+        let yields = is_weaker && files::has_other_file(cluster, peer);
         let prevails = |state: &ClaimState| *state == ClaimState::Blocked || (*state == ClaimState::Running && yields);
         for (i, group) in cluster
             .groups
@@ -157,35 +157,46 @@ pub(super) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Co
 }
 
 /// A resource that a reload has added may be a dropped one with other arguments. A group that could not stop the dropped
-/// one therefore keeps trying while a peer has a line that may replace it. A new core does not know what was added, and
-/// goes by the name of the script.
+/// one therefore keeps trying while a peer may be running the replacement.
 fn retry_replaced(cluster: &mut Cluster, files: &Files) {
     for i in 0..cluster.groups.len() {
         let group = &cluster.groups[i];
-        // Another attempt would interrupt the later lines.
-        let has_kept_running = group.has_failed_removal() && turns::followers(cluster, group).next().is_none();
-        if !(group.is_blocked() || has_kept_running) || group.change().outgoing().next().is_none() {
+        if !(group.is_blocked() || group.has_failed_removal()) || group.change().outgoing().next().is_none() {
             continue;
         }
-        let may_replace = |resource: &ResourceSpec| {
-            files.is_added(resource) || group.change().outgoing().any(|old| old.script == resource.script)
-        };
-        let holds_replacement = |peer: &&Peer| {
-            let mut lines = cluster.groups.iter().filter(|line| peer.holds(line.key()));
-            lines.any(|line| line.listed_resources().iter().any(may_replace))
-        };
-        let Some(peer) = cluster.peers.values().filter(|peer| peer.alive).find(holds_replacement) else {
+        let Some(peer) = cluster
+            .peers
+            .values()
+            .find(|peer| may_run_replacement(cluster, files, peer, group))
+        else {
             continue;
         };
         if !cluster.clock.has_passed(group.since + cluster.deadtime) {
             continue;
         }
-        if has_kept_running {
-            cluster.groups[i].change_failure = None;
-        } else {
+        if group.is_blocked() {
             let why = format!("node {} may have its replacement", peer.name);
             cluster.groups[i].release(&mut cluster.scripts, &why);
+        } else {
+            cluster.groups[i].change_failure = None;
         }
+    }
+}
+
+fn may_run_replacement(cluster: &Cluster, files: &Files, peer: &Peer, group: &Group) -> bool {
+    let held = cluster
+        .groups
+        .iter()
+        .filter(|line| peer.alive && peer.holds(line.key()));
+    let mut resources = held.flat_map(Group::listed_resources);
+    let outgoing = || group.change().outgoing();
+    if !files.knows_additions() {
+        resources.any(|new| files.is_added(new) || outgoing().any(|old| old.script == new.script))
+    } else if files::may_overlap(peer) {
+        resources.any(|new| files.is_added(new) || outgoing().any(|old| old == new))
+    } else {
+        // The peer should be waiting for the stop. That is not worth an interruption of the lines after a running group.
+        group.is_blocked() && resources.any(|new| files.is_added(new))
     }
 }
 

@@ -8,7 +8,7 @@
 //! A resource that one file lists in two groups is meant to run in both, and is exempt.
 
 use super::additions::Additions;
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Phase};
 use super::gate::Obstacle;
 use super::group::Group;
 use super::hb3::Ability;
@@ -80,7 +80,7 @@ pub struct PeerFile {
     rank: u64,
     /// It has a resource that our file lacks.
     has_dropped: bool,
-    /// The nodes have been out of contact since the peer last ran only what our file lists.
+    /// The nodes have been out of contact since both last ran only what our file lists.
     was_out_of_contact: bool,
     /// Since when the peer could have confirmed our file, if it has not done so. Older releases never do.
     unconfirmed: Option<Instant>,
@@ -250,6 +250,11 @@ impl Files {
     /// Whether something that our file adds has to wait until another node has reloaded.
     pub(super) fn awaits_other_node(&self) -> bool {
         self.additions.await_other_node(&self.layout.listed)
+    }
+
+    /// A daemon that was started during an edit cannot tell what the edit has added.
+    pub(super) fn knows_additions(&self) -> bool {
+        self.additions.has_seen_agreement()
     }
 
     pub(super) fn is_added(&self, resource: &ResourceSpec) -> bool {
@@ -469,12 +474,17 @@ pub(super) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {
     peer.alive && peer.can(Ability::ShareState) && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
 }
 
-pub(super) fn note_contact(cluster: &mut Cluster, is_withdrawn: bool) {
+pub(super) fn note_contact(cluster: &mut Cluster, files: &Files, is_withdrawn: bool) {
+    // A new core has not heard its peers yet, but they have not missed it unless it is late.
+    if cluster.phase == Phase::Waiting && !is_withdrawn {
+        return;
+    }
     for peer in cluster.peers.values_mut() {
         let has_same_file =
             peer.has_reported && peer.file.digest == cluster.digest && peer.file.layout.outgoing.is_empty();
         let is_in_contact = peer.alive && peer.hears == Hears::Us && !is_withdrawn;
-        peer.file.was_out_of_contact = !is_in_contact || (peer.file.was_out_of_contact && !has_same_file);
+        let is_settled = has_same_file && files.layout.outgoing.is_empty();
+        peer.file.was_out_of_contact = !is_in_contact || (peer.file.was_out_of_contact && !is_settled);
         // A peer says what its groups contain only when it has learned that our file differs.
         let has_unknown_groups =
             !has_same_file && peer.file.layout.listed.is_empty() && peer.claims.values().any(Claim::holds);

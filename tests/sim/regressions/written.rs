@@ -343,17 +343,53 @@ fn a_deaf_peer_whose_file_is_known_delays_no_failover() {
 #[test]
 fn a_service_that_a_reload_could_not_stop_does_not_stay_beside_its_replacement() {
     for service in ["db", "db::option"] {
-        endangers_no_data(&format!(
-            "line n1 10.0.0.1 db
-            line n2 10.0.0.2
-            edit
-            line n1 10.0.0.1
-            line n2 10.0.0.2 {service}
-            at 34s and on: Defect node=n1 script=db defect=StopFails is_present=true
-            at 35s: Reload variant=1
-            at 60s for 60s: Cut net=all from=n1 to=n2; Cut net=all from=n2 to=n1"
-        ));
+        for later_line in ["", "line n1 10.0.0.3 mail"] {
+            endangers_no_data(&format!(
+                "line n1 10.0.0.1 db
+                {later_line}
+                line n2 10.0.0.2 web
+                edit
+                line n1 10.0.0.1
+                {later_line}
+                line n2 10.0.0.2 web {service}
+                at 34s and on: Defect node=n1 script=db defect=StopFails is_present=true
+                at 35s: Reload variant=1
+                at 60s for 60s: Cut net=all from=n1 to=n2; Cut net=all from=n2 to=n1"
+            ));
+        }
     }
+}
+
+#[test]
+fn a_failed_removal_of_a_shared_service_interrupts_a_later_line_only_once() {
+    let text = "line n1 10.0.0.1 nfs db
+        line n1 10.0.0.3 mail
+        line n2 10.0.0.2 nfs web
+        edit
+        line n1 10.0.0.1 db
+        line n1 10.0.0.3 mail
+        line n2 10.0.0.2 nfs web
+        at 34s for 400s: Defect node=n1 script=nfs defect=StopFails is_present=true
+        at 35s: Reload variant=1";
+    let mut sim = text.parse::<Schedule>().unwrap().prepare(|_| ());
+    crate::judge::tolerate(&mut sim, "edit-restarts-unrelated-line");
+    crate::unheard::run(&mut sim, 150_000);
+    assert!(sim.stops_of("mail") <= 1, "{}", sim.stops_of("mail"));
+}
+
+#[test]
+fn a_new_core_keeps_a_shared_service_that_a_peer_is_dropping() {
+    passes(
+        "line n1 10.0.0.1 db nfs
+        line n2 10.0.0.2 nfs web
+        edit
+        line n1 10.0.0.1 db
+        line n2 10.0.0.2 nfs web
+        at 35s: ReloadOne node=n2 variant=1
+        at 50s: Kill node=n2 victim=Core steps=0
+        at 70s: ReloadOne node=n1 variant=1
+        at 100s: Expect node=n2 script=web",
+    );
 }
 
 #[test]
