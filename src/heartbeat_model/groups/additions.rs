@@ -38,10 +38,6 @@ impl Additions {
         self.dropped = dropped;
     }
 
-    pub fn has_seen_agreement(&self) -> bool {
-        self.has_seen_agreement
-    }
-
     pub fn is_added(&self, id: ResourceId) -> bool {
         !self.unchanged.contains(&id)
     }

@@ -131,7 +131,7 @@ pub(super) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Co
     let mut lost = Vec::new();
     for peer in cluster.peers.values().filter(|peer| files::may_overlap(peer)) {
         let is_weaker = is_withdrawn || cannot_know(cluster, peer) || !files.is_newer_on(cluster, peer);
-        // A peer with our file keeps trying to stop what that no longer lists.
+        // A peer with our file stops what that no longer lists, unless that stop fails.
         let yields = is_weaker && files::has_other_file(cluster, peer);
         let prevails = |state: &ClaimState| *state == ClaimState::Blocked || (*state == ClaimState::Running && yields);
         for (i, group) in cluster
@@ -183,21 +183,18 @@ fn retry_replaced(cluster: &mut Cluster, files: &Files) {
     }
 }
 
+/// Every retry interrupts the later lines. Only a blocked line is worth that, and only for a certain addition. A daemon
+/// that was started during the edit does not know the additions, so the name of the script counts too.
 fn may_run_replacement(cluster: &Cluster, files: &Files, peer: &Peer, group: &Group) -> bool {
     let held = cluster
         .groups
         .iter()
         .filter(|line| peer.alive && peer.holds(line.key()));
     let mut resources = held.flat_map(Group::listed_resources);
-    let outgoing = || group.change().outgoing();
-    if !files.knows_additions() {
-        resources.any(|new| files.is_added(new) || outgoing().any(|old| old.script == new.script))
-    } else if files::may_overlap(peer) {
-        resources.any(|new| files.is_added(new) || outgoing().any(|old| old == new))
-    } else {
-        // The peer should be waiting for the stop. That is not worth an interruption of the lines after a running group.
-        group.is_blocked() && resources.any(|new| files.is_added(new))
+    if turns::followers(cluster, group).next().is_some() {
+        return group.is_blocked() && resources.any(|new| files.is_added(new));
     }
+    resources.any(|new| files.is_added(new) || group.change().outgoing().any(|old| old.script == new.script))
 }
 
 /// Stops each group that another node also claims and is entitled to keep.

@@ -80,9 +80,11 @@ pub struct PeerFile {
     rank: u64,
     /// It has a resource that our file lacks.
     has_dropped: bool,
-    /// The nodes have been out of contact since both last ran only what our file lists.
+    /// The nodes have been out of contact since the peer last ran only what our file lists.
     was_out_of_contact: bool,
-    /// Since when the peer could have confirmed our file, if it has not done so. Older releases never do.
+    /// When they were last out of contact.
+    out_of_contact_at: Option<Instant>,
+    /// Since when we have been waiting for the peer to confirm our file. Older releases never do.
     unconfirmed: Option<Instant>,
 }
 
@@ -252,11 +254,6 @@ impl Files {
         self.additions.await_other_node(&self.layout.listed)
     }
 
-    /// A daemon that was started during an edit cannot tell what the edit has added.
-    pub(super) fn knows_additions(&self) -> bool {
-        self.additions.has_seen_agreement()
-    }
-
     pub(super) fn is_added(&self, resource: &ResourceSpec) -> bool {
         self.unsettled && self.additions.is_added(ResourceId::of(resource))
     }
@@ -310,6 +307,7 @@ impl Files {
                 lines: lines.split_ascii_whitespace().map(str::to_owned).collect(),
                 unconfirmed: Some(cluster.clock.now()),
                 was_out_of_contact: file.was_out_of_contact,
+                out_of_contact_at: file.out_of_contact_at,
                 ..PeerFile::default()
             };
         }
@@ -357,6 +355,10 @@ impl Files {
         let mut transient = self
             .unconfirmed_peers(cluster)
             .any(|p| group.edited || has_siblings || lacks_line(p));
+        transient |= cluster
+            .peers
+            .values()
+            .any(|p| is_description_awaited(cluster, p) && lacks_line(p));
         // The two lines may prefer different nodes, each of which would start the group.
         let (key, key_id) = (group.key(), ResourceId::of(&group.spec.resources[0]));
         let redefines = |p: &&Peer| {
@@ -474,7 +476,7 @@ pub(super) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {
     peer.alive && peer.can(Ability::ShareState) && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
 }
 
-pub(super) fn note_contact(cluster: &mut Cluster, files: &Files, is_withdrawn: bool) {
+pub(super) fn note_contact(cluster: &mut Cluster, is_withdrawn: bool) {
     // A new core has not heard its peers yet, but they have not missed it unless it is late.
     if cluster.phase == Phase::Waiting && !is_withdrawn {
         return;
@@ -483,15 +485,21 @@ pub(super) fn note_contact(cluster: &mut Cluster, files: &Files, is_withdrawn: b
         let has_same_file =
             peer.has_reported && peer.file.digest == cluster.digest && peer.file.layout.outgoing.is_empty();
         let is_in_contact = peer.alive && peer.hears == Hears::Us && !is_withdrawn;
-        let is_settled = has_same_file && files.layout.outgoing.is_empty();
-        peer.file.was_out_of_contact = !is_in_contact || (peer.file.was_out_of_contact && !is_settled);
-        // A peer says what its groups contain only when it has learned that our file differs.
-        let has_unknown_groups =
-            !has_same_file && peer.file.layout.listed.is_empty() && peer.claims.values().any(Claim::holds);
-        if !is_in_contact && has_unknown_groups && peer.file.unconfirmed.is_some() {
-            peer.file.unconfirmed = Some(cluster.clock.now());
+        peer.file.was_out_of_contact = !is_in_contact || (peer.file.was_out_of_contact && !has_same_file);
+        if !is_in_contact {
+            peer.file.out_of_contact_at = Some(cluster.clock.now());
         }
     }
+}
+
+/// Whether the peer holds groups of another file, and has had no time to describe them. It does so only when it hears
+/// that our file differs.
+fn is_description_awaited(cluster: &Cluster, peer: &Peer) -> bool {
+    let is_recent = |at| !cluster.clock.has_passed(at + cluster.patience());
+    has_other_file(cluster, peer)
+        && peer.file.layout.listed.is_empty()
+        && peer.claims.values().any(Claim::holds)
+        && peer.file.out_of_contact_at.is_some_and(is_recent)
 }
 
 /// Whether the peer may have started a resource of ours under another file, without knowing that it is running here.

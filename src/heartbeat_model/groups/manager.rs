@@ -244,7 +244,7 @@ impl Groups {
         }
         self.quorum.obey(&mut self.cluster, &mut self.files);
         orphans::watch_claims(&mut self.cluster);
-        files::note_contact(&mut self.cluster, &self.files, self.contact.withdrawal().is_some());
+        files::note_contact(&mut self.cluster, self.contact.withdrawal().is_some());
         match self.cluster.phase {
             Phase::Waiting => {
                 self.fencing.proceed(&mut self.cluster);

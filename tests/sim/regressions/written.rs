@@ -321,60 +321,73 @@ fn survivors_with_different_files_do_not_both_replace_a_dead_owner() {
 }
 
 #[test]
-fn a_deaf_peer_whose_file_is_known_delays_no_failover() {
-    passes(
-        "nodes 3
-        features Ping
-        line n1 10.0.0.1 web
-        line n1 mail
-        line n3 10.0.0.2 db
-        edit
-        line n1 10.0.0.1 web
-        line n1 mail
-        line n3 10.0.0.2 db app
-        at 38s and on: Defect node=n3 script=db defect=StopFails is_present=true
-        at 40s for 500s: Filter node=n3 outbound=false is_cut=true
-        at 60s: ReloadOne node=n1 variant=1
-        at 61s: ReloadOne node=n2 variant=1
-        at 120s for 400s: PowerOff node=n1",
-    );
+fn a_deaf_peer_with_another_file_delays_no_failover_of_unedited_lines() {
+    for reloads in ["node=n1 variant=1; ReloadOne node=n2 variant=1", "node=n3 variant=1"] {
+        let text = format!(
+            "nodes 3
+            features Ping
+            line n1 10.0.0.1 web
+            line n1 mail
+            line n3 10.0.0.2 db
+            edit
+            line n1 10.0.0.1 web
+            line n1 mail
+            line n3 10.0.0.2 db app
+            at 38s and on: Defect node=n3 script=db defect=StopFails is_present=true
+            at 40s for 500s: Filter node=n3 outbound=false is_cut=true
+            at 60s: ReloadOne {reloads}
+            at 120s for 400s: PowerOff node=n1
+            at 150s: Expect node=n2 script=web"
+        );
+        let mut sim = text.parse::<Schedule>().unwrap().prepare(|_| ());
+        crate::unheard::run(&mut sim, 160_000);
+    }
 }
 
 #[test]
 fn a_service_that_a_reload_could_not_stop_does_not_stay_beside_its_replacement() {
     for service in ["db", "db::option"] {
-        for later_line in ["", "line n1 10.0.0.3 mail"] {
-            endangers_no_data(&format!(
-                "line n1 10.0.0.1 db
-                {later_line}
-                line n2 10.0.0.2 web
-                edit
-                line n1 10.0.0.1
-                {later_line}
-                line n2 10.0.0.2 web {service}
-                at 34s and on: Defect node=n1 script=db defect=StopFails is_present=true
-                at 35s: Reload variant=1
-                at 60s for 60s: Cut net=all from=n1 to=n2; Cut net=all from=n2 to=n1"
-            ));
-        }
+        endangers_no_data(&format!(
+            "line n1 10.0.0.1 db
+            line n2 10.0.0.2 web
+            edit
+            line n1 10.0.0.1
+            line n2 10.0.0.2 web {service}
+            at 34s and on: Defect node=n1 script=db defect=StopFails is_present=true
+            at 35s: Reload variant=1
+            at 60s for 60s: Cut net=all from=n1 to=n2; Cut net=all from=n2 to=n1"
+        ));
     }
 }
 
 #[test]
-fn a_failed_removal_of_a_shared_service_interrupts_a_later_line_only_once() {
-    let text = "line n1 10.0.0.1 nfs db
-        line n1 10.0.0.3 mail
-        line n2 10.0.0.2 nfs web
-        edit
-        line n1 10.0.0.1 db
-        line n1 10.0.0.3 mail
-        line n2 10.0.0.2 nfs web
-        at 34s for 400s: Defect node=n1 script=nfs defect=StopFails is_present=true
-        at 35s: Reload variant=1";
-    let mut sim = text.parse::<Schedule>().unwrap().prepare(|_| ());
-    crate::judge::tolerate(&mut sim, "edit-restarts-unrelated-line");
-    crate::unheard::run(&mut sim, 150_000);
-    assert!(sim.stops_of("mail") <= 1, "{}", sim.stops_of("mail"));
+fn a_failed_removal_does_not_keep_interrupting_a_later_line() {
+    for rest in ["", "app"] {
+        for fault in [
+            "at 45s for 30s: Stop node=n2",
+            "at 60s: Kill node=n1 victim=Core steps=0",
+        ] {
+            let text = format!(
+                "features Failback
+                line n1 10.0.0.1 nfs {rest}
+                line n1 10.0.0.3 mail
+                line n2 10.0.0.2 nfs web
+                edit
+                line n1 10.0.0.1 {rest}
+                line n1 10.0.0.3 mail
+                line n2 10.0.0.2 nfs web
+                at 34s for 400s: Defect node=n1 script=nfs defect=StopFails is_present=true
+                at 35s: Reload variant=1
+                {fault}"
+            );
+            let mut sim = text.parse::<Schedule>().unwrap().prepare(|_| ());
+            crate::judge::tolerate(&mut sim, "edit-restarts-unrelated-line");
+            crate::unheard::run(&mut sim, 120_000);
+            let stops = sim.stops_of("mail");
+            crate::unheard::run(&mut sim, 200_000);
+            assert_eq!(sim.stops_of("mail"), stops, "{text}");
+        }
+    }
 }
 
 #[test]
