@@ -112,6 +112,8 @@ enum AddressLease {
     Expiring(Instant),
     /// Other nodes may take the group.
     Expired,
+    /// They have been given up, but the master is running scripts again. Other nodes wait until the services have stopped.
+    Ended,
 }
 
 /// The result of a group's scripts.
@@ -294,6 +296,12 @@ impl Group {
         self.lease = AddressLease::Expiring(until);
         if !matches!(self.state, State::Busy(Goal::Release(Some(_)), _)) {
             self.stop_all(scripts, Some(why));
+        }
+    }
+
+    pub fn note_master_is_back(&mut self) {
+        if self.is_abandoned() && self.resources().any(is_service) {
+            self.lease = AddressLease::Ended;
         }
     }
 

@@ -221,6 +221,7 @@ impl Groups {
     }
 
     pub(super) fn script_ended(&mut self, job: JobId, outcome: &Outcome) {
+        self.cluster.groups.iter_mut().for_each(Group::note_master_is_back);
         let patient = matches!(self.cluster.phase, Phase::Stopping);
         let Some(i) = self.cluster.groups.iter().position(|g| g.waits_for(job)) else {
             log::debug!("job {job}: its result is no longer needed");

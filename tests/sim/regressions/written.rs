@@ -444,3 +444,15 @@ fn a_core_that_was_replaced_late_ends_a_second_copy_under_another_name() {
         at 160s: Expect node=n2 script=db",
     );
 }
+
+#[test]
+fn services_that_a_resumed_master_has_yet_to_stop_are_claimed_again() {
+    for stall in [15, 30] {
+        endangers_no_data(&format!(
+            "line n1 10.0.0.1 db
+            line n1 10.0.0.2 web
+            at 36s and on: Defect node=n1 script=web defect=StopFails is_present=true
+            at 45s for {stall}s: MasterStalls node=n1"
+        ));
+    }
+}
