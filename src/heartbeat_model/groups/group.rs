@@ -112,8 +112,9 @@ enum AddressLease {
     Expiring(Instant),
     /// Other nodes may take the group.
     Expired,
-    /// They have been given up, but the master is running scripts again. Other nodes wait until the services have stopped.
-    Ended,
+    /// The group was given up, but the master is running scripts again. Other nodes wait until its services have stopped,
+    /// or until a renewal is overdue again.
+    Resumed,
 }
 
 /// The result of a group's scripts.
@@ -301,7 +302,7 @@ impl Group {
 
     pub fn note_master_is_back(&mut self) {
         if self.is_abandoned() && self.resources().any(is_service) {
-            self.lease = AddressLease::Ended;
+            self.lease = AddressLease::Resumed;
         }
     }
 
@@ -484,7 +485,7 @@ impl Group {
     }
 
     fn leased<'a>(&self, resources: impl Iterator<Item = &'a ResourceSpec>) -> impl Iterator<Item = &'a str> {
-        let is_renewed = self.lease == AddressLease::Renewed;
+        let is_renewed = matches!(self.lease, AddressLease::Renewed | AddressLease::Resumed);
         resources.take_while(move |_| is_renewed).filter_map(leased_address)
     }
 

@@ -456,3 +456,14 @@ fn services_that_a_resumed_master_has_yet_to_stop_are_claimed_again() {
         ));
     }
 }
+
+#[test]
+fn a_master_that_stalls_again_while_it_stops_its_services_loses_them_again() {
+    passes(
+        "features SlowScripts
+        line n1 10.0.0.1 Filesystem db
+        at 45s for 14s: MasterStalls node=n1
+        at 59.3s and on: MasterStalls node=n1
+        at 100s: Expect node=n2 script=10.0.0.1",
+    );
+}
