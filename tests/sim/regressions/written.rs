@@ -467,3 +467,18 @@ fn a_master_that_stalls_again_while_it_stops_its_services_loses_them_again() {
         at 100s: Expect node=n2 script=10.0.0.1",
     );
 }
+
+#[test]
+fn an_addition_that_is_taken_back_before_its_turn_is_not_started() {
+    passes(
+        "seed 7000392
+        nodes 3
+        line n3 files
+        line n3 10.0.0.5
+        edit
+        line n3 iscsi files
+        line n3 10.0.0.5 app
+        at 50s: Reload variant=1
+        at 50.388s: Reload variant=0",
+    );
+}

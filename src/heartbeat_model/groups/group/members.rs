@@ -613,10 +613,15 @@ impl Members {
         self.relist(listed);
     }
 
-    /// Drops the suspended services that are no longer `listed`.
+    /// Drops what is waiting for its addition, and is no longer `listed`. A probe may be in progress, and is completed.
     pub fn relist(&mut self, listed: &[ResourceSpec]) {
-        self.0
-            .retain(|m| m.is_managed() || m.due.is_some() || m.probe == Probe::Due || listed.contains(&m.spec));
+        self.0.retain_mut(|member| {
+            if member.is_managed() || listed.contains(&member.spec) {
+                return true;
+            }
+            member.due = None;
+            member.probe == Probe::Due
+        });
     }
 
     pub fn remove(&mut self, resource: &ResourceSpec) {
