@@ -234,11 +234,10 @@ impl Groups {
         }
         // Under the quorum protocol, the master refuses a start that was waiting for it.
         let is_protected = self.cluster.standing.is_some();
-        for group in self
-            .cluster
-            .groups
-            .iter_mut()
-            .filter(|g| g.addresses_up().next().is_some() || (is_protected && !g.is_stopped()))
+        for group in
+            self.cluster.groups.iter_mut().filter(|g| {
+                g.addresses_up().next().is_some() || g.is_claimed_again() || (is_protected && !g.is_stopped())
+            })
         {
             group.lose(&mut self.cluster.scripts, until);
         }

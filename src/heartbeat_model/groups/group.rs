@@ -113,7 +113,7 @@ enum AddressLease {
     /// Other nodes may take the group.
     Expired,
     /// The group was given up, but the master is running scripts again. Other nodes wait until its services have stopped,
-    /// or until a renewal is overdue again.
+    /// or until the master stalls again. The addresses are not renewed, because another node may have them.
     Resumed,
 }
 
@@ -306,6 +306,11 @@ impl Group {
         }
     }
 
+    /// Whether the group is abandoned, but is claimed for as long as the master responds.
+    pub fn is_claimed_again(&self) -> bool {
+        self.lease == AddressLease::Resumed
+    }
+
     fn stop_all(&mut self, scripts: &mut ScriptQueue, failure: Option<String>) -> Option<Done> {
         self.members.stop(|_| true);
         if let State::Busy(goal, job) = &mut self.state
@@ -485,7 +490,7 @@ impl Group {
     }
 
     fn leased<'a>(&self, resources: impl Iterator<Item = &'a ResourceSpec>) -> impl Iterator<Item = &'a str> {
-        let is_renewed = matches!(self.lease, AddressLease::Renewed | AddressLease::Resumed);
+        let is_renewed = self.lease == AddressLease::Renewed;
         resources.take_while(move |_| is_renewed).filter_map(leased_address)
     }
 

@@ -148,7 +148,8 @@ impl Leases {
         let is_last = self.asked_at.is_some() && renewing;
         // Without leases, have the master remove any lease that remains from before a reload.
         let settled = |a: &Leased| self.found.get(a).is_some_and(|f| *f != Found::Gone);
-        let is_watched = cluster.standing.as_ref().is_some_and(|standing| standing.runs);
+        let is_watched = cluster.standing.as_ref().is_some_and(|standing| standing.runs)
+            || cluster.groups.iter().any(Group::is_claimed_again);
         if !is_watched && (addresses.is_empty() && !is_last || !renewing && addresses.iter().all(settled)) {
             return self.forget_renewals();
         }

@@ -468,6 +468,18 @@ fn a_master_that_stalls_again_while_it_stops_its_services_loses_them_again() {
     );
 }
 
+/// The start that restores the address waits in the stalled master, and runs after n2 has taken over.
+#[test]
+fn an_address_that_a_resumed_master_adds_again_is_not_renewed() {
+    let text = "line n1 10.0.0.1 db
+        at 36s for 90s: Defect node=n1 script=db defect=StopHangs is_present=true
+        at 45s for 30s: MasterStalls node=n1
+        at 45.1s: AddressDeleted node=n1 group=0 seen=true
+        at 90s: Expect node=n2 script=10.0.0.1";
+    let mut sim = text.parse::<Schedule>().unwrap().prepare(|_| ());
+    crate::unheard::run(&mut sim, 95_000);
+}
+
 #[test]
 fn an_addition_that_is_taken_back_before_its_turn_is_not_started() {
     passes(
