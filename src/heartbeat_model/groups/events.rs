@@ -234,12 +234,11 @@ impl Groups {
         }
         // Under the quorum protocol, the master refuses a start that was waiting for it.
         let is_protected = self.cluster.standing.is_some();
-        for group in
-            self.cluster.groups.iter_mut().filter(|g| {
-                g.addresses_up().next().is_some() || g.is_claimed_again() || (is_protected && !g.is_stopped())
-            })
-        {
-            group.lose(&mut self.cluster.scripts, until);
+        for group in &mut self.cluster.groups {
+            let has_addresses = group.addresses_up().next().is_some();
+            if has_addresses || group.is_claimed_again() || (is_protected && !group.is_stopped()) {
+                group.lose(&mut self.cluster.scripts, until);
+            }
         }
         true
     }

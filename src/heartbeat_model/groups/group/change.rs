@@ -72,8 +72,10 @@ impl Group {
 
     /// Whether the group keeps running with a resource that a reload could not stop.
     pub fn has_failed_removal(&self) -> bool {
-        let failed = self.change_failure.as_ref().filter(|_| self.is_idle());
-        failed.is_some_and(|(resource, _)| !self.listed_resources().contains(resource))
+        let Some((resource, _)) = &self.change_failure else {
+            return false;
+        };
+        self.is_idle() && !self.listed_resources().contains(resource)
     }
 
     /// Whether a reload has yet to start a resource in this running group.
