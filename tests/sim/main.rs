@@ -20,6 +20,7 @@ mod model;
 mod moves;
 mod needless;
 mod node_changes;
+mod ordering;
 mod quorum;
 mod quorum_settings;
 mod regressions;

@@ -20,7 +20,7 @@ mod ending;
 mod file;
 pub mod incident;
 pub mod menu;
-mod notation;
+pub mod notation;
 mod shrink;
 pub mod site;
 
