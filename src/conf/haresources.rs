@@ -3,8 +3,10 @@
 //! The file must be the same on all nodes. The nodes verify this by exchanging [`digest`] and [`line_digests`].
 
 mod address_fields;
+mod dependencies;
 
 pub use address_fields::AddressFields;
+pub use dependencies::{Entry, Role, dependencies};
 
 use super::call::{self, Call, With};
 use super::{Complaints, Parsed, lines, saved};

@@ -11,6 +11,7 @@
 //! the daemon, and a hung name server must not stop its heartbeats.
 
 mod addresses;
+pub mod dependencies;
 pub mod drbd;
 pub mod edits;
 pub mod hb3;

@@ -36,6 +36,14 @@ pub(super) fn preview(old: &Haresources, new: &Haresources, cf: Option<&HaCf>) -
     list("a reload would", &edits::effects(old, new, cf))
 }
 
+pub(super) fn dependencies(file: &Haresources, cf: Option<&HaCf>) -> String {
+    let sentences = crate::check::dependencies::describe(file, cf);
+    if sentences.is_empty() {
+        return String::new();
+    }
+    format!("heartbeat: dependencies between lines:\n{}", indented(sentences))
+}
+
 /// How far the daemon has got with one group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {

@@ -386,9 +386,12 @@ pub fn test_files(json: bool, hb3: bool, as_at_start: bool) -> ExitCode {
             let preview = old.as_ref().zip(loaded.haresources.as_ref());
             let preview = preview.map(|(old, new)| reload_report::preview(old, new, loaded.cf.as_ref()));
             let timers = loaded.cf.as_ref().map(check::quorum::timers);
+            let file = loaded.haresources.as_ref();
+            let dependencies = file.map(|file| reload_report::dependencies(file, loaded.cf.as_ref()));
             let groups = loaded.haresources.map_or(0, |h| h.groups.len());
             let media = loaded.cf.map_or(0, |c| c.media.iter().filter(|m| !m.is_ping()).count());
             say(&timers.unwrap_or_default());
+            say(&dependencies.unwrap_or_default());
             say(&preview.unwrap_or_default());
             say(&format!(
                 "heartbeat: configuration OK (node {me}, media: {media}, resource groups: {groups}){warnings}\n"
