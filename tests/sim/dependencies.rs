@@ -1,4 +1,4 @@
-//! Order is dependency, and an edit stops before it starts. [`crate::model::storage`] judges every script of these runs.
+//! A service follows what it depends on, and an edit stops before it starts. [`crate::model::storage`] judges every script of these runs.
 
 use crate::edits::pair;
 use crate::model::plan::{GroupLine, MONITORS, Victim};
@@ -76,6 +76,11 @@ fn a_late_disk_ends_up_beneath_its_database() {
         expect(&mut sim, 6, "db", &[]);
         run(&mut sim, (seconds - 6) * 1000);
         set_unstartable(&mut sim, None);
+        // After the first retry, db is running without the disk, and only the administrator may stop it.
+        if seconds > 6 {
+            expect(&mut sim, 60, "disk", &[]);
+            sim.fault(Fault::ClearFailures);
+        }
         expect_together(&mut sim, 60, "disk");
     }
 }

@@ -154,7 +154,6 @@ pub fn simulate(seed: u64, keeps_trace: bool) -> (Sim, Result<(), String>) {
         ..Config::slow(nodes)
     };
     let mut sim = Sim::started(seed, config);
-    tolerate(&mut sim, "edit-restarts-unrelated-line");
     let result = edit_twice(&mut sim, &mut random, nodes > 2 && seed % 8 >= 4);
     (sim, result)
 }

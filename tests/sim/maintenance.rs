@@ -484,7 +484,7 @@ fn a_node_in_standby_starts_the_missing_line_of_a_family_that_cannot_leave() {
     sim.set_unstartable(1, Some("web"));
     sim.fault(Fault::Takeover(1, Set::ALL));
     expect(&mut sim, 30, "web", &[0]);
-    sim.fault(Fault::Move {
+    sim.fault(Fault::ForcedMove {
         node: 1,
         group: 1,
         takes: true,

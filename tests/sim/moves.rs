@@ -34,7 +34,7 @@ fn moving_one_group_keeps_the_failure_records_of_the_others() {
     for (nodes, takes) in [(2, false), (2, true), (3, false), (3, true)] {
         let config = Config {
             auto_failback: "off",
-            groups: vec![(0, &["web"]), (0, &["db"])],
+            groups: vec![(0, &["web", "10.0.0.1"]), (0, &["db", "10.0.0.2"])],
             strict: true,
             ..Config::slow(nodes)
         };

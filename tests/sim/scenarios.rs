@@ -1,6 +1,5 @@
 //! Short scenarios with a keepalive of 100 ms. Each has one fault and checks what a user would see.
 
-use crate::judge::tolerate;
 use crate::model::plan::{Config, PING};
 use crate::model::{Fault, Plan, Sim};
 use ha_base::time::{Duration, Instant};
@@ -450,7 +449,6 @@ fn restarts(sim: &Sim, node: usize) -> u64 {
 fn s4_01_a_sick_group_is_restarted_in_place_then_moves_once_and_does_not_come_back() {
     for failback in ["on", "off", "legacy"] {
         let mut sim = two(failback);
-        tolerate(&mut sim, "repair-restarts-unrelated-line");
         let before = moves(&sim);
         for n in 1..=2 {
             sick(&mut sim, 0, 2);
@@ -484,15 +482,14 @@ fn s4_01_a_sick_group_is_restarted_in_place_then_moves_once_and_does_not_come_ba
 #[test]
 fn s4_01_a_sick_group_whose_other_node_is_away_is_served_as_well_as_it_can_be() {
     let mut sim = two("on");
-    tolerate(&mut sim, "repair-restarts-unrelated-line");
     sim.fault(Fault::PowerOff(1));
     run(&mut sim, ms(3000));
     for _ in 0..3 {
         sick(&mut sim, 0, 1);
         assert_eq!((owners(&sim), restarts(&sim, 0)), ([vec![0], vec![0], vec![0]], 1));
     }
-    // The restart budget is replenished after its period, but a later line is stopped only four times in vain.
-    for total in [2, 3, 4, 4] {
+    // The restart budget is replenished after its period.
+    for total in [2, 3, 4, 5] {
         run(&mut sim, Duration::from_secs(600));
         sick(&mut sim, 0, 1);
         sick(&mut sim, 0, 1);

@@ -174,7 +174,7 @@ fn after_a_split_brain_an_earlier_service_does_not_take_the_storage_with_it() {
     let config = Config {
         auto_failback: "off",
         strict: false,
-        ..config(&[(0, &["web"]), (0, &["Filesystem"]), (0, &["db"])])
+        ..config(&[(0, &["web", "10.0.0.1"]), (0, &["Filesystem", "db", "10.0.0.2"])])
     };
     let mut sim = settled(1, config);
     move_away(&mut sim, "web");

@@ -1,6 +1,5 @@
 //! Lines with the same preferred node start in order, stop in reverse, and stay together.
 
-use crate::judge::tolerate;
 use crate::model::plan::{Config, Victim};
 use crate::model::{Fault, Sim};
 use crate::retries::expect;
@@ -165,7 +164,6 @@ fn a_line_that_cannot_be_started_takes_its_siblings_along() {
 #[test]
 fn the_retries_of_a_line_that_fails_everywhere_leave_its_siblings_alone() {
     let mut sim = Sim::started(1, unchained(2, "on"));
-    tolerate(&mut sim, "retry-restarts-healthy-line");
     (0..2).for_each(|node| sim.set_unstartable(node, Some("web")));
     run(&mut sim, 120_000);
     let owner = sim.serving("disk");
@@ -206,9 +204,8 @@ fn a_line_that_cannot_be_stopped_keeps_the_earlier_lines_until_it_has_stopped() 
 #[test]
 fn a_named_move_moves_one_line_and_the_status_says_so() {
     let mut sim = settled(1, unchained(2, "off"));
-    tolerate(&mut sim, "named-move-leaves-own-mount-behind");
     assert!(!is_said_to_be_apart(&sim, 0));
-    sim.fault(Fault::Move {
+    sim.fault(Fault::ForcedMove {
         node: 0,
         group: 3,
         takes: false,
@@ -279,7 +276,6 @@ fn a_preferred_node_that_returns_takes_back_all_lines_if_one_has_failed() {
         .flat_map(|mode| ["disk", "db"].map(|broken| (mode, broken)))
     {
         let mut sim = settled(1, unchained(2, mode));
-        tolerate(&mut sim, "retry-restarts-healthy-line");
         sim.set_unstartable(1, Some(broken));
         sim.fault(Fault::PowerOff(0));
         run(&mut sim, 100_000);
@@ -305,15 +301,14 @@ fn a_dark_link_here_and_a_failure_there_do_not_keep_moving_the_family() {
     run(&mut sim, 300_000);
     let owner = sim.serving("db");
     assert_eq!(owner.len(), 1);
-    let stops = sim.stops();
+    let stops = sim.stops_of("db");
     expect(&mut sim, 1200, "db", &owner);
-    assert_eq!(sim.stops(), stops);
+    assert_eq!(sim.stops_of("db"), stops);
 }
 
 #[test]
 fn a_replaced_core_does_not_take_the_lines_back_for_one_that_has_failed_here_too() {
     let mut sim = Sim::started(1, unchained(2, "off"));
-    tolerate(&mut sim, "retry-restarts-healthy-line");
     (0..2).for_each(|node| sim.set_unstartable(node, Some("web")));
     run(&mut sim, 120_000);
     sim.fault(Fault::Standby(0, Set::ALL));

@@ -66,9 +66,9 @@ fn a_failed_addition_is_retried_alone_while_the_rest_is_monitored() {
         };
         let mut sim = settled(3, config);
         (0..2).for_each(|node| sim.set_unstartable(node, Some("mail")));
-        // web is stopped for the first attempts if it follows.
+        // web is stopped for the first attempt if it follows.
         let is_inserted = line.ends_with("web\n");
-        let stops = sim.stops() + if is_inserted { 4 } else { 0 };
+        let stops = sim.stops() + if is_inserted { 1 } else { 0 };
         sim.fault(Fault::Reload(1));
         expect(&mut sim, 900, "web", &[0]);
         assert_eq!(sim.stops(), stops, "{}", sim.report(line));

@@ -1,9 +1,8 @@
 //! Differences between the files on disk and those that the running daemon has loaded.
 
 use super::{Files, Texts, read};
-use crate::groups::group::is_service;
 use ha_base::ids::ResourceName;
-use ha_base::sorted::{Map, Set};
+use ha_base::sorted::{self, Map, Set};
 use ha_base::{paths, secret};
 use ha_conf::{GroupSpec, HaCf, Haresources, haresources};
 use ha_ipc::pid_file;
@@ -26,7 +25,7 @@ pub enum Change<'a> {
         from: &'a ResourceName,
         to: &'a ResourceName,
     },
-    /// It follows a service that is stopped or started.
+    /// It depends on a resource that is stopped or started.
     Restarted {
         resource: &'a ResourceName,
         group: &'a ResourceName,
@@ -125,16 +124,23 @@ pub fn effects<'a>(old: &'a Haresources, new: &'a Haresources, cf: Option<&HaCf>
     let mut restarted = Set::new();
     for (file, other) in [(new, old), (old, new)] {
         let other = groups_by_resource(other);
+        let entries = haresources::dependencies(&file.groups, is_independent);
+        let mut in_order: Vec<_> = entries.iter().collect();
+        sorted::sort_by_key(&mut in_order, |entry| entry.rank);
         let mut disturbed = Set::new();
-        for line in &file.groups {
-            let group = line.key();
-            if is_independent {
-                disturbed.clear();
-            }
-            for resource in line.resources.iter().filter(|r| is_service(r)).map(|r| &r.name) {
-                if !other.get(resource).is_some_and(|keys| keys.contains(&group)) {
-                    disturbed.insert(&line.node);
-                } else if disturbed.contains(&line.node) && restarted.insert((group, resource)) {
+        let identity = |entry: &haresources::Entry<'a>| (&file.groups[entry.line].node, &entry.resource.name);
+        for entry in in_order {
+            let group = file.groups[entry.line].key();
+            let resource = &entry.resource.name;
+            if !other.get(resource).is_some_and(|keys| keys.contains(&group)) {
+                disturbed.insert(identity(entry));
+            } else if entry
+                .needs
+                .iter()
+                .any(|need| disturbed.contains(&identity(&entries[*need])))
+            {
+                disturbed.insert(identity(entry));
+                if restarted.insert((group, resource)) {
                     effects.push(Change::Restarted { resource, group });
                 }
             }
@@ -199,7 +205,9 @@ mod tests {
     #[test]
     fn an_edit_is_described_resource_by_resource() {
         #[rustfmt::skip]
-        let table: [(&str, &str, &[&str]); 10] = [
+        let table: [(&str, &str, &[&str]); 12] = [
+            ("a 10.0.0.1 web\na 10.0.0.2 db", "a 10.0.0.2 db", &["stop web in group 10.0.0.1", "stop 10.0.0.1"]),
+            ("a ip MailTo db",     "a ip db",          &["stop MailTo in group ip"]),
             ("a ip db",            "a ip fs db",       &["start fs in group ip", "restart db in group ip"]),
             ("a fs\na db\nb web",  "a db\nb web",      &["stop fs", "restart db in group db"]),
             ("a ip web",           "a  ip web # same", &[]),

@@ -4,11 +4,10 @@
 
 use super::cluster::{Cluster, GroupOrder};
 use super::fencing::Fencing;
-use super::group::Group;
+use super::group::{Bond, Group};
 use super::hb3::Ability;
 use super::moves::{Progress, Request, names, refusal};
-use super::turns::Ordering;
-use super::{candidates, siblings, storage};
+use super::{candidates, needs, siblings};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::json::{Json, object};
 use ha_base::msg::Message;
@@ -38,7 +37,7 @@ pub(super) fn resolve(cluster: &mut Cluster, request: Request, message: &Message
             "a heartbeat 3.0.6 node can take only whole sets; specify all, local or foreign".to_owned()
         }
         Ok(named) => {
-            let left_behind = storage_left_behind(cluster, named.as_deref().unwrap_or_default(), takes);
+            let left_behind = providers_left_behind(cluster, named.as_deref().unwrap_or_default(), takes);
             if left_behind.is_empty() || request.is_forced() {
                 return Some(Request {
                     may_separate: named.is_some(),
@@ -48,7 +47,7 @@ pub(super) fn resolve(cluster: &mut Cluster, request: Request, message: &Message
                 });
             }
             let lines = names(left_behind);
-            format!("the storage of {lines} would stay behind; name that too, or use --force to start without it")
+            format!("it depends on {lines}, which would stay behind; name that too, or use --force to start without it")
         }
         Err(why) => why,
     };
@@ -57,42 +56,16 @@ pub(super) fn resolve(cluster: &mut Cluster, request: Request, message: &Message
 }
 
 fn find(cluster: &Cluster, words: &str) -> Result<Vec<ResourceName>, String> {
-    let mut named = Vec::new();
     let mut keys = Vec::new();
     for word in words.split_ascii_whitespace() {
         let key = find_one(cluster, word)?;
-        named.push(key);
-        for key in with_storage(cluster, key) {
-            if !keys.contains(&key) {
-                keys.push(key);
-            }
+        if !keys.contains(key) {
+            keys.push(key.clone());
         }
     }
-    let bound = keys.len();
-    storage::add_tied_lines(cluster, &mut keys, bound);
-    for group in keys.iter().filter_map(|key| cluster.group(key)) {
-        let is_disturbed = |line: &&Group| {
-            line.is_paused
-                && group.position.precedes(&line.position)
-                && [group, line].iter().all(|g| g.ordering == Ordering::WithAll)
-        };
-        if let Some(line) = cluster
-            .groups
-            .iter()
-            .filter(is_disturbed)
-            .find(|line| !named.contains(&line.key()))
-        {
-            return Err(format!(
-                "the paused group {} follows {}, and would be stopped; resume it, or name it too",
-                line.key(),
-                group.key()
-            ));
-        }
-    }
-    let mut added = keys
-        .iter()
-        .filter(|key| !named.contains(key))
-        .filter_map(|key| cluster.group(key));
+    let named = keys.len();
+    needs::add_tied_lines(cluster, &mut keys, named);
+    let mut added = keys[named..].iter().filter_map(|key| cluster.group(key));
     match added.find(|line| line.is_paused).map(Group::key) {
         Some(key) => Err(format!(
             "the paused group {key} would have to move too; resume it, or name it too"
@@ -101,8 +74,8 @@ fn find(cluster: &Cluster, words: &str) -> Result<Vec<ResourceName>, String> {
     }
 }
 
-/// The lines whose storage the moving lines need, and would not find on their next node.
-fn storage_left_behind<'a>(cluster: &'a Cluster, keys: &[ResourceName], takes: bool) -> Vec<&'a ResourceName> {
+/// The lines that the moving lines depend on, and would not find on their next node.
+fn providers_left_behind<'a>(cluster: &'a Cluster, keys: &[ResourceName], takes: bool) -> Vec<&'a ResourceName> {
     let is_on_peer = |line: &Group| cluster.peers.values().any(|peer| peer.alive && peer.holds(line.key()));
     let is_at_target = |line: &Group| if takes { !line.is_stopped() } else { is_on_peer(line) };
     let mut lines = Vec::new();
@@ -111,26 +84,14 @@ fn storage_left_behind<'a>(cluster: &'a Cluster, keys: &[ResourceName], takes: b
         .filter_map(|key| cluster.group(key))
         .filter(|line| line.is_stopped() == takes)
     {
-        for provider in siblings::members(cluster, &line.providers) {
+        for provider in line.providers.iter().filter(|provider| provider.bond != Bond::Address) {
+            let provider = &cluster.groups[provider.line];
             if !keys.contains(provider.key()) && !is_at_target(provider) && !lines.contains(&provider.key()) {
                 lines.push(provider.key());
             }
         }
     }
     lines
-}
-
-/// A line that ends with storage and the services that follow it move only together.
-fn with_storage(cluster: &Cluster, key: &ResourceName) -> Vec<ResourceName> {
-    if let Some(group) = cluster.group(key).filter(|group| group.spec.has_service()) {
-        let family = siblings::family_of(cluster, group);
-        let lines = storage::bound_lines(cluster, &family);
-        let keys: Vec<ResourceName> = lines.map(|line| line.key().clone()).collect();
-        if keys.contains(key) {
-            return keys;
-        }
-    }
-    vec![key.clone()]
 }
 
 /// The group that has this key, or else this resource, or else this service.
@@ -175,7 +136,7 @@ pub(super) fn tell_plan(cluster: &mut Cluster, fencing: &Fencing, request: &Requ
     }
     let Some(id) = &request.id else { return };
     let mut takers = sorted::Map::new();
-    for groups in request.lists(cluster, |g| {
+    for groups in siblings::together(cluster, |g| {
         !takes && g.is_wanted_here() && request.selects(&cluster.me, g)
     }) {
         let taker = candidates::successor(cluster, &groups, request.accepts, request.accepted_lag).map(|p| &p.name);

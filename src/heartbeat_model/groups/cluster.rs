@@ -11,6 +11,7 @@ use super::pace::Pace;
 use super::peer::{ClaimState, Peer};
 use super::replication::Disks;
 use super::scripts::ScriptQueue;
+use super::sequencer::graph::Graph;
 use super::set::Set;
 use super::siblings::{self, Family};
 use super::task::Task;
@@ -85,10 +86,11 @@ pub(super) struct Cluster {
     /// In the order of haresources.
     pub groups: Vec<Group>,
     pub has_independent_groups: bool,
-    /// See [`super::turns::Position`].
+    /// See [`super::group::Position`].
     pub has_old_order: bool,
     /// Every listed group is in one of these.
     pub families: Vec<Family>,
+    pub graph: Graph,
     /// The digest of the haresources that lists them.
     pub digest: String,
     /// The index of each group, by key.
@@ -131,6 +133,7 @@ impl Cluster {
             has_independent_groups: cf.independent_groups,
             has_old_order: false,
             families: Vec::new(),
+            graph: Graph::default(),
             digest: String::new(),
             index: Map::new(),
             empty: Set::NONE,
@@ -239,6 +242,7 @@ impl Cluster {
     /// groups, and rebuilding the index for each of them would delay the heartbeat.
     pub fn forget_removed_group(&mut self, i: usize) {
         let gone = self.groups.swap_remove(i);
+        self.graph.swap_remove_line(i);
         self.index.remove(gone.key().as_str());
         if let Some(moved) = self.groups.get(i) {
             self.index.insert(moved.key().to_string(), i);

@@ -93,12 +93,7 @@ impl Groups {
             }
             // The checks fail because this node has removed its addresses.
             (repair::REPAIR, ..) if self.contact.withdrawal().is_some() => {}
-            (repair::REPAIR, ..) => {
-                let i = repair::repair(cluster, fencing, &mut self.moves, &self.losses, &message)?;
-                let permit = gate::permit(self, &self.cluster.groups[i], Intent::Extend).ok()?;
-                self.cluster.groups[i].failures.count_retry(self.cluster.clock.now());
-                self.cluster.groups[i].start_incoming(permit, &mut self.cluster.scripts);
-            }
+            (repair::REPAIR, ..) => repair::repair(cluster, fencing, &mut self.moves, &self.losses, &message),
             (maintenance::COMMAND, ..) => maintenance::command(cluster, &request(Set::NONE), &message),
             (SPLIT_BRAIN, ..) => {
                 let json = Json::parse(message.get(field::JSON)?).ok()?;

@@ -6,7 +6,7 @@ use super::files::Files;
 use super::group::Group;
 use super::hb3::{self, Ability, Event, Stance};
 use super::peer::{Claim, ClaimState, Hears, Peer};
-use super::{common_settings, files, place, replication, siblings, split_brain, turns};
+use super::{common_settings, files, needs, place, replication, siblings, split_brain};
 use ha_base::problem::IN_STATE;
 use ha_conf::{AutoFailback, ResourceSpec};
 
@@ -94,7 +94,7 @@ fn keep_blocked_families(cluster: &mut Cluster) {
         for j in lost {
             cluster.groups[j].place.contested = false;
         }
-        turns::stay_with(cluster, i);
+        siblings::stay_with(cluster, i);
     }
 }
 
@@ -183,7 +183,7 @@ fn retry_replaced(cluster: &mut Cluster, files: &Files) {
     }
 }
 
-/// Every retry interrupts the later lines. Only a blocked line is worth that, and only for a certain addition. A daemon
+/// Every retry interrupts the lines that depend on it. Only a blocked line is worth that, and only for a certain addition. A daemon
 /// that was started during the edit does not know the additions, so the name of the script counts too.
 fn may_run_replacement(cluster: &Cluster, files: &Files, peer: &Peer, group: &Group) -> bool {
     let held = cluster
@@ -191,7 +191,10 @@ fn may_run_replacement(cluster: &Cluster, files: &Files, peer: &Peer, group: &Gr
         .iter()
         .filter(|line| peer.alive && peer.holds(line.key()));
     let mut resources = held.flat_map(Group::listed_resources);
-    if turns::followers(cluster, group).next().is_some() {
+    if needs::dependents(cluster, group, group.change().outgoing())
+        .next()
+        .is_some()
+    {
         return group.is_blocked() && resources.any(|new| files.is_added(new));
     }
     resources.any(|new| files.is_added(new) || group.change().outgoing().any(|old| old.script == new.script))

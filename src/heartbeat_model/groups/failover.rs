@@ -1,7 +1,7 @@
 //! A line that does not work on this node takes its family to a node where none of the lines has failed.
 //!
-//! If there is no such node, one is asked to clear its failures when a retry is due. A node asks that only if it has not moved
-//! the family for this line before, so a line that works nowhere does not keep moving its siblings.
+//! If there is no such node, one is asked to clear its failures when a retry is due. A node asks that only if no sibling has a
+//! running service, and if it has not moved the family for this line before.
 
 use super::cluster::Cluster;
 use super::fencing::Fencing;
@@ -14,6 +14,7 @@ use super::place::{HEARD_WITHIN, NextOwner};
 use super::replication::{Lag, lag};
 use super::{candidates, repair, siblings};
 use ha_base::ids::NodeName;
+use ha_conf::haresources::Role;
 
 /// The line, and its siblings that would move with it.
 fn with_siblings(cluster: &Cluster, line: &Group) -> Vec<usize> {
@@ -147,7 +148,11 @@ fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
     let moving = with_siblings(cluster, line);
     let lines: Vec<&Group> = siblings::members(cluster, &moving).collect();
     let has_siblings = lines.len() > 1;
-    if has_siblings && (line.failures.has_moved_family || is_pinned(cluster, line, &lines)) {
+    let has_service =
+        |other: &&Group| other.key() != line.key() && other.resources().any(|r| Role::of(r) == Role::Service);
+    if has_siblings
+        && (line.failures.has_moved_family || lines.iter().any(has_service) || is_pinned(cluster, line, &lines))
+    {
         return false;
     }
     let is_hopeful = |peer: &&Peer| {

@@ -2,7 +2,7 @@
 //!
 //! The record ranks this node below the others. If the group has failed everywhere, the
 //! nodes retry in turn ([`super::placement`]). Each pauses between its attempts, for longer each time, and a change of
-//! circumstances ends the pause. Only the retries that stop other services are limited in number.
+//! circumstances ends the pause.
 //!
 //! The record is cleared by `hb_takeover`, `hb_monitor --clear`, a reload, its expiry time, the end of the partition that
 //! caused the failure, or an owner that cannot serve the group either.
@@ -22,13 +22,20 @@ const QUIET: Duration = Duration::from_secs(600);
 /// A group that runs but fails its checks may still be of some use, so it waits this much longer for a doubtful node.
 const WHILE_RUNNING: Duration = Duration::from_secs(60);
 
-/// After this many failures in a row, which takes about a minute, running services are no longer stopped for a retry.
-const MAX_DISRUPTIVE: u32 = 4;
-
 #[derive(Debug)]
 pub struct Failure {
     pub at: Now,
     pub why: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum Series {
+    #[default]
+    None,
+    /// The times of the first failure and of the last.
+    Recent(Instant, Instant),
+    /// It began before this process did.
+    Old,
 }
 
 #[derive(Debug, Default)]
@@ -40,13 +47,14 @@ pub struct Failures {
     /// The recent attempts that followed a failure on any node.
     retries: u32,
     /// The failures on this node since the group last ran on any node.
-    series: u32,
-    /// The time of the first of them.
-    series_began: Instant,
+    series: Series,
     /// This node has sent the group's siblings away because of it; see [`super::failover`].
     pub has_moved_family: bool,
     /// The end of the pause after the last attempt.
     due: Instant,
+    /// The same for the starts that have failed while the group stayed here, and their number.
+    due_in_place: Instant,
+    failures_in_place: u32,
     expires_after: Option<Duration>,
     /// The node that was unreachable during the last failed attempt. A partition may have been the cause.
     without: Option<NodeName>,
@@ -54,8 +62,8 @@ pub struct Failures {
     pending: Option<String>,
     /// The times of restarts in place, oldest first.
     restarts: Vec<Instant>,
-    /// Their number since the group last worked.
-    futile_restarts: u32,
+    /// There has been one since the group last worked.
+    has_restarted: bool,
     /// The reason for the last repair request that was not carried out.
     unrepaired: Option<String>,
 }
@@ -76,60 +84,70 @@ impl Failures {
         self.retries = old.retries;
         self.due = old.due;
         self.series = old.series;
-        self.series_began = old.series_began;
         self.has_moved_family = old.has_moved_family;
         old.current.is_some()
     }
 
-    pub fn count_failure(&mut self) {
-        self.series = self.series.saturating_add(1);
+    fn count_failure(&mut self, now: Instant) {
+        self.series = match self.series {
+            Series::None => Series::Recent(now, now),
+            Series::Recent(first, _) => Series::Recent(first, now),
+            Series::Old => Series::Old,
+        };
     }
 
     pub fn end_series(&mut self) {
-        self.series = 0;
-    }
-
-    /// Whether the services that follow may be stopped for a retry.
-    pub fn may_disrupt(&self) -> bool {
-        self.series < MAX_DISRUPTIVE
+        self.series = Series::None;
+        self.failures_in_place = 0;
     }
 
     pub fn has_retried_twice(&self) -> bool {
         self.retries >= 2
     }
 
-    /// No further retry stops or moves the group's siblings.
+    /// The group's siblings have been through its first retries already.
     pub fn spare_siblings(&mut self) {
-        self.series = MAX_DISRUPTIVE;
+        self.series = Series::Old;
         self.has_moved_family = true;
     }
 
     /// Whether the first retry is near. One that has followed the failure immediately does not count.
     pub fn awaits_first_retry(&self, clock: &Clock) -> bool {
-        let Some(failure) = &self.current else { return false };
-        let is_first = self.may_disrupt() && failure.at.mono < self.series_began + FIRST_PAUSE / 2;
-        is_first && self.due <= failure.at.mono + pause(1) && !self.is_retry_due(clock)
+        let Series::Recent(first, last) = self.series else {
+            return false;
+        };
+        last < first + FIRST_PAUSE / 2 && self.due <= last + pause(1) && !self.is_retry_due(clock)
     }
 
     /// The group has been working, and now fails a check or has lost a link.
     pub fn begin_trouble(&mut self, now: Instant) {
-        self.futile_restarts = 0;
+        self.has_restarted = false;
         self.forget_retries_if_quiet(now);
     }
 
-    /// Whether the services that follow may be stopped for a restart in place. The repair rule alone decides until it has
-    /// refused one.
-    pub fn may_disrupt_for_restart(&self) -> bool {
-        self.unrepaired.is_none() || self.futile_restarts < MAX_DISRUPTIVE
+    /// Whether a restart in place has not helped, and the repair rule has refused another one since.
+    pub fn has_futile_restart(&self) -> bool {
+        self.unrepaired.is_some() && self.has_restarted
     }
 
     /// The group has been released because it does not work here.
     pub fn record(&mut self, at: Now, why: String) {
         self.current = Some(Failure { at, why });
-        if self.series == 0 {
-            self.series_began = at.mono;
-        }
-        self.count_failure();
+        self.count_failure(at.mono);
+    }
+
+    /// A start has failed in a group that stays on this node.
+    pub fn record_in_place(&mut self, now: Instant) {
+        self.due_in_place = now + pause(self.failures_in_place);
+        self.failures_in_place = self.failures_in_place.saturating_add(1);
+    }
+
+    pub fn is_retry_in_place_due(&self, clock: &Clock) -> bool {
+        clock.has_passed(self.due_in_place)
+    }
+
+    pub fn awaits_first_retry_in_place(&self, clock: &Clock) -> bool {
+        self.failures_in_place == 1 && !self.is_retry_in_place_due(clock)
     }
 
     pub fn record_hearsay(&mut self, at: Now, why: String) {
@@ -169,13 +187,14 @@ impl Failures {
     fn forget_retries_if_quiet(&mut self, now: Instant) {
         if now >= self.due + QUIET {
             self.retries = 0;
-            self.has_moved_family &= self.series > 0;
+            self.has_moved_family &= self.series != Series::None;
         }
     }
 
     /// The circumstances have changed, so the next attempt may have another result.
     pub fn end_pause(&mut self, now: Instant) {
         self.due = self.due.min(now);
+        self.due_in_place = self.due_in_place.min(now);
     }
 
     /// Whether the group may be tried again, here or on another node where it has failed.
@@ -220,7 +239,7 @@ impl Failures {
         }
         self.restarts.retain(is_recent);
         self.restarts.push(now);
-        self.futile_restarts = self.futile_restarts.saturating_add(1);
+        self.has_restarted = true;
         (self.unrepaired, self.pending, self.expires_after) = (None, None, rule.forget);
         Ok(())
     }
@@ -252,7 +271,7 @@ impl Failures {
         Self {
             current: Some(Failure { at, why }),
             retries: failed.count,
-            series: failed.count.saturating_add(1),
+            series: Series::Old,
             has_moved_family: failed.count > 0,
             due: mono + pause(failed.count),
             expires_after: failed.forget_after,

@@ -11,7 +11,8 @@ use super::inquiry::Probe;
 use super::manager::Groups;
 use super::peer::{ClaimState, Hears, Peer};
 use super::placement::{self, Candidate};
-use super::{failover, files, replication, siblings, storage, turns};
+use super::sequencer::Wait;
+use super::{failover, files, needs, replication, siblings};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::status::drbd::Bar;
 use ha_conf::AutoFailback;
@@ -40,12 +41,12 @@ const X: bool = true;
 const O: bool = false;
 
 #[rustfmt::skip]
-const RULES: [(Rule, [bool; 6]); 25] = [
+const RULES: [(Rule, [bool; 6]); 22] = [
     //                Orphan  Handover  Manual  Extend  Restore  Script
     (other_owner,     [X,     X,        X,      O,      O,       O]),
     (not_serving,     [X,     X,        X,      X,      X,       O]),
     (in_standby,      [X,     X,        X,      O,      O,       O]),
-    (paused,          [X,     O,        O,      X,      O,       X]),
+    (paused,          [X,     O,        O,      X,      O,       O]),
     (withdrawn,       [X,     X,        X,      X,      X,       X]),
     (isolated,        [X,     O,        O,      X,      O,       O]),
     (unreported_peer, [X,     X,        X,      X,      X,       O]),
@@ -54,16 +55,13 @@ const RULES: [(Rule, [bool; 6]); 25] = [
     (unfenced_peer,   [X,     X,        X,      X,      O,       O]),
     (contested,       [O,     O,        O,      X,      X,       X]),
     (no_grant,        [O,     O,        O,      O,      O,       X]),
-    (earlier_line,    [O,     O,        O,      O,      O,       X]),
-    (missing_line,    [X,     X,        O,      O,      O,       O]),
+    (missing_line,    [X,     X,        X,      O,      O,       O]),
     (line_on_its_way, [O,     X,        O,      O,      O,       O]),
     (other_files,     [X,     X,        X,      X,      O,       O]),
     (older_disk,      [X,     X,        X,      O,      O,       O]),
     (failed_here,     [O,     X,        O,      O,      O,       O]),
     (in_transit,      [X,     O,        O,      O,      O,       O]),
     (other_candidate, [X,     O,        O,      O,      O,       O]),
-    (absent_storage,  [X,     X,        X,      O,      O,       X]),
-    (storage_down,    [O,     O,        O,      O,      O,       X]),
     (retry_pause,     [X,     O,        O,      O,      O,       O]),
     (siblings_away,   [X,     O,        O,      O,      O,       O]),
     (address_probe,   [X,     O,        O,      O,      O,       O]),
@@ -102,6 +100,8 @@ pub enum Obstacle {
     NoGrant,
     EarlierLine(ResourceName),
     Storage(ResourceName),
+    Dependency(ResourceName),
+    Frozen(ResourceName),
     /// A resource is being stopped in another group, or a peer has yet to confirm our file.
     Reloading,
     /// This lasts until the files are the same.
@@ -127,6 +127,17 @@ pub enum Obstacle {
     Probe(Probe),
 }
 
+impl From<&Wait> for Obstacle {
+    fn from(wait: &Wait) -> Self {
+        match wait {
+            Wait::Turn(key) => Self::EarlierLine(key.clone()),
+            Wait::Dependency(resource) if resource.is_storage() => Self::Storage(resource.name.clone()),
+            Wait::Dependency(resource) => Self::Dependency(resource.name.clone()),
+            Wait::Frozen(key) => Self::Frozen(key.clone()),
+        }
+    }
+}
+
 impl fmt::Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -148,6 +159,8 @@ impl fmt::Display for Obstacle {
             Self::NoGrant => f.write_str("the other nodes have not confirmed the claim"),
             Self::EarlierLine(key) => write!(f, "waiting for group {key}, which precedes it in haresources"),
             Self::Storage(name) => write!(f, "waiting for its storage {name} to be up on this node"),
+            Self::Dependency(name) => write!(f, "waiting for {name}, on which it depends, to be up on this node"),
+            Self::Frozen(key) => write!(f, "group {key} depends on it, and is paused or blocked"),
             Self::Reloading => f.write_str("a reload is in progress"),
             Self::FileConflict(why) => f.write_str(why),
             Self::DiskPending => f.write_str("waiting for DRBD to come up"),
@@ -175,9 +188,9 @@ impl fmt::Display for Obstacle {
             Self::RetryPause => {
                 f.write_str("the group will be retried on this node, which has the other groups of its preferred node")
             }
-            Self::WouldInterrupt(key) => write!(
+            Self::WouldInterrupt(name) => write!(
                 f,
-                "a retry would stop group {key}, which follows it in haresources; fix the cause, then run hb_monitor --clear"
+                "a retry would stop {name}, which depends on it; fix the cause, then run hb_monitor --clear"
             ),
             Self::SiblingsMoving => f.write_str("the other groups of its preferred node are moving"),
             Self::SiblingsNotReloaded(node) => write!(
@@ -255,7 +268,7 @@ fn in_standby(groups: &Groups, group: &Group) -> Option<Obstacle> {
 
 /// A paused group that was running still fails over, and can be moved.
 fn paused(_: &Groups, group: &Group) -> Option<Obstacle> {
-    if group.is_kept_down() || group.awaits_resume() || (group.is_paused && group.is_idle()) {
+    if group.is_kept_down() || (group.is_paused && group.is_wanted_here()) {
         return Some(Obstacle::Paused);
     }
     None
@@ -315,20 +328,13 @@ fn no_grant(_: &Groups, group: &Group) -> Option<Obstacle> {
     None
 }
 
-/// A line may rely on the earlier lines with the same preferred node.
-fn earlier_line(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    if !group.takes_turns() || !group.needs_earlier_lines() {
-        return None;
-    }
-    let earlier = turns::awaited_line(groups, group)?;
-    Some(Obstacle::EarlierLine(earlier.key().clone()))
-}
-
-fn missing_line(_: &Groups, group: &Group) -> Option<Obstacle> {
+/// A line is not claimed if it would only wait for one that has failed, or that is on another node.
+fn missing_line(groups: &Groups, group: &Group) -> Option<Obstacle> {
     if group.is_leftover() {
         return None;
     }
-    group.place.missing_line.clone().map(Obstacle::EarlierLine)
+    let key = needs::missing_line(&groups.cluster, group)?;
+    Some(Obstacle::EarlierLine(key.clone()))
 }
 
 /// In legacy mode, each line is handed over in a message of its own.
@@ -408,29 +414,14 @@ fn other_candidate(groups: &Groups, group: &Group) -> Option<Obstacle> {
     }
 }
 
-/// A group that this node claims may still check what is running, and restore its addresses.
-fn absent_storage(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    if !group.is_stopped() && !group.needs_earlier_lines() {
-        return None;
-    }
-    let line = storage::absent_line(&groups.cluster, group)?;
-    Some(Obstacle::EarlierLine(line.key().clone()))
-}
-
-fn storage_down(groups: &Groups, group: &Group) -> Option<Obstacle> {
-    let storage = storage::missing(&groups.cluster, &groups.files, group)?;
-    Some(Obstacle::Storage(storage.name.clone()))
-}
-
-/// Only the candidate knows when its retry is due.
+/// Only the candidate knows when its retry is due. An automatic retry never stops a running service.
 fn retry_pause(groups: &Groups, group: &Group) -> Option<Obstacle> {
     let cluster = &groups.cluster;
     if !group.has_failed() || group.is_leftover() || group.place.is_reserved_for(&cluster.me) {
         return None;
     }
-    let is_spared = |line: &&Group| line.is_paused || line.is_blocked() || !group.failures.may_disrupt();
-    if let Some(line) = turns::followers(cluster, group).find(is_spared) {
-        return Some(Obstacle::WouldInterrupt(line.key().clone()));
+    if let Some(name) = needs::disturbed_by_retry(cluster, group, group.resources()) {
+        return Some(Obstacle::WouldInterrupt(name.clone()));
     }
     if !groups.moves.is_queued(group.key()) && group.failures.is_retry_due(&cluster.clock) {
         return None;

@@ -1,28 +1,32 @@
-//! One group on this node: a list of resources, and a goal for them.
+//! One group on this node: a list of resources, and what ownership has decided for them.
 //!
-//! * `members`: the state of each resource, and the order of the scripts
-//! * `starting`, `stopping`: what the result of a script means; `job`: the attempts for one resource
-//! * `progress`: running the scripts until the goal is reached
-//! * `change`: the goals of a reload
-//! * `order`: what the group does for the order of the lines; `storage`: what it knows about its disks
-//! * `claim`, `inheritance`: the group as the other nodes and the next process see it
+//! * `member`, `members`: the state and the task of each resource
+//! * `progress`, `job`: running the scripts that the sequencer chooses; `starting`, `stopping`: what their results mean
+//! * `providers`: the earlier lines that it depends on
+//! * `change`: applying a reload; `position`: the order of the stops meanwhile
+//! * `claim`, `inheritance`, `line`: the group as the other nodes, the next process and the sequencer see it
 
 mod change;
 mod claim;
 mod inheritance;
 mod job;
+mod line;
+mod member;
 mod members;
-mod order;
+mod position;
 mod progress;
+mod providers;
 mod starting;
 mod stop_times;
 mod stopping;
-mod storage;
 
-pub use self::storage::may_use_storage;
+pub use self::member::{Cause, Member, Script, Task};
+pub use self::members::Members;
+pub use self::position::Position;
+pub use self::progress::Circumstances;
+pub use self::providers::{Bond, Provider, find_dependencies};
 
 use self::job::Job;
-use self::members::Members;
 use super::carrier::Carrier;
 use super::clock::Clock;
 use super::failures::Failures;
@@ -31,10 +35,11 @@ use super::health::Trouble;
 use super::place::{NextOwner, Placement};
 use super::readiness::Unready;
 use super::scripts::ScriptQueue;
-use super::turns::{Ordering, Position};
+use super::sequencer::{Ordering, Wait};
 use ha_base::ids::ResourceName;
 use ha_base::problem::IN_STATE;
 use ha_base::time::{Instant, Now};
+use ha_conf::haresources::Role;
 use ha_conf::{GroupSpec, ResourceSpec};
 use std::rc::Rc;
 
@@ -50,9 +55,9 @@ fn announces(resource: &ResourceSpec) -> bool {
     is_address_script(resource) || resource.script == "SendArp"
 }
 
-/// Whether the resources that follow this one may depend on it, and it on those that precede it. This includes storage.
+/// Whether the resource is anything but an address.
 pub fn is_service(resource: &ResourceSpec) -> bool {
-    !announces(resource) && resource.address().is_none()
+    Role::of(resource) != Role::Address
 }
 
 /// The address that such a script manages, as written in haresources.
@@ -61,43 +66,25 @@ fn leased_address(resource: &ResourceSpec) -> Option<&str> {
     address.map(String::as_str)
 }
 
-/// What the group's scripts are running for. It decides what a failure means, and what the group claims meanwhile.
-#[derive(Clone, PartialEq, Eq, Debug)]
-enum Goal {
-    Acquire,
-    /// With a reason, the group counts as failed on this node afterwards.
-    Release(Option<String>),
-    /// Stop some resources and start them again.
-    Restart,
-    /// Stop the resources that a reload has removed, and the services that follow them.
-    Shrink,
-    /// Start a resource that a reload has added.
-    Extend,
-    /// Stop the services while one on an earlier line is started or stopped, and then start them again.
-    MakeWay,
-    /// Add an address that has disappeared, and then do the same as [`Goal::Recheck`].
-    Restore,
-    /// Start the services that were lost with an address or a link, such as routes and tunnels.
-    Recheck,
-    /// Another node may have had the group, and taken over what is kept outside the nodes: neighbours' ARP caches, a
-    /// cloud's routes, DNS records, disk reservations. Announce the addresses, and start the services that are down.
-    Reclaim,
-}
-
 /// A check of a running group that waits for the gate, or for the group's scripts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DueCheck {
     /// The interface of an address was down, and the kernel has removed its routes.
     AfterLinkReturned,
-    /// See [`Goal::Reclaim`].
+    /// See [`Cause::Reclaim`].
     Reclaim,
 }
 
 #[derive(Debug)]
 enum State {
     Stopped,
-    Busy(Goal, Job),
+    Acquiring,
+    /// Its resources may have tasks, for a check, a reload or another line.
     Running,
+    /// Some of its resources are being restarted in place.
+    Restarting,
+    /// With a reason, the group counts as failed on this node afterwards.
+    Releasing(Option<String>),
     /// A resource cannot be stopped.
     Blocked,
     /// A daemon that was killed held the group, so any of its resources may still be running.
@@ -128,7 +115,7 @@ pub enum Done {
     Released,
     /// Part of the group was restarted in place.
     Restarted,
-    /// A restart in place failed. The group is left as it is, because there is no failover target.
+    /// A start has failed. The group is left as it is until its retry, because there is no failover target.
     Limping {
         why: String,
     },
@@ -139,7 +126,7 @@ pub enum Done {
         address: String,
         why: String,
     },
-    /// A step of the change after a reload, or a check after a link returned, is complete.
+    /// A running group has completed its tasks.
     Changed,
     /// A stop script keeps failing, and the resource is still running.
     Blocked {
@@ -153,7 +140,12 @@ pub struct Group {
     pub spec: GroupSpec,
     members: Members,
     state: State,
-    /// When `state` last changed.
+    job: Option<Job>,
+    /// Why the current script is being retried.
+    hindrance: Option<String>,
+    /// What the sequencer is waiting for.
+    pub wait: Option<Wait>,
+    /// When `state` last changed, or a script last began.
     pub since: Instant,
     pub unready: Option<Unready>,
     pub carrier: Carrier,
@@ -163,8 +155,6 @@ pub struct Group {
     /// When the current claim was made. `place::keeper` compares it.
     stamp: u64,
     pub trouble: Option<Trouble>,
-    /// A resource has been left down since the group came here. Unlike `trouble`, no command clears this.
-    has_limped: bool,
     /// The last event for the group on this node, and its reason.
     pub last: String,
     /// A reload has changed the line, and not all peers have confirmed that yet.
@@ -182,9 +172,7 @@ pub struct Group {
     pub is_paused: bool,
     pub ordering: Ordering,
     pub position: Position,
-    /// The positions of the earlier lines whose storage it needs.
-    pub providers: Vec<usize>,
-    storage_checks: storage::Checks,
+    pub providers: Vec<Provider>,
     /// The DRBD resources of this line and its siblings.
     pub family_disks: Rc<[String]>,
     lease: AddressLease,
@@ -199,6 +187,9 @@ impl Group {
             position: Position::of(&spec),
             spec,
             state: State::Stopped,
+            job: None,
+            hindrance: None,
+            wait: None,
             since: now,
             unready: None,
             carrier: Carrier::default(),
@@ -211,7 +202,6 @@ impl Group {
             failures: Failures::default(),
             stamp: 0,
             trouble: None,
-            has_limped: false,
             last: String::new(),
             edited: false,
             held_back: None,
@@ -222,7 +212,6 @@ impl Group {
             is_paused: false,
             ordering: Ordering::None,
             providers: Vec::new(),
-            storage_checks: storage::Checks::default(),
             family_disks: Rc::default(),
             lease: AddressLease::Renewed,
             awaited_grant: None,
@@ -257,36 +246,61 @@ impl Group {
         self.stamp = scripts.now.wall.0;
         scripts.round += u64::from(scripts.needs_grants);
         self.awaited_grant = scripts.needs_grants.then_some((scripts.round, scripts.now.mono));
-        // What a reload could not start is not tried again, because a second failure would stop the group.
+        self.await_stray_script(scripts);
+        self.start_all(scripts.now.mono);
+    }
+
+    fn start_all(&mut self, now: Instant) {
+        // What a reload could not start is left to its retry, because a second failure here would stop the group.
         let failed = self.change_failure.as_ref().map(|(resource, _)| resource);
         self.members.start_all(failed);
-        self.pursue(scripts, Goal::Acquire);
+        self.members.doubted_at = now;
+        self.enter(now, State::Acquiring);
+    }
+
+    fn await_stray_script(&mut self, scripts: &mut ScriptQueue) {
+        if self.is_stopped() {
+            let script = scripts.cancel_stray_script(|resource| self.spec.resources.contains(resource));
+            self.job = script.map(Job::after);
+        }
     }
 
     /// Stops all resources, after the current script has finished.
     pub fn release(&mut self, scripts: &mut ScriptQueue, why: &str) {
-        if !matches!(self.state, State::Stopped | State::Busy(Goal::Release(_), _)) {
+        if !matches!(self.state, State::Stopped | State::Releasing(_)) {
             log::info!("group {}: releasing it ({why})", self.key());
             self.last = format!("released: {why}");
-            self.stop_all(scripts, None);
+            self.stop_all(scripts.now.mono, None);
         }
+    }
+
+    /// Undoes a voluntary release.
+    pub fn cancel_release(&mut self, now: Instant, why: &str) {
+        if !matches!(self.state, State::Releasing(None)) || self.removed || self.place.contested {
+            return;
+        }
+        log::warn!("group {}: keeping it ({why})", self.key());
+        self.last = format!("kept: {why}");
+        self.place.claimed(None);
+        self.members.cancel_tasks(|_| true);
+        self.start_all(now);
     }
 
     /// Stops whatever has been started here manually while the group was down. The claim keeps the other nodes waiting.
     pub fn clean_up(&mut self, scripts: &mut ScriptQueue) {
         if self.is_stopped() && self.spec.resources.iter().any(is_service) {
             self.last = "released: its services may have been started manually during its pause".to_owned();
-            self.members.probe_all();
-            self.pursue(scripts, Goal::Release(None));
+            self.await_stray_script(scripts);
+            self.members.stop_if_running();
+            self.enter(scripts.now.mono, State::Releasing(None));
         }
     }
 
-    /// Stops a group that does not work here, so that another node can take it. The result is immediate only if nothing
-    /// has been started.
-    pub fn give_up(&mut self, scripts: &mut ScriptQueue, why: String) -> Option<Done> {
+    /// Stops a group that does not work here, so that another node can take it.
+    pub fn give_up(&mut self, scripts: &mut ScriptQueue, why: String) {
         log::error!(target: IN_STATE, "CRIT: group {}: Giving up resources due to failure: {why}", self.key());
         self.last = format!("giving up: {why}");
-        self.stop_all(scripts, Some(why))
+        self.stop_all(scripts.now.mono, Some(why));
     }
 
     /// Abandons the group because the master process, which renews its addresses and runs its scripts, is not
@@ -295,8 +309,8 @@ impl Group {
         let why = "its addresses were not renewed".to_owned();
         self.last = format!("giving up: {why}");
         self.lease = AddressLease::Expiring(until);
-        if !matches!(self.state, State::Busy(Goal::Release(Some(_)), _)) {
-            self.stop_all(scripts, Some(why));
+        if !matches!(self.state, State::Releasing(Some(_))) {
+            self.stop_all(scripts.now.mono, Some(why));
         }
     }
 
@@ -311,26 +325,63 @@ impl Group {
         self.lease == AddressLease::Resumed
     }
 
-    fn stop_all(&mut self, scripts: &mut ScriptQueue, failure: Option<String>) -> Option<Done> {
-        self.members.stop(|_| true);
-        if let State::Busy(goal, job) = &mut self.state
-            && (self.members.is_stopping() || job.supersede())
-        {
-            *goal = Goal::Release(failure);
-            return None;
+    fn stop_all(&mut self, now: Instant, failure: Option<String>) {
+        self.members.stop_all();
+        if !self.members.is_stopping() {
+            self.job.take_if(|job| !job.supersede());
         }
-        self.pursue(scripts, Goal::Release(failure))
+        self.enter(now, State::Releasing(failure));
     }
 
     /// Restarts the resources of an idle group, beginning at position `from`. The resources before it keep running.
-    pub fn restart(&mut self, scripts: &mut ScriptQueue, from: usize, why: &str) {
-        let Some(first) = self.resources().nth(from).filter(|_| self.is_idle()) else {
+    pub fn restart(&mut self, now: Instant, from: usize, why: &str) {
+        if self.is_idle() {
+            self.begin_restart(now, from, why);
+        }
+    }
+
+    fn begin_restart(&mut self, now: Instant, from: usize, why: &str) {
+        let Some(first) = self.resources().nth(from) else {
             return;
         };
         log::warn!("group {}: restarting {} in place ({why})", self.key(), first.name);
         self.last = format!("restarted in place: {why}");
         self.members.restart(from);
-        self.pursue(scripts, Goal::Restart);
+        self.members.doubted_at = now;
+        self.enter(now, State::Restarting);
+    }
+
+    /// The resources of a running group whose start has failed, and those that have been left down since.
+    pub fn failed_resources(&self) -> impl Iterator<Item = &ResourceSpec> {
+        let is_running = matches!(self.state, State::Running);
+        self.members.failed().take_while(move |_| is_running)
+    }
+
+    /// Tries again to start those resources.
+    pub fn retry(&mut self, now: Instant) {
+        if self.is_in_script() || self.failed_resources().next().is_none() {
+            return;
+        }
+        log::info!("group {}: trying again to start what has failed", self.key());
+        self.last = "restarted in place: an earlier start had failed".to_owned();
+        self.members.retry();
+        self.members.doubted_at = now;
+        self.enter(now, State::Restarting);
+    }
+
+    /// The administrator has asked for that retry, and for one of a failed addition, whatever they have to stop.
+    pub fn retry_now(&mut self, now: Instant) {
+        if self.failed_addition().is_some() {
+            self.change_failure = None;
+        }
+        self.retry(now);
+    }
+
+    /// Requests a check of all resources, because the administrator may have stopped or started any of them.
+    pub fn plan_full_check(&mut self, now: Instant) {
+        self.members.forget_faults();
+        self.members.doubted_at = now;
+        self.plan_check(DueCheck::Reclaim);
     }
 
     /// Requests a check of a group that is starting or running here.
@@ -348,7 +399,7 @@ impl Group {
         self.check(scripts);
     }
 
-    /// Begins [`Goal::Reclaim`] now if the group is idle, and otherwise later. Its start scripts still need permits.
+    /// Begins the check for [`Cause::Reclaim`] now if the group is idle, and otherwise later. Its start scripts still need permits.
     pub fn reclaim(&mut self, scripts: &mut ScriptQueue) {
         self.plan_check(DueCheck::Reclaim);
         self.check(scripts);
@@ -357,24 +408,22 @@ impl Group {
     fn check(&mut self, scripts: &mut ScriptQueue) {
         let is_idle = self.is_idle();
         match self.due_check.take_if(|_| is_idle) {
-            Some(DueCheck::AfterLinkReturned) => self.maintain(scripts, Goal::Recheck, Members::recheck),
-            Some(DueCheck::Reclaim) => self.maintain(scripts, Goal::Reclaim, Members::reclaim),
+            Some(DueCheck::AfterLinkReturned) => self.maintain(scripts, Members::recheck),
+            Some(DueCheck::Reclaim) => self.maintain(scripts, Members::reclaim),
             None => {}
         }
     }
 
     /// Restores an address that has disappeared from an idle group.
     pub fn restore(&mut self, _: Permit, scripts: &mut ScriptQueue, address: &str) {
-        self.maintain(scripts, Goal::Restore, |members| members.restore(address));
+        self.maintain(scripts, |members| members.restore(address));
     }
 
-    /// Pursues a goal if the group is idle, and `mark` finds something to do.
-    fn maintain(&mut self, scripts: &mut ScriptQueue, goal: Goal, mark: impl FnOnce(&mut Members)) {
+    /// Lets `plan` give tasks to the resources of an idle group.
+    fn maintain(&mut self, scripts: &ScriptQueue, plan: impl FnOnce(&mut Members)) {
         if self.is_idle() {
-            mark(&mut self.members);
-            if self.members.next_job().is_some() {
-                self.pursue(scripts, goal);
-            }
+            plan(&mut self.members);
+            self.members.doubted_at = scripts.now.mono;
         }
     }
 
@@ -386,32 +435,36 @@ impl Group {
         matches!(self.state, State::Leftover)
     }
 
-    /// Whether the group is running and none of its scripts is in progress.
+    /// Whether the group is running and none of its scripts is in progress or pending.
     pub fn is_idle(&self) -> bool {
-        matches!(self.state, State::Running)
+        matches!(self.state, State::Running) && !self.has_work()
     }
 
-    /// Whether any of the group's scripts is in progress or pending.
+    /// Whether the group is being started, changed or released.
     pub fn is_busy(&self) -> bool {
-        matches!(self.state, State::Busy(..))
+        self.has_work() && !self.is_blocked() && !self.is_leftover()
+    }
+
+    /// Whether the sequencer has anything left to do for the group.
+    pub fn has_work(&self) -> bool {
+        match self.state {
+            State::Stopped => false,
+            State::Acquiring | State::Restarting | State::Releasing(_) => true,
+            State::Running | State::Blocked | State::Leftover => self.job.is_some() || self.members.next().is_some(),
+        }
     }
 
     pub fn is_acquiring(&self) -> bool {
-        matches!(self.state, State::Busy(Goal::Acquire, _))
-    }
-
-    /// Whether the group is being acquired, but may be up on this node already.
-    pub fn is_adopting(&self) -> bool {
-        self.is_acquiring() && self.place.claimed_at.is_none() && self.members.have_run().next().is_some()
+        matches!(self.state, State::Acquiring)
     }
 
     pub fn is_releasing(&self) -> bool {
-        matches!(self.state, State::Busy(Goal::Release(_), _))
+        matches!(self.state, State::Releasing(_))
     }
 
     /// Whether the group is being released because it does not work here.
     pub fn is_giving_up(&self) -> bool {
-        matches!(self.state, State::Busy(Goal::Release(Some(_)), _)) && self.lease == AddressLease::Renewed
+        matches!(self.state, State::Releasing(Some(_))) && self.lease == AddressLease::Renewed
     }
 
     /// Whether its addresses were left to expire, and the master has yet to confirm their stop.
@@ -443,22 +496,8 @@ impl Group {
         self.ordering != Ordering::None
     }
 
-    /// Whether the group is being released, and a resource has yet to be stopped.
-    pub fn has_stops_left(&self) -> bool {
-        self.is_releasing() && self.members.next_job().is_some()
-    }
-
-    pub fn is_restarting(&self) -> bool {
-        matches!(self.state, State::Busy(Goal::Restart, _)) && !self.is_making_way()
-    }
-
-    /// Whether the current script stops or starts a service only because of an earlier one.
-    pub fn is_making_way(&self) -> bool {
-        self.members.is_next_interrupted() && !self.is_releasing()
-    }
-
     pub fn is_restoring(&self) -> bool {
-        matches!(self.state, State::Busy(Goal::Restore, _))
+        self.members.has_task(|task| task.cause() == Some(Cause::Restore))
     }
 
     /// True if the group has started this resource, and has not begun to stop it.
@@ -479,7 +518,7 @@ impl Group {
     /// The addresses whose leases are to be renewed. A leftover's address that has not expired is still ours, because no
     /// peer can have declared this node dead yet. A renewal never adds an address.
     pub fn addresses_up(&self) -> impl Iterator<Item = &str> {
-        let is_held = self.is_idle() || self.is_busy() || self.is_leftover();
+        let is_held = !self.is_stopped() && !self.is_blocked();
         self.leased(self.members.kept().take_while(move |_| is_held))
     }
 
@@ -497,7 +536,7 @@ impl Group {
     /// Whether the group could outlast its leases if the master hangs: it has a service, or a script that may be a start.
     pub fn may_outlast_leases(&self) -> bool {
         let has_service = self.resources().any(|resource| leased_address(resource).is_none());
-        let may_start = self.job().and_then(Job::script).is_some() && !self.members.is_stopping();
+        let may_start = self.job.as_ref().and_then(Job::script).is_some() && !self.members.is_stopping();
         !self.is_stopped() && (has_service || may_start)
     }
 

@@ -9,7 +9,6 @@
 use super::cluster::Cluster;
 use super::group::Group;
 use super::set::Set;
-use super::shared::SharedResources;
 use super::{hb3, reload, replication, split_brain};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::record;
@@ -144,12 +143,7 @@ fn guess_families(cluster: &Cluster, inheritance: &Inheritance, file: &Haresourc
 }
 
 /// Sets up the groups of a new daemon.
-pub(super) fn inherit(
-    cluster: &mut Cluster,
-    shared: &mut SharedResources,
-    inheritance: &Inheritance,
-    haresources: Haresources,
-) {
+pub(super) fn inherit(cluster: &mut Cluster, inheritance: &Inheritance, haresources: Haresources) {
     let now = cluster.scripts.now;
     let families = guess_families(cluster, inheritance, &haresources);
     for (line, (held, node)) in inheritance.held.iter().zip(families).enumerate() {
@@ -161,7 +155,7 @@ pub(super) fn inherit(
                 .push(Group::leftover(GroupSpec { node, resources, line }, now));
         }
     }
-    reload::match_groups(cluster, shared, haresources, Group::new);
+    reload::match_groups(cluster, haresources, Group::new);
     for held in &inheritance.held {
         if let Some(i) = cluster.group_index(held.resources.first().map(ResourceName::as_str)) {
             cluster.groups[i].resume(&mut cluster.scripts, held);

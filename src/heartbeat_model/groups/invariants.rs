@@ -1,10 +1,11 @@
 //! What must hold for the state of the groups after every event. The simulator checks it, so that a violation points at the
 //! step that caused it rather than at its later effects.
 
-use super::group::Group;
+use super::group::{Bond, Group, Script};
 use super::manager::Groups;
-use super::{siblings, storage};
+use super::siblings;
 use ha_base::ids::NodeName;
+use ha_conf::ResourceSpec;
 
 impl Groups {
     /// Describes the first invariant that does not hold.
@@ -38,20 +39,25 @@ impl Groups {
         None
     }
 
-    /// *No start without its storage*: while a service is being started, all the storage that it needs has been started.
+    /// *No start without its storage*: when the start of a service begins, all the storage that it needs has been started.
     fn start_without_storage(&self, group: &Group) -> Option<String> {
-        if !group.is_in_script() {
+        let cluster = &self.cluster;
+        let service = group.current()?;
+        let is_beginning = service.script == Some(Script::Start) && group.since == cluster.clock.now();
+        // During a reload, it may still have the storage of the old file.
+        if !is_beginning || !service.role.has_dependencies() || self.files.is_unsettled() {
             return None;
         }
-        let service = group.next_storage_user()?;
-        let needed = storage::needed(&self.cluster, &self.files, group, service);
-        // A reload does not interrupt a start.
-        let is_down =
-            |storage: &&_| !self.files.is_unsettled() && !self.cluster.groups.iter().any(|line| line.may_have(storage));
-        let storage = needed.into_iter().find(is_down)?;
+        let providers = group.providers.iter().filter(|provider| provider.bond == Bond::Storage);
+        let lines = providers.map(|provider| &cluster.groups[provider.line]);
+        let lines = lines.filter(|line| !group.place.waived.contains(line.key()));
+        let own = group.resources().take_while(|resource| **resource != service.spec);
+        let mut needed = lines.flat_map(Group::resources).chain(own);
+        let is_down = |resource: &&ResourceSpec| !cluster.groups.iter().any(|line| line.may_have(resource));
+        let storage = needed.find(|resource| resource.is_storage() && is_down(resource))?;
         Some(format!(
             "{} is being started, and {} is down",
-            service.name, storage.name
+            service.spec.name, storage.name
         ))
     }
 }

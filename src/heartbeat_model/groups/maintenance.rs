@@ -5,12 +5,12 @@
 //! group must be stopped, so fencing and the quorum protocol are not affected.
 
 use super::cluster::{Cluster, Phase};
-use super::group::{DueCheck, Group};
+use super::group::{Bond, Group};
 use super::marks::{self, Marks, Switch};
 use super::moves::{Progress, Request};
 use super::peer::{Claim, ClaimState, Peer};
 use super::place::HEARD_WITHIN;
-use super::{by_name, files, siblings, split_brain};
+use super::{by_name, files, split_brain};
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
@@ -202,9 +202,8 @@ fn repeat_failures(cluster: &mut Cluster) {
 /// Whether the group or its storage has failed on a peer, and no node has it.
 fn is_reported_down(cluster: &Cluster, group: &Group) -> bool {
     let is_down = |line: &Group| has_failed_elsewhere(&cluster.peers, line) && !files::is_held(cluster, line.key());
-    let family = siblings::family_of(cluster, group);
-    let mut earlier = siblings::members(cluster, &family).take_while(|line| line.key() != group.key());
-    is_down(group) || earlier.any(|line| line.final_storage().is_some() && is_down(line))
+    let mut storage = group.providers.iter().filter(|provider| provider.bond != Bond::Service);
+    is_down(group) || storage.any(|provider| is_down(&cluster.groups[provider.line]))
 }
 
 fn is_on(switches: &[Switch], name: &str) -> bool {
@@ -272,8 +271,7 @@ pub(super) fn apply(cluster: &mut Cluster) {
 /// started on any node.
 fn resume(cluster: &mut Cluster, i: usize) {
     if cluster.groups[i].is_wanted_here() {
-        cluster.groups[i].doubt_storage(cluster.clock.now());
-        cluster.groups[i].plan_check(DueCheck::Reclaim);
+        cluster.groups[i].plan_full_check(cluster.clock.now());
         return;
     }
     let group = &mut cluster.groups[i];

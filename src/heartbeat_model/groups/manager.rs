@@ -25,12 +25,11 @@ use super::replication::survey::{Deferred, Surveys};
 use super::report::Counts;
 use super::resets::Resets;
 use super::set::Set;
-use super::shared::SharedResources;
 use super::shutdown::Shutdown;
 use super::strays::Strays;
 use super::task::Task;
 use super::tickle::Connections;
-use super::{carrier, conflicts, legacy, maintenance, orphans, readiness, reload, repair, turns};
+use super::{carrier, conflicts, legacy, maintenance, orphans, readiness, reload, repair, siblings};
 use crate::transitions::Transition;
 use ha_base::ids::NodeName;
 use ha_base::quorum::Holdings;
@@ -47,7 +46,6 @@ pub struct Groups {
     pub(super) moves: Moves,
     shutdown: Shutdown,
     pub(super) files: Files,
-    pub(super) shared: SharedResources,
     announced: Announced,
     /// What the master process has last been asked to save.
     remembered: Inheritance,
@@ -85,7 +83,6 @@ impl Groups {
             moves: Moves::default(),
             shutdown: Shutdown::default(),
             files: Files::default(),
-            shared: SharedResources::default(),
             announced: Announced::default(),
             remembered: Inheritance::default(),
             counts: Counts::default(),
@@ -109,7 +106,7 @@ impl Groups {
             hb3::note_for_all(&mut groups.cluster, Event::FailbackOver);
         }
         let digests = Digests::of(&haresources);
-        inheritance::inherit(&mut groups.cluster, &mut groups.shared, &inheritance, haresources);
+        inheritance::inherit(&mut groups.cluster, &inheritance, haresources);
         groups.cluster.marks = Replica::of(Marks::parse(&inheritance.marks).unwrap_or_default());
         maintenance::apply(&mut groups.cluster);
         groups.quorum.resets = Resets::inherit(&mut groups.cluster, &inheritance.reset_for, is_replacement);
@@ -135,7 +132,7 @@ impl Groups {
         self.cluster.set_time(now);
         self.cluster.touch();
         self.configure(cf);
-        reload::begin(&mut self.cluster, &mut self.files, &mut self.shared, haresources);
+        reload::begin(&mut self.cluster, &mut self.files, haresources);
     }
 
     /// Handles SIGTERM by releasing everything. `GroupOrder::Stopped` follows.
@@ -163,7 +160,6 @@ impl Groups {
     /// from a node is known to be missing.
     pub fn settle(&mut self, now: Now, caught_up: &dyn Fn(&NodeName) -> bool) {
         self.cluster.set_time(now);
-        while self.order_shared_scripts() {}
         for peer in self
             .cluster
             .peers
@@ -179,9 +175,6 @@ impl Groups {
         while now.mono >= self.cluster.pace.due() {
             self.cluster.pace.begin(now.mono, self.cluster.groups.len());
             self.evaluate(now);
-            while self.order_shared_scripts() {
-                self.evaluate(now);
-            }
             self.cluster.pace.end(self.cluster.clock.next_deadline());
             if !self.cluster.orders.is_empty() || !self.cluster.scripts.orders.is_empty() {
                 return self.cluster.touch();
@@ -277,7 +270,7 @@ impl Groups {
             self.strays.poll_soon(&self.cluster);
         }
         self.check_addresses();
-        turns::end_old_order(&mut self.cluster);
+        siblings::end_old_order(&mut self.cluster);
         self.run_due_scripts();
         if self.cluster.phase != Phase::Stopped && !self.must_catch_up() {
             marks::share(&mut self.cluster);

@@ -18,9 +18,10 @@
 //!
 //! * `manager`, `events`, `commands`, `starts`, `lookout`: the methods of [`Groups`]
 //! * `cluster`: the groups, the peers and the orders; `pace`, `clock`: when they are evaluated
-//! * `group`: one group, with its resources and its goal; `failures`, `place`, `peer`: what is known about it elsewhere
-//! * `scripts`, `task`: the orders that the master carries out; `shared`: resources in several groups
-//! * `siblings`: groups with the same preferred node; `turns`: the order of their scripts; `storage`: their disks
+//! * `group`: one group, with its resources and their tasks; `failures`, `place`, `peer`: what is known about it elsewhere
+//! * `scripts`, `task`: the orders that the master carries out
+//! * `siblings`: groups with the same preferred node; `needs`: their dependencies
+//! * `sequencer`: which script runs next; `sequencing`: carrying that out
 //! * `gate`: whether a resource may be started now; `placement`: which node starts it
 //! * `invariants`: what must hold after every event
 //! * `candidates`: which node is given a group; `failover`: moving the family of a line that has failed
@@ -92,6 +93,7 @@ pub mod manager;
 pub mod marks;
 pub mod messages;
 mod moves;
+mod needs;
 mod orphans;
 mod pace;
 pub mod peer;
@@ -105,17 +107,16 @@ mod replication;
 pub mod report;
 mod resets;
 mod scripts;
+mod sequencer;
+mod sequencing;
 pub mod set;
-mod shared;
 mod shutdown;
 mod siblings;
 mod split_brain;
 mod starts;
-mod storage;
 pub mod strays;
 pub mod task;
 pub mod tickle;
-mod turns;
 
 #[cfg(test)]
 mod tests;

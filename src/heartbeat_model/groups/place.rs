@@ -70,9 +70,9 @@ pub struct Placement {
     pub needs_retry: bool,
     /// hb_takeover has asked for the group, and this node has not tried to start it since.
     pub is_requested: bool,
-    /// See [`super::siblings::note_missing_lines`].
+    /// The failed line for which this one stays down.
     pub missing_line: Option<ResourceName>,
-    /// The earlier lines from whose storage a command with `--force` has separated this one.
+    /// The earlier lines on other nodes from which this one has been separated on purpose.
     pub waived: Vec<ResourceName>,
     pub candidate: Candidate,
     pub transit: Transit,

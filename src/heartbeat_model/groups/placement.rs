@@ -12,7 +12,6 @@ use super::fitness::Fitness;
 use super::group::Group;
 use super::hb3::{self, Ability};
 use super::peer::{Claim, ClaimState, Peer};
-use super::storage::Weight;
 use super::{place, readiness, replication, siblings};
 use ha_base::ids::NodeName;
 use ha_base::sorted;
@@ -25,6 +24,27 @@ pub enum Candidate {
     Undecided,
     #[default]
     None,
+}
+
+/// How much the other lines may rely on this one. If a family is running apart, its unowned lines join the highest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Weight {
+    Addresses,
+    /// Any script might provide storage.
+    Service,
+    Storage,
+}
+
+impl Weight {
+    pub fn of(line: &Group) -> Self {
+        if line.ends_with_storage() {
+            Self::Storage
+        } else if line.spec.has_service() {
+            Self::Service
+        } else {
+            Self::Addresses
+        }
+    }
 }
 
 /// Records the candidate of every unowned line.

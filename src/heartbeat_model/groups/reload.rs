@@ -11,9 +11,8 @@ use super::layout::ResourceId;
 use super::moves::Moves;
 use super::place::{HEARD_WITHIN, NextOwner};
 use super::readiness::{self, Cause};
-use super::shared::SharedResources;
-use super::siblings;
-use super::turns;
+use super::sequencer::Wait;
+use super::{needs, siblings};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted::Set;
 use ha_base::status::Notice;
@@ -23,7 +22,7 @@ use ha_conf::{GroupSpec, Haresources};
 const REMOVED: &str = "it is no longer in haresources";
 
 /// Gives the groups their new lines.
-pub(super) fn begin(cluster: &mut Cluster, files: &mut Files, shared: &mut SharedResources, haresources: Haresources) {
+pub(super) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Haresources) {
     let digests = Digests::of(&haresources);
     let me = cluster.me.clone();
     let keys: Set<&ResourceName> = haresources.groups.iter().map(GroupSpec::key).collect();
@@ -42,7 +41,7 @@ pub(super) fn begin(cluster: &mut Cluster, files: &mut Files, shared: &mut Share
         .filter(is_served)
         .map(|spec| spec.node.clone())
         .collect();
-    match_groups(cluster, shared, haresources, |spec, now| {
+    match_groups(cluster, haresources, |spec, now| {
         let mut group = Group::new(spec, now);
         group.edited = true;
         let ids: Vec<ResourceId> = group.spec.resources.iter().map(ResourceId::of).collect();
@@ -113,10 +112,10 @@ impl Vanished {
 /// Gives each line to the group with its key. Groups without a line remain until they are stopped.
 pub(super) fn match_groups(
     cluster: &mut Cluster,
-    shared: &mut SharedResources,
     haresources: Haresources,
     new_group: impl Fn(GroupSpec, Instant) -> Group,
 ) {
+    release_outdated_arrivals(cluster, &haresources);
     let mut old = std::mem::take(&mut cluster.groups);
     cluster.has_old_order = true;
     for spec in haresources.groups {
@@ -136,9 +135,29 @@ pub(super) fn match_groups(
         cluster.groups.push(gone);
     }
     cluster.make_index();
-    shared.find(cluster);
     for gone in cluster.groups.iter_mut().filter(|g| g.removed && !g.is_wanted_here()) {
         gone.release(&mut cluster.scripts, REMOVED);
+    }
+}
+
+/// A line that the edit changes may be waiting for one that this node does not hold, and that the new file may lack. It is
+/// acquired again in its new form.
+fn release_outdated_arrivals(cluster: &mut Cluster, haresources: &Haresources) {
+    for i in 0..cluster.groups.len() {
+        let group = &cluster.groups[i];
+        let lacks_provider = group
+            .providers
+            .iter()
+            .any(|provider| cluster.groups[provider.line].is_stopped());
+        let is_unchanged = || {
+            haresources
+                .groups
+                .iter()
+                .any(|new| new.resources == group.spec.resources)
+        };
+        if group.wait.is_some() && lacks_provider && !is_unchanged() {
+            cluster.groups[i].release(&mut cluster.scripts, "its line has changed");
+        }
     }
 }
 
@@ -185,15 +204,17 @@ pub(super) fn release_removed(cluster: &mut Cluster, files: &Files, i: usize) {
     }
 }
 
-/// Releases the groups without a line that follow a service which is leaving. They would otherwise be restarted without it.
+/// Releases the groups without a line that are waiting for a resource which has been removed too.
 pub(super) fn release_removed_followers(cluster: &mut Cluster) {
     for i in 0..cluster.groups.len() {
         let group = &cluster.groups[i];
-        if !group.removed || !group.is_making_way() {
-            continue;
-        }
-        let is_leaving = |line: &Group| line.position.precedes(&group.position) && line.is_losing_service();
-        if cluster.groups.iter().any(is_leaving) {
+        if let Some(Wait::Dependency(resource)) = &group.wait
+            && group.removed
+            && !cluster
+                .groups
+                .iter()
+                .any(|line| line.listed_resources().contains(resource))
+        {
             cluster.groups[i].release(&mut cluster.scripts, REMOVED);
         }
     }
@@ -204,13 +225,15 @@ pub(super) fn is_changeable(cluster: &Cluster, moves: &Moves, i: usize) -> bool 
     let group = &cluster.groups[i];
     // A queued move does not count, because the move before it may be waiting for this change.
     let is_disturbed = group.place.contested || moves.taker_of(group.key()).is_some();
-    group.change().is_pending() && group.is_idle() && group.change_failure.is_none() && !is_disturbed
+    group.change().is_pending() && group.can_change() && group.change_failure.is_none() && !is_disturbed
 }
 
 /// Stops the resources that have left the group's line, or else starts the new ones.
 pub(super) fn change(cluster: &mut Cluster, files: &Files, i: usize, permit: Result<Permit, Obstacle>) {
     let group = &cluster.groups[i];
-    let has_followers = group.change().outgoing().any(is_service) && turns::followers(cluster, group).next().is_some();
+    let has_followers = needs::dependents(cluster, group, group.change().outgoing())
+        .next()
+        .is_some();
     // The other node may be waiting for a resource that has only moved to another line.
     let is_regrouping = matches!(permit, Err(Obstacle::FileConflict(_))) && !files.awaits_other_node();
     let is_replacement = group.awaits_addition() && !is_regrouping;
@@ -220,10 +243,10 @@ pub(super) fn change(cluster: &mut Cluster, files: &Files, i: usize, permit: Res
         // The reload may be waiting for this very stop.
         let can_resume = matches!(permit, Ok(_) | Err(Obstacle::Reloading));
         if can_resume || !would_interrupt {
-            group.stop_outgoing(&mut cluster.scripts);
+            group.stop_outgoing(&cluster.scripts);
         }
     } else if let Ok(permit) = permit {
-        group.start_incoming(permit, &mut cluster.scripts);
+        group.start_incoming(permit, &cluster.scripts);
     }
 }
 

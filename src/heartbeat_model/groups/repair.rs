@@ -5,18 +5,20 @@
 //! there is a node where it has not failed. Otherwise it stays, and is restarted at the rate that the rule allows. When a
 //! retry is due, its owner asks one of those nodes to clear its failure.
 //!
-//! A resource that a reload could not add is retried alone, and never causes a failover.
+//! A resource whose start has failed in a running group is retried with a growing pause, unless that would stop a running
+//! service. One that a reload could not add never causes a failover.
 
 use super::cluster::{Cluster, Phase};
 use super::failures::Failures;
 use super::fencing::Fencing;
+use super::gate::Obstacle;
 use super::group::Group;
 use super::hb3::Ability;
 use super::health::{CONFIRMS, Trouble};
 use super::losses::Losses;
 use super::moves::Moves;
 use super::resets::Resets;
-use super::{failover, turns};
+use super::{failover, needs};
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
@@ -96,7 +98,9 @@ pub(super) fn clear(cluster: &mut Cluster, resets: &mut Resets, message: &Messag
             // If it is still failing, hb_monitor reports that with its next check.
             if group.is_running() {
                 group.trouble = None;
-                group.recheck_storage();
+                if !is_retry && !group.is_paused {
+                    group.retry_now(cluster.clock.now());
+                }
             }
         }
     }
@@ -187,18 +191,22 @@ fn subject(group: &Group, message: &Message) -> Subject {
     }
 }
 
-/// Handles `hb_repair` from a local client. Returns the group whose addition is to be retried, if that is the request.
-pub(super) fn repair(
-    cluster: &mut Cluster,
-    fencing: &Fencing,
-    moves: &mut Moves,
-    losses: &Losses,
-    message: &Message,
-) -> Option<usize> {
+/// Why the resources of a running group whose start has failed are not retried automatically.
+pub(super) fn retry_obstacle(cluster: &Cluster, group: &Group) -> Option<Obstacle> {
+    if !group.has_failed_start() {
+        return None;
+    }
+    let failed = group.failed_resources().chain(group.failed_addition());
+    let name = needs::disturbed_by_retry(cluster, group, failed)?;
+    Some(Obstacle::WouldInterrupt(name.clone()))
+}
+
+/// Handles `hb_repair` from a local client.
+pub(super) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves, losses: &Losses, message: &Message) {
     let Some(i) = cluster.group_index(message.get(GROUP)) else {
         let name = message.get(GROUP).unwrap_or("").escape_debug();
         log::warn!("repair of {name}: no such group in this node's haresources; request ignored");
-        return None;
+        return;
     };
     let group = &cluster.groups[i];
     let key = group.key();
@@ -216,8 +224,8 @@ pub(super) fn repair(
             }
             report_trouble(cluster, i, message);
         }
-        _ if turns::followers(cluster, group).any(|line| line.is_paused || line.is_blocked()) => {
-            log::info!("repair of {key}: a later line is paused or blocked; request ignored");
+        Subject::From(from) if is_frozen(cluster, group, from) => {
+            log::info!("repair of {key}: a group that depends on it is paused or blocked; request ignored");
             report_trouble(cluster, i, message);
         }
         _ if cluster.phase != Phase::Serving || !group.is_idle() || moves.takes_away(key) => {
@@ -231,15 +239,17 @@ pub(super) fn repair(
                 .filter_map(|r| r.args.first())
                 .any(|a| losses.is_missing(a)) => {}
         Subject::From(from) => restart_or_fail_over(cluster, fencing, moves, (i, from), message),
-        Subject::Addition => {
-            let has_failed = group.change_failure.is_some() && group.change().outgoing().next().is_none();
-            let is_last = group.change().incoming().next() == group.spec.resources.last();
-            let is_harmless = is_last && turns::followers(cluster, group).next().is_none();
-            let may_retry = has_failed && (is_harmless || group.failures.may_disrupt());
-            return (may_retry && group.failures.is_retry_due(&cluster.clock)).then_some(i);
-        }
+        Subject::Addition => log::debug!("repair of {key}: the resource has yet to be added"),
     }
-    None
+}
+
+/// Whether a restart from this position would stop a resource of a paused or blocked group.
+fn is_frozen(cluster: &Cluster, group: &Group, from: usize) -> bool {
+    let restarted = || group.resources().skip(from);
+    let is_sharing = |line: &&Group| restarted().any(|resource| line.uses(&resource.name));
+    let sharing = cluster.groups.iter().filter(|line| line.is_frozen()).filter(is_sharing);
+    let mut disturbed = needs::dependents(cluster, group, restarted()).chain(sharing);
+    disturbed.any(|line| line.is_paused || line.is_blocked())
 }
 
 /// Records that group `i` does not work, and returns the reason.
@@ -273,14 +283,19 @@ fn restart_or_fail_over(
     let (now, rule) = (cluster.clock.now(), rule(message));
     let why = report_trouble(cluster, i, message);
     let group = &cluster.groups[i];
-    // Restarts that have not helped are not repeated at the expense of the later lines.
-    let restart = if !group.failures.may_disrupt_for_restart() && turns::followers(cluster, group).next().is_some() {
+    // A restart that has not helped is not repeated at the expense of other lines.
+    let is_retry = group.failures.has_futile_restart() || group.failed_resources().next().is_some();
+    let restart = if is_retry
+        && needs::dependents(cluster, group, group.resources().skip(from))
+            .next()
+            .is_some()
+    {
         Err(0)
     } else {
         cluster.groups[i].failures.restart(now, &rule)
     };
     let Err(restarted) = restart else {
-        return cluster.groups[i].restart(&mut cluster.scripts, from, &why);
+        return cluster.groups[i].restart(now, from, &why);
     };
     let tried = match restarted {
         0 => String::new(),
@@ -311,6 +326,6 @@ fn restart_or_fail_over(
     group.failures.expire_after(rule.forget);
     match must_be_asked {
         Some(to) => moves.give_failing(cluster, i, to, format!("{why}{tried}")),
-        None => drop(group.give_up(&mut cluster.scripts, format!("{why}{tried}"))),
+        None => group.give_up(&mut cluster.scripts, format!("{why}{tried}")),
     }
 }

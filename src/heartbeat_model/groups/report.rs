@@ -6,7 +6,7 @@ use super::group::Group;
 use super::manager::Groups;
 use super::peer::{Claim, ClaimState};
 use super::replication::{self, Lag, lag};
-use super::{by_name, holdings, maintenance, marks, reload, siblings, split_brain};
+use super::{by_name, holdings, maintenance, marks, reload, repair, siblings, split_brain};
 use ha_base::ids::NodeName;
 use ha_base::status::{self, Failure, GroupState, Notice, millis};
 use ha_base::time::{Instant, Now};
@@ -200,10 +200,12 @@ fn obstacle(groups: &Groups, group: &Group) -> Option<Obstacle> {
         true if groups.cluster.peers.values().any(|p| p.alive && p.holds(group.key())) => return None,
         true if groups.cluster.giver_of(group).is_some() => Intent::Handover,
         true => Intent::Orphan,
-        false if group.awaits_permit() || (group.is_wanted_here() && group.awaits_turn()) => Intent::Script,
-        false => return None,
+        false if group.is_busy() && !group.is_in_script() && group.is_wanted_here() => Intent::Script,
+        false if group.is_releasing() => return group.wait.as_ref().map(Obstacle::from),
+        false => return repair::retry_obstacle(&groups.cluster, group),
     };
-    let obstacle = gate::permit(groups, group, intent).err()?;
+    let obstacle = gate::permit(groups, group, intent).err();
+    let obstacle = obstacle.or(group.wait.as_ref().map(Obstacle::from))?;
     Some(groups.inquiries.shown(group.key(), obstacle))
 }
 

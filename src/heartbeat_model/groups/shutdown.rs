@@ -103,7 +103,8 @@ mod tests {
                     .is_some()
             );
             assert_eq!(shutdown.proceed(cluster), None, "web is still stopping");
-            cluster.groups[0].job_ended(&mut cluster.scripts, &outcome(Exit::Code(0), ""), true, false);
+            advance(&mut cluster.groups[0], &mut cluster.scripts);
+            cluster.groups[0].job_ended(&mut cluster.scripts, &outcome(Exit::Code(0), ""), Default::default());
             assert!(matches!(shutdown.proceed(cluster), Some(Say::Message(m)) if m.kind() == "shutdone"));
             cluster.peers.get_mut(&node("b")).unwrap().alive = is_alive;
             cluster.groups[0].place.moving = (!is_taken).then(|| (node("b"), Instant::NEVER));

@@ -1,21 +1,21 @@
-//! *Siblings* are the groups that prefer the same node. Heartbeat 3.0.6 never separates them, so a line may rely on the
-//! lines before it. They form a *family*, which shares the state of its links and moves as one. [`super::turns`] orders
+//! *Siblings* are the groups that prefer the same node. Heartbeat 3.0.6 never separates them, so a line may depend on the
+//! lines before it. They form a *family*, which shares the state of its links and moves as one. [`super::sequencer`] orders
 //! their scripts. With `independent_groups on`, every group is a family of its own.
 //!
 //! [`super::placement`] starts a line where its family is, and [`super::failover`] moves the family for a line that fails.
 //! Only a command that names a line separates it from its siblings.
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Phase};
 use super::files::lacks_group;
 use super::gate::Obstacle;
-use super::group::Group;
+use super::group::{Group, Position, find_dependencies};
 use super::hb3::Ability;
 use super::moves::{Moves, names};
 use super::peer::{Hears, Peer};
 use super::place::{MOVING_FOR, NextOwner};
+use super::placement::Weight;
 use super::replication;
-use super::storage::{self, Weight};
-use super::turns::Ordering;
+use super::sequencer::Ordering;
 use ha_base::ids::NodeName;
 use ha_base::sorted::{self, Map};
 use ha_base::status::Notice;
@@ -31,7 +31,6 @@ pub(super) fn find_families(cluster: &mut Cluster) {
     let old_families = divide(cluster, |group| &group.position.family);
     for group in &mut cluster.groups {
         group.ordering = Ordering::None;
-        group.providers.clear();
     }
     for family in families.iter().chain(&old_families) {
         if family.len() == 1 || !members(cluster, family).any(has_service) {
@@ -50,7 +49,6 @@ pub(super) fn find_families(cluster: &mut Cluster) {
         family.retain(|i| !cluster.groups[*i].removed);
     }
     for family in &families {
-        storage::find_providers(cluster, family);
         let disks: Rc<[String]> = members(cluster, family)
             .flat_map(replication::names)
             .map(str::to_owned)
@@ -62,6 +60,37 @@ pub(super) fn find_families(cluster: &mut Cluster) {
     families.retain(|family| !family.is_empty());
     sorted::sort_by_key(&mut families, |family| family[0]);
     cluster.families = families.into_iter().map(Family::from).collect();
+    cluster.graph = find_dependencies(
+        &mut cluster.groups,
+        cluster.has_old_order,
+        cluster.has_independent_groups,
+    );
+}
+
+/// Adopts the order of the loaded file when the stops of a reload are complete.
+pub(super) fn end_old_order(cluster: &mut Cluster) {
+    let is_stopping = |group: &Group| group.is_releasing() || group.change().outgoing().next().is_some();
+    if !cluster.has_old_order || cluster.groups.iter().any(is_stopping) {
+        return;
+    }
+    cluster.has_old_order = false;
+    for group in &mut cluster.groups {
+        group.position = Position::of(&group.spec);
+    }
+    find_families(cluster);
+}
+
+/// Group `i` cannot be stopped, so its siblings stay with it.
+pub(super) fn stay_with(cluster: &mut Cluster, i: usize) {
+    let blocked = &cluster.groups[i];
+    if cluster.phase != Phase::Serving || cluster.is_self_fencing() || !blocked.takes_turns() {
+        return;
+    }
+    let why = format!("group {} cannot be stopped", blocked.key());
+    let node = blocked.position.family.clone();
+    for group in cluster.groups.iter_mut().filter(|group| group.position.family == node) {
+        group.cancel_release(cluster.clock.now(), &why);
+    }
 }
 
 fn divide(cluster: &Cluster, node_of: fn(&Group) -> &NodeName) -> Vec<Vec<usize>> {
@@ -152,55 +181,6 @@ pub(super) fn release_later_lines(cluster: &mut Cluster, i: usize) {
     for j in family_of(cluster, lost).iter().filter(|j| **j > i) {
         if cluster.groups[*j].is_wanted_here() {
             cluster.groups[*j].release(&mut cluster.scripts, &why);
-        }
-    }
-}
-
-fn runs_on_peer(cluster: &Cluster, line: &Group) -> bool {
-    cluster.peers.values().any(|peer| peer.runs(line))
-}
-
-/// Whether all later lines stay down for this one. Any script might provide storage, so every line gets one retry first.
-fn is_missing(cluster: &Cluster, line: &Group) -> bool {
-    if line.ordering != Ordering::WithAll || runs_on_peer(cluster, line) {
-        return false;
-    }
-    let is_for_all = line.final_storage().is_some() || line.is_blocked();
-    (is_for_all && line.lacks_storage()) || (!line.place.is_new && line.failures.awaits_first_retry(&cluster.clock))
-}
-
-/// Records the line for which each line stays down, and releases the lines that would only be waiting for it.
-pub(super) fn note_missing_lines(cluster: &mut Cluster) {
-    for f in 0..cluster.families.len() {
-        let mut for_services = None;
-        // An address without its service does no harm, but may lead clients to a server that lacks the storage.
-        let mut for_addresses = None;
-        for i in cluster.families[f].clone().iter() {
-            let line = &cluster.groups[*i];
-            let missing = if line.ordering == Ordering::WithAll {
-                let has_failed = |provider: &&Group| provider.lacks_storage() && !runs_on_peer(cluster, provider);
-                let provider = storage::providers(cluster, line).find(has_failed);
-                let key = provider.map(|provider| provider.key().clone());
-                for_services
-                    .clone()
-                    .filter(|key| !line.place.waived.contains(key))
-                    .or(key)
-            } else {
-                for_addresses.clone()
-            };
-            let line = &mut cluster.groups[*i];
-            line.place.missing_line.clone_from(&missing);
-            if let Some(key) = missing {
-                let is_serving = line.may_serve() || (line.is_adopting() && line.ordering != Ordering::WithAll);
-                if line.needs_earlier_lines() && !is_serving {
-                    line.release(&mut cluster.scripts, &format!("it needs group {key}"));
-                }
-            } else if is_missing(cluster, &cluster.groups[*i]) {
-                for_services = Some(cluster.groups[*i].key().clone());
-            }
-            if cluster.groups[*i].final_storage().is_some() {
-                for_addresses.clone_from(&for_services);
-            }
         }
     }
 }

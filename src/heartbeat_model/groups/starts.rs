@@ -1,27 +1,20 @@
-//! Starts groups, and runs their scripts. [`super::placement`] says where, and [`super::gate`] says when.
+//! Acquires groups, and acts on what their scripts have achieved. [`super::placement`] says where a group is started, and
+//! [`super::gate`] says when.
 
-use super::cluster::{Cluster, Phase};
+use super::cluster::Cluster;
 use super::contact::CutOff;
 use super::gate::{self, Intent, Obstacle, Permit};
-use super::group::{Done, Group, is_service};
+use super::group::{Done, Group};
 use super::hb3::Ability;
 use super::manager::Groups;
 use super::moves::Moves;
 use super::orphans::{LEFT_RUNNING, why_orphan};
-use super::replication::survey::Deferred;
-use super::scripts::was_kept_from_running;
-use super::turns::{self, Ordering, Turns};
-use super::{ended, failover, maintenance, placement, reload, repair, siblings, storage};
-use ha_base::ids::JobId;
-use ha_base::time::Now;
-use ha_scripts::job::{Exit, Outcome, Verb};
-
-/// The number of lines whose services are probed at the same time.
-const MAX_PROBES: usize = 8;
+use super::{ended, failover, maintenance, needs, placement, reload, repair, siblings};
 
 fn acquire(cluster: &mut Cluster, moves: &Moves, i: usize, permit: Permit, why: &str) {
     siblings::prepare_arrival(cluster, i);
     failover::note_old_failure(cluster, i);
+    needs::accept_separation(cluster, i);
     let group = &mut cluster.groups[i];
     let previous = group.place.server.as_ref().and_then(|node| cluster.peers.get(node));
     group.place.is_failover = previous.is_some_and(|p| !p.leaving && moves.partner() != Some(&p.name));
@@ -72,8 +65,8 @@ impl Groups {
             self.inquiries.forget();
         }
         failover::follow_failures(&mut self.cluster, &self.fencing, &self.moves);
-        storage::end_waivers(&mut self.cluster, &self.moves);
-        siblings::note_missing_lines(&mut self.cluster);
+        needs::end_waivers(&mut self.cluster, &self.moves);
+        needs::note_failures(&mut self.cluster);
         placement::decide(&mut self.cluster, &self.files);
         for i in 0..self.cluster.groups.len() {
             let group = &self.cluster.groups[i];
@@ -91,8 +84,31 @@ impl Groups {
                 }
             }
         }
-        storage::release_stranded_lines(&mut self.cluster);
+        needs::release_stranded_lines(&mut self.cluster);
+        self.retry_in_place();
         self.inquiries.put_question(&mut self.cluster);
+    }
+
+    /// Tries again to start the resources of running groups that have failed to start, unless that would stop a service.
+    fn retry_in_place(&mut self) {
+        for i in 0..self.cluster.groups.len() {
+            let group = &self.cluster.groups[i];
+            if !group.has_failed_start()
+                || repair::retry_obstacle(&self.cluster, group).is_some()
+                || group.is_paused
+                || self.moves.takes_away(group.key())
+                || !group.failures.is_retry_in_place_due(&self.cluster.clock)
+            {
+                continue;
+            }
+            if group.failed_resources().next().is_some() {
+                self.cluster.groups[i].retry(self.cluster.clock.now());
+            } else if group.can_change()
+                && let Ok(permit) = gate::permit(self, group, Intent::Extend)
+            {
+                self.cluster.groups[i].start_incoming(permit, &self.cluster.scripts);
+            }
+        }
     }
 
     fn start_orphan(&mut self, i: usize) {
@@ -123,132 +139,8 @@ impl Groups {
         }
     }
 
-    /// Orders the scripts that have been waiting for their turn or for the gate.
-    pub(super) fn run_due_scripts(&mut self) {
-        storage::confirm(&mut self.cluster, &self.files);
-        if self.cluster.groups.iter().any(Group::awaits_turn) {
-            self.take_turns();
-        }
-        (0..self.cluster.groups.len()).for_each(|i| self.run_next_script(i));
-    }
-
-    /// The old line stays in force while the new one conflicts with the file of another node. That is unsafe if its
-    /// services were stopped for one that is moving into it from another line.
-    fn skip_outdated_starts(&mut self, i: usize) {
-        let group = &self.cluster.groups[i];
-        if !group.has_outdated_start() {
-            return;
-        }
-        let obstacle = self.files.obstacle(&self.cluster, group, group.change().incoming());
-        let is_moving_in = |resource| is_service(resource) && !self.files.is_added(resource);
-        let needs_new_line = group.is_making_way() && group.change().incoming().any(is_moving_in);
-        if matches!(obstacle, Some(Obstacle::FileConflict(_))) && !needs_new_line {
-            return;
-        }
-        self.cluster.touch();
-        if let Some(done) = self.cluster.groups[i].skip_outdated_starts(&mut self.cluster.scripts) {
-            self.goal_reached(i, done, false);
-        }
-    }
-
-    fn take_turns(&mut self) {
-        if self.files.is_unsettled() {
-            (0..self.cluster.groups.len()).for_each(|i| self.skip_outdated_starts(i));
-        }
-        self.cluster.groups.iter_mut().for_each(Group::keep_paused_storage);
-        let turns = Turns::of(self);
-        turns.clear_the_way(self);
-        let mut ready = Vec::new();
-        let mut probes = self
-            .cluster
-            .groups
-            .iter()
-            .filter(|group| group.is_probing() && !group.awaits_turn())
-            .count();
-        for (i, group) in self.cluster.groups.iter().enumerate() {
-            if group.is_probing() && probes >= MAX_PROBES {
-                continue;
-            }
-            let needs_permit = matches!(group.next_verb(), Some(Verb::Start | Verb::Status));
-            if group.awaits_turn()
-                && turns.allow(group)
-                && (!needs_permit || gate::permit(self, group, Intent::Script).is_ok())
-            {
-                probes += usize::from(group.is_probing());
-                ready.push(i);
-            }
-        }
-        // A removed group is discarded when it has stopped, which moves a later one.
-        for i in ready.into_iter().rev() {
-            if let Some(done) = self.cluster.groups[i].take_turn(&mut self.cluster.scripts) {
-                self.cluster.touch();
-                self.goal_reached(i, done, false);
-            }
-        }
-    }
-
-    fn run_next_script(&mut self, i: usize) {
-        if self.cluster.groups[i].awaits_permit()
-            && let Ok(permit) = gate::permit(self, &self.cluster.groups[i], Intent::Script)
-        {
-            self.cluster.groups[i].run_next(permit, &mut self.cluster.scripts);
-        }
-    }
-
-    /// Handles the completion of a script.
-    pub fn job_ended(&mut self, now: Now, job: JobId, outcome: &Outcome) {
-        self.cluster.set_time(now);
-        self.cluster.touch();
-        self.shared.job_ended(job);
-        if self.strays.job_ended(&mut self.cluster, job, outcome)
-            || self.fencing.job_ended(&mut self.cluster, job, outcome)
-            || self.surveys.job_ended(&mut self.cluster, job, outcome)
-            || (self.cluster.groups.iter_mut()).any(|group| group.blocked_check_ended(now.mono, job, outcome))
-        {
-            return;
-        }
-        if self
-            .cluster
-            .groups
-            .iter()
-            .any(|group| !group.family_disks.is_empty() && group.waits_for(job) && group.changes_drbd_role())
-        {
-            self.surveys
-                .defer(&self.cluster, Deferred::Result(job, outcome.clone()));
-        } else {
-            self.script_ended(job, outcome);
-        }
-    }
-
-    pub(super) fn script_ended(&mut self, job: JobId, outcome: &Outcome) {
-        self.cluster.groups.iter_mut().for_each(Group::note_master_is_back);
-        let patient = matches!(self.cluster.phase, Phase::Stopping);
-        let Some(i) = self.cluster.groups.iter().position(|g| g.waits_for(job)) else {
-            log::debug!("job {job}: its result is no longer needed");
-            return;
-        };
-        let group = &self.cluster.groups[i];
-        let waits = group.is_restoring() && self.losses.awaits_interface(&self.cluster, &self.cables, group);
-        // The search for a target visits the whole family, and only a failure needs it.
-        let is_start = group.next_verb() == Some(Verb::Start);
-        let has_failed = (is_start && outcome.exit != Exit::Code(0)) || was_kept_from_running(outcome);
-        let alone = waits || (has_failed && failover::is_alone(&self.cluster, &self.fencing, group));
-        let done = self.cluster.groups[i].job_ended(&mut self.cluster.scripts, outcome, patient, alone);
-        if self.is_withdrawn() {
-            // A start that was in progress may have added an address.
-            self.leases.drop_addresses(&mut self.cluster);
-        }
-        if self.cluster.groups[i].ordering == Ordering::WithAll {
-            self.cluster.hurry();
-        }
-        match done {
-            Some(done) => self.goal_reached(i, done, waits),
-            None => self.run_next_script(i),
-        }
-    }
-
     /// `waits` means that the interface of an address is missing, and is being waited for.
-    fn goal_reached(&mut self, i: usize, done: Done, waits: bool) {
+    pub(super) fn goal_reached(&mut self, i: usize, done: Done, waits: bool) {
         if !self.cluster.groups.iter().any(Group::is_busy) {
             self.cluster.hurry();
         }
@@ -286,23 +178,11 @@ impl Groups {
             }
             Done::Changed => self.files.unsettle(),
             Done::Limping { .. } => failover::seek_target(&mut self.cluster, i),
-            Done::Blocked { .. } => turns::stay_with(&mut self.cluster, i),
+            Done::Blocked { .. } => siblings::stay_with(&mut self.cluster, i),
             Done::Restarted => {}
         }
         if self.cluster.groups[i].removed && self.cluster.groups[i].is_stopped() {
             self.cluster.forget_removed_group(i);
         }
-    }
-
-    /// Delays or skips the ordered scripts of shared resources. Returns true if it skipped one, which advances its group.
-    pub(super) fn order_shared_scripts(&mut self) -> bool {
-        let mut skipped = false;
-        for (job, command) in self.shared.intercept(&mut self.cluster) {
-            if let Some(outcome) = self.shared.admit(&mut self.cluster, job, command) {
-                self.job_ended(self.cluster.scripts.now, job, &outcome);
-                skipped = true;
-            }
-        }
-        skipped
     }
 }

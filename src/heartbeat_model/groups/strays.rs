@@ -8,7 +8,7 @@
 
 use super::cluster::Cluster;
 use super::files::Files;
-use super::group::{Group, is_address_script, is_service};
+use super::group::{Circumstances, Group, is_address_script, is_service};
 use super::layout::ResourceId;
 use super::messages::words;
 use super::scripts::how;
@@ -187,7 +187,7 @@ impl Strays {
             return false;
         };
         for group in cluster.groups.iter_mut().filter(|group| group.waits_for(job)) {
-            group.job_ended(&mut cluster.scripts, outcome, false, false);
+            group.job_ended(&mut cluster.scripts, outcome, Circumstances::default());
         }
         match step.action {
             Action::Poll => self.poll_ended(cluster, step, outcome),

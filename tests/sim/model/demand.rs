@@ -221,8 +221,13 @@ impl<'a> Demand<'a> {
     /// A retry must not stop a service that is running without the line, and a repair must not stop a paused one.
     fn would_disturb(self, node: usize, line: &'a Line) -> bool {
         let record = self.history.of(line);
+        let shares = |other: &&Line| {
+            let mut members = other.members.iter();
+            members.any(|member| self.layout.sharers(other, member).any(|sharer| sharer.id == line.id))
+        };
         self.layout
             .dependents(line)
+            .chain(self.layout.family(line).filter(shares))
             .filter(|dependent| dependent.id != self.line.id)
             .any(|dependent| {
                 let is_running = self.world.machines[node].has_part_of(dependent);

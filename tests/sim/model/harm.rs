@@ -80,7 +80,8 @@ impl Harm {
     fn command_for(&mut self, world: &World, group: usize) {
         let key = world.layouts.versions[0].lines[group].key();
         for layout in &world.layouts.versions {
-            for line in layout.find(key).flat_map(|(line, _)| layout.tied_to(line)) {
+            let tied = layout.find(key).flat_map(|(line, _)| layout.tied_to(line));
+            for line in tied.flat_map(|line| layout.addresses_of(line).chain([line])) {
                 for place in &mut self.places[line.id] {
                     place.commanded_at = Some(world.now);
                 }
@@ -280,7 +281,7 @@ impl Harm {
         } else {
             (Invariant::NeedlessStop, &[Command, Fault, Storage, Provider])
         };
-        if self.is_excused_by(world, node, resource, reasons) {
+        if self.is_excused_by(world, node, resource, reasons) || self.has_changing_sharer(world, node, resource) {
             return Ok(());
         }
         if !self.is_excused_by(world, node, resource, &[Move]) {
@@ -292,6 +293,22 @@ impl Harm {
             self.moving.push((node, resource.clone()));
         }
         Ok(())
+    }
+
+    /// Whether the resource needs something on a line of another family that has a reason to stop, by rule 4.
+    fn has_changing_sharer(&self, world: &World, node: usize, resource: &ResourceName) -> bool {
+        let layout = world.layout(node);
+        let is_changing = |other: &Line| {
+            let has_reason = |reason: &Reason| self.has_reason(world, node, other, *reason, world.now);
+            let mut lines = layout.providers(other).chain([other]);
+            lines.any(|line| world.machines[node].has_part_of(line)) && REASONS.iter().any(has_reason)
+        };
+        let mut lines = layout.find(resource);
+        !world.is_paused(node, resource)
+            && lines.any(|(line, member)| {
+                let mut sharers = layout.sharers(line, member);
+                sharers.any(|other| other.family != line.family && is_changing(other))
+            })
     }
 
     pub fn script_begins_elsewhere(&mut self, node: usize) {

@@ -6,6 +6,7 @@
 //! 2. Two lines of a family that each have an address are separate services. The later one needs only the known storage of
 //!    the earlier one, and not even that if it has known storage of its own.
 //! 3. If either line has no address, the later one needs all of the earlier one.
+//! 4. A resource on several lines needs what precedes it on each of them.
 
 use super::machine::{instance, script_of};
 use ha_base::ids::{NodeName, ResourceName};
@@ -112,7 +113,10 @@ impl Line {
     /// What one of its members needs, in the order of the file.
     pub fn needs_of<'a>(&'a self, user: &'a Member) -> impl Iterator<Item = &'a Member> {
         let before = self.members.iter().take_while(move |member| member.name != user.name);
-        let all = self.needs.iter().chain(before);
+        // What follows a shared resource on an earlier line needs that resource, and not the reverse.
+        let earlier = self.needs.chunk_by(|a, b| a.key == b.key);
+        let earlier = earlier.flat_map(move |line| line.iter().take_while(move |member| member.name != user.name));
+        let all = earlier.chain(before);
         all.filter(|member| user.role.has_dependencies() && member.role.has_dependencies() && member.name != user.name)
     }
 
@@ -214,6 +218,22 @@ impl Layout {
             .filter(move |other| self.providers(other).any(|provider| provider.id == line.id))
     }
 
+    /// The other lines on which something precedes this member, or a resource that it needs.
+    pub fn sharers<'a>(&'a self, line: &'a Line, user: &'a Member) -> impl Iterator<Item = &'a Line> {
+        let shared = line.needs_of(user).chain([user]).filter(|member| member.is_shared);
+        let others = shared.flat_map(|member| self.find(&member.name));
+        let others =
+            others.filter(move |(other, member)| other.id != line.id && other.needs_of(member).next().is_some());
+        others.map(|(other, _)| other)
+    }
+
+    /// The lines without a service whose addresses may lead to the storage of this one, because that has none.
+    pub fn addresses_of<'a>(&'a self, line: &'a Line) -> impl Iterator<Item = &'a Line> {
+        let has_none = line.has(Role::KnownStorage) && !line.has(Role::Address);
+        let later = self.family(line).skip_while(move |other| other.id != line.id);
+        later.filter(move |other| has_none && !other.has_dependencies())
+    }
+
     /// The resources of the family other than addresses, up to the end of this line.
     pub fn services_up_to<'a>(&'a self, line: &'a Line) -> impl Iterator<Item = &'a Member> {
         let earlier = self.family(line).take_while(move |other| other.id != line.id);
@@ -244,7 +264,17 @@ impl Layout {
     fn foundation<'a>(&'a self, name: &'a ResourceName) -> Vec<(usize, &'a ResourceName, &'a ResourceName)> {
         let mut found = Vec::new();
         for (line, member) in self.find(name) {
-            let indirect = self.providers(line).flat_map(|provider| &provider.needs);
+            let before_storage = self.providers(line).flat_map(|provider| {
+                let last_storage = provider
+                    .members
+                    .iter()
+                    .rfind(|member| member.role == Role::KnownStorage);
+                last_storage.into_iter().flat_map(|storage| provider.needs_of(storage))
+            });
+            let indirect = self
+                .providers(line)
+                .flat_map(|provider| &provider.needs)
+                .chain(before_storage);
             let indirect = indirect.filter(|_| member.role.has_dependencies());
             for member in indirect.chain(line.needs_of(member)).chain([member]) {
                 found.push((line.preferred, &member.key, &member.name));

@@ -545,7 +545,6 @@ impl Fault {
                 | ForcedMove { .. }
                 | Request { .. }
                 | Resume { .. }
-                | LeaveStandby { .. }
                 | ReloadOne(..)
                 | Repair
                 | ClearFailures

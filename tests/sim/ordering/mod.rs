@@ -94,7 +94,10 @@ fn record(case: &Case) -> String {
         }
         previous = Some(entry);
     }
-    for finding in [&sim.findings.first_tolerated, &sim.findings.fatal].into_iter().flatten() {
+    for finding in [&sim.findings.first_tolerated, &sim.findings.fatal]
+        .into_iter()
+        .flatten()
+    {
         lines.push(format!("VIOLATION: {}", finding.violation.what));
     }
     lines.iter().map(|line| format!("{line}\n")).collect()

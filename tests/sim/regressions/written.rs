@@ -27,6 +27,22 @@ fn endangers_no_data(text: &str) {
     }
 }
 
+/// Each paragraph of the file has the name of a former known failure in brackets, followed by its schedule.
+#[test]
+fn the_fixed_failures_pass() {
+    let mut failures = Vec::new();
+    for paragraph in include_str!("fixed.txt").split("\n\n") {
+        let (name, text) = paragraph.split_once('\n').unwrap();
+        let schedule: Schedule = text.parse().unwrap();
+        for variation in 0..VARIATIONS {
+            if let Err(failure) = schedule.varied(variation).run() {
+                failures.push(format!("{name}, variation {variation}: {}", failure.summary));
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
 #[test]
 fn paused_storage_stays_up_while_an_earlier_line_is_started_or_restarted() {
     let site = "
@@ -247,7 +263,6 @@ fn storage_without_a_status_action_does_not_keep_a_service_from_restarting() {
             at 45s: Expect node=n1 script={script}"
         );
         let mut sim = text.parse::<Schedule>().unwrap().prepare(|_| ());
-        crate::judge::tolerate(&mut sim, "repair-restarts-unrelated-line");
         crate::unheard::run(&mut sim, 50_000);
     }
 }
@@ -381,7 +396,6 @@ fn a_failed_removal_does_not_keep_interrupting_a_later_line() {
                 {fault}"
             );
             let mut sim = text.parse::<Schedule>().unwrap().prepare(|_| ());
-            crate::judge::tolerate(&mut sim, "edit-restarts-unrelated-line");
             crate::unheard::run(&mut sim, 120_000);
             let stops = sim.stops_of("mail");
             crate::unheard::run(&mut sim, 200_000);

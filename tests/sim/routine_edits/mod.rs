@@ -12,7 +12,6 @@ mod file;
 
 use self::file::{File, index};
 use crate::edits::{judge_seeds, shuffled};
-use crate::judge::tolerate;
 use crate::model::evidence::Check;
 use crate::model::layout::is_storage;
 use crate::model::machine::{instance, script_of};
@@ -269,7 +268,6 @@ fn simulate(seed: u64) -> (Sim, Result<(), String>) {
         ..Config::slow([2, 2, 2, 3][index(&mut random, 4)])
     };
     let mut sim = Sim::started(seed, config);
-    tolerate(&mut sim, "edit-restarts-unrelated-line");
     let result = run(&mut sim, &mut random, &files);
     (sim, result)
 }

@@ -1,7 +1,8 @@
 //! Changing the resources of a group after a reload, while the rest of it keeps running.
 
 use super::members::Members;
-use super::{Done, Goal, Group, Permit, ScriptQueue, State};
+use super::{Cause, Group, Permit, ScriptQueue, State, Task};
+use ha_conf::haresources::Role;
 use ha_conf::{GroupSpec, ResourceSpec};
 
 /// The difference between a group's resources and its line.
@@ -29,14 +30,15 @@ impl<'a> Change<'a> {
         listed.filter(move |listed| !self.members.added().any(|r| r == *listed))
     }
 
-    /// For each resource, whether [`Group::stop_outgoing`] stops it. A service that follows an outgoing one may depend on
-    /// it, so it is stopped too, and started again as incoming. Removing an address stops nothing else.
+    /// For each resource, whether [`Group::stop_outgoing`] stops it. What depends on an outgoing resource is stopped too,
+    /// and started again.
     fn stops(self) -> impl Iterator<Item = bool> {
         let mut follows = false;
         self.members.resources().map(move |resource| {
             let is_outgoing = !self.listed.contains(resource);
-            follows |= is_outgoing && resource.address().is_none();
-            is_outgoing || (follows && resource.address().is_none())
+            let has_dependencies = Role::of(resource).has_dependencies();
+            follows |= is_outgoing && has_dependencies;
+            is_outgoing || (follows && has_dependencies)
         })
     }
 
@@ -51,7 +53,9 @@ impl Group {
     pub fn redefine(&mut self, spec: GroupSpec) {
         self.edited |= self.removed || spec.node != self.spec.node || spec.resources != self.spec.resources;
         self.removed = false;
-        self.members.relist(&spec.resources);
+        if self.is_wanted_here() {
+            self.members.relist(&spec.resources);
+        }
         if self.is_stopped() {
             self.members = Members::down(&spec.resources);
         }
@@ -78,39 +82,39 @@ impl Group {
         self.is_idle() && !self.listed_resources().contains(resource)
     }
 
+    /// The resource that a reload could not start, if it is all that keeps the change from continuing.
+    pub fn failed_addition(&self) -> Option<&ResourceSpec> {
+        let (resource, _) = self.change_failure.as_ref()?;
+        let has_outgoing = self.change().outgoing().next().is_some();
+        (self.is_wanted_here() && !has_outgoing).then_some(resource)
+    }
+
+    /// Whether the group is running without a resource whose start has failed.
+    pub fn has_failed_start(&self) -> bool {
+        self.failed_addition().is_some() || self.failed_resources().next().is_some()
+    }
+
     /// Whether a reload has yet to start a resource in this running group.
     pub fn awaits_addition(&self) -> bool {
-        self.is_idle() && self.change_failure.is_none() && self.change().incoming().next().is_some()
+        self.is_wanted_here() && self.change_failure.is_none() && self.change().incoming().next().is_some()
     }
 
-    /// Whether the group is waiting to start something according to its old line.
-    pub fn has_outdated_start(&self) -> bool {
-        let is_waiting = self.awaits_turn() && self.needs_earlier_lines() && self.awaited_grant().is_none();
-        is_waiting && self.follows_old_line()
+    /// Whether a reload may take its next step. The group's other tasks may be waiting for that.
+    pub fn can_change(&self) -> bool {
+        let is_in_step = |task: Task| task.stops() || task.cause() == Some(Cause::Addition);
+        self.is_wanted_here()
+            && self.awaited_grant().is_none()
+            && !self.is_in_script()
+            && !self.members.has_task(is_in_step)
     }
 
-    pub(super) fn follows_old_line(&self) -> bool {
-        let is_changing = !self.removed && self.change_failure.is_none() && self.change().is_pending();
-        is_changing && self.members.is_outdated(&self.spec.resources)
-    }
-
-    /// Leaves such starts to the reload. They might be waiting for a line that in turn waits for this group to change.
-    pub fn skip_outdated_starts(&mut self, scripts: &mut ScriptQueue) -> Option<Done> {
-        let State::Busy(goal, _) = &self.state else { return None };
-        let goal = goal.clone();
-        while self.has_outdated_start() {
-            self.members.suspend_next(&self.spec.resources);
-        }
-        self.pursue(scripts, goal)
-    }
-
-    /// Stops the outgoing resources of an idle group.
-    pub fn stop_outgoing(&mut self, scripts: &mut ScriptQueue) {
+    /// Stops the outgoing resources.
+    pub fn stop_outgoing(&mut self, scripts: &ScriptQueue) {
         let stops: Vec<bool> = self.change().stops().collect();
         self.shrink(scripts, |at| stops[at]);
     }
 
-    pub(super) fn shrink(&mut self, scripts: &mut ScriptQueue, is_selected: impl Fn(usize) -> bool) {
+    pub(super) fn shrink(&mut self, scripts: &ScriptQueue, is_selected: impl Fn(usize) -> bool) {
         let selected = self.resources().enumerate().filter(|(at, _)| is_selected(*at));
         let names: Vec<&str> = selected.map(|(_, r)| r.name.as_str()).collect();
         log::info!(
@@ -118,16 +122,47 @@ impl Group {
             self.key(),
             names.join(", ")
         );
-        self.members.stop(is_selected);
-        self.pursue(scripts, Goal::Shrink);
+        self.members.shrink(&self.spec.resources, is_selected);
+        if self.is_leftover() {
+            self.enter(scripts.now.mono, State::Running);
+        }
     }
 
-    /// Starts the first incoming resource of an idle group that has no outgoing ones. If there is none, the change is complete.
-    pub fn start_incoming(&mut self, _: Permit, scripts: &mut ScriptQueue) {
+    /// Starts the first incoming resource of a group that has no outgoing ones. If there is none, the change is complete.
+    pub fn start_incoming(&mut self, _: Permit, scripts: &ScriptQueue) {
         if let Some(resource) = self.change().incoming().next() {
             log::info!("group {}: its line has changed; adding {}", self.key(), resource.name);
         }
-        let line = self.spec.resources.clone();
-        self.maintain(scripts, Goal::Extend, |members| members.extend(&line));
+        self.members.extend(&self.spec.resources);
+        self.members.doubted_at = scripts.now.mono;
+    }
+
+    /// Whether a listed service is down, and waits for the replacement of a resource or for its first start.
+    fn has_waiting_service(&self) -> bool {
+        self.members.all().iter().any(|member| {
+            let cause = member.task.filter(|task| !task.stops()).and_then(Task::cause);
+            let is_waiting = matches!(cause, Some(Cause::Replacement | Cause::Acquire));
+            is_waiting && member.role.has_dependencies() && self.spec.resources.contains(&member.spec)
+        })
+    }
+
+    /// Whether the group cannot run without a resource that a reload adds, because its services rely on that, or on an
+    /// addition that has to follow it.
+    pub(super) fn is_indispensable(&self, added: &ResourceSpec) -> bool {
+        let is_new_storage =
+            |resource: &&ResourceSpec| resource.is_storage() && self.change().incoming().any(|new| new == *resource);
+        let later = self.spec.resources.iter().skip_while(|resource| *resource != added);
+        let mut on_new_storage = later.skip_while(|resource| !is_new_storage(resource));
+        on_new_storage.any(|resource| Role::of(resource) == Role::Service) || self.has_waiting_service()
+    }
+
+    /// Whether the group can keep running although a stop that a reload has planned for this member keeps failing.
+    pub(super) fn can_keep_unremoved(&self, at: usize) -> bool {
+        let task = self.members.all()[at].task;
+        let is_for_reload = matches!(task, Some(Task::Stop | Task::Restart(Cause::Replacement)));
+        self.is_wanted_here()
+            && is_for_reload
+            && self.change().outgoing().next().is_some()
+            && !self.has_waiting_service()
     }
 }

@@ -1,22 +1,22 @@
 //! The state of a group as the other nodes and the status tools see it.
 
-use super::job::Job;
-use super::{AddressLease, Goal, Group, State};
+use super::{AddressLease, Cause, Group, State, Task};
 use crate::groups::peer::{Claim, ClaimState};
 use ha_base::time::{Instant, Wall};
+
+fn is_interruption(task: Task) -> bool {
+    task.stops() || matches!(task.cause(), Some(Cause::Interruption | Cause::Replacement))
+}
 
 impl Group {
     /// The claim that we send to the peers.
     pub fn claim(&self) -> Option<Claim> {
         let state = match &self.state {
-            State::Busy(..) if self.lease == AddressLease::Expired => ClaimState::Failed,
-            State::Busy(..) if self.members.has_interrupted() && !self.is_releasing() => ClaimState::Starting,
-            State::Busy(goal, _) => match goal {
-                // While a part of the group is down, it must not move to another node.
-                Goal::Acquire | Goal::Restart | Goal::Shrink | Goal::MakeWay => ClaimState::Starting,
-                Goal::Extend | Goal::Restore | Goal::Recheck | Goal::Reclaim => ClaimState::Running,
-                Goal::Release(_) => ClaimState::Stopping,
-            },
+            State::Releasing(_) if self.lease == AddressLease::Expired => ClaimState::Failed,
+            State::Releasing(_) => ClaimState::Stopping,
+            // While a part of the group is down, it must not move to another node.
+            State::Acquiring | State::Restarting => ClaimState::Starting,
+            State::Running if self.members.has_task(is_interruption) => ClaimState::Starting,
             State::Running => ClaimState::Running,
             State::Blocked => ClaimState::Blocked,
             // This claim keeps other nodes from starting the group, and never displaces an owner.
@@ -59,7 +59,7 @@ impl Group {
 
     /// The group is starting or running here, and not about to be stopped.
     pub fn is_wanted_here(&self) -> bool {
-        (self.claim()).is_some_and(|c| matches!(c.state, ClaimState::Starting | ClaimState::Running))
+        matches!(self.state, State::Acquiring | State::Running | State::Restarting)
     }
 
     /// Gives the claim a later date, because another node may have held the group while this node was stalled.
@@ -83,11 +83,11 @@ impl Group {
     }
 
     pub fn cannot_stop(&self) -> bool {
-        matches!(self.state, State::Blocked) || self.job().is_some_and(|job| job.stopping.is_failing())
+        matches!(self.state, State::Blocked) || self.job.as_ref().is_some_and(|job| job.stopping.is_failing())
     }
 
     /// Why the current script is being retried, or else the last event for the group on this node.
     pub fn last_event(&self) -> &String {
-        self.job().and_then(Job::hindrance).unwrap_or(&self.last)
+        self.hindrance.as_ref().unwrap_or(&self.last)
     }
 }

@@ -1,7 +1,7 @@
 //! A group as the next core or daemon inherits it. See [`crate::groups::inheritance`].
 
 use super::members::Members;
-use super::{Goal, Group, ScriptQueue, State};
+use super::{Cause, Group, ScriptQueue, State, Task};
 use crate::groups::failures::Failures;
 use crate::groups::inheritance::{self, FailedGroup, HeldGroup};
 use ha_base::time::Now;
@@ -47,16 +47,17 @@ impl Group {
             return None;
         }
         let mut resources: Vec<_> = self.resources().map(|r| r.name.clone()).collect();
+        let is_for_reload = |task| matches!(task, Task::Stop | Task::Restart(Cause::Replacement));
         let goal = match &self.state {
             State::Leftover => inheritance::Goal::Undecided,
             _ if !self.is_wanted_here() => inheritance::Goal::Stop,
-            State::Busy(Goal::Shrink, _) => {
+            State::Running if self.members.has_task(is_for_reload) => {
                 let lists = self.members.by_fate();
                 let kept = lists[0].len();
                 resources = lists.concat();
                 inheritance::Goal::Shrink { kept }
             }
-            State::Busy(..) | State::Running | State::Stopped | State::Blocked => inheritance::Goal::Run,
+            _ => inheritance::Goal::Run,
         };
         Some(HeldGroup {
             resources,

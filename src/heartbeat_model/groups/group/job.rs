@@ -1,4 +1,4 @@
-//! The scripts for one resource, from the first attempt to the last.
+//! The script that a group is waiting for, from the first attempt to the last.
 
 use super::stopping::Stopping;
 use crate::groups::clock::Clock;
@@ -8,100 +8,75 @@ use ha_base::time::{Duration, Instant};
 /// The delay between attempts, as between the stops of heartbeat 3.0.6.
 const PAUSE: Duration = Duration::from_secs(1);
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-enum Script {
-    #[default]
-    Due,
-    /// The job has not begun, because a sibling may have to go first.
-    Queued,
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Attempt {
     Paused(Instant),
     Running(JobId),
-    /// The script belongs to an earlier goal. The group waits for it, and ignores its result.
+    /// The group no longer wants the script. It waits for it, and ignores its result.
     Obsolete(JobId),
     /// The same, and it is being terminated.
     Aborted(JobId),
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Job {
-    script: Script,
-    /// Why the script is being retried.
-    hindrance: Option<String>,
+    attempt: Attempt,
     pub stopping: Stopping,
 }
 
 impl Job {
+    pub fn new(script: JobId) -> Self {
+        Self {
+            attempt: Attempt::Running(script),
+            stopping: Stopping::default(),
+        }
+    }
+
     /// A job that waits until the script of a stray has ended.
     pub fn after(script: JobId) -> Self {
         Self {
-            script: Script::Aborted(script),
-            ..Self::default()
+            attempt: Attempt::Aborted(script),
+            stopping: Stopping::default(),
         }
-    }
-
-    pub fn queued() -> Self {
-        Self {
-            script: Script::Queued,
-            ..Self::default()
-        }
-    }
-
-    pub fn is_queued(&self) -> bool {
-        self.script == Script::Queued
-    }
-
-    /// Whether the script has yet to be ordered, and is not waiting for a pause or another script.
-    pub fn is_due(&self) -> bool {
-        self.script == Script::Due
-    }
-
-    pub fn hindrance(&self) -> Option<&String> {
-        self.hindrance.as_ref()
     }
 
     pub fn script(&self) -> Option<JobId> {
-        match self.script {
-            Script::Running(id) | Script::Obsolete(id) | Script::Aborted(id) => Some(id),
-            Script::Due | Script::Queued | Script::Paused(_) => None,
+        match self.attempt {
+            Attempt::Running(id) | Attempt::Obsolete(id) | Attempt::Aborted(id) => Some(id),
+            Attempt::Paused(_) => None,
         }
     }
 
-    pub fn ordered(&mut self, id: JobId) {
-        self.script = Script::Running(id);
+    pub fn try_again(&mut self, script: JobId) {
+        self.attempt = Attempt::Running(script);
     }
 
-    /// Returns true if the result of the script counts.
-    pub fn ended(&mut self) -> bool {
-        matches!(std::mem::take(&mut self.script), Script::Running(_))
+    pub fn has_wanted_result(&self) -> bool {
+        matches!(self.attempt, Attempt::Running(_))
     }
 
-    pub fn pause(&mut self, now: Instant, why: String) {
-        (self.script, self.hindrance) = (Script::Paused(now + PAUSE), Some(why));
+    pub fn pause(&mut self, now: Instant) {
+        self.attempt = Attempt::Paused(now + PAUSE);
     }
 
-    /// Returns true if a pause has just ended.
-    pub fn wake(&mut self, clock: &Clock) -> bool {
-        let is_over = matches!(self.script, Script::Paused(until) if clock.has_passed(until));
-        if is_over {
-            self.script = Script::Due;
-        }
-        is_over
+    pub fn is_pause_over(&self, clock: &Clock) -> bool {
+        matches!(self.attempt, Attempt::Paused(until) if clock.has_passed(until))
     }
 
-    /// The goal has changed. Returns true if a script has to end first.
+    /// The group no longer wants the script. Returns true if that has yet to end.
     pub fn supersede(&mut self) -> bool {
-        if let Script::Running(id) = self.script {
-            self.script = Script::Obsolete(id);
+        if let Attempt::Running(id) = self.attempt {
+            self.attempt = Attempt::Obsolete(id);
         }
         self.script().is_some()
     }
 
     /// Returns the script that is to be terminated.
     pub fn abort(&mut self) -> Option<JobId> {
-        let (Script::Running(id) | Script::Obsolete(id)) = self.script else {
+        let (Attempt::Running(id) | Attempt::Obsolete(id)) = self.attempt else {
             return None;
         };
-        self.script = Script::Aborted(id);
+        self.attempt = Attempt::Aborted(id);
         Some(id)
     }
 }

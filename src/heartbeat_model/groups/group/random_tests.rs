@@ -1,8 +1,8 @@
-//! Random sequences of goals and script results, judged by what the scripts have done to a modelled machine.
+//! Random sequences of commands and script results, judged by what the scripts have done to a modelled machine.
 
 use super::*;
 use crate::groups::clock::Clock;
-use crate::groups::tests::fixtures::{file, outcome};
+use crate::groups::tests::fixtures::{advance, file, outcome};
 use ha_base::sorted::Set;
 use ha_base::time::Duration;
 use ha_scripts::job::{Command, Exit, Verb};
@@ -29,11 +29,11 @@ struct Machine {
 impl Machine {
     fn command(&mut self, kind: u8, choice: u8) {
         let (group, scripts, permit) = (&mut self.group, &mut self.scripts, Permit::unchecked());
-        let can_change = group.is_idle() && group.change_failure.is_none();
+        let can_change = group.can_change() && group.change_failure.is_none();
         match kind {
             0 | 1 => group.acquire(permit, scripts, "test"),
             2 => group.release(scripts, "test"),
-            3 => group.restart(scripts, usize::from(choice % 4), "test"),
+            3 => group.restart(scripts.now.mono, usize::from(choice % 4), "test"),
             4 => group.reclaim(scripts),
             5 => group.restore(permit, scripts, "10.0.0.2"),
             6 => {
@@ -41,6 +41,7 @@ impl Machine {
                 group.run_due_check(permit, scripts);
             }
             7 => group.redefine(line(choice)),
+            8 => group.retry_now(scripts.now.mono),
             _ if !can_change => {}
             _ if group.change().outgoing().next().is_some() => group.stop_outgoing(scripts),
             _ => group.start_incoming(permit, scripts),
@@ -56,17 +57,13 @@ impl Machine {
     }
 
     /// Ends the running script, or else lets the group continue.
-    fn advance(&mut self, fails: bool, alone: bool) {
+    fn advance(&mut self, fails: bool, is_alone: bool) {
         let Some(Command { resource, verb, .. }) = self.script.take() else {
             self.scripts.now.mono += Duration::from_secs(1);
             let clock = Clock::new(self.scripts.now);
             self.group.timer(&mut self.scripts, &clock);
-            if self.group.has_outdated_start() {
-                self.group.skip_outdated_starts(&mut self.scripts);
-            }
-            self.group.take_turn(&mut self.scripts);
             self.take_order(false);
-            self.group.run_next(Permit::unchecked(), &mut self.scripts);
+            advance(&mut self.group, &mut self.scripts);
             return self.take_order(true);
         };
         match verb {
@@ -79,7 +76,11 @@ impl Machine {
             Verb::Status => outcome(Exit::Code(3), "stopped"),
             Verb::Start | Verb::Stop => outcome(Exit::Code(fails.into()), ""),
         };
-        self.group.job_ended(&mut self.scripts, &outcome, false, alone);
+        let circumstances = Circumstances {
+            is_alone,
+            ..Circumstances::default()
+        };
+        self.group.job_ended(&mut self.scripts, &outcome, circumstances);
         self.take_order(false);
     }
 

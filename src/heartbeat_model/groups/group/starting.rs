@@ -1,7 +1,7 @@
-//! What the result of a `status` or `start` script means. That depends on the group's goal.
+//! What the result of a `status` or `start` script means. That depends on why the resource is being started.
 
-use super::members::Finding;
-use super::{Goal, announces, is_address_script};
+use super::announces;
+use super::member::{Cause, Finding};
 use crate::groups::scripts::{how, was_kept_from_running};
 use ha_conf::ResourceSpec;
 use ha_scripts::job::{Exit, Outcome, Verb};
@@ -22,29 +22,29 @@ pub enum Verdict {
     NotRestored(String),
     /// The group is released, and counts as failed on this node.
     GiveUp(Finding, String),
-    /// The group is left as it is, because there is no failover target.
+    /// The group is left as it is until its retry, because there is no failover target.
     Limp(String),
-    /// The group keeps running without its new resource, unless suspended services are waiting for that.
+    /// The group keeps running without its new resource, unless its services are waiting for that.
     NotAdded(String),
 }
 
 /// The first matching rule decides. `alone` means that the group is not to fail over.
-pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outcome, alone: bool) -> Verdict {
+pub fn verdict(cause: Cause, resource: &ResourceSpec, verb: Verb, outcome: &Outcome, alone: bool) -> Verdict {
     let (name, ok) = (&resource.name, outcome.exit == Exit::Code(0));
-    let is_lost_service = matches!(goal, Goal::Restore | Goal::Recheck) && !is_address_script(resource);
+    let is_lost_service = cause == Cause::Recheck;
     let failure = || format!("{} of {name} {}", verb.as_str(), how(outcome));
-    match (verb, goal) {
+    match (verb, cause) {
         (Verb::Start, _) if ok => Verdict::Continue(Finding::Running),
 
-        (_, Goal::Reclaim) if announces(resource) => Verdict::Continue(Finding::Nothing),
-        (Verb::Start, Goal::Reclaim) if was_kept_from_running(outcome) => Verdict::Retry(failure()),
-        (_, Goal::Reclaim) if was_kept_from_running(outcome) => Verdict::CheckAgain,
-        (Verb::Status, Goal::Reclaim) => match outcome.exit {
+        (_, Cause::Reclaim) if announces(resource) => Verdict::Continue(Finding::Nothing),
+        (Verb::Start, Cause::Reclaim) if was_kept_from_running(outcome) => Verdict::Retry(failure()),
+        (_, Cause::Reclaim) if was_kept_from_running(outcome) => Verdict::CheckAgain,
+        (Verb::Status, Cause::Reclaim) => match outcome.exit {
             Exit::Code(_) => Verdict::Continue(finding(outcome)),
             Exit::CannotRun(_) => Verdict::Continue(Finding::Nothing),
             _ => Verdict::CheckAgain,
         },
-        (_, Goal::Reclaim) => Verdict::Restart(failure()),
+        (_, Cause::Reclaim) => Verdict::Restart(failure()),
 
         (Verb::Status, _) if is_lost_service && says_clearly_stopped(outcome) => Verdict::Continue(Finding::Lost),
         (Verb::Status, _) if is_lost_service => Verdict::Continue(Finding::Nothing),
@@ -52,9 +52,9 @@ pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outco
         _ if is_lost_service => Verdict::Ignore(how(outcome)),
 
         // `start` is what gives an existing address its lease.
-        (Verb::Status, Goal::Extend) if resource.address().is_some() => Verdict::Continue(Finding::NeedsStart),
-        (Verb::Status, Goal::Extend) => Verdict::Continue(finding(outcome)),
-        (_, Goal::Extend) => Verdict::NotAdded(failure()),
+        (Verb::Status, Cause::Addition) if resource.address().is_some() => Verdict::Continue(Finding::NeedsStart),
+        (Verb::Status, Cause::Addition) => Verdict::Continue(finding(outcome)),
+        (_, Cause::Addition) => Verdict::NotAdded(failure()),
 
         _ if !ok && was_kept_from_running(outcome) => match (verb, &outcome.exit) {
             _ if alone => Verdict::Retry(failure()),
@@ -66,9 +66,11 @@ pub fn verdict(goal: &Goal, resource: &ResourceSpec, verb: Verb, outcome: &Outco
             Exit::CannotRun(why) => Verdict::GiveUp(Finding::Nothing, format!("{name}: {why}")),
             _ => Verdict::Continue(finding(outcome)),
         },
-        (_, Goal::Restart) if alone => Verdict::Limp(failure()),
-        (_, Goal::Restore) if alone => Verdict::NotRestored(failure()),
-        (_, Goal::Restore) => Verdict::GiveUp(
+        (_, Cause::Repair | Cause::Interruption | Cause::Replacement | Cause::Confirmation) if alone => {
+            Verdict::Limp(failure())
+        }
+        (_, Cause::Restore) if alone => Verdict::NotRestored(failure()),
+        (_, Cause::Restore) => Verdict::GiveUp(
             Finding::Nothing,
             format!("start of {name}, which was lost, {}", how(outcome)),
         ),
@@ -98,7 +100,7 @@ mod tests {
     use crate::groups::tests::fixtures::*;
 
     #[test]
-    fn the_goal_decides_what_a_result_means() {
+    fn the_cause_decides_what_a_result_means() {
         use Verb::{Start, Status};
         let [fails, stopped, running, usage, starved] = [
             (1, ""),
@@ -113,34 +115,34 @@ mod tests {
         const IP: &str = "10.0.0.1";
         #[rustfmt::skip]
         let table = [
-            // goal          resource verb    result       with a peer             alone
-            (Goal::Acquire,  "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
-            (Goal::Acquire,  "web",   Status, &usage,      "Continue(NeedsStart",  "Continue(NeedsStart"),
-            (Goal::Acquire,  "web",   Status, &missing,    "GiveUp(Nothing",       "GiveUp(Nothing"),
-            (Goal::Acquire,  "web",   Status, &starved,    "GiveUp(NeverBegun",    "Retry"),
-            (Goal::Acquire,  "web",   Start,  &no_process, "GiveUp(NeverBegun",    "Retry"),
-            (Goal::Acquire,  "web",   Start,  &starved,    "GiveUp(Nothing",       "Retry"),
-            (Goal::Acquire,  "web",   Start,  &fails,      "GiveUp(Nothing",       "GiveUp(Nothing"),
-            (Goal::Restart,  "web",   Start,  &fails,      "GiveUp(Nothing",       "Limp"),
-            (Goal::Extend,   "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
-            (Goal::Extend,   IP,      Status, &running,    "Continue(NeedsStart",  "Continue(NeedsStart"),
-            (Goal::Extend,   "web",   Start,  &starved,    "NotAdded",             "NotAdded"),
-            (Goal::Restore,  IP,      Start,  &fails,      "GiveUp(Nothing",       "NotRestored"),
-            (Goal::Restore,  IP,      Start,  &no_process, "GiveUp(NeverBegun",    "Retry"),
-            (Goal::Restore,  "web",   Start,  &fails,      "Ignore",               "Ignore"),
-            (Goal::Recheck,  "web",   Status, &stopped,    "Continue(Lost",        "Continue(Lost"),
-            (Goal::Recheck,  "web",   Status, &usage,      "Continue(Nothing",     "Continue(Nothing"),
-            (Goal::Reclaim,  IP,      Start,  &fails,      "Continue(Nothing",     "Continue(Nothing"),
-            (Goal::Reclaim,  "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
-            (Goal::Reclaim,  "web",   Status, &stopped,    "Continue(Lost",        "Continue(Lost"),
-            (Goal::Reclaim,  "SendArp::10.0.0.9/eth0", Start, &fails, "Continue(Nothing", "Continue(Nothing"),
-            (Goal::Reclaim,  "web",   Status, &usage,      "Continue(NeedsStart",  "Continue(NeedsStart"),
-            (Goal::Reclaim,  "web",   Status, &starved,    "CheckAgain",           "CheckAgain"),
-            (Goal::Reclaim,  "web",   Start,  &fails,      "Restart",              "Restart"),
+            // cause          resource verb    result       with a peer             alone
+            (Cause::Acquire,  "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
+            (Cause::Acquire,  "web",   Status, &usage,      "Continue(NeedsStart",  "Continue(NeedsStart"),
+            (Cause::Acquire,  "web",   Status, &missing,    "GiveUp(Nothing",       "GiveUp(Nothing"),
+            (Cause::Acquire,  "web",   Status, &starved,    "GiveUp(NeverBegun",    "Retry"),
+            (Cause::Acquire,  "web",   Start,  &no_process, "GiveUp(NeverBegun",    "Retry"),
+            (Cause::Acquire,  "web",   Start,  &starved,    "GiveUp(Nothing",       "Retry"),
+            (Cause::Acquire,  "web",   Start,  &fails,      "GiveUp(Nothing",       "GiveUp(Nothing"),
+            (Cause::Repair,   "web",   Start,  &fails,      "GiveUp(Nothing",       "Limp"),
+            (Cause::Addition, "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
+            (Cause::Addition, IP,      Status, &running,    "Continue(NeedsStart",  "Continue(NeedsStart"),
+            (Cause::Addition, "web",   Start,  &starved,    "NotAdded",             "NotAdded"),
+            (Cause::Restore,  IP,      Start,  &fails,      "GiveUp(Nothing",       "NotRestored"),
+            (Cause::Restore,  IP,      Start,  &no_process, "GiveUp(NeverBegun",    "Retry"),
+            (Cause::Recheck,  "web",   Start,  &fails,      "Ignore",               "Ignore"),
+            (Cause::Recheck,  "web",   Status, &stopped,    "Continue(Lost",        "Continue(Lost"),
+            (Cause::Recheck,  "web",   Status, &usage,      "Continue(Nothing",     "Continue(Nothing"),
+            (Cause::Reclaim,  IP,      Start,  &fails,      "Continue(Nothing",     "Continue(Nothing"),
+            (Cause::Reclaim,  "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
+            (Cause::Reclaim,  "web",   Status, &stopped,    "Continue(Lost",        "Continue(Lost"),
+            (Cause::Reclaim,  "SendArp::10.0.0.9/eth0", Start, &fails, "Continue(Nothing", "Continue(Nothing"),
+            (Cause::Reclaim,  "web",   Status, &usage,      "Continue(NeedsStart",  "Continue(NeedsStart"),
+            (Cause::Reclaim,  "web",   Status, &starved,    "CheckAgain",           "CheckAgain"),
+            (Cause::Reclaim,  "web",   Start,  &fails,      "Restart",              "Restart"),
         ];
-        for (row, (goal, resource, verb, outcome, with_peer, alone)) in table.into_iter().enumerate() {
+        for (row, (cause, resource, verb, outcome, with_peer, alone)) in table.into_iter().enumerate() {
             for (is_alone, want) in [(false, with_peer), (true, alone)] {
-                let verdict = verdict(&goal, &resources(resource)[0], verb, outcome, is_alone);
+                let verdict = verdict(cause, &resources(resource)[0], verb, outcome, is_alone);
                 assert!(format!("{verdict:?}").starts_with(want), "row {row}: {verdict:?}");
             }
         }

@@ -2,6 +2,7 @@ use super::*;
 use crate::groups::clock::Clock;
 use crate::groups::peer::ClaimState;
 use crate::groups::strays::{Action, Step};
+use crate::groups::tests::fixtures::advance;
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Now};
 use ha_scripts::job::{Exit, Outcome, Verb};
@@ -32,10 +33,10 @@ fn scripts() -> ScriptQueue {
     }
 }
 
-/// Stands in for a gate whose only rule is the grant.
-fn permit(g: &mut Group, b: &mut ScriptQueue) {
-    if g.awaits_permit() && g.awaited_grant().is_none() {
-        g.run_next(Permit::unchecked(), b);
+fn alone(is_alone: bool) -> Circumstances {
+    Circumstances {
+        is_alone,
+        ..Circumstances::default()
     }
 }
 
@@ -48,7 +49,7 @@ fn wait(g: &mut Group, b: &mut ScriptQueue) -> bool {
     }
     b.now.mono = clock.next_deadline();
     g.timer(b, &Clock::new(b.now));
-    permit(g, b);
+    advance(g, b);
     true
 }
 
@@ -58,10 +59,10 @@ fn simulate(g: &mut Group, b: &mut ScriptQueue, fails: &[&str]) -> (Vec<String>,
     simulate_alone(g, b, fails, false)
 }
 
-fn simulate_alone(g: &mut Group, b: &mut ScriptQueue, fails: &[&str], alone: bool) -> (Vec<String>, Option<Done>) {
+fn simulate_alone(g: &mut Group, b: &mut ScriptQueue, fails: &[&str], is_alone: bool) -> (Vec<String>, Option<Done>) {
     let (mut seen, mut done) = (Vec::new(), None);
     for _ in 0..200 {
-        permit(g, b);
+        done = advance(g, b).or(done);
         let orders = std::mem::take(&mut b.orders);
         if orders.is_empty() {
             if !wait(g, b) {
@@ -85,7 +86,7 @@ fn simulate_alone(g: &mut Group, b: &mut ScriptQueue, fails: &[&str], alone: boo
                 output: output.into(),
                 took: Duration::ZERO,
             };
-            done = g.job_ended(b, &outcome, false, alone).or(done);
+            done = g.job_ended(b, &outcome, alone(is_alone)).or(done);
         }
     }
     (seen, done)
@@ -112,7 +113,7 @@ fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
     let table: [(bool, Meanwhile, &[&str]); 4] = [
         // needs a grant, meanwhile             seen afterwards
         (false, |_, _| {},                      &STARTS),
-        (false, |g, b| g.release(b, "test"),    &["ip stop"]),
+        (false, |g, b| g.release(b, "test"),    &[]),
         (true,  |_, _| {},                      &[]),
         (true,  |g, _| g.grant(),               &STARTS),
     ];
@@ -123,7 +124,7 @@ fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
         b.needs_grants = needs_grants;
         g.acquire(Permit::unchecked(), &mut b, "test");
         meanwhile(&mut g, &mut b);
-        permit(&mut g, &mut b);
+        advance(&mut g, &mut b);
         assert_eq!((&b.aborts[..], &b.orders[..]), (&[job][..], &[][..]), "row {row}");
         b.stray_script = None;
         assert!(g.waits_for(job));
@@ -132,7 +133,7 @@ fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
             output: "running".into(),
             took: Duration::ZERO,
         };
-        g.job_ended(&mut b, &killed, false, false);
+        g.job_ended(&mut b, &killed, alone(false));
         assert_eq!(simulate(&mut g, &mut b, &[]).0, want, "row {row}");
     }
 }
@@ -168,7 +169,7 @@ fn a_restart_in_place_leaves_earlier_resources_alone() {
     ];
     for (from, fails, want) in table {
         let (mut g, mut b) = running(&["ip", "web", "mail"]);
-        g.restart(&mut b, from, "test");
+        g.restart(b.now.mono, from, "test");
         assert_eq!(
             state(&g),
             Some(ClaimState::Starting),
@@ -187,20 +188,20 @@ fn a_restart_in_place_leaves_earlier_resources_alone() {
 #[test]
 fn a_failed_restart_releases_the_group_unless_there_is_no_failover_target() {
     let (mut g, mut b) = running(&["ip", "web", "mail"]);
-    g.restart(&mut b, 1, "test");
+    g.restart(b.now.mono, 1, "test");
     let (seen, done) = simulate(&mut g, &mut b, &["web start"]);
     assert_eq!(seen, ["mail stop", "web stop", "web start", "web stop", "ip stop"]);
     assert!(matches!(done, Some(Done::Failed { .. })), "{done:?}");
     assert_eq!(state(&g), Some(ClaimState::Failed));
 
     let (mut g, mut b) = running(&["ip", "web", "mail"]);
-    g.restart(&mut b, 1, "test");
+    g.restart(b.now.mono, 1, "test");
     let (seen, done) = simulate_alone(&mut g, &mut b, &["web start"], true);
     assert_eq!(seen, ["mail stop", "web stop", "web start"]);
     assert!(matches!(done, Some(Done::Limping { .. })), "{done:?}");
     assert_eq!(state(&g), Some(ClaimState::Running));
     // The next restart may succeed.
-    g.restart(&mut b, 1, "test");
+    g.restart(b.now.mono, 1, "test");
     let (seen, done) = simulate_alone(&mut g, &mut b, &[], true);
     assert_eq!(seen, ["mail stop", "web stop", "web start", "mail start"]);
     assert_eq!(done, Some(Done::Restarted));
@@ -227,7 +228,8 @@ fn a_release_in_the_middle_of_a_restart_stops_everything() {
         ),
     ] {
         let (mut g, mut b) = running(&["ip", "web", "mail"]);
-        g.restart(&mut b, 1, "test");
+        g.restart(b.now.mono, 1, "test");
+        advance(&mut g, &mut b);
         let mut seen = Vec::new();
         for _ in 0..number {
             let (job, command) = b.orders.remove(0);
@@ -238,8 +240,8 @@ fn a_release_in_the_middle_of_a_restart_stops_everything() {
                 took: Duration::ZERO,
             };
             assert!(g.waits_for(job));
-            assert_eq!(g.job_ended(&mut b, &outcome, false, false), None);
-            permit(&mut g, &mut b);
+            assert_eq!(g.job_ended(&mut b, &outcome, alone(false)), None);
+            advance(&mut g, &mut b);
         }
         g.release(&mut b, "test");
         assert_eq!(state(&g), Some(ClaimState::Stopping));
@@ -317,6 +319,7 @@ fn a_failed_start_gives_the_group_back() {
 fn a_start_that_is_no_longer_wanted_is_not_begun() {
     let (mut g, mut b) = (group(&["ip", "web"]), scripts());
     g.acquire(Permit::unchecked(), &mut b, "test");
+    advance(&mut g, &mut b);
     g.release(&mut b, "changed our mind");
     assert_eq!(g.claim().map(|c| c.state), Some(ClaimState::Stopping));
     let (seen, done) = simulate(&mut g, &mut b, &[]);
@@ -333,6 +336,7 @@ fn adopt(group: &mut Group, scripts: &mut ScriptQueue) {
 fn a_group_that_ran_before_is_stopped_from_its_last_resource() {
     let (mut g, mut b) = (group(&["ip", "web", "mail"]), scripts());
     adopt(&mut g, &mut b);
+    advance(&mut g, &mut b);
     g.release(&mut b, "another node keeps it");
     let (seen, done) = simulate(&mut g, &mut b, &["ip status"]);
     assert_eq!(seen, ["ip status", "mail stop", "web stop", "ip stop"]);
@@ -398,17 +402,17 @@ fn answer(
     g: &mut Group,
     b: &mut ScriptQueue,
     (exit, output): (Exit, &str),
-    alone: bool,
+    is_alone: bool,
 ) -> (Option<String>, Option<Done>) {
     let outcome = Outcome {
         exit,
         output: output.into(),
         took: Duration::ZERO,
     };
-    permit(g, b);
+    advance(g, b);
     b.orders.clear();
-    let done = g.job_ended(b, &outcome, false, alone);
-    permit(g, b);
+    let done = g.job_ended(b, &outcome, alone(is_alone));
+    advance(g, b);
     if b.orders.is_empty() {
         wait(g, b);
     }
@@ -524,14 +528,14 @@ fn a_start_that_could_not_run_goes_to_the_other_node_or_is_tried_again() {
         took: Duration::ZERO,
     };
     b.orders.clear();
-    g.job_ended(&mut b, &failed, false, true);
-    permit(&mut g, &mut b);
+    g.job_ended(&mut b, &failed, alone(true));
+    advance(&mut g, &mut b);
     assert!(b.orders.is_empty() && g.last_event().starts_with("start of web could not"));
     b.now.mono += Duration::from_secs(1);
     let clock = Clock::new(b.now);
     g.timer(&mut b, &clock);
     assert!(b.orders.is_empty(), "a repeated start needs another permit");
-    permit(&mut g, &mut b);
+    advance(&mut g, &mut b);
     assert_eq!(b.orders.len(), 1);
     assert_eq!(
         answer(&mut g, &mut b, (Exit::Code(0), ""), true),
@@ -551,13 +555,13 @@ fn a_stop_that_fails_during_a_reload_blocks_the_group_only_if_a_listed_service_i
         (&["ip", "db", "web"][..], "mail", ClaimState::Running, "ip db web mail"),
         (&["ip", "web"],       "mail", ClaimState::Running, "ip db web mail"),
         (&["ip", "web"],       "web",  ClaimState::Running, "ip db web"),
-        (&["ip", "web"],       "db",   ClaimState::Blocked, "ip db web mail"),
+        (&["ip", "web"],       "db",   ClaimState::Blocked, "ip db web"),
         (&["ip"],              "db",   ClaimState::Running, "ip db"),
     ];
     for (line, stuck, claim, resources) in table {
         let (mut g, mut b) = running(&["ip", "db", "web", "mail"]);
         g.redefine(group(line).spec);
-        g.stop_outgoing(&mut b);
+        g.stop_outgoing(&b);
         simulate(&mut g, &mut b, &[&format!("{stuck} stop"), &format!("{stuck} status")]);
         assert_eq!(
             (state(&g), names(g.resources()).as_str()),
@@ -593,7 +597,7 @@ fn under_the_quorum_protocol_a_missing_script_does_not_count_as_the_stop_of_what
     };
     let limping: History = |b| {
         let mut g = running(&["ip", "web"]).0;
-        g.restart(b, 1, "test");
+        g.restart(b.now.mono, 1, "test");
         simulate_alone(&mut g, b, &["web start"], true);
         g
     };
@@ -628,8 +632,8 @@ fn a_resource_that_a_reload_failed_to_start_or_stop_is_checked_again_and_never_f
             let (mut g, mut b) = running(before);
             g.redefine(group(after).spec);
             match g.change().outgoing().count() {
-                0 => g.start_incoming(Permit::unchecked(), &mut b),
-                _ => g.stop_outgoing(&mut b),
+                0 => g.start_incoming(Permit::unchecked(), &b),
+                _ => g.stop_outgoing(&b),
             }
             simulate(&mut g, &mut b, fails);
             g.redefine(group(&["ip", "web"]).spec);
@@ -638,7 +642,7 @@ fn a_resource_that_a_reload_failed_to_start_or_stop_is_checked_again_and_never_f
                 g.release(&mut b, "test");
                 ["web stop", "ip stop"]
             } else {
-                g.start_incoming(Permit::unchecked(), &mut b);
+                g.start_incoming(Permit::unchecked(), &b);
                 ["web status", "web start"]
             };
             assert_eq!(simulate(&mut g, &mut b, &[]).0, want, "{fails:?}");
@@ -657,9 +661,9 @@ fn a_failed_addition_fails_the_group_only_while_an_interrupted_service_is_listed
     ] {
         let (mut g, mut b) = running(&["ip", "db", "web"]);
         g.redefine(group(added).spec);
-        g.stop_outgoing(&mut b);
+        g.stop_outgoing(&b);
         simulate(&mut g, &mut b, &[]);
-        g.start_incoming(Permit::unchecked(), &mut b);
+        g.start_incoming(Permit::unchecked(), &b);
         g.redefine(group(line_meanwhile).spec);
         simulate(&mut g, &mut b, &["new start", "web start"]);
         assert_eq!(state(&g), Some(claim), "{added:?} {line_meanwhile:?}");
@@ -670,11 +674,9 @@ fn a_failed_addition_fails_the_group_only_while_an_interrupted_service_is_listed
 fn a_resource_that_is_listed_twice_keeps_its_first_place_and_is_started_again() {
     let (mut g, mut b) = running(&["web", "db", "web"]);
     g.redefine(group(&["web", "web"]).spec);
-    g.stop_outgoing(&mut b);
-    assert_eq!(simulate(&mut g, &mut b, &[]).0, ["web stop", "db stop"]);
-    assert_eq!(names(g.resources()), "web");
-    g.start_incoming(Permit::unchecked(), &mut b);
-    assert_eq!(simulate(&mut g, &mut b, &[]).0, ["web status", "web start"]);
+    g.stop_outgoing(&b);
+    assert_eq!(simulate(&mut g, &mut b, &[]).0, ["web stop", "db stop", "web start"]);
+    assert_eq!(names(g.resources()), "web web");
     assert!(!g.change().is_pending());
 }
 

@@ -110,7 +110,7 @@ impl Giving {
         let must_be_told = |g: &Group| chosen.is_some_and(|p| !p.can(Ability::ReadClaims) && !p.holds(g.key()));
         let is_given = |g: &Group| !g.is_stopped() || (g.has_failed() && must_be_told(g));
         let keys: sorted::Set<ResourceName> = keys.into_iter().collect();
-        let lists = request.lists(cluster, |g| keys.contains(g.key()) && is_given(g));
+        let lists = siblings::together(cluster, |g| keys.contains(g.key()) && is_given(g));
         let taker_of = |groups: &Vec<&Group>| {
             let is_current = |peer| {
                 groups
@@ -228,8 +228,8 @@ impl Giving {
         add_members(cluster, to, set, &mut self.keys);
         if !self.request.may_separate {
             add_siblings(cluster, &mut self.keys);
+            add_blocked_followers(cluster, &mut self.keys);
         }
-        add_blocked_followers(cluster, &mut self.keys);
         for group in cluster.groups.iter_mut().filter(|group| !group.family_disks.is_empty()) {
             if self.includes(group.key()) {
                 group.place.accepted_lag = self.request.accepted_lag;

@@ -22,10 +22,10 @@ use super::group::Group;
 use super::hb3::{self, Ability, Event};
 use super::inheritance::{OpenMove, Stage};
 use super::messages::TO;
+use super::needs;
 use super::peer::Peer;
 use super::replication::{Lag, leads};
 use super::set::Set;
-use super::storage;
 use giving::Giving;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::msg::{Message, fields};
@@ -209,9 +209,9 @@ impl Moves {
         let is_named = selects(message);
         let mut keys =
             cluster.keys_held(|g| set.holds(g.spec.node == *from) && is_named(g.key()) && !is_on_its_way(g.key()));
-        // An earlier release may name a line without the storage that it needs.
+        // An earlier release may name a line without the lines that it needs.
         if message.get(WAIVES_STORAGE).is_none() {
-            storage::add_tied_lines(cluster, &mut keys, 0);
+            needs::add_tied_lines(cluster, &mut keys, 0);
             keys.retain(|key| cluster.group(key).is_some_and(|g| !g.is_stopped()) && !is_on_its_way(key));
         }
         for group in cluster.groups.iter_mut().filter(|g| keys.contains(g.key())) {

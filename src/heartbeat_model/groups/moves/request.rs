@@ -7,7 +7,6 @@ use crate::groups::gate::Obstacle;
 use crate::groups::group::Group;
 use crate::groups::replication::{self, Lag, lag};
 use crate::groups::set::Set;
-use crate::groups::{siblings, storage};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::request::field;
 use ha_base::msg::{Message, fields};
@@ -23,7 +22,7 @@ pub struct Request {
     pub named: Option<Vec<ResourceName>>,
     /// An administrator has named them, so their siblings stay behind.
     pub may_separate: bool,
-    /// The administrator has also given `--force`, so they may be separated from their storage.
+    /// The administrator has also given `--force`, so they may be separated from what they depend on.
     pub waives_storage: bool,
     /// The worst fitness that the taker may have, however fit the owner is.
     pub accepts: Fitness,
@@ -75,26 +74,6 @@ impl Request {
             Some(keys) => keys.contains(group.key()),
             None => self.set.holds(group.spec.node == *me),
         }
-    }
-
-    /// Divides the groups into lists that go to one node each. Named groups move singly, unless storage binds them.
-    pub fn lists<'a>(&self, cluster: &'a Cluster, is_moved: impl Fn(&Group) -> bool) -> Vec<Vec<&'a Group>> {
-        let families = siblings::together(cluster, is_moved);
-        if self.named.is_none() {
-            return families;
-        }
-        let mut lists = Vec::new();
-        for lines in families {
-            let single = lines
-                .iter()
-                .take_while(|line| !storage::has_storage(&line.spec))
-                .count();
-            lists.extend(lines[..single].iter().map(|line| vec![*line]));
-            if single < lines.len() {
-                lists.push(lines[single..].to_vec());
-            }
-        }
-        lists
     }
 
     /// Why this node does not take a group that another node is serving, if it is less fit than that node.

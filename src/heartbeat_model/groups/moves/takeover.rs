@@ -8,9 +8,9 @@ use crate::groups::fitness::{ACCEPTS, Fitness};
 use crate::groups::group::Group;
 use crate::groups::hb3::{self, Ability};
 use crate::groups::messages::words;
+use crate::groups::needs;
 use crate::groups::place::HEARD_WITHIN;
 use crate::groups::replication::leads;
-use crate::groups::storage;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::time::{Duration, Instant};
@@ -152,7 +152,7 @@ impl Takeover {
         }
         leads::seize(cluster, &request);
         if request.waives_storage {
-            storage::waive(cluster, &keys);
+            needs::waive(cluster, &keys);
         }
         if has_forgotten {
             cluster.ask_whether_forgotten();

@@ -5,9 +5,9 @@ use crate::groups::announcer::Say;
 use crate::groups::cluster::Cluster;
 use crate::groups::fitness::Fitness;
 use crate::groups::hb3::{self, Ability, Event};
+use crate::groups::needs;
 use crate::groups::peer::{Claim, ClaimState, Peer};
 use crate::groups::set::Set;
-use crate::groups::storage;
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::time::Instant;
@@ -100,7 +100,7 @@ impl Taking {
     }
 
     pub fn waive_storage(&self, cluster: &mut Cluster) {
-        storage::waive(cluster, &self.keys);
+        needs::waive(cluster, &self.keys);
     }
 
     /// Handles the giver's `done`.

@@ -37,9 +37,9 @@ fn after(events: &str) -> String {
             ("started", _) => run(cluster, 2),
             ("stopped", _) => {
                 for group in cluster.groups.iter_mut().filter(|g| g.is_busy()) {
-                    group.take_turn(&mut cluster.scripts);
-                    group.job_ended(&mut cluster.scripts, &outcome(Exit::Code(0), ""), false, false);
-                    group.take_turn(&mut cluster.scripts);
+                    advance(group, &mut cluster.scripts);
+                    group.job_ended(&mut cluster.scripts, &outcome(Exit::Code(0), ""), Default::default());
+                    advance(group, &mut cluster.scripts);
                     group.place.moving = Some((b.clone(), Instant::NEVER));
                 }
             }

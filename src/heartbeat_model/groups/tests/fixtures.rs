@@ -2,10 +2,11 @@
 
 use crate::groups::cluster::{Cluster, Phase};
 use crate::groups::gate::Permit;
-use crate::groups::group::Group;
+use crate::groups::group::{Circumstances, Done, Group, find_dependencies};
 use crate::groups::hb3::Dialect;
 use crate::groups::peer::read_claims;
-use crate::groups::report;
+use crate::groups::scripts::ScriptQueue;
+use crate::groups::{report, sequencer};
 use ha_base::ids::NodeName;
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::{HaCf, Haresources, ResourceSpec, ha_cf, haresources};
@@ -67,9 +68,22 @@ pub fn run(cluster: &mut Cluster, i: usize) {
     let (group, scripts) = (&mut cluster.groups[i], &mut cluster.scripts);
     group.acquire(Permit::unchecked(), scripts, "test");
     while group.is_busy() {
-        group.take_turn(scripts);
-        group.run_next(Permit::unchecked(), scripts);
-        group.job_ended(scripts, &outcome(Exit::Code(0), "running"), false, false);
+        advance(group, scripts);
+        group.job_ended(scripts, &outcome(Exit::Code(0), "running"), Circumstances::default());
     }
     scripts.orders.clear();
+}
+
+/// Takes the sequencer's next step for a group that has no siblings, behind a gate whose only rule is the grant.
+pub fn advance(group: &mut Group, scripts: &mut ScriptQueue) -> Option<Done> {
+    let graph = find_dependencies(std::slice::from_mut(group), true, false);
+    let decisions = sequencer::decide(&graph, &[group.as_line()], &|_| false);
+    for step in decisions.steps {
+        group.take_step(scripts, step, Some(Permit::unchecked()));
+    }
+    if decisions.released.is_empty() {
+        group.end_start(scripts.now.mono)
+    } else {
+        Some(group.end_release(scripts.now))
+    }
 }
