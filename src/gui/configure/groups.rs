@@ -156,8 +156,8 @@ pub fn plan(status: &Json, new: &Haresources) -> Result<Plan, String> {
         };
         if has != had {
             plan.notes.push(format!(
-                "{key} stays on its node: removed resources are stopped, new ones are started, and the services after \
-                 them are restarted"
+                "{key} stays on its node: removed resources are stopped, new ones are started, and the services that \
+                 depend on them are restarted"
             ));
         } else if before.get("preferred").text() != after.node.as_str() {
             plan.notes.push(format!(

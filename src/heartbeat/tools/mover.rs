@@ -63,8 +63,9 @@ Arguments:
 Options:
       --dry-run          Show what would move, without moving it
       --force            Move even to a node that is not ready, has failed,
-                         has older DRBD data, or lacks a GROUP's storage; not
-                         for VRRP, where the other host's checks are unknown
+                         has older DRBD data, or lacks what a GROUP depends
+                         on; not for VRRP, where the other host's checks are
+                         unknown
       --json             With --dry-run, print JSON
       --no-wait          Send the request and exit, like heartbeat 3.0.6
       --timeout SECONDS  Stop waiting after this time [default: 0, no limit]
@@ -344,6 +345,10 @@ fn do_move(
     let mut deadline = patience.map_or(Instant::NEVER, |t| ha_sys::now() + t);
     loop {
         while let Some(event) = client.event().map_err(lost)? {
+            if event.kind() == by_name::RESTARTS && event.get(field::REQID) == Some(&reqid) {
+                let services = event.get(fields::INFO).unwrap_or_default().replace(' ', ", ");
+                let _ = writeln!(out, "services that will restart: {services}");
+            }
             if event.kind() == PHASE && event.get(field::REQID) == Some(&reqid) {
                 if order.timeout.is_none() {
                     deadline = Instant::NEVER;
@@ -375,7 +380,7 @@ fn do_move(
     }
 }
 
-/// A line for each group of a dry run.
+/// A line for each group of a dry run, and one for the services that would restart.
 fn planned(plan: &str) -> String {
     let plan = Json::parse(plan).unwrap_or(Json::Null);
     let node = |value: &Json| match value {
@@ -389,7 +394,16 @@ fn planned(plan: &str) -> String {
             _ => format!("{group} would stay with {}: {}", node(from), p.get("why").text()),
         }
     };
-    let lines: Vec<String> = plan.items().iter().map(line).collect();
+    let mut lines: Vec<String> = plan.items().iter().map(line).collect();
+    let mut services = Vec::new();
+    for service in plan.items().iter().flat_map(|group| group.get("restarts").items()) {
+        if !services.contains(&service.text()) {
+            services.push(service.text());
+        }
+    }
+    if !services.is_empty() {
+        lines.push(format!("services that would restart: {}", services.join(", ")));
+    }
     match lines.is_empty() {
         true => "nothing would move".to_owned(),
         false => lines.join("\n"),

@@ -6,7 +6,7 @@ use super::cluster::{Cluster, GroupOrder};
 use super::fencing::Fencing;
 use super::group::{Bond, Group};
 use super::hb3::Ability;
-use super::moves::{Progress, Request, names, refusal};
+use super::moves::{Progress, Request, names, refusal, restarts};
 use super::{candidates, needs, siblings};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::json::{Json, object};
@@ -23,6 +23,8 @@ pub const GROUPS: &str = "hb_keys";
 /// The field that requests a dry run. The reply is the phase [`PLANNED`], with the plan as JSON.
 pub const DRY: &str = "hb_dry_run";
 pub const PLANNED: &str = "planned";
+/// The type of an event for a command. Its `info` lists the services that the move restarts, separated by spaces.
+pub const RESTARTS: &str = "hb_restarts";
 
 /// Whether a peer's request applies to a group. A request that names no groups applies to its whole set.
 pub(super) fn selects(request: &Message) -> impl Fn(&ResourceName) -> bool {
@@ -154,14 +156,21 @@ pub(super) fn tell_plan(cluster: &mut Cluster, fencing: &Fencing, request: &Requ
         };
         let name = |node: Option<&NodeName>| node.map_or(Json::Null, |n| n.as_str().into());
         // When a whole set is requested, omit the unaffected groups.
-        (to.is_ok() || request.named.is_some() || (!takes && is_here)).then(|| {
-            object([
-                ("group", group.key().as_str().into()),
-                ("from", name(from)),
-                ("to", name(to.as_ref().ok().copied())),
-                ("why", to.err().unwrap_or_default().as_str().into()),
-            ])
-        })
+        if to.is_err() && request.named.is_none() && (takes || !is_here) {
+            return None;
+        }
+        let moves = |line: &Group| request.selects(&cluster.me, line) && line.is_wanted_here() != takes;
+        let services = to
+            .as_ref()
+            .map(|to| restarts(cluster, group, to, &moves))
+            .unwrap_or_default();
+        Some(object([
+            ("group", group.key().as_str().into()),
+            ("from", name(from)),
+            ("to", name(to.as_ref().ok().copied())),
+            ("why", to.err().unwrap_or_default().as_str().into()),
+            ("restarts", Json::List(services.into_iter().map(Json::from).collect())),
+        ]))
     };
     let selected = cluster.groups.iter().filter(|g| request.selects(&cluster.me, g));
     let plan = Json::List(selected.filter_map(plan_for).collect());

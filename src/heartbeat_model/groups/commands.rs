@@ -44,6 +44,7 @@ impl Groups {
         };
         let request = |set| Request {
             id: message.get(field::REQID).map(str::to_owned),
+            is_command: !is_failover,
             accepts: Fitness::accepted_by(&message),
             accepted_lag,
             is_failover,

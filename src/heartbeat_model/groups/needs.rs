@@ -207,12 +207,15 @@ fn users<'a, 'b>(
     let graph = &cluster.graph;
     let line = cluster.group_index(Some(group.key().as_str()));
     let roots = resources.filter_map(|resource| graph.find(line?, &resource.name));
-    graph.users_of(roots.collect()).into_iter().filter_map(move |id| {
-        let item = &graph.items[id];
-        let line = &cluster.groups[item.line?];
-        let at = line.members().position(&item.resource.name)?;
-        Some((line, &line.members().all()[at]))
-    })
+    graph
+        .users_of(roots.collect(), |_, _| true)
+        .into_iter()
+        .filter_map(move |id| {
+            let item = &graph.items[id];
+            let line = &cluster.groups[item.line?];
+            let at = line.members().position(&item.resource.name)?;
+            Some((line, &line.members().all()[at]))
+        })
 }
 
 /// The other lines whose services would be stopped with these resources of the group. Those of a paused line may have been

@@ -157,6 +157,7 @@ impl Giving {
             &names,
             format!("asking node {taker} to take it: {why}"),
         );
+        request.report_restarts(cluster, &keys, &taker);
         request.report(cluster, Progress::Asked, "", Some(&me), Some(&taker));
         request.id.take_if(|_| rest.is_some());
         let now = cluster.clock.now();

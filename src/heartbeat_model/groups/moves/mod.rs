@@ -7,6 +7,7 @@
 mod failback;
 mod giving;
 mod request;
+mod restarts;
 mod standby;
 mod takeover;
 mod taking;
@@ -38,6 +39,7 @@ use takeover::Takeovers;
 use taking::Taking;
 
 pub(super) use request::{Progress, Request, refusal};
+pub(super) use restarts::restarts;
 
 /// A field of `hb_takeover`: the siblings of the listed groups are wanted too.
 const WHOLE: &str = "hb_families";
@@ -166,6 +168,10 @@ impl Moves {
             log::warn!("standby request refused: {why}");
             return request.report(cluster, Progress::Refused, why, None, None);
         }
+        if request.is_command {
+            self.takeovers
+                .replace(cluster, &request, matches!(self.role, Role::Taking(_)));
+        }
         let mut keys = Vec::new();
         for group in (cluster.groups.iter_mut()).filter(|g| !g.is_stopped() && request.selects(&cluster.me, g)) {
             group.place.sent_away = true;
@@ -187,7 +193,21 @@ impl Moves {
             return request.report(cluster, Progress::Refused, why, None, None);
         }
         log::info!("{} wants to take over [{}]", cluster.me, request.set.as_str());
+        if request.is_command {
+            self.replace_queued_standbys(cluster, &request);
+        }
         self.takeovers.add(cluster, request, self.is_busy());
+    }
+
+    /// Cancels the queued commands that would give away what a newer one asks for.
+    fn replace_queued_standbys(&mut self, cluster: &mut Cluster, newer: &Request) {
+        for (queued, by) in std::mem::take(&mut self.queue) {
+            if queued.request.is_command && queued.request.overlaps(cluster, newer) {
+                queued.request.report_replacement(cluster);
+            } else {
+                self.queue.push_back((queued, by));
+            }
+        }
     }
 
     /// The groups that this node has requested, and that have not arrived.

@@ -1,5 +1,7 @@
 //! A command's request to move groups, and the progress that is reported to the command.
 
+use super::restarts::all_restarts;
+use crate::groups::by_name::RESTARTS;
 use crate::groups::cluster::{Cluster, GroupOrder, Phase};
 use crate::groups::fencing::Fencing;
 use crate::groups::fitness::Fitness;
@@ -16,6 +18,8 @@ use ha_conf::AutoFailback;
 pub struct Request {
     /// Identifies the command, if one is waiting.
     pub id: Option<String>,
+    /// An administrator has given it on this node. It does not come from ipfail, a peer or a failback.
+    pub is_command: bool,
     /// As seen from this node.
     pub set: Set,
     /// The groups that were selected by name, in place of the set.
@@ -47,6 +51,7 @@ impl Request {
         let (id, named, accepts) = (None, None, Fitness::Ready);
         Self {
             id,
+            is_command: false,
             set,
             named,
             accepts,
@@ -61,6 +66,29 @@ impl Request {
         Self {
             named: Some(keys),
             ..Self::of_set(Set::ALL)
+        }
+    }
+
+    pub fn overlaps(&self, cluster: &Cluster, other: &Self) -> bool {
+        let is_in_both = |group: &Group| self.selects(&cluster.me, group) && other.selects(&cluster.me, group);
+        cluster.groups.iter().any(is_in_both)
+    }
+
+    pub fn report_replacement(&self, cluster: &mut Cluster) {
+        let why = "a newer command has replaced this one before it began";
+        log::info!("queued move [{}]: {why}", self.set.as_str());
+        self.report(cluster, Progress::Failed, why, None, None);
+    }
+
+    /// Tells the command which services its move of these groups is going to restart.
+    pub fn report_restarts(&self, cluster: &mut Cluster, keys: &[ResourceName], taker: &NodeName) {
+        let Some(id) = &self.id else { return };
+        let services = all_restarts(cluster, keys, taker);
+        if !services.is_empty() {
+            let message = Message::new(RESTARTS)
+                .with(field::REQID, id.as_str())
+                .with(fields::INFO, services);
+            cluster.orders.push(GroupOrder::Tell(message));
         }
     }
 

@@ -1,5 +1,5 @@
 //! A local `hb_takeover`. The groups are requested from their owners as soon as no other move is in progress, and the
-//! outcome is reported to the command. Commands are served in order of arrival.
+//! outcome is reported to the command. Commands are served in order of arrival, unless a newer hb_standby replaces them.
 
 use super::{MOVE_WITHIN, Progress, Request, WAIVES_STORAGE, WHOLE, names};
 use crate::groups::by_name::GROUPS;
@@ -80,6 +80,20 @@ impl Takeovers {
         self.queue.push_back(request);
     }
 
+    /// Cancels the commands that would bring back what a newer one gives away. `is_taking` says that the current one has begun.
+    pub fn replace(&mut self, cluster: &mut Cluster, newer: &Request, is_taking: bool) {
+        let is_replaced = |request: &Request| request.is_command && request.overlaps(cluster, newer);
+        let is_waiting = |takeover: &Takeover| !is_taking && matches!(takeover.step, Step::Asking { .. });
+        let current = self
+            .current
+            .take_if(|takeover| is_waiting(takeover) && is_replaced(&takeover.request));
+        let (replaced, kept): (VecDeque<_>, _) = std::mem::take(&mut self.queue).into_iter().partition(is_replaced);
+        self.queue = kept;
+        for request in current.map(|takeover| takeover.request).into_iter().chain(replaced) {
+            request.report_replacement(cluster);
+        }
+    }
+
     pub fn cancel(&mut self, cluster: &mut Cluster, why: &str) {
         let Self { current, queue } = std::mem::take(self);
         for request in current.map(|takeover| takeover.request).into_iter().chain(queue) {
@@ -157,6 +171,8 @@ impl Takeover {
         if has_forgotten {
             cluster.ask_whether_forgotten();
         }
+        let me = cluster.me.clone();
+        request.report_restarts(cluster, &keys, &me);
         report(cluster, &request, Progress::Asked, "", None);
         Some(Self {
             request,

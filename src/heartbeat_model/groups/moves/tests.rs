@@ -16,6 +16,7 @@ fn after(events: &str) -> String {
     b_claims(cluster, "mail running 1");
     for event in events.split(", ") {
         let request = |word: &str| Request {
+            is_command: true,
             accepted_lag: Default::default(),
             may_separate: Set::parse(word).is_none(),
             waives_storage: false,

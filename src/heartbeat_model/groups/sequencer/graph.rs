@@ -27,6 +27,14 @@ pub struct Item {
     pub twins: Rc<[usize]>,
 }
 
+impl Item {
+    /// Whether the stop of this provider also stops a user that another family is running. It does if it is storage, or
+    /// precedes that user on its line and so may be storage.
+    pub fn stops_for_all_families(&self, user: &Self) -> bool {
+        self.role == Role::Storage || self.line == user.line
+    }
+}
+
 #[derive(Debug, Default)]
 pub struct Graph {
     pub items: Vec<Item>,
@@ -129,12 +137,18 @@ impl Graph {
         self.lines[line].iter().copied()
     }
 
-    /// The items that depend on these, directly or not. A resource on several lines appears with all of them.
-    pub fn users_of(&self, mut providers: Vec<usize>) -> Vec<usize> {
+    pub fn twins(&self, id: usize) -> impl Iterator<Item = &Item> {
+        self.items[id].twins.iter().map(|twin| &self.items[*twin])
+    }
+
+    /// The items that depend on these, directly or not, through the dependencies that `counts` selects. A resource on several
+    /// lines appears with all of them.
+    pub fn users_of(&self, mut providers: Vec<usize>, counts: impl Fn(&Item, usize) -> bool) -> Vec<usize> {
         let mut is_found = vec![false; self.items.len()];
         let mut found = Vec::new();
         while let Some(provider) = providers.pop() {
-            let users = self.items[provider].users.iter();
+            let provider = &self.items[provider];
+            let users = provider.users.iter().filter(|user| counts(provider, **user));
             for &id in users.flat_map(|user| self.items[*user].twins.iter()) {
                 if !std::mem::replace(&mut is_found[id], true) {
                     found.push(id);

@@ -3,7 +3,6 @@
 use super::{Action, Held, Presence, Queue, Sequencer, Wait};
 use crate::groups::group::Task;
 use ha_base::sorted::{self, Set};
-use ha_conf::haresources::Role;
 use std::cmp::Reverse;
 
 /// What is about to happen to a resource.
@@ -190,8 +189,8 @@ impl<'a> Sequencer<'a> {
         users
     }
 
-    /// Whether a user keeps running although its provider is stopped, or else started. A resource that another family is
-    /// running is stopped only for storage that is going away, or for what precedes it on its line, which may be storage.
+    /// Whether a user keeps running although its provider is stopped, or else started. A start never disturbs a
+    /// resource that another family is running.
     fn can_do_without(&self, id: usize, provider: usize, is_start: bool) -> bool {
         let items = &self.graph.items;
         let is_moving_in = |twin: Held| twin.member.may_serve() && twin.item.is_some_and(|twin| !items[twin].is_listed);
@@ -205,7 +204,7 @@ impl<'a> Sequencer<'a> {
         if is_start {
             is_shared || (line.presence == Presence::Absent && !line.is_expected)
         } else {
-            is_shared && items[provider].role != Role::Storage && items[provider].line != Some(number)
+            is_shared && !items[provider].stops_for_all_families(&items[id])
         }
     }
 }
