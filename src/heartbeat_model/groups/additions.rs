@@ -1,9 +1,9 @@
 //! Stop before start, across the cluster. A resource with other arguments may be the same disk or database, so nothing that an
 //! edit adds is started or probed while a live node still runs anything that the edit has dropped.
 
-use super::gate::Obstacle;
 use super::group::Group;
 use super::layout::{Members, ResourceId};
+use super::obstacle::Obstacle;
 use ha_base::ids::ResourceName;
 use ha_base::sorted::Set;
 

@@ -3,22 +3,22 @@
 //! While a serial line is still sending the previous message, changes of the claims are collected for the next one.
 
 use super::by_name::GROUPS;
-use super::changes;
 use super::cluster::{Cluster, Phase, TELL_EVERY};
 use super::common_settings::SETTINGS;
+use super::disks::{self, DRBD};
 use super::fencing::Fencing;
 use super::files::{DIGEST, Files, LAYOUT, LINES, MAX_MESSAGE};
 use super::fitness::{self, ACCEPTS, FITNESS, Fitness};
 use super::health::{self, REASONS, Reason};
-use super::holdings;
 use super::inspection::Inspection;
 use super::marks::MARKS;
-use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, TO, UNHEARD, UNREADY, words};
+use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, UNHEARD, UNREADY};
 use super::moves::{Moves, WAIVES_STORAGE};
 use super::peer::{Claim, write_claims};
-use super::replication::{self, DRBD};
+use super::say::{Say, TO, words};
 use super::set::Set;
 use super::strays::{STRAYS, Strays};
+use super::{changes, holdings};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::json::Typed;
 use ha_base::msg::{Message, fields};
@@ -29,26 +29,6 @@ use std::sync::Arc;
 
 /// A node that is offered a group claims it within this time.
 const CLAIMED_WITHIN: Duration = Duration::from_millis(200);
-
-/// What a part wants sent. Each message carries the claims.
-#[derive(PartialEq, Eq, Debug)]
-pub(super) enum Say {
-    /// What this node holds, with this `info`.
-    Report(Option<&'static str>),
-    /// A step of a planned move.
-    Standby {
-        step: &'static str,
-        set: Set,
-        to: NodeName,
-        keys: Vec<ResourceName>,
-        /// See [`ACCEPTS`].
-        accepts: Fitness,
-        waives_storage: bool,
-    },
-    /// Ends a move whose taker is waiting for `done`, and then reports what this node holds.
-    Cancel(NodeName),
-    Message(Message),
-}
 
 /// What this node last reported to its peers.
 #[derive(Debug, Default)]
@@ -194,7 +174,7 @@ impl Announcer<'_> {
             leased_at: self.leased_at.map(str::to_owned),
             files_revision: self.files.revision(),
             inspection: Arc::clone(&self.cluster.inspection),
-            disks: replication::field(&self.cluster.disks.replicas),
+            disks: disks::field(&self.cluster.disks.replicas),
             marks: self.cluster.marks.digests().to_owned(),
             fitness: fitness::write(self.cluster),
             reasons: health::reasons(self.cluster),
@@ -279,7 +259,7 @@ impl Announcer<'_> {
             .with(SETTINGS, cluster.settings.field())
             .with(HEARS, words(heard.map(|p| p.name.as_str())));
         if !cluster.disks.replicas.is_empty() {
-            message.set(DRBD, replication::field(&cluster.disks.replicas));
+            message.set(DRBD, disks::field(&cluster.disks.replicas));
         }
         let strays = self.strays.field();
         if !strays.is_empty() {

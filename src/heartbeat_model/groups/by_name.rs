@@ -6,8 +6,9 @@ use super::cluster::{Cluster, GroupOrder};
 use super::fencing::Fencing;
 use super::group::{Bond, Group};
 use super::hb3::Ability;
-use super::moves::{Progress, Request, names, refusal, restarts};
-use super::{candidates, needs, siblings};
+use super::moves::{Progress, Request, refusal, restarts};
+use super::say::names;
+use super::{candidates, families, needs};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::json::{Json, object};
 use ha_base::msg::Message;
@@ -138,7 +139,7 @@ pub(super) fn tell_plan(cluster: &mut Cluster, fencing: &Fencing, request: &Requ
     }
     let Some(id) = &request.id else { return };
     let mut takers = sorted::Map::new();
-    for groups in siblings::together(cluster, |g| {
+    for groups in families::together(cluster, |g| {
         !takes && g.is_wanted_here() && request.selects(&cluster.me, g)
     }) {
         let taker = candidates::successor(cluster, &groups, request.accepts, request.accepted_lag).map(|p| &p.name);

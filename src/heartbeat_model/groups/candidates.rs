@@ -1,13 +1,14 @@
 //! The node to which an owner would give its groups. Like the gate, these functions have no side effects.
 
 use super::cluster::Cluster;
+use super::disks::Lag;
+use super::families;
 use super::files::keeps_away;
 use super::fitness::Fitness;
 use super::group::Group;
 use super::peer::Peer;
 use super::place::NextOwner;
-use super::replication::{Lag, lag};
-use super::siblings;
+use super::replication::lag;
 
 /// The fittest of the suitable peers for groups that move as one. Among equals, that is their preferred node, or else the
 /// first.
@@ -98,12 +99,12 @@ pub(super) fn after_release<'a>(cluster: &'a Cluster, group: &Group) -> Option<&
     if chosen.is_some() {
         return chosen;
     }
-    let family = siblings::family_of(cluster, group);
+    let family = families::family_of(cluster, group);
     if family.len() < 2 || cluster.peers.len() < 2 {
         return for_line(cluster, group);
     }
     // The lines of a family must not choose different peers. A declined line follows the others as an orphan.
-    let lines: Vec<&Group> = siblings::members(cluster, &family).collect();
+    let lines: Vec<&Group> = families::members(cluster, &family).collect();
     let accepts_all = |peer: &Peer, _| lines.iter().all(|line| accepts(cluster, peer, line));
     let peer = best(cluster, &lines, lag, accepts_all).or_else(|| best(cluster, &lines, lag, |_, _| true))?;
     accepts(cluster, peer, group).then_some(peer)
@@ -141,7 +142,7 @@ mod tests {
             let lines = file("a disk\na db\n").groups;
             cluster.groups = lines.into_iter().map(|spec| Group::new(spec, at(0).mono)).collect();
             cluster.make_index();
-            siblings::find_families(&mut cluster);
+            families::find_families(&mut cluster);
             for (name, claims) in [("b", of_b), ("c", of_c)] {
                 let peer = cluster.peers.get_mut(&node(name)).unwrap();
                 peer.alive = true;

@@ -4,49 +4,23 @@
 //! deadtime and still responds. Siblings are judged as if they were one line, and are handed over together. After the link has returned, the automatic failback waits longer with each flap.
 
 use super::cables::Cables;
-use super::candidates;
 use super::cluster::Cluster;
 use super::contact::Contact;
+use super::disks::Lag;
 use super::fencing::Fencing;
 use super::fitness::Fitness;
 use super::group::Group;
 use super::hb3::Ability;
-use super::moves::{Moves, names};
+use super::moves::Moves;
 use super::peer::Peer;
 use super::place::NextOwner;
 use super::readiness::{self, Cause};
-use super::replication::{Lag, lag};
-use super::{repair, siblings};
+use super::replication::lag;
+use super::say::names;
+use super::{candidates, families, repair, siblings};
 use ha_base::ids::NodeName;
-use ha_base::link_health::{LISTEN_FOR, Link, LinkHealth, SETTLE, Usage};
+use ha_base::link_health::{LISTEN_FOR, Link, SETTLE, Usage};
 use ha_base::time::Instant;
-
-/// The state of a group's service interfaces.
-#[derive(Debug, Default)]
-pub struct Carrier {
-    health: LinkHealth,
-    fitness: Fitness,
-    /// The fitness that a forced move has accepted. It is no reason to move the group again.
-    accepted: Fitness,
-    /// The group is handed over at this time, unless the link returns or no other node is fitter.
-    hand_over_at: Option<Instant>,
-}
-
-impl Carrier {
-    pub(super) fn fitness(&self) -> Fitness {
-        self.fitness
-    }
-
-    /// The group is being moved here in spite of its present faults, as far as they are no worse than `worst`.
-    pub(super) fn accept(&mut self, worst: Fitness) {
-        self.accepted = self.fitness.min(worst);
-    }
-
-    /// The group does not fail back to this node before this time.
-    pub(super) fn stable_from(&self) -> Instant {
-        self.health.stable_from()
-    }
-}
 
 pub(super) fn check(cluster: &mut Cluster, cables: &Cables, contact: &Contact, fencing: &Fencing, moves: &mut Moves) {
     for f in 0..cluster.families.len() {
@@ -72,7 +46,7 @@ struct Damage {
 }
 
 fn assess(cluster: &mut Cluster, cables: &Cables, family: &[usize]) -> Option<Damage> {
-    let groups = || siblings::members(cluster, family);
+    let groups = || families::members(cluster, family);
     let is_unused = groups().all(Group::is_stopped);
     let quiet_from = groups().fold(Instant::default(), |latest, g| match g.is_stopped() {
         true => latest.max(g.since + SETTLE),
@@ -111,7 +85,7 @@ fn assess(cluster: &mut Cluster, cables: &Cables, family: &[usize]) -> Option<Da
     let accepted_lag = if has_dark_group {
         lag::after_network_loss(
             cluster,
-            siblings::members(cluster, family),
+            families::members(cluster, family),
             Some(cables.onset(&fault, cluster.deadtime)),
         )
     } else {
@@ -122,7 +96,7 @@ fn assess(cluster: &mut Cluster, cables: &Cables, family: &[usize]) -> Option<Da
         accepted_lag,
         fitness: Fitness::of_links(
             dark,
-            siblings::members(cluster, family).flat_map(Group::addresses).count(),
+            families::members(cluster, family).flat_map(Group::addresses).count(),
         ),
         has_dark_group,
     })
@@ -156,7 +130,7 @@ fn record(cluster: &mut Cluster, i: usize, damage: Option<&Damage>, is_move_unde
 
 fn hand_over_when_due(cluster: &mut Cluster, moves: &mut Moves, family: &[usize], may_move: bool, damage: &Damage) {
     let held: Vec<usize> = (family.iter().copied().filter(|i| cluster.groups[*i].is_wanted_here())).collect();
-    let groups: Vec<&Group> = siblings::members(cluster, &held).collect();
+    let groups: Vec<&Group> = families::members(cluster, &held).collect();
     let can_move = may_move
         && groups.iter().any(|g| g.is_running())
         && !siblings::is_stuck(cluster, groups[0])
@@ -220,7 +194,7 @@ fn is_ready_to_take(cluster: &mut Cluster, held: &[usize], to: &NodeName, due: I
 
 fn hand_over(cluster: &mut Cluster, moves: &mut Moves, held: &[usize], to: NodeName, damage: &Damage) {
     let why = &damage.why;
-    let keys: Vec<_> = siblings::members(cluster, held).map(|g| g.key().clone()).collect();
+    let keys: Vec<_> = families::members(cluster, held).map(|g| g.key().clone()).collect();
     log::warn!("group {}: {why}; moving the group to node {to}", names(&keys));
     held.iter().for_each(|i| cluster.groups[*i].carrier.hand_over_at = None);
     if cluster.peers.get(&to).is_some_and(|p| !p.can(Ability::ReadClaims)) {

@@ -6,8 +6,9 @@
 
 use super::cluster::{Cluster, Phase};
 use super::hb3::Ability;
-use super::messages::{note_claims, words};
+use super::messages::note_claims;
 use super::peer::{Claim, ClaimState, Claims, read_claims, write_claims};
+use super::say::words;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::msg::{Message, Value};
 use ha_base::sorted::Map;

@@ -3,17 +3,17 @@
 
 use super::clock::Clock;
 use super::common_settings::CommonSettings;
+use super::disks::Disks;
+use super::families::{self, Family};
 use super::group::Group;
 use super::hb3::Ability;
 use super::inspection::Inspection;
 use super::marks::{Marks, Replica};
 use super::pace::Pace;
 use super::peer::{ClaimState, Peer};
-use super::replication::Disks;
 use super::scripts::ScriptQueue;
 use super::sequencer::graph::Graph;
 use super::set::Set;
-use super::siblings::{self, Family};
 use super::task::Task;
 use crate::messaging::ASKS_FOR;
 use crate::transitions::{Kind, Transition};
@@ -235,7 +235,7 @@ impl Cluster {
     pub fn make_index(&mut self) {
         let places = self.groups.iter().enumerate().rev();
         self.index = places.map(|(i, g)| (g.key().to_string(), i)).collect();
-        siblings::find_families(self);
+        families::find_families(self);
     }
 
     /// Removed groups are at the end of the list, so the listed ones keep their order. A reload can remove a thousand

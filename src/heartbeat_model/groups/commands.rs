@@ -1,12 +1,13 @@
 //! Local requests to the resource manager from scripts, tools and clients, and the replies.
 
 use super::by_name::{self, DRY, MOVE};
+use super::disks::Lag;
 use super::fitness::Fitness;
 use super::gate::{self, Intent};
 use super::manager::Groups;
 use super::moves::{Progress, Request};
+use super::replication::lag;
 use super::replication::survey::Deferred;
-use super::replication::{Lag, lag};
 use super::set::Set;
 use super::{health, maintenance, readiness, repair, split_brain};
 use ha_base::json::{Json, Typed};

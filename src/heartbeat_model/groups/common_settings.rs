@@ -2,8 +2,8 @@
 //! haresources, the keys and the quorum settings have their own comparisons.
 
 use super::hb3::Ability;
-use super::messages::words;
 use super::peer::Peer;
+use super::say::words;
 use ha_base::text;
 use ha_conf::{AutoFailback, HaCf};
 

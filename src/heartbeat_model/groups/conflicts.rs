@@ -2,11 +2,11 @@
 
 use super::cluster::Cluster;
 use super::contact::Contact;
-use super::files::Files;
+use super::files::{self, Files};
 use super::group::Group;
 use super::hb3::{self, Ability, Event, Stance};
 use super::peer::{Claim, ClaimState, Hears, Peer};
-use super::{common_settings, files, needs, place, replication, siblings, split_brain};
+use super::{common_settings, families, needs, peer_file, place, replication, siblings, split_brain};
 use ha_base::problem::IN_STATE;
 use ha_conf::{AutoFailback, ResourceSpec};
 
@@ -56,11 +56,11 @@ fn reason(peer: &Peer, line: &Group) -> Option<Reason> {
 
 /// The line whose claims decide a conflict. Siblings may rely on each other, so one node has to keep them all.
 fn deciding_line<'a>(cluster: &'a Cluster, peer: &Peer, group: &'a Group) -> &'a Group {
-    let has_same_rule = common_settings::places_families(peer) && !files::has_other_file(cluster, peer);
+    let has_same_rule = common_settings::places_families(peer) && !peer_file::has_other_file(cluster, peer);
     if is_blocked_on(peer, group) || !has_same_rule || !group.takes_turns() {
         return group;
     }
-    let family = siblings::family_of(cluster, group);
+    let family = families::family_of(cluster, group);
     let lines = family.iter().map(|i| &cluster.groups[*i]);
     let ranked = lines.filter_map(|line| Some((reason(peer, line)?, line)));
     let first = ranked.min_by_key(|(reason, _)| *reason);
@@ -84,7 +84,7 @@ fn keep_blocked_families(cluster: &mut Cluster) {
         if !cluster.groups[i].is_blocked() {
             continue;
         }
-        let family = siblings::family_of(cluster, &cluster.groups[i]);
+        let family = families::family_of(cluster, &cluster.groups[i]);
         let is_lost = |j: &usize| cluster.groups[*j].place.contested && cluster.groups[*j].is_releasing();
         let lost: Vec<usize> = family.iter().copied().filter(is_lost).collect();
         let is_on_peer = |j: &usize| cluster.peers.values().any(|peer| peer.holds(cluster.groups[*j].key()));
@@ -132,7 +132,7 @@ pub(super) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Co
     for peer in cluster.peers.values().filter(|peer| files::may_overlap(peer)) {
         let is_weaker = is_withdrawn || cannot_know(cluster, peer) || !files.is_newer_on(cluster, peer);
         // A peer with our file stops what that no longer lists, unless that stop fails.
-        let yields = is_weaker && files::has_other_file(cluster, peer);
+        let yields = is_weaker && peer_file::has_other_file(cluster, peer);
         let prevails = |state: &ClaimState| *state == ClaimState::Blocked || (*state == ClaimState::Running && yields);
         for (i, group) in cluster
             .groups

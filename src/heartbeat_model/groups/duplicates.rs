@@ -1,8 +1,7 @@
 //! Held addresses that another host also announces or answers for.
 
 use super::cluster::Cluster;
-use super::lookout::AddressRequest;
-use super::task::Task;
+use super::task::{AddressRequest, Task};
 use crate::transitions::Kind;
 use ha_base::problem::IN_STATE;
 use ha_base::sorted::Map;

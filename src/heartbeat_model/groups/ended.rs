@@ -1,16 +1,17 @@
 //! What follows when a group has reached its goal: the record of that, and the choice of its next node.
 
-use super::announcer::Say;
 use super::cluster::{Cluster, Phase};
+use super::counts::Counts;
+use super::disks::Lag;
 use super::fencing::Fencing;
 use super::group::{Done, Group};
 use super::hb3::Ability;
 use super::health::Trouble;
 use super::moves::Moves;
 use super::place::{MOVING_FOR, NextOwner};
-use super::replication::{Lag, lag};
-use super::report::Counts;
-use super::{candidates, failover, legacy, siblings};
+use super::replication::lag;
+use super::say::Say;
+use super::{candidates, failover, families, legacy};
 use crate::transitions::Kind;
 use ha_base::ids::NodeName;
 use ha_base::time::Instant;
@@ -78,9 +79,9 @@ pub(super) fn released(cluster: &mut Cluster, moves: &Moves, i: usize) -> Option
 /// Puts this node last in the order of the retries.
 pub(super) fn date_failure(cluster: &mut Cluster, i: usize) {
     let (now, has_rival) = (cluster.clock.now(), cluster.has_rival());
-    let family = siblings::family_of(cluster, &cluster.groups[i]);
+    let family = families::family_of(cluster, &cluster.groups[i]);
     let newest_of = |line: &Group| cluster.peers.values().filter_map(|p| p.failure(line.key())).max();
-    let newest = siblings::members(cluster, &family).filter_map(newest_of).max();
+    let newest = families::members(cluster, &family).filter_map(newest_of).max();
     let group = &mut cluster.groups[i];
     // That node cannot see the failure, and gets its turn only if this one leaves the witness to it.
     if has_rival {
@@ -95,7 +96,7 @@ pub(super) fn date_failure(cluster: &mut Cluster, i: usize) {
 pub(super) fn pass_on_failed(cluster: &mut Cluster, fencing: &Fencing, i: usize) {
     let key = cluster.groups[i].key();
     let is_free = !cluster.peers.values().any(|p| p.holds(key));
-    let is_single = siblings::family_of(cluster, &cluster.groups[i]).len() == 1;
+    let is_single = families::family_of(cluster, &cluster.groups[i]).len() == 1;
     if cluster.order.len() > 2
         && is_free
         && cluster.all_can(Ability::ReadClaims)

@@ -1,15 +1,16 @@
 //! Handles message layer events: nodes joining, leaving, returning and sending messages.
 
-use super::announcer::Say;
 use super::cluster::Phase;
 use super::contact::CutOff;
 use super::group::{DueCheck, Group, is_address_script};
 use super::hb3::{Ability, Event};
-use super::lease::{Found, Leased};
+use super::lease::Found;
 use super::manager::Groups;
 use super::marks::{MARKS, Marks};
 use super::messages::{self, is_ours};
 use super::peer::Hears;
+use super::say::Say;
+use super::task::Leased;
 use super::{carrier, changes, cut_off, inheritance, legacy, maintenance, repair, split_brain, tickle};
 use crate::messaging::quorum::record::Record;
 use crate::messaging::{ClusterEvent, NodeStatus};

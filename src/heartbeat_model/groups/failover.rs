@@ -4,6 +4,7 @@
 //! running service, and if it has not moved the family for this line before.
 
 use super::cluster::Cluster;
+use super::disks::Lag;
 use super::fencing::Fencing;
 use super::fitness::Fitness;
 use super::group::Group;
@@ -11,15 +12,15 @@ use super::hb3::Ability;
 use super::moves::Moves;
 use super::peer::Peer;
 use super::place::{HEARD_WITHIN, NextOwner};
-use super::replication::{Lag, lag};
-use super::{candidates, repair, siblings};
+use super::replication::lag;
+use super::{candidates, families, repair, siblings};
 use ha_base::ids::NodeName;
 use ha_conf::haresources::Role;
 
 /// The line, and its siblings that would move with it.
 fn with_siblings(cluster: &Cluster, line: &Group) -> Vec<usize> {
     let moves = |i: &usize| cluster.groups[*i].is_wanted_here() || cluster.groups[*i].key() == line.key();
-    siblings::family_of(cluster, line)
+    families::family_of(cluster, line)
         .iter()
         .copied()
         .filter(moves)
@@ -27,7 +28,7 @@ fn with_siblings(cluster: &Cluster, line: &Group) -> Vec<usize> {
 }
 
 pub(super) fn has_siblings_here(cluster: &Cluster, line: &Group) -> bool {
-    siblings::members(cluster, &siblings::family_of(cluster, line)).any(Group::is_wanted_here)
+    families::members(cluster, &families::family_of(cluster, line)).any(Group::is_wanted_here)
 }
 
 /// Whether the siblings stay where they are, whatever happens to the line. A pause does not cut a failover short.
@@ -38,8 +39,8 @@ fn is_pinned(cluster: &Cluster, line: &Group, lines: &[&Group]) -> bool {
     };
     let is_arriving = line.is_giving_up() && line.place.server.as_ref() != Some(&cluster.me);
     let is_paused = |other: &&Group| other.is_paused && !(is_arriving && came_with_line(other));
-    let family = siblings::family_of(cluster, line);
-    let is_under_repair = siblings::members(cluster, &family).any(Group::is_kept_down);
+    let family = families::family_of(cluster, line);
+    let is_under_repair = families::members(cluster, &family).any(Group::is_kept_down);
     line.place.is_new || is_under_repair || lines.iter().any(is_paused) || siblings::is_stuck(cluster, line)
 }
 
@@ -49,7 +50,7 @@ pub(super) fn target<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer>
     if moving.len() <= 1 {
         return candidates::failover_target(cluster, line);
     }
-    let lines: Vec<&Group> = siblings::members(cluster, &moving).collect();
+    let lines: Vec<&Group> = families::members(cluster, &moving).collect();
     if is_pinned(cluster, line, &lines) {
         return None;
     }
@@ -60,9 +61,9 @@ pub(super) fn target<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer>
         Fitness::ANY_DEGRADED
     };
     // So would a node where a sibling that is down has failed.
-    let family = siblings::family_of(cluster, line);
+    let family = families::family_of(cluster, line);
     let would_return = |peer: &Peer| {
-        siblings::members(cluster, &family)
+        families::members(cluster, &family)
             .any(|other| other.place.unserved.is_some() && peer.failure(other.key()).is_some())
     };
     candidates::best(cluster, &lines, Lag::Dependent, |peer, fitness| {
@@ -94,7 +95,7 @@ pub(super) fn follow_failures(cluster: &mut Cluster, fencing: &Fencing, moves: &
             continue;
         }
         let lines = with_siblings(cluster, line);
-        let is_leaving = siblings::members(cluster, &lines).any(|line| moves.takes_away(line.key()));
+        let is_leaving = families::members(cluster, &lines).any(|line| moves.takes_away(line.key()));
         if lines.len() <= 1 || (is_leaving && !line.is_giving_up()) || fencing.obstacle(cluster).is_some() {
             continue;
         }
@@ -117,7 +118,7 @@ pub(super) fn follow_failures(cluster: &mut Cluster, fencing: &Fencing, moves: &
 
 /// The failed line has yet to be tried together with these.
 fn has_just_arrived(cluster: &Cluster, lines: &[usize]) -> bool {
-    siblings::members(cluster, lines).any(Group::is_acquiring)
+    families::members(cluster, lines).any(Group::is_acquiring)
 }
 
 fn move_family(cluster: &mut Cluster, failed: usize, lines: &[usize], to: NodeName) {
@@ -146,7 +147,7 @@ pub(super) fn seek_target(cluster: &mut Cluster, i: usize) {
 fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
     let line = &cluster.groups[i];
     let moving = with_siblings(cluster, line);
-    let lines: Vec<&Group> = siblings::members(cluster, &moving).collect();
+    let lines: Vec<&Group> = families::members(cluster, &moving).collect();
     let has_siblings = lines.len() > 1;
     let has_service =
         |other: &&Group| other.key() != line.key() && other.resources().any(|r| Role::of(r) == Role::Service);

@@ -7,8 +7,8 @@
 //! The record is cleared by `hb_takeover`, `hb_monitor --clear`, a reload, its expiry time, the end of the partition that
 //! caused the failure, or an owner that cannot serve the group either.
 
+use super::bequest::FailedGroup;
 use super::clock::Clock;
-use super::inheritance::FailedGroup;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::Repair;

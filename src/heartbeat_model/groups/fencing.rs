@@ -20,9 +20,9 @@ mod devices;
 
 use super::clock::Clock;
 use super::cluster::{Cluster, Phase};
-use super::gate::Obstacle;
 use super::group::Group;
 use super::hb3::{self, Ability};
+use super::obstacle::Obstacle;
 use super::peer::{Claim, ClaimState};
 use super::task::Task;
 use ha_base::ids::{JobId, NodeName};

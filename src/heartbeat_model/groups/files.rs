@@ -9,17 +9,17 @@
 
 use super::additions::Additions;
 use super::cluster::{Cluster, Phase};
-use super::gate::Obstacle;
+use super::families;
 use super::group::Group;
 use super::hb3::Ability;
 use super::layout::{Layout, ResourceId};
+use super::obstacle::Obstacle;
 use super::peer::{Claim, ClaimState, Hears, Peer};
-use super::siblings;
+use super::peer_file::{PeerFile, has_other_file};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::Message;
 use ha_base::problem::IN_STATE;
 use ha_base::secret;
-use ha_base::sorted::Set;
 use ha_base::time::Instant;
 use ha_conf::haresources::{digest, line_digests};
 use ha_conf::{Haresources, ResourceSpec};
@@ -68,24 +68,6 @@ pub(super) struct Files {
     revision: u64,
     /// A reload is not complete, or the files differ.
     unsettled: bool,
-}
-
-/// The haresources file of a peer, according to its last message.
-#[derive(Debug, Default)]
-pub struct PeerFile {
-    digest: String,
-    /// The digests of its lines.
-    lines: Set<String>,
-    layout: Layout,
-    rank: u64,
-    /// It has a resource that our file lacks.
-    has_dropped: bool,
-    /// The nodes have been out of contact since the peer last ran only what our file lists.
-    was_out_of_contact: bool,
-    /// When they were last out of contact.
-    out_of_contact_at: Option<Instant>,
-    /// Since when we have been waiting for the peer to confirm our file. Older releases never do.
-    unconfirmed: Option<Instant>,
 }
 
 impl Files {
@@ -351,7 +333,7 @@ impl Files {
     ) -> Option<Obstacle> {
         let lacks_line = |p: &Peer| !self.is_line_on(p, group);
         // The edit may have changed the family of an unchanged line, and with it the node that starts that line.
-        let has_siblings = siblings::family_of(cluster, group).len() > 1;
+        let has_siblings = families::family_of(cluster, group).len() > 1;
         let mut transient = self
             .unconfirmed_peers(cluster)
             .any(|p| group.edited || has_siblings || lacks_line(p));
@@ -415,8 +397,8 @@ impl Files {
                 && !self.is_line_on(peer, group)
                 && (lists(cluster, peer, group) || has_regrouped(cluster, peer, group))
         };
-        let family = siblings::family_of(cluster, group);
-        let lines = || siblings::members(cluster, &family);
+        let family = families::family_of(cluster, group);
+        let lines = || families::members(cluster, &family);
         let is_host = |peer: &&Peer| lines().any(|line| peer.holds(line.key()) && self.is_line_on(peer, line));
         let host = cluster.peers.values().filter(has_other_form).find(is_host)?;
         if lines().all(Group::is_stopped) {
@@ -470,10 +452,6 @@ impl Files {
             && !peer.failed(key)
             && !is_held(cluster, key)
     }
-}
-
-pub(super) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {
-    peer.alive && peer.can(Ability::ShareState) && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
 }
 
 pub(super) fn note_contact(cluster: &mut Cluster, is_withdrawn: bool) {

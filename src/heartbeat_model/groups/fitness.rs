@@ -5,9 +5,9 @@
 //! all nodes must agree without asking each other.
 
 use super::cluster::Cluster;
-use super::files::has_other_file;
 use super::group::Group;
 use super::peer::Peer;
+use super::peer_file::has_other_file;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::Message;
 use ha_base::sorted::Map;

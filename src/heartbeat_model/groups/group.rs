@@ -25,13 +25,15 @@ pub use self::members::Members;
 pub use self::position::Position;
 pub use self::progress::Circumstances;
 pub use self::providers::{Bond, Provider, find_dependencies};
+pub use super::kinds::{ADDRESS_SCRIPTS, is_address_script, is_service};
 
 use self::job::Job;
-use super::carrier::Carrier;
 use super::clock::Clock;
 use super::failures::Failures;
-use super::gate::{Obstacle, Permit};
 use super::health::Trouble;
+use super::kinds::leased_address;
+use super::links::Carrier;
+use super::obstacle::{Obstacle, Permit};
 use super::place::{NextOwner, Placement};
 use super::readiness::Unready;
 use super::scripts::ScriptQueue;
@@ -39,32 +41,8 @@ use super::sequencer::{Ordering, Wait};
 use ha_base::ids::ResourceName;
 use ha_base::problem::IN_STATE;
 use ha_base::time::{Instant, Now};
-use ha_conf::haresources::Role;
 use ha_conf::{GroupSpec, ResourceSpec};
 use std::rc::Rc;
-
-/// Scripts that manage an address. Running `start` on an existing address announces it again.
-pub const ADDRESS_SCRIPTS: [&str; 3] = ["IPaddr", "IPaddr2", "IPv6addr"];
-
-pub fn is_address_script(resource: &ResourceSpec) -> bool {
-    ADDRESS_SCRIPTS.contains(&resource.script.as_str())
-}
-
-/// Whether a `start` of the resource only repeats an announcement to the neighbours, if it is running already.
-fn announces(resource: &ResourceSpec) -> bool {
-    is_address_script(resource) || resource.script == "SendArp"
-}
-
-/// Whether the resource is anything but an address.
-pub fn is_service(resource: &ResourceSpec) -> bool {
-    Role::of(resource) != Role::Address
-}
-
-/// The address that such a script manages, as written in haresources.
-fn leased_address(resource: &ResourceSpec) -> Option<&str> {
-    let address = resource.args.first().filter(|_| is_address_script(resource));
-    address.map(String::as_str)
-}
 
 /// A check of a running group that waits for the gate, or for the group's scripts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

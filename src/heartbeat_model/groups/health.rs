@@ -4,7 +4,6 @@
 use super::cluster::Cluster;
 use super::group::Group;
 use super::peer::{ClaimState, Peer};
-use super::repair::GROUP;
 use crate::transitions::Kind;
 use ha_base::json::{Json, Typed};
 use ha_base::msg::Message;
@@ -13,6 +12,8 @@ use ha_base::{json_structs, secret};
 
 /// A message from hb_monitor: the checks of `group`, or of all groups, are passing.
 pub const HEALTHY: &str = "hb_healthy";
+/// The field of such messages that names the group.
+pub const GROUP: &str = "group";
 /// A field of a repair request whose sender will send [`HEALTHY`]. Without it, a successful restart ends the failure.
 pub const CONFIRMS: &str = "confirms";
 /// A field in messages between nodes: a JSON list of [`Reason`].

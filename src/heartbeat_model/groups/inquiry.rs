@@ -13,12 +13,11 @@
 use super::clock::Clock;
 use super::cluster::Cluster;
 use super::fencing::Fencing;
-use super::gate::Obstacle;
 use super::group::Group;
-use super::lookout::AddressRequest;
+use super::obstacle::{Obstacle, Probe};
 use super::peer::Peer;
 use super::place;
-use super::task::Task;
+use super::task::{AddressRequest, Task};
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::problem::IN_STATE;
@@ -26,7 +25,6 @@ use ha_base::sorted::{Map, Set};
 use ha_base::time::{Duration, Instant};
 use ha_base::wire::Mac;
 use ha_conf::{HaCf, IfAnswered};
-use std::fmt;
 
 /// The timeout for the lookout process's reply, after which that process is considered dead.
 const ANSWER_WITHIN: Duration = Duration::from_millis(500);
@@ -67,29 +65,6 @@ enum Verdict<'a> {
     Silence,
     TimedOut,
     Answered(&'a [(String, Mac)]),
-}
-
-/// Why the probe keeps a group from being started.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Probe {
-    Needed,
-    Pending,
-    OwnerServes,
-    InUse,
-    FenceFirst,
-}
-
-impl fmt::Display for Probe {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Needed | Self::Pending => "checking whether another host answers for its addresses",
-            Self::OwnerServes => {
-                "its node is silent, but still serves its addresses; check what is blocking the heartbeats"
-            }
-            Self::InUse => "another host answers for its addresses (takeover_if_vip_answers off)",
-            Self::FenceFirst => "another host answers for its addresses; fencing the previous owner first",
-        })
-    }
 }
 
 fn hosts(answers: &[(String, Mac)]) -> String {

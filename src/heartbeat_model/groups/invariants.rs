@@ -1,9 +1,9 @@
 //! What must hold for the state of the groups after every event. The simulator checks it, so that a violation points at the
 //! step that caused it rather than at its later effects.
 
+use super::families;
 use super::group::{Bond, Group, Script};
 use super::manager::Groups;
-use super::siblings;
 use ha_base::ids::NodeName;
 use ha_conf::ResourceSpec;
 
@@ -19,7 +19,7 @@ impl Groups {
     fn family_with_two_takers(&self) -> Option<String> {
         for family in self.cluster.families.iter().filter(|family| family.len() > 1) {
             let mut first: Option<(&Group, &NodeName)> = None;
-            for line in siblings::members(&self.cluster, family) {
+            for line in families::members(&self.cluster, family) {
                 if self.moves.separates(line.key()) {
                     continue;
                 }

@@ -19,13 +19,13 @@ use crate::messaging::quorum::record::Record;
 use ha_base::ids::ResourceName;
 use ha_base::msg::Message;
 use ha_base::msg::request::{self, field};
-use ha_base::record;
 use ha_base::sorted::{Map, Set};
 use ha_base::time::{Duration, Instant, Now};
 use ha_conf::lease::{KERNEL_LATE, Lease};
 use std::collections::VecDeque;
-use std::fmt;
 use std::net::IpAddr;
+
+pub use super::task::Leased;
 
 /// Without leases, the delay before the master checks a missing address again.
 const OFF_AGAIN: Duration = Duration::from_secs(1);
@@ -37,33 +37,6 @@ const KERNEL_EARLY: Duration = Duration::from_millis(50);
 /// configures the network may hold. The limit therefore does not follow a very short deadtime.
 fn reply_limit(deadtime: Duration) -> Duration {
     deadtime.max(Duration::from_secs(2))
-}
-
-record! {
-    /// An address in a renewal.
-    #[derive(PartialOrd, Ord)]
-    pub enum Leased {
-        /// A group's address, as written in haresources.
-        Group { address: String },
-        /// An address that a client program has added. It gets a lease if it has none.
-        Client { ip: IpAddr },
-    }
-}
-
-impl Leased {
-    pub fn group(address: &str) -> Self {
-        let address = address.to_owned();
-        Self::Group { address }
-    }
-}
-
-impl fmt::Display for Leased {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Group { address } => address.fmt(f),
-            Self::Client { ip } => ip.fmt(f),
-        }
-    }
 }
 
 /// The state of an address, as found by the master process.
@@ -355,7 +328,8 @@ impl Leases {
 mod tests {
     use super::*;
     use crate::groups::Groups;
-    use crate::groups::lookout::{AddressEvent, AddressRequest};
+    use crate::groups::lookout::AddressEvent;
+    use crate::groups::task::AddressRequest;
     use crate::messaging::{ClusterEvent, NodeStatus};
     use ha_base::ids::NodeName;
     use ha_base::time::Wall;

@@ -1,12 +1,13 @@
 //! `auto_failback legacy`: a starting node requests each group that prefers it with `ip-request`. The node that has the
 //! group releases it and replies.
 
-use super::announcer::Say;
 use super::cluster::{Cluster, GroupOrder};
+use super::disks::Lag;
+use super::families;
 use super::group::Group;
 use super::hb3::Ability;
-use super::replication::{Lag, lag};
-use super::siblings;
+use super::replication::lag;
+use super::say::Say;
 use ha_base::ids::NodeName;
 use ha_base::msg::{Message, fields};
 use ha_base::time::Duration;
@@ -53,7 +54,7 @@ pub(super) fn requested(cluster: &mut Cluster, from: &NodeName, message: &Messag
         .is_some_and(|peer| peer.can(Ability::ReadClaims));
     if can_wait && group.is_wanted_here() && (group.takes_turns() || !group.family_disks.is_empty()) {
         // The lines are requested one by one, but must stop in order.
-        for j in siblings::family_of(cluster, group).iter() {
+        for j in families::family_of(cluster, group).iter() {
             cluster.groups[*j].place.promised_to = Some(from.clone());
         }
         return None;

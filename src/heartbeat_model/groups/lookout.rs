@@ -14,54 +14,22 @@
 //! groups.
 
 use super::cluster::{Cluster, Phase};
+use super::disks::Lag;
 use super::duplicates::{Announcement, RECHECK};
 use super::fitness::Fitness;
 use super::gate::{self, Intent};
 use super::group::{DueCheck, Group};
 use super::losses::{LOSSES_WITHIN, MOST_LOSSES};
 use super::manager::Groups;
-use super::replication::Lag;
 use super::task::Task;
-use super::{candidates, siblings};
-use ha_base::ids::NodeName;
+use super::{candidates, families};
 use ha_base::record;
 use ha_base::time::Now;
 use ha_base::wire::Mac;
 use ha_conf::haresources::AddressFields;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 
-/// The two endpoints of a TCP connection, ours first.
-pub type Ends = (SocketAddr, SocketAddr);
-
-record! {
-    /// A request to the lookout process. Addresses are written as in haresources.
-    pub enum AddressRequest {
-        /// Watch these addresses. `held` are on this node, and `all` are in haresources. With `connections`, also report
-        /// the connections to the held addresses.
-        Watch {
-            held: Vec<String>,
-            all: Vec<String>,
-            connections: bool,
-        },
-        /// Probe whether another host answers for these addresses. The reply is an [`AddressEvent::Answered`].
-        Whether {
-            number: u64,
-            addresses: Vec<String>,
-        },
-        Announce {
-            addresses: Vec<String>,
-        },
-        /// Log it when one of these nodes sends to a UDP port that is not among `ports`.
-        Search {
-            nodes: Vec<NodeName>,
-            ports: Vec<u32>,
-        },
-        /// Send tickle ACKs, so that the clients notice that these connections are gone.
-        Tickle {
-            connections: Vec<Ends>,
-        },
-    }
-}
+pub use super::task::{AddressRequest, Ends};
 
 record! {
     /// A report from the lookout process.
@@ -270,8 +238,8 @@ impl Groups {
 
     /// Hands the group and its siblings over if there is a taker. Until then, the address is restored here.
     fn hand_over_lost(&mut self, i: usize, address: &String) {
-        let family = siblings::family_of(&self.cluster, &self.cluster.groups[i]);
-        let held = siblings::members(&self.cluster, &family).filter(|g| g.is_wanted_here());
+        let family = families::family_of(&self.cluster, &self.cluster.groups[i]);
+        let held = families::members(&self.cluster, &family).filter(|g| g.is_wanted_here());
         let held: Vec<&Group> = held.collect();
         if candidates::successor(&self.cluster, &held, Fitness::Ready, Lag::Dependent).is_none() {
             return;

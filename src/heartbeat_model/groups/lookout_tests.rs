@@ -1,8 +1,8 @@
 //! How one node reacts to reports from its lookout process. The other node is simulated by scripted messages.
 
-use super::lease::{Found, Leased};
-use super::lookout::{AddressEvent, AddressRequest};
-use super::task::Task;
+use super::lease::Found;
+use super::lookout::AddressEvent;
+use super::task::{AddressRequest, Leased, Task};
 use super::tickle::KIND;
 use super::{GroupOrder, Groups};
 use crate::messaging::{ClusterEvent, NodeStatus};

@@ -10,7 +10,7 @@ use super::marks::{self, Marks, Switch};
 use super::moves::{Progress, Request};
 use super::peer::{Claim, ClaimState, Peer};
 use super::place::HEARD_WITHIN;
-use super::{by_name, files, split_brain};
+use super::{by_name, files, peer_file, split_brain};
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
@@ -173,7 +173,7 @@ fn pause_under_other_name<'a>(cluster: &'a Cluster, group: &'a Group) -> Option<
     let peers = cluster
         .peers
         .values()
-        .filter(|peer| files::has_other_file(cluster, peer));
+        .filter(|peer| peer_file::has_other_file(cluster, peer));
     let names = peers.flat_map(|peer| files::other_names(peer, group));
     let newest = names
         .filter_map(|key| Some((marks::since(pauses, key.as_str())?, key)))

@@ -1,16 +1,17 @@
 //! The state machine: its state, its events, and the evaluation of all groups after each event.
 
-use super::announcer::{Announced, Announcer, Say};
+use super::announcer::{Announced, Announcer};
+use super::bequest::Inheritance;
 use super::cables::Cables;
 use super::cluster::{Cluster, GroupOrder, Phase};
 use super::contact::{Contact, CutOff};
+use super::counts::Counts;
 use super::cut_off::{self, IsolationPolicy};
 use super::duplicates::Duplicates;
 use super::fencing::Fencing;
 use super::files::{self, Digests, Files};
 use super::group::Group;
 use super::hb3::{self, Event};
-use super::inheritance::{self, Inheritance};
 use super::inquiry::Inquiries;
 use super::inspection::Inspection;
 use super::lease::Leases;
@@ -22,14 +23,14 @@ use super::peer::Peer;
 use super::quorum::{QuorumState, SELF_FENCING};
 use super::replication::leads;
 use super::replication::survey::{Deferred, Surveys};
-use super::report::Counts;
 use super::resets::Resets;
+use super::say::Say;
 use super::set::Set;
 use super::shutdown::Shutdown;
 use super::strays::Strays;
 use super::task::Task;
 use super::tickle::Connections;
-use super::{carrier, conflicts, legacy, maintenance, orphans, readiness, reload, repair, siblings};
+use super::{carrier, conflicts, families, inheritance, legacy, maintenance, orphans, readiness, reload, repair};
 use crate::transitions::Transition;
 use ha_base::ids::NodeName;
 use ha_base::quorum::Holdings;
@@ -270,7 +271,7 @@ impl Groups {
             self.strays.poll_soon(&self.cluster);
         }
         self.check_addresses();
-        siblings::end_old_order(&mut self.cluster);
+        families::end_old_order(&mut self.cluster);
         self.run_due_scripts();
         if self.cluster.phase != Phase::Stopped && !self.must_catch_up() {
             marks::share(&mut self.cluster);

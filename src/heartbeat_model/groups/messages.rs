@@ -1,9 +1,8 @@
 //! The reports of other resource managers. They are the messages of heartbeat 3.0.6, with our claims added.
 
-use super::announcer::Say;
-use super::changes;
 use super::cluster::{Cluster, Phase};
 use super::common_settings::SETTINGS;
+use super::disks::DRBD;
 use super::files::{DIGEST, Files, LINES};
 use super::fitness::{self, FITNESS};
 use super::hb3::{self, Dialect};
@@ -11,10 +10,10 @@ use super::inspection::Inspection;
 use super::layout::ResourceId;
 use super::marks::MARKS;
 use super::peer::{ClaimState, Claims, Hears, read_claims};
-use super::repair;
-use super::replication::DRBD;
+use super::say::Say;
 use super::set::Set;
 use super::strays::STRAYS;
+use super::{changes, repair};
 use crate::transitions::Kind;
 use ha_base::ids::{Generation, NodeName, Seq};
 use ha_base::msg::{Message, fields};
@@ -43,15 +42,8 @@ pub(super) const UNREADY: &str = "hb_unready";
 pub(super) const UNHEARD: &str = "hb_unheard";
 /// Extension field: the nodes that the sender is waiting for. They report their groups immediately.
 pub(super) const AWAITS: &str = "hb_awaits";
-/// Extension field: the target of a standby request, in a cluster of more than two nodes.
-pub(super) const TO: &str = "hb_to";
 /// Extension field of `starting`: the sender replaces a core whose groups were moved away, and wants no failback.
 pub(super) const NO_FAILBACK: &str = "hb_no_failback";
-
-/// Formats a list of names as the value of a field.
-pub(super) fn words<'a>(names: impl Iterator<Item = &'a str>) -> String {
-    names.collect::<Vec<_>>().join(" ")
-}
 
 /// Whether this message type is exchanged between resource managers.
 pub(super) fn is_ours(kind: &str) -> bool {

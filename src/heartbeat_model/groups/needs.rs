@@ -2,11 +2,10 @@
 //! depends on. This module keeps a line from waiting here for something that is not going to come.
 
 use super::cluster::Cluster;
+use super::families;
 use super::group::{Bond, Group, Member, Provider};
-use super::moves::Moves;
-use super::placement::Candidate;
+use super::place::Candidate;
 use super::sequencer::Wait;
-use super::siblings;
 use ha_base::ids::ResourceName;
 use ha_conf::ResourceSpec;
 use ha_conf::haresources::Role;
@@ -104,11 +103,8 @@ pub(super) fn waive(cluster: &mut Cluster, keys: &[ResourceName]) {
     }
 }
 
-/// A waiver lasts while its line is on this node, and the other one is not.
-pub(super) fn end_waivers(cluster: &mut Cluster, moves: &Moves) {
-    if moves.is_under_way() || !moves.awaited().is_empty() {
-        return;
-    }
+/// A waiver lasts while its line is on this node, and the other one is not. Call this only between moves.
+pub(super) fn end_waivers(cluster: &mut Cluster) {
     for i in 0..cluster.groups.len() {
         let mut waived = std::mem::take(&mut cluster.groups[i].place.waived);
         waived.retain(|key| !cluster.groups[i].is_stopped() && !cluster.group(key).is_some_and(Group::is_running));
@@ -235,14 +231,14 @@ pub(super) fn disturbed_by_retry<'a, 'b>(
     group: &Group,
     resources: impl Iterator<Item = &'b ResourceSpec>,
 ) -> Option<&'a ResourceName> {
-    let family = siblings::family_of(cluster, group);
+    let family = families::family_of(cluster, group);
     let is_up = |resource: &ResourceSpec| {
         let mut others = cluster.groups.iter().filter(|line| line.key() != group.key());
         others.any(|line| line.uses(&resource.name))
     };
     let is_disturbed = |(line, member): &(&Group, &Member)| {
         let is_running = member.is_working() || line.is_blocked() || line.is_kept_down();
-        is_running && siblings::members(cluster, &family).any(|sibling| sibling.key() == line.key())
+        is_running && families::members(cluster, &family).any(|sibling| sibling.key() == line.key())
     };
     let down = resources.filter(|resource| !is_up(resource));
     let (_, member) = users(cluster, group, down).find(is_disturbed)?;

@@ -1,11 +1,11 @@
 //! This node's view of a peer's groups.
 
-use super::files::PeerFile;
+use super::disks::PeerDisks;
 use super::fitness::Fitness;
 use super::hb3::{Ability, Dialect};
 use super::inspection::Inspection;
 use super::layout::ResourceId;
-use super::replication::PeerDisks;
+use super::peer_file::PeerFile;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::sorted::{Map, Set};
 use ha_base::time::{Instant, Wall};

@@ -2,9 +2,8 @@
 //! which node keeps it when two have it.
 
 use super::clock::Clock;
+use super::disks::Lag;
 use super::peer::{Claim, ClaimState};
-use super::placement::Candidate;
-use super::replication::Lag;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::time::{Duration, Instant};
 
@@ -26,6 +25,16 @@ pub enum NextOwner {
     WithSiblings,
     /// This node, unless another one has taken the group over.
     ThisNode,
+}
+
+/// The node that is to start an unowned group.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub enum Candidate {
+    Node(NodeName),
+    /// A sibling is between two nodes.
+    Undecided,
+    #[default]
+    None,
 }
 
 /// What this node knows about the location of a group. The group's scripts do not depend on it.

@@ -6,25 +6,17 @@
 //! version 0.3.0 does, every line counts as a family.
 
 use super::cluster::Cluster;
-use super::common_settings;
-use super::files::{self, Files, has_other_file, has_regrouped};
+use super::files::{self, Files, has_regrouped};
 use super::fitness::Fitness;
 use super::group::Group;
 use super::hb3::{self, Ability};
 use super::peer::{Claim, ClaimState, Peer};
-use super::{place, readiness, replication, siblings};
+use super::peer_file::has_other_file;
+use super::place::{self, Candidate};
+use super::{common_settings, families, readiness, replication};
 use ha_base::ids::NodeName;
 use ha_base::sorted;
 use ha_base::time::Instant;
-
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub enum Candidate {
-    Node(NodeName),
-    /// A sibling is between two nodes.
-    Undecided,
-    #[default]
-    None,
-}
 
 /// How much the other lines may rely on this one. If a family is running apart, its unowned lines join the highest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -114,7 +106,7 @@ pub(super) fn decide(cluster: &mut Cluster, files: &Files) {
 /// The lines of a family that these peers have too.
 fn common_lines<'a>(cluster: &'a Cluster, files: &Files, family: &'a [usize], peers: &[&Peer]) -> Vec<&'a Group> {
     let is_common = |line: &&Group| peers.iter().all(|peer| files.is_line_on(peer, line));
-    let mut lines: Vec<&Group> = siblings::members(cluster, family).filter(is_common).collect();
+    let mut lines: Vec<&Group> = families::members(cluster, family).filter(is_common).collect();
     if !peers.is_empty() {
         // The other files may have them in another order.
         sorted::sort_by_key(&mut lines, |line| line.key().clone());

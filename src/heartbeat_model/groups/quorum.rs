@@ -3,8 +3,8 @@
 
 use super::cluster::{Cluster, Phase};
 use super::files::Files;
-use super::gate::Obstacle;
 use super::group::Group;
+use super::obstacle::Obstacle;
 use super::peer::Peer;
 use super::replication::fencing;
 use super::resets::Resets;
@@ -151,7 +151,7 @@ fn self_fence(cluster: &mut Cluster) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::groups::gate::Permit;
+    use crate::groups::obstacle::Permit;
     use crate::groups::tests::fixtures::*;
     use ha_base::quorum::{PeerStanding, Standing};
 

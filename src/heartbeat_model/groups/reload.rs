@@ -4,15 +4,16 @@
 //! another group is stopped with its old group and started with the new one. [`super::files`] says when that is safe.
 
 use super::cluster::Cluster;
-use super::files::{Digests, Files, has_other_file};
-use super::gate::{Obstacle, Permit};
+use super::files::{Digests, Files};
 use super::group::{Group, is_service};
 use super::layout::ResourceId;
 use super::moves::Moves;
+use super::obstacle::{Obstacle, Permit};
+use super::peer_file::has_other_file;
 use super::place::{HEARD_WITHIN, NextOwner};
 use super::readiness::{self, Cause};
 use super::sequencer::Wait;
-use super::{needs, siblings};
+use super::{families, needs};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted::Set;
 use ha_base::status::Notice;
@@ -77,8 +78,8 @@ fn keeps_failures(cluster: &Cluster, group: &Group) -> bool {
         return true;
     }
     let is_down = group.has_failed() && group.place.unserved.is_some();
-    let family = siblings::family_of(cluster, group);
-    is_down && !group.edited && siblings::members(cluster, &family).any(|line| line.place.unserved.is_none())
+    let family = families::family_of(cluster, group);
+    is_down && !group.edited && families::members(cluster, &family).any(|line| line.place.unserved.is_none())
 }
 
 /// A line whose first resource is edited becomes a new group, but stays where it is. This is such a line before the edit.

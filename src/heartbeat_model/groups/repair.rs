@@ -11,12 +11,12 @@
 use super::cluster::{Cluster, Phase};
 use super::failures::Failures;
 use super::fencing::Fencing;
-use super::gate::Obstacle;
 use super::group::Group;
 use super::hb3::Ability;
 use super::health::{CONFIRMS, Trouble};
 use super::losses::Losses;
 use super::moves::Moves;
+use super::obstacle::Obstacle;
 use super::resets::Resets;
 use super::{failover, needs};
 use crate::transitions::Kind;
@@ -26,13 +26,14 @@ use ha_base::problem::{Condition, IN_STATE};
 use ha_base::time::Duration;
 use ha_conf::Repair;
 
+pub use super::health::GROUP;
+
 /// A message from hb_monitor or `hb_msg`: `group` does not work, for the reason in `info`.
 pub const REPAIR: &str = "hb_repair";
 /// A message that clears the failures of `group`, or of all groups, on this node.
 pub const CLEAR: &str = "hb_clear";
 /// A field of that message: the sender owns the group, and cannot serve it.
 const RETRY: &str = "hb_retry";
-pub const GROUP: &str = "group";
 /// The field that names the first resource to restart. By default, only the last resource is restarted.
 pub const FROM: &str = "from";
 /// A field that says that the check has passed earlier, so it is not the test of a resource that has never run.

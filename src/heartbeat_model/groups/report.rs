@@ -1,30 +1,17 @@
 //! The groups' part of the status.
 
 use super::cluster::Cluster;
-use super::gate::{self, Intent, Obstacle};
+use super::disks::Lag;
+use super::gate::{self, Intent};
 use super::group::Group;
 use super::manager::Groups;
+use super::obstacle::Obstacle;
 use super::peer::{Claim, ClaimState};
-use super::replication::{self, Lag, lag};
+use super::replication::{self, lag};
 use super::{by_name, holdings, maintenance, marks, reload, repair, siblings, split_brain};
 use ha_base::ids::NodeName;
 use ha_base::status::{self, Failure, GroupState, Notice, millis};
 use ha_base::time::{Instant, Now};
-
-/// Counters of group events on this node.
-#[derive(Debug, Default)]
-pub(super) struct Counts {
-    pub(super) acquisitions: u64,
-    pub(super) takeovers: u64,
-    pub(super) releases: u64,
-    pub(super) failures: u64,
-    pub(super) restarts: u64,
-    pub(super) addresses_lost: u64,
-    pub(super) addresses_restored: u64,
-    pub(super) foreign_announcements: u64,
-    /// Groups that were taken over although another host answered.
-    pub(super) answered_takeovers: u64,
-}
 
 /// The word for `cl_status rscstatus`.
 pub fn hold_word(groups: &Groups) -> &'static str {

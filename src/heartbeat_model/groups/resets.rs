@@ -4,7 +4,7 @@
 use super::cluster::Cluster;
 use super::group::{Group, is_service};
 use super::replication::lag;
-use super::{candidates, files, siblings};
+use super::{candidates, families, files};
 use ha_base::ids::ResourceName;
 use ha_base::status::Notice;
 use ha_base::time::Duration;
@@ -34,8 +34,8 @@ fn is_hung(cluster: &Cluster, group: &Group, stop_within: Duration) -> bool {
         return false;
     };
     // The later lines are stopped first, and may use the same disk.
-    let family = siblings::family_of(cluster, group);
-    let troubles = || siblings::members(cluster, &family).filter_map(|line| line.trouble.as_ref());
+    let family = families::family_of(cluster, group);
+    let troubles = || families::members(cluster, &family).filter_map(|line| line.trouble.as_ref());
     let least = if troubles().any(|trouble| trouble.has_timed_out) {
         STOP_AFTER_TIMEOUT
     } else if group.stop_times.has_self_fenced || troubles().next().is_some() {
@@ -54,7 +54,7 @@ pub(super) fn slow_releases(cluster: &Cluster) -> Vec<Notice> {
         return notices;
     };
     for family in &cluster.families {
-        let lines = || siblings::members(cluster, family).filter(|line| line.resources().any(is_service));
+        let lines = || families::members(cluster, family).filter(|line| line.resources().any(is_service));
         let took: Duration = lines().map(|line| line.stop_times.last_release).sum();
         if took > stop_within
             && let Some(slowest) = lines().max_by_key(|line| line.stop_times.last_release)

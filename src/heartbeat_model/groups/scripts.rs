@@ -1,6 +1,6 @@
 //! The scripts that the groups have ordered, and the description of their results.
 
-use super::strays::Step;
+use super::stray_step::Step;
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Now};
 use ha_base::{secret, text};

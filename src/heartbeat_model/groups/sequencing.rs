@@ -1,10 +1,10 @@
 //! Describes the groups to the [`super::sequencer`], carries out its decisions, and passes on the results of the scripts.
 
 use super::cluster::Phase;
-use super::gate::{self, Intent, Obstacle};
+use super::gate::{self, Intent};
 use super::group::{Circumstances, Group, Script};
-use super::inquiry::Probe;
 use super::manager::Groups;
+use super::obstacle::{Obstacle, Probe};
 use super::replication::survey::Deferred;
 use super::scripts::was_kept_from_running;
 use super::sequencer::{self, Action, Decisions, Line, Step};

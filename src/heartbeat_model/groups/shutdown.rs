@@ -1,12 +1,12 @@
 //! A clean shutdown: release all groups, send `shutdone`, and stay briefly for the peers that need a retransmission.
 
-use super::announcer::Say;
 use super::batched_release::BatchedRelease;
 use super::cluster::{Cluster, GroupOrder, Phase};
 use super::group::Group;
 use super::hb3::{self, Ability, Event};
 use super::moves::Moves;
 use super::replication::lag;
+use super::say::Say;
 use super::set::Set;
 use super::strays::Strays;
 use ha_base::msg::Message;

@@ -3,11 +3,12 @@
 
 use super::cluster::Cluster;
 use super::contact::CutOff;
-use super::gate::{self, Intent, Obstacle, Permit};
+use super::gate::{self, Intent};
 use super::group::{Done, Group};
 use super::hb3::Ability;
 use super::manager::Groups;
 use super::moves::Moves;
+use super::obstacle::{Obstacle, Permit};
 use super::orphans::{LEFT_RUNNING, why_orphan};
 use super::{ended, failover, maintenance, needs, placement, reload, repair, siblings};
 
@@ -65,7 +66,9 @@ impl Groups {
             self.inquiries.forget();
         }
         failover::follow_failures(&mut self.cluster, &self.fencing, &self.moves);
-        needs::end_waivers(&mut self.cluster, &self.moves);
+        if !self.moves.is_under_way() && self.moves.awaited().is_empty() {
+            needs::end_waivers(&mut self.cluster);
+        }
         needs::note_failures(&mut self.cluster);
         placement::decide(&mut self.cluster, &self.files);
         for i in 0..self.cluster.groups.len() {

@@ -7,12 +7,13 @@
 //! The scripts run one at a time, in the reverse order of haresources. A group that comes to this node waits for its script.
 
 use super::cluster::Cluster;
+use super::families;
 use super::files::Files;
 use super::group::{Circumstances, Group, is_address_script, is_service};
 use super::layout::ResourceId;
-use super::messages::words;
+use super::say::words;
 use super::scripts::how;
-use super::siblings;
+use super::stray_step::{Action, Step};
 use ha_base::ids::{JobId, NodeName, ResourceName};
 use ha_base::msg::Message;
 use ha_base::problem::EVENT;
@@ -21,7 +22,7 @@ use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
 use ha_conf::monitors::Monitors;
 use ha_conf::{CheckKind, ResourceSpec};
-use ha_scripts::job::{Exit, Outcome, Verb};
+use ha_scripts::job::{Exit, Outcome};
 use ha_scripts::status::{has_reliable_status, says_stopped, shows_a_copy};
 
 /// Extension field: the [`ResourceId`]s of the sender's strays.
@@ -48,38 +49,6 @@ pub fn checked_scripts(monitors: &Monitors) -> String {
         }
     }
     ids.join(" ")
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Action {
-    Poll,
-    Stop,
-    /// `status` after a failed stop.
-    Verify,
-}
-
-#[derive(Clone, Debug)]
-pub struct Step {
-    pub group: ResourceName,
-    pub resource: ResourceSpec,
-    action: Action,
-}
-
-impl Step {
-    pub fn new(group: &Group, resource: &ResourceSpec, action: Action) -> Self {
-        Self {
-            group: group.key().clone(),
-            resource: resource.clone(),
-            action,
-        }
-    }
-
-    pub fn verb(&self) -> Verb {
-        match self.action {
-            Action::Poll | Action::Verify => Verb::Status,
-            Action::Stop => Verb::Stop,
-        }
-    }
 }
 
 #[derive(Debug, Default)]
@@ -126,7 +95,7 @@ impl Strays {
             for group in &cluster.groups {
                 for resource in group.resources() {
                     if self.is_polled(resource) && !files.is_added(resource) {
-                        self.steps.push(Step::new(group, resource, Action::Poll));
+                        self.steps.push(Step::new(group.key(), resource, Action::Poll));
                     }
                 }
             }
@@ -155,7 +124,7 @@ impl Strays {
             }
             for resource in group.resources() {
                 if covered.insert(ResourceId::of(resource)) {
-                    self.steps.push(Step::new(group, resource, Action::Stop));
+                    self.steps.push(Step::new(group.key(), resource, Action::Stop));
                 }
             }
         }
@@ -245,8 +214,8 @@ impl Strays {
         let Some(group) = cluster.group(&stuck.group) else {
             return;
         };
-        let family = siblings::family_of(cluster, group);
-        let keys: Set<&ResourceName> = siblings::members(cluster, &family).map(Group::key).collect();
+        let family = families::family_of(cluster, group);
+        let keys: Set<&ResourceName> = families::members(cluster, &family).map(Group::key).collect();
         self.steps
             .retain(|step| step.action == Action::Poll || !keys.contains(&step.group));
     }
@@ -330,12 +299,12 @@ fn stops_for(cluster: &Cluster, stray: &Step) -> Vec<Step> {
     if cluster.standing.is_none() || group.is_paused {
         return Vec::new();
     }
-    let mut stops = vec![Step::new(group, &stray.resource, Action::Stop)];
+    let mut stops = vec![Step::new(group.key(), &stray.resource, Action::Stop)];
     if !is_service(&stray.resource) {
         return stops;
     }
-    let family = siblings::family_of(cluster, group);
-    let lines = siblings::members(cluster, &family).skip_while(|line| line.key() != group.key());
+    let family = families::family_of(cluster, group);
+    let lines = families::members(cluster, &family).skip_while(|line| line.key() != group.key());
     let resources = lines.flat_map(|line| line.resources().map(move |resource| (line, resource)));
     let followers = resources
         .skip_while(|(_, resource)| **resource != stray.resource)
@@ -344,7 +313,7 @@ fn stops_for(cluster: &Cluster, stray: &Step) -> Vec<Step> {
         if line.is_paused || !line.is_stopped() {
             return Vec::new();
         }
-        stops.push(Step::new(line, resource, Action::Stop));
+        stops.push(Step::new(line.key(), resource, Action::Stop));
     }
     stops
 }
@@ -353,6 +322,7 @@ fn stops_for(cluster: &Cluster, stray: &Step) -> Vec<Step> {
 mod tests {
     use super::*;
     use crate::groups::tests::fixtures::*;
+    use ha_scripts::job::Verb;
 
     #[test]
     fn a_stray_is_reported_from_a_running_status_until_a_stopped_one() {

@@ -1,14 +1,13 @@
 //! The tasks that groups delegate. The same type is used here, in the master process that runs them, and in the
 //! simulator.
 
-use super::inheritance::Inheritance;
-use super::lease::Leased;
-use super::lookout::AddressRequest;
-use ha_base::ids::JobId;
+use super::bequest::Inheritance;
+use ha_base::ids::{JobId, NodeName};
 use ha_base::record;
 use ha_base::time::{Duration, Instant};
 use ha_scripts::job::{Command, FenceCommand};
-use std::net::IpAddr;
+use std::fmt;
+use std::net::{IpAddr, SocketAddr};
 
 record! {
     /// Work for the master process.
@@ -32,5 +31,65 @@ record! {
         Drop { addresses: Vec<String> },
         /// A request for the lookout process.
         Lookout { ask: AddressRequest },
+    }
+}
+
+record! {
+    /// An address in a renewal.
+    #[derive(PartialOrd, Ord)]
+    pub enum Leased {
+        /// A group's address, as written in haresources.
+        Group { address: String },
+        /// An address that a client program has added. It gets a lease if it has none.
+        Client { ip: IpAddr },
+    }
+}
+
+impl Leased {
+    pub fn group(address: &str) -> Self {
+        let address = address.to_owned();
+        Self::Group { address }
+    }
+}
+
+impl fmt::Display for Leased {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Group { address } => address.fmt(f),
+            Self::Client { ip } => ip.fmt(f),
+        }
+    }
+}
+
+/// The two endpoints of a TCP connection, ours first.
+pub type Ends = (SocketAddr, SocketAddr);
+
+record! {
+    /// A request to the lookout process. Addresses are written as in haresources.
+    pub enum AddressRequest {
+        /// Watch these addresses. `held` are on this node, and `all` are in haresources. With `connections`, also report
+        /// the connections to the held addresses.
+        Watch {
+            held: Vec<String>,
+            all: Vec<String>,
+            connections: bool,
+        },
+        /// Probe whether another host answers for these addresses. The reply is an `AddressEvent::Answered`.
+        Whether {
+            number: u64,
+            addresses: Vec<String>,
+        },
+        Announce {
+            addresses: Vec<String>,
+        },
+        /// Log it when one of these nodes sends to a UDP port that is not among `ports`.
+        Search {
+            nodes: Vec<NodeName>,
+            ports: Vec<u32>,
+        },
+        /// Send tickle ACKs, so that the clients notice that these connections are gone.
+        Tickle {
+            connections: Vec<Ends>,
+        },
     }
 }

@@ -11,8 +11,7 @@
 use super::cluster::{Cluster, GroupOrder};
 use super::group::Group;
 use super::hb3::Ability;
-use super::lookout::{AddressRequest, Ends};
-use super::task::Task;
+use super::task::{AddressRequest, Ends, Task};
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
 use ha_base::sorted::Map;

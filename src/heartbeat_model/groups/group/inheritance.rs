@@ -2,8 +2,8 @@
 
 use super::members::Members;
 use super::{Cause, Group, ScriptQueue, State, Task};
+use crate::groups::bequest::{self, FailedGroup, HeldGroup};
 use crate::groups::failures::Failures;
-use crate::groups::inheritance::{self, FailedGroup, HeldGroup};
 use ha_base::time::Now;
 use ha_conf::GroupSpec;
 
@@ -30,15 +30,15 @@ impl Group {
             Some((resource.clone(), why.clone()))
         });
         match held.goal {
-            inheritance::Goal::Run => self.adopt(scripts, "it was running here before heartbeat restarted"),
-            inheritance::Goal::Shrink { kept } if (1..self.resources().count()).contains(&kept) => {
+            bequest::Goal::Run => self.adopt(scripts, "it was running here before heartbeat restarted"),
+            bequest::Goal::Shrink { kept } if (1..self.resources().count()).contains(&kept) => {
                 self.last = "acquired: it was running here before heartbeat restarted".to_owned();
                 self.shrink(scripts, |at| at >= kept);
             }
-            inheritance::Goal::Shrink { .. } | inheritance::Goal::Stop => {
+            bequest::Goal::Shrink { .. } | bequest::Goal::Stop => {
                 self.release(scripts, "it was being released before heartbeat restarted")
             }
-            inheritance::Goal::Undecided => {}
+            bequest::Goal::Undecided => {}
         }
     }
 
@@ -49,15 +49,15 @@ impl Group {
         let mut resources: Vec<_> = self.resources().map(|r| r.name.clone()).collect();
         let is_for_reload = |task| matches!(task, Task::Stop | Task::Restart(Cause::Replacement));
         let goal = match &self.state {
-            State::Leftover => inheritance::Goal::Undecided,
-            _ if !self.is_wanted_here() => inheritance::Goal::Stop,
+            State::Leftover => bequest::Goal::Undecided,
+            _ if !self.is_wanted_here() => bequest::Goal::Stop,
             State::Running if self.members.has_task(is_for_reload) => {
                 let lists = self.members.by_fate();
                 let kept = lists[0].len();
                 resources = lists.concat();
-                inheritance::Goal::Shrink { kept }
+                bequest::Goal::Shrink { kept }
             }
-            _ => inheritance::Goal::Run,
+            _ => bequest::Goal::Run,
         };
         Some(HeldGroup {
             resources,

@@ -53,6 +53,10 @@ impl Group {
         members.any(|member| member.spec == *resource && member.seen_at().is_some() && member.is_settled())
     }
 
+    pub fn drbd_resources(&self) -> impl Iterator<Item = &str> {
+        self.spec.resources.iter().filter_map(ResourceSpec::drbd_resource)
+    }
+
     /// Whether some of the line's storage is down here after a fault.
     pub fn lacks_storage(&self) -> bool {
         self.members.lacks_storage()

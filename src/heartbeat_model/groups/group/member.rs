@@ -7,7 +7,7 @@ use ha_conf::haresources::Role;
 use ha_scripts::job::Verb;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Actual {
+pub enum Actual {
     /// This node has not begun to start it, or has stopped it.
     Down,
     /// It may have been started, but has not been seen running.
@@ -80,7 +80,7 @@ pub enum Script {
 
 /// Why a resource of a held line may be down, although no script is due for it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Fault {
+pub enum Fault {
     StartFailed,
     /// It follows such a resource, the administrator has stopped it, or its line is blocked.
     LeftDown,
@@ -106,20 +106,20 @@ pub enum Finding {
 pub struct Member {
     pub spec: ResourceSpec,
     pub role: Role,
-    pub(super) actual: Actual,
+    pub actual: Actual,
     pub task: Option<Task>,
     pub script: Option<Script>,
-    pub(super) fault: Option<Fault>,
+    pub fault: Option<Fault>,
     /// False if it is new, or if a reload has failed to start or to stop it.
-    pub(super) is_added: bool,
+    pub is_added: bool,
     /// It may be running although this node has not started it, and no `status` has shown whether it is.
     pub needs_probe: bool,
     /// When a script last found it running.
-    pub(super) seen_at: Instant,
+    pub seen_at: Instant,
 }
 
 impl Member {
-    pub(super) fn new(spec: &ResourceSpec, actual: Actual) -> Self {
+    pub fn new(spec: &ResourceSpec, actual: Actual) -> Self {
         Self {
             spec: spec.clone(),
             role: Role::of(spec),
@@ -177,11 +177,11 @@ impl Member {
     }
 
     /// False while it is down and waits for its addition. Only the reload may start it.
-    pub(super) fn is_managed(&self) -> bool {
+    pub fn is_managed(&self) -> bool {
         self.may_be_up() || self.is_added
     }
 
-    pub(super) fn is_in_service(&self) -> bool {
+    pub fn is_in_service(&self) -> bool {
         self.may_be_up() && self.is_added && self.fault.is_none()
     }
 
@@ -190,7 +190,7 @@ impl Member {
         self.may_be_up() && self.script != Some(Script::Stop)
     }
 
-    pub(super) fn past(&self) -> Past {
+    pub fn past(&self) -> Past {
         match self.actual {
             Actual::NotInstalled(complaint) => Past::NotInstalled(complaint),
             Actual::Unknown | Actual::Up => Past::HasRun,
@@ -200,7 +200,7 @@ impl Member {
     }
 
     /// From a check or a start on, the resource has to be stopped with its line.
-    pub(super) fn begin(&mut self, script: Script) {
+    pub fn begin(&mut self, script: Script) {
         self.script = Some(script);
         if !self.may_be_up() && script != Script::Probe {
             self.actual = Actual::Tried;
@@ -208,7 +208,7 @@ impl Member {
     }
 
     /// Plans a stop for a resource that this one depends on. Unless it was down anyway, it is started again afterwards.
-    pub(super) fn interrupt(&mut self, cause: Option<Cause>) {
+    pub fn interrupt(&mut self, cause: Option<Cause>) {
         self.needs_probe = false;
         if !self.task.is_some_and(Task::stops) {
             self.task = match cause {
@@ -219,7 +219,7 @@ impl Member {
     }
 
     /// Notes whether a `status` or `start` has reported a program that is not installed.
-    pub(super) fn note_complaint(&mut self, verb: Verb, complaint: Option<Complaint>) {
+    pub fn note_complaint(&mut self, verb: Verb, complaint: Option<Complaint>) {
         self.actual = match (self.actual, complaint) {
             (Actual::Tried, Some(first)) if verb == Verb::Status => Actual::NotInstalled(first),
             (Actual::NotInstalled(first), _) if complaint != Some(first) => Actual::Tried,
@@ -229,7 +229,7 @@ impl Member {
 
     /// Without its storage, a stopped service often gives no clear answer, and fails to stop. So an unclear answer counts as
     /// running only if the service has been running, or if `status` has succeeded, which LSB defines as running.
-    pub(super) fn end_probe(&mut self, finding: Finding, has_succeeded: bool) {
+    pub fn end_probe(&mut self, finding: Finding, has_succeeded: bool) {
         self.script = None;
         self.needs_probe = false;
         if finding == Finding::Running {
@@ -245,7 +245,7 @@ impl Member {
     }
 
     /// Takes the task one step further.
-    pub(super) fn note(&mut self, finding: Finding, now: Instant) {
+    pub fn note(&mut self, finding: Finding, now: Instant) {
         let task = self.task.take();
         let cause = task.and_then(Task::cause);
         self.script = None;

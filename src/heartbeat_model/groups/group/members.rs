@@ -3,7 +3,7 @@
 //! decides when, and what has to happen first.
 
 use super::member::{Actual, Cause, Fault, Member, Script, Task};
-use super::{is_address_script, leased_address};
+use crate::groups::kinds::{announces, is_address_script, leased_address};
 use ha_base::ids::ResourceName;
 use ha_base::time::Instant;
 use ha_conf::ResourceSpec;
@@ -37,7 +37,7 @@ impl Members {
         &self.all
     }
 
-    pub(super) fn at(&mut self, at: usize) -> &mut Member {
+    pub fn at(&mut self, at: usize) -> &mut Member {
         &mut self.all[at]
     }
 
@@ -152,7 +152,7 @@ impl Members {
     /// Plans another `start` for the resources that announce an address, and a check for the others.
     pub fn reclaim(&mut self) {
         for member in self.all.iter_mut().filter(|member| member.is_in_service()) {
-            member.task = Some(if super::announces(&member.spec) {
+            member.task = Some(if announces(&member.spec) {
                 Task::Start(Cause::Reclaim)
             } else {
                 Task::Check(Cause::Reclaim)

@@ -3,8 +3,8 @@
 use super::job::Job;
 use super::member::{Actual, Cause, Fault, Finding, Member, Script, Task};
 use super::members::Members;
-use super::stopping::{Complaint, Stop};
-use super::{AddressLease, Done, DueCheck, Group, Permit, ScriptQueue, State, starting, stopping};
+use super::stopping::{self, Complaint, Stop};
+use super::{AddressLease, Done, DueCheck, Group, Permit, ScriptQueue, State, starting};
 use crate::groups::clock::Clock;
 use crate::groups::sequencer::{Action, Step};
 use ha_base::ids::{JobId, ResourceName};

@@ -1,7 +1,7 @@
 //! What the result of a `status` or `start` script means. That depends on why the resource is being started.
 
-use super::announces;
 use super::member::{Cause, Finding};
+use crate::groups::kinds::announces;
 use crate::groups::scripts::{how, was_kept_from_running};
 use ha_conf::ResourceSpec;
 use ha_scripts::job::{Exit, Outcome, Verb};

@@ -1,7 +1,7 @@
 use super::*;
 use crate::groups::clock::Clock;
 use crate::groups::peer::ClaimState;
-use crate::groups::strays::{Action, Step};
+use crate::groups::stray_step::{Action, Step};
 use crate::groups::tests::fixtures::advance;
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Now};
@@ -120,7 +120,7 @@ fn no_script_begins_until_a_cancelled_stray_check_has_ended() {
     for (row, (needs_grants, meanwhile, want)) in table.into_iter().enumerate() {
         let (mut g, mut b) = (group(&["ip", "web"]), scripts());
         let job = JobId(99);
-        b.stray_script = Some((job, Step::new(&g, &g.spec.resources[1], Action::Poll)));
+        b.stray_script = Some((job, Step::new(g.key(), &g.spec.resources[1], Action::Poll)));
         b.needs_grants = needs_grants;
         g.acquire(Permit::unchecked(), &mut b, "test");
         meanwhile(&mut g, &mut b);

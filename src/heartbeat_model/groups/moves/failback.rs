@@ -4,14 +4,16 @@
 use super::giving::is_blocked_for;
 use super::{Move, Request, refusal};
 use crate::groups::cluster::Cluster;
+use crate::groups::disks::Lag;
 use crate::groups::fencing::Fencing;
-use crate::groups::files::{has_other_file, keeps_away};
+use crate::groups::files::keeps_away;
 use crate::groups::group::Group;
 use crate::groups::hb3::{self, Ability};
 use crate::groups::peer::{Hears, Peer};
-use crate::groups::replication::{Lag, lag};
+use crate::groups::peer_file::has_other_file;
+use crate::groups::replication::lag;
 use crate::groups::set::Set;
-use crate::groups::siblings;
+use crate::groups::{families, siblings};
 use ha_conf::AutoFailback;
 
 /// Whether a line that would fail back to the peer has another form in its file.
@@ -40,7 +42,7 @@ pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
         {
             return None;
         }
-        let mut lists = siblings::together(cluster, |g| g.spec.node == to && g.is_wanted_here() && !g.removed);
+        let mut lists = families::together(cluster, |g| g.spec.node == to && g.is_wanted_here() && !g.removed);
         lists.retain(|groups| {
             !siblings::is_stuck(cluster, groups[0]) && !groups.iter().any(|g| g.is_paused || peer.failed(g.key()))
         });
@@ -60,8 +62,8 @@ pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
 
 /// Whether every line of the group's family is either running or down. A failback would leave any other behind.
 fn is_at_rest(cluster: &Cluster, group: &Group) -> bool {
-    let family = siblings::family_of(cluster, group);
-    siblings::members(cluster, &family).all(|line| {
+    let family = families::family_of(cluster, group);
+    families::members(cluster, &family).all(|line| {
         let is_changing = |peer: &Peer| peer.holds_or_gives(line.key()) && !peer.runs(line);
         !line.is_releasing() && line.place.moving.is_none() && !cluster.peers.values().any(is_changing)
     })
@@ -86,7 +88,7 @@ pub fn to_this_node(cluster: &mut Cluster, fencing: &Fencing) -> Option<Request>
     };
     let wants_failback = |g: &Group| g.place.wants_failback && !g.place.joins_siblings;
     let mut lists = match cluster.groups.iter().any(wants_failback) {
-        true => siblings::together(cluster, is_away),
+        true => families::together(cluster, is_away),
         false => return None,
     };
     lists.retain(|groups| is_at_rest(cluster, groups[0]) && !groups.iter().any(|g| g.place.sent_away));

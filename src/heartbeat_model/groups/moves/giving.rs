@@ -1,15 +1,16 @@
 //! The giver's side of a planned move. It sends `me`, releases the groups after `other`, and sends `done`.
 
-use super::{MOVE_WITHIN, Move, Progress, Request, covering_set, names};
-use crate::groups::announcer::Say;
+use super::{MOVE_WITHIN, Move, Progress, Request, covering_set};
 use crate::groups::batched_release::BatchedRelease;
 use crate::groups::cluster::Cluster;
+use crate::groups::disks::Lag;
 use crate::groups::group::Group;
 use crate::groups::hb3::{self, Ability};
 use crate::groups::peer::ClaimState;
-use crate::groups::replication::{Lag, lag};
+use crate::groups::replication::lag;
+use crate::groups::say::{Say, names};
 use crate::groups::set::Set;
-use crate::groups::{candidates, siblings};
+use crate::groups::{candidates, families};
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted;
@@ -67,7 +68,7 @@ fn keys_in_order(lists: &[&Vec<&Group>]) -> Vec<ResourceName> {
 /// Adds the siblings that this node has acquired since the move was planned.
 fn add_siblings(cluster: &Cluster, keys: &mut Vec<ResourceName>) {
     let known: sorted::Set<ResourceName> = keys.iter().cloned().collect();
-    for lines in siblings::together(cluster, Group::is_wanted_here) {
+    for lines in families::together(cluster, Group::is_wanted_here) {
         if lines.iter().any(|line| known.contains(line.key())) {
             keys.extend(
                 lines
@@ -110,7 +111,7 @@ impl Giving {
         let must_be_told = |g: &Group| chosen.is_some_and(|p| !p.can(Ability::ReadClaims) && !p.holds(g.key()));
         let is_given = |g: &Group| !g.is_stopped() || (g.has_failed() && must_be_told(g));
         let keys: sorted::Set<ResourceName> = keys.into_iter().collect();
-        let lists = siblings::together(cluster, |g| keys.contains(g.key()) && is_given(g));
+        let lists = families::together(cluster, |g| keys.contains(g.key()) && is_given(g));
         let taker_of = |groups: &Vec<&Group>| {
             let is_current = |peer| {
                 groups

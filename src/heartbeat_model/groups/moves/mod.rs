@@ -14,18 +14,17 @@ mod taking;
 #[cfg(test)]
 mod tests;
 
-use super::announcer::Say;
+use super::bequest::{OpenMove, Stage};
 use super::by_name::{GROUPS, selects};
 use super::cluster::{Cluster, Phase};
+use super::disks::Lag;
 use super::fencing::Fencing;
 use super::fitness::Fitness;
 use super::group::Group;
 use super::hb3::{self, Ability, Event};
-use super::inheritance::{OpenMove, Stage};
-use super::messages::TO;
 use super::needs;
 use super::peer::Peer;
-use super::replication::{Lag, leads};
+use super::say::{Say, TO};
 use super::set::Set;
 use giving::Giving;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
@@ -185,7 +184,7 @@ impl Moves {
     /// Handles `hb_takeover`.
     pub fn takeover(&mut self, cluster: &mut Cluster, fencing: &Fencing, request: Request) {
         // Legacy mode has no moves, but needs a way to do without a node that has newer data.
-        if cluster.mode == AutoFailback::Legacy && leads::seize(cluster, &request) {
+        if cluster.mode == AutoFailback::Legacy && request.seize_older_data(cluster) {
             return request.report(cluster, Progress::Done, "starting with the older data", None, None);
         }
         if let Some(why) = refusal(cluster, fencing) {
@@ -488,15 +487,4 @@ fn covering_set(cluster: &Cluster, keys: &[ResourceName]) -> Set {
     let groups = keys.iter().filter_map(|key| cluster.group(key));
     let sets = groups.map(|g| if cluster.is_local(g) { Set::LOCAL } else { Set::FOREIGN });
     sets.fold(Set::NONE, Set::with)
-}
-
-/// Formats group names for the log.
-pub(super) fn names<'a>(keys: impl IntoIterator<Item = &'a ResourceName>) -> String {
-    const MOST: usize = 20;
-    let mut keys = keys.into_iter().map(ResourceName::as_str);
-    let first = keys.by_ref().take(MOST).collect::<Vec<_>>().join(", ");
-    match keys.count() {
-        0 => first,
-        more => format!("{first} and {more} more"),
-    }
 }

@@ -3,11 +3,12 @@
 use super::restarts::all_restarts;
 use crate::groups::by_name::RESTARTS;
 use crate::groups::cluster::{Cluster, GroupOrder, Phase};
+use crate::groups::disks::Lag;
 use crate::groups::fencing::Fencing;
 use crate::groups::fitness::Fitness;
-use crate::groups::gate::Obstacle;
 use crate::groups::group::Group;
-use crate::groups::replication::{self, Lag, lag};
+use crate::groups::obstacle::Obstacle;
+use crate::groups::replication::{self, lag, leads};
 use crate::groups::set::Set;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::request::field;
@@ -121,6 +122,16 @@ impl Request {
             Fitness::Barred => Some(unready.why().to_owned()),
             here => (here > worst).then(|| format!("{}; use --force to move it anyway", unready.why())),
         }
+    }
+
+    /// Returns true if older data was the obstacle for a group, and the request accepts that.
+    pub fn seize_older_data(&self, cluster: &mut Cluster) -> bool {
+        let is_forced = |cluster: &Cluster, group: &Group| {
+            self.accepted_lag == Lag::Older
+                && self.selects(&cluster.me, group)
+                && self.objection(cluster, group).is_none()
+        };
+        leads::seize(cluster, is_forced)
     }
 
     fn objection_to_disk(&self, cluster: &Cluster, group: &Group) -> Option<String> {

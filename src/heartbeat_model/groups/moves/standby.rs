@@ -2,16 +2,16 @@
 
 use super::{Move, Request};
 use crate::groups::cluster::Cluster;
+use crate::groups::disks::Lag;
 use crate::groups::fitness::Fitness;
-use crate::groups::replication::Lag;
 use crate::groups::set::Set;
-use crate::groups::{candidates, siblings};
+use crate::groups::{candidates, families, siblings};
 
 pub fn next(cluster: &Cluster) -> Option<Move> {
     if !cluster.is_in_standby {
         return None;
     }
-    let mut lists = siblings::together(cluster, |g| g.is_wanted_here() && !g.removed);
+    let mut lists = families::together(cluster, |g| g.is_wanted_here() && !g.removed);
     lists.retain(|groups| {
         let taker = candidates::successor(cluster, groups, Fitness::Ready, Lag::None);
         !siblings::is_stuck(cluster, groups[0])

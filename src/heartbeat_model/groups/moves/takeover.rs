@@ -1,16 +1,15 @@
 //! A local `hb_takeover`. The groups are requested from their owners as soon as no other move is in progress, and the
 //! outcome is reported to the command. Commands are served in order of arrival, unless a newer hb_standby replaces them.
 
-use super::{MOVE_WITHIN, Progress, Request, WAIVES_STORAGE, WHOLE, names};
+use super::{MOVE_WITHIN, Progress, Request, WAIVES_STORAGE, WHOLE};
 use crate::groups::by_name::GROUPS;
 use crate::groups::cluster::Cluster;
 use crate::groups::fitness::{ACCEPTS, Fitness};
 use crate::groups::group::Group;
 use crate::groups::hb3::{self, Ability};
-use crate::groups::messages::words;
 use crate::groups::needs;
 use crate::groups::place::HEARD_WITHIN;
-use crate::groups::replication::leads;
+use crate::groups::say::{names, words};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::time::{Duration, Instant};
@@ -164,7 +163,7 @@ impl Takeover {
             report(cluster, &request, Progress::Done, "this node already has them", None);
             return None;
         }
-        leads::seize(cluster, &request);
+        request.seize_older_data(cluster);
         if request.waives_storage {
             needs::waive(cluster, &keys);
         }

@@ -1,12 +1,12 @@
 //! The taker's side of a planned move. It answers `me` with `other`, and sends `done` when everything is running.
 
-use super::{MOVE_WITHIN, names};
-use crate::groups::announcer::Say;
+use super::MOVE_WITHIN;
 use crate::groups::cluster::Cluster;
 use crate::groups::fitness::Fitness;
 use crate::groups::hb3::{self, Ability, Event};
 use crate::groups::needs;
 use crate::groups::peer::{Claim, ClaimState, Peer};
+use crate::groups::say::{Say, names};
 use crate::groups::set::Set;
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::groups::cluster::GroupOrder;
+use crate::groups::say::names;
 use crate::groups::tests::fixtures::*;
 use ha_scripts::job::Exit;
 

@@ -1,39 +1,13 @@
 //! Whether a move would take a group to an older disk.
 
 use crate::groups::cluster::{Cluster, Phase};
-use crate::groups::fitness::Fitness;
+use crate::groups::disks::Lag;
 use crate::groups::group::Group;
 use crate::groups::peer::Peer;
 use crate::groups::replication::{NOTICED_WITHIN, find, leads, used_by};
 use ha_base::ids::NodeName;
-use ha_base::msg::Message;
 use ha_base::status::drbd::{Replica, State};
 use ha_base::time::Instant;
-
-/// How a taker's disk compares with the owner's, from best to worst.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub enum Lag {
-    #[default]
-    None,
-    /// Neither node knows the state.
-    Unknown,
-    /// The taker would read the current data from the owner's disk.
-    Dependent,
-    Older,
-    /// DRBD would refuse the promotion.
-    Unusable,
-}
-
-impl Lag {
-    /// Only a request with `--force` accepts any.
-    pub fn accepted_by(request: &Message) -> Self {
-        if Fitness::accepted_by(request) == Fitness::Dark {
-            Self::Older
-        } else {
-            Self::None
-        }
-    }
-}
 
 fn compare(owner: &Replica, taker: &Replica) -> Lag {
     let is_unknown = |replica: &Replica| matches!(replica.state, State::Unknown | State::Pending);

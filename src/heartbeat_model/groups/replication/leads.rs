@@ -3,10 +3,9 @@
 use crate::groups::cluster::Cluster;
 use crate::groups::group::Group;
 use crate::groups::hb3::Ability;
-use crate::groups::moves::Request;
 use crate::groups::peer::Peer;
 use crate::groups::place::HEARD_WITHIN;
-use crate::groups::replication::{Lag, NOTICED_WITHIN, find, names, used_by};
+use crate::groups::replication::{NOTICED_WITHIN, find, used_by};
 use ha_base::problem::IN_STATE;
 use ha_base::sorted::Set;
 use ha_base::status::drbd::{Replica, State};
@@ -16,7 +15,7 @@ fn users<'a>(cluster: &'a Cluster, replica: &'a Replica) -> impl Iterator<Item =
     cluster
         .groups
         .iter()
-        .filter(|group| names(group).any(|name| replica.is_called(name)))
+        .filter(|group| group.drbd_resources().any(|name| replica.is_called(name)))
 }
 
 fn is_held(cluster: &Cluster, replica: &Replica) -> bool {
@@ -186,7 +185,7 @@ fn keep_lead(cluster: &mut Cluster, i: usize) {
 }
 
 /// Another node may be starting the groups at this moment, since this one was behind.
-pub(super) fn rejoin_placement(cluster: &mut Cluster) {
+pub fn rejoin_placement(cluster: &mut Cluster) {
     if !cluster.peers.values().any(|peer| peer.alive && !peer.leaving) {
         return;
     }
@@ -212,15 +211,12 @@ pub(super) fn renounce(cluster: &mut Cluster, i: usize) {
     }
 }
 
-/// The administrator wants these groups to run on this node's older data. Returns true if that was the obstacle for one of them.
+/// The administrator wants the selected groups to run on this node's older data. Returns true if that was the obstacle for one of them.
 /// A group that has an owner is left to [`renounce`].
-pub fn seize(cluster: &mut Cluster, request: &Request) -> bool {
+pub fn seize(cluster: &mut Cluster, is_forced: impl Fn(&Cluster, &Group) -> bool) -> bool {
     let is_wanted = |group: &&Group| {
         let has_owner = cluster.peers.values().any(|peer| peer.alive && peer.holds(group.key()));
-        request.accepted_lag == Lag::Older
-            && request.selects(&cluster.me, group)
-            && !has_owner
-            && request.objection(cluster, group).is_none()
+        !has_owner && is_forced(cluster, group)
     };
     let used = cluster
         .groups

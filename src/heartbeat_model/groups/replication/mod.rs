@@ -7,7 +7,7 @@
 //! The lead of a node that was stopped stays in force. That of a dead node does only if DRBD has our fencing.
 //!
 //! * `survey`: when DRBD is queried and brought up, and what waits for the answer
-//! * `leads`: who has the lead, and who is behind; `formats`: the message field and the file
+//! * `leads`: who has the lead, and who is behind; `formats`: the file
 //! * `lag`: the consequences for a move; `fencing`: the disks that DRBD fencing has barred
 
 pub(super) mod fencing;
@@ -16,70 +16,18 @@ pub(super) mod lag;
 pub(super) mod leads;
 pub(super) mod survey;
 
-pub(super) use formats::{DRBD, field, restore, stored};
-pub use lag::Lag;
+pub(super) use formats::{restore, stored};
 
 use super::cluster::Cluster;
-use super::gate::Obstacle;
 use super::group::Group;
+use super::obstacle::Obstacle;
 use super::peer::Peer;
 use ha_base::ids::NodeName;
-use ha_base::sorted::Map;
 use ha_base::status::drbd::{Replica, State};
-use ha_base::time::{Duration, Instant};
+use ha_base::time::Duration;
 
 /// DRBD notices a lost connection within this time. With its default timers, it takes 11 s.
 pub(crate) const NOTICED_WITHIN: Duration = Duration::from_secs(30);
-
-/// The DRBD resources of this node.
-#[derive(Debug, Default)]
-pub struct Disks {
-    pub replicas: Vec<Replica>,
-    histories: Map<String, History>,
-    /// When the ping node that last died had stopped responding.
-    pub ping_lost_at: Option<Instant>,
-}
-
-/// What this node remembers about a resource.
-#[derive(Debug, Default)]
-struct History {
-    lead: u64,
-    /// At the last successful survey, it was primary for a group.
-    was_in_use: Option<bool>,
-    was_in_sync: bool,
-    /// When a survey first found that it was no longer in sync.
-    parted_at: Option<Instant>,
-    /// When it last became [`Replica::suspect`].
-    suspected_at: Option<Instant>,
-}
-
-/// The DRBD resources of a peer, as it has last reported them.
-#[derive(Debug, Default)]
-pub struct PeerDisks {
-    pub replicas: Vec<Replica>,
-    leads_changed_at: Instant,
-    /// The peer is stopping, was stopped, or has not reported since this daemon started.
-    has_left: bool,
-}
-
-impl Disks {
-    /// A peer may have taken over while this node was stalled or unplugged.
-    pub fn was_absent(&mut self, now: Instant) {
-        for history in self.histories.values_mut() {
-            history.suspected_at = Some(now);
-        }
-    }
-}
-
-impl PeerDisks {
-    pub fn read(&mut self, field: &str, now: Instant) {
-        let replicas = formats::parse(field);
-        if !replicas.iter().map(|r| r.lead).eq(self.replicas.iter().map(|r| r.lead)) {
-            self.leads_changed_at = now;
-        }
-        self.replicas = replicas;
-    }
-}
 
 /// The replicas of this node or of a peer.
 pub(super) fn on<'a>(cluster: &'a Cluster, node: &NodeName) -> &'a [Replica] {
@@ -98,15 +46,6 @@ fn used_by<'a>(replicas: &'a [Replica], group: &'a Group) -> impl Iterator<Item 
     replicas
         .iter()
         .filter(|replica| group.family_disks.iter().any(|name| replica.is_called(name)))
-}
-
-/// The DRBD resources on the group's own line.
-pub(super) fn names(group: &Group) -> impl Iterator<Item = &str> {
-    group
-        .spec
-        .resources
-        .iter()
-        .filter_map(|resource| resource.drbd_resource())
 }
 
 /// Whether the node with these replicas refuses to start the group.

@@ -5,7 +5,7 @@
 
 use crate::groups::cluster::{Cluster, Phase};
 use crate::groups::group::Group;
-use crate::groups::replication::{find, leads, names};
+use crate::groups::replication::{find, leads};
 use crate::groups::scripts::how;
 use crate::groups::task::Task;
 use ha_base::ids::JobId;
@@ -146,7 +146,7 @@ impl Surveys {
 
     fn follow_configuration(&mut self, cluster: &mut Cluster) {
         let with_disks = cluster.groups.iter().filter(|group| !group.family_disks.is_empty());
-        let mut wanted: Set<String> = with_disks.flat_map(names).map(str::to_owned).collect();
+        let mut wanted: Set<String> = with_disks.flat_map(Group::drbd_resources).map(str::to_owned).collect();
         wanted.extend(self.of_crm.iter().cloned());
         if wanted == self.names {
             return;
@@ -229,7 +229,7 @@ fn may_bring_up(cluster: &Cluster, name: &str) -> bool {
     let mut users = cluster
         .groups
         .iter()
-        .filter(|group| names(group).any(|own| selects(own, name)));
+        .filter(|group| group.drbd_resources().any(|own| selects(own, name)));
     !cluster.has_crm
         && cluster.phase != Phase::Stopping
         && replicas.any(|replica| matches!(replica.state, State::Pending | State::Down))

@@ -1,9 +1,9 @@
 //! Values for the tests of single parts.
 
 use crate::groups::cluster::{Cluster, Phase};
-use crate::groups::gate::Permit;
 use crate::groups::group::{Circumstances, Done, Group, find_dependencies};
 use crate::groups::hb3::Dialect;
+use crate::groups::obstacle::Permit;
 use crate::groups::peer::read_claims;
 use crate::groups::scripts::ScriptQueue;
 use crate::groups::{report, sequencer};

@@ -1,0 +1,27 @@
+//! The kinds of resource that are treated specially.
+
+use ha_conf::ResourceSpec;
+use ha_conf::haresources::Role;
+
+/// Scripts that manage an address. Running `start` on an existing address announces it again.
+pub const ADDRESS_SCRIPTS: [&str; 3] = ["IPaddr", "IPaddr2", "IPv6addr"];
+
+pub fn is_address_script(resource: &ResourceSpec) -> bool {
+    ADDRESS_SCRIPTS.contains(&resource.script.as_str())
+}
+
+/// Whether a `start` of the resource only repeats an announcement to the neighbours, if it is running already.
+pub fn announces(resource: &ResourceSpec) -> bool {
+    is_address_script(resource) || resource.script == "SendArp"
+}
+
+/// Whether the resource is anything but an address.
+pub fn is_service(resource: &ResourceSpec) -> bool {
+    Role::of(resource) != Role::Address
+}
+
+/// The address that such a script manages, as written in haresources.
+pub fn leased_address(resource: &ResourceSpec) -> Option<&str> {
+    let address = resource.args.first().filter(|_| is_address_script(resource));
+    address.map(String::as_str)
+}
