@@ -1,11 +1,11 @@
 //! What DRBD's fencing asks of the groups, and tells them.
 
-use super::candidates;
-use super::disks::Lag;
-use super::fitness::Fitness;
-use super::group::Group;
 use super::manager::Groups;
-use super::replication::leads;
+use super::selection::candidates;
+use super::selection::replication::leads;
+use super::state::disks::Lag;
+use super::state::fitness::Fitness;
+use super::state::group::Group;
 use ha_base::status::drbd::{Bar, Replica, selects};
 use ha_base::time::{Instant, Now};
 

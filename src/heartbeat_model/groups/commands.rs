@@ -1,15 +1,16 @@
 //! Local requests to the resource manager from scripts, tools and clients, and the replies.
 
-use super::by_name::{self, DRY, MOVE};
-use super::disks::Lag;
-use super::fitness::Fitness;
 use super::gate::{self, Intent};
 use super::manager::Groups;
-use super::moves::{Progress, Request};
-use super::replication::lag;
-use super::replication::survey::Deferred;
-use super::set::Set;
-use super::{health, maintenance, readiness, repair, split_brain};
+use super::ownership::by_name::{self, DRY, MOVE};
+use super::ownership::moves::{Progress, Request};
+use super::ownership::{maintenance, repair, split_brain};
+use super::selection::replication::lag;
+use super::selection::replication::survey::Deferred;
+use super::state::disks::Lag;
+use super::state::fitness::Fitness;
+use super::state::set::Set;
+use super::state::{health, readiness};
 use ha_base::json::{Json, Typed};
 use ha_base::msg::request::field;
 use ha_base::msg::{Message, fields};

@@ -1,17 +1,20 @@
 //! Handles message layer events: nodes joining, leaving, returning and sending messages.
 
-use super::cluster::Phase;
-use super::contact::CutOff;
-use super::group::{DueCheck, Group, is_address_script};
-use super::hb3::{Ability, Event};
-use super::lease::Found;
+use super::addresses::tickle;
+use super::exchange::changes;
+use super::exchange::messages::{self, is_ours};
 use super::manager::Groups;
-use super::marks::{MARKS, Marks};
-use super::messages::{self, is_ours};
-use super::peer::Hears;
-use super::say::Say;
-use super::task::Leased;
-use super::{carrier, changes, cut_off, inheritance, legacy, maintenance, repair, split_brain, tickle};
+use super::ownership::{carrier, inheritance, legacy, maintenance, repair, split_brain};
+use super::protection::cut_off;
+use super::protection::lease::Found;
+use super::state::cluster::Phase;
+use super::state::contact::CutOff;
+use super::state::group::{DueCheck, Group, is_address_script};
+use super::state::hb3::{Ability, Event};
+use super::state::marks::{MARKS, Marks};
+use super::state::peer::Hears;
+use super::state::say::Say;
+use super::state::task::Leased;
 use crate::messaging::quorum::record::Record;
 use crate::messaging::{ClusterEvent, NodeStatus};
 use ha_base::ids::{Generation, NodeName, Seq};
@@ -205,7 +208,7 @@ impl Groups {
         }
     }
 
-    /// Whether this node must send no packets; see [`super::lease`].
+    /// Whether this node must send no packets; see [`super::protection::lease`].
     pub fn awaits_fencing(&self) -> bool {
         // Only the reply to a renewal ends the silence, and a node that has withdrawn asks for none.
         self.leases.awaits_fencing && !self.is_withdrawn()

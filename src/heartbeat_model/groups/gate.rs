@@ -4,13 +4,16 @@
 //! The status shows that obstacle for a group that is down. A new safety rule is a function here and a row there. Rules
 //! have no side effects, and read only what events have recorded in [`Groups`].
 
-use super::cluster::{Cluster, Phase};
-use super::group::Group;
+use super::configuration::files;
 use super::manager::Groups;
-use super::obstacle::{Obstacle, Permit};
-use super::peer::{ClaimState, Hears, Peer};
-use super::place::Candidate;
-use super::{failover, families, files, needs, placement, replication, siblings};
+use super::ownership::failover;
+use super::selection::{needs, placement, replication, siblings};
+use super::state::cluster::{Cluster, Phase};
+use super::state::families;
+use super::state::group::Group;
+use super::state::obstacle::{Obstacle, Permit};
+use super::state::peer::{ClaimState, Hears, Peer};
+use super::state::place::Candidate;
 use ha_base::ids::NodeName;
 use ha_conf::AutoFailback;
 

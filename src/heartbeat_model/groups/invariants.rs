@@ -1,9 +1,10 @@
 //! What must hold for the state of the groups after every event. The simulator checks it, so that a violation points at the
 //! step that caused it rather than at its later effects.
 
-use super::families;
-use super::group::{Bond, Group, Script};
+use super::execution::member::Script;
 use super::manager::Groups;
+use super::state::families;
+use super::state::group::{Bond, Group};
 use ha_base::ids::NodeName;
 use ha_conf::ResourceSpec;
 

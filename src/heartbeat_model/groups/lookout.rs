@@ -13,23 +13,24 @@
 //! This node acts only while it is sure that it owns the group, which requires that every live peer has reported its
 //! groups.
 
-use super::cluster::{Cluster, Phase};
-use super::disks::Lag;
-use super::duplicates::{Announcement, RECHECK};
-use super::fitness::Fitness;
+use super::addresses::duplicates::{Announcement, RECHECK};
+use super::addresses::losses::{LOSSES_WITHIN, MOST_LOSSES};
 use super::gate::{self, Intent};
-use super::group::{DueCheck, Group};
-use super::losses::{LOSSES_WITHIN, MOST_LOSSES};
 use super::manager::Groups;
-use super::task::Task;
-use super::{candidates, families};
+use super::selection::candidates;
+use super::state::cluster::{Cluster, Phase};
+use super::state::disks::Lag;
+use super::state::families;
+use super::state::fitness::Fitness;
+use super::state::group::{DueCheck, Group};
+use super::state::task::Task;
 use ha_base::record;
 use ha_base::time::Now;
 use ha_base::wire::Mac;
 use ha_conf::haresources::AddressFields;
 use std::net::IpAddr;
 
-pub use super::task::{AddressRequest, Ends};
+pub use super::state::task::{AddressRequest, Ends};
 
 record! {
     /// A report from the lookout process.

@@ -13,127 +13,67 @@
 //! The messages are those of heartbeat 3.0.6 (`starting`, `resource`, `ask_resources`, `shutdone`, `hb_takeover`,
 //! `ip-request`). A peer that runs 3.0.6 itself sends no claims, so an adapter derives them.
 //!
-//! [`Groups`] receives the events and calls the parts in a fixed order. Each part works on the `cluster`. If it needs
-//! another part, that is a parameter.
+//! [`Groups`] receives the events, and calls the parts in a fixed order. Each part works on the cluster state. If it needs
+//! another part, that is a parameter. The parts are in layers, each of which imports only those before it:
 //!
-//! * `manager`, `events`, `commands`, `starts`, `lookout`: the methods of [`Groups`]
-//! * `cluster`: the groups, the peers and the orders; `pace`, `clock`: when they are evaluated
-//! * `group`: one group, with its resources and their tasks; `failures`, `place`, `peer`: what is known about it elsewhere
-//! * `scripts`, `task`: the orders that the master carries out
-//! * `siblings`: groups with the same preferred node; `needs`: their dependencies
-//! * `sequencer`: which script runs next; `sequencing`: carrying that out
-//! * `gate`: whether a resource may be started now; `placement`: which node starts it
-//! * `invariants`: what must hold after every event
-//! * `candidates`: which node is given a group; `failover`: moving the family of a line that has failed
-//! * `orphans`, `conflicts`: groups with no owner or with two; `ended`: groups that have reached their goal
-//! * `report`, `health`, `holdings`: external views of the groups
-//! * `announcer`, `messages`: sending and receiving claims; `changes`: incremental updates for many groups
-//! * `moves`: standby, takeover and failback; `by_name`: named groups and dry runs; `legacy`: moves in legacy mode
-//! * `shutdown`: a clean shutdown; `batched_release`: releasing many addresses in batches
-//! * `hb3`: the adapter for heartbeat 3.0.6 peers; `set`: `local` and `foreign`
-//! * `fencing`: powering off a dead node before its groups are taken over
-//! * `quorum`: claims that need a grant, and self-fencing
-//! * `readiness`: why this node could not serve a peer's groups; `fitness`: how the nodes compare
-//! * `replication`: DRBD, and which nodes have the latest data
-//! * `repair`: restarting a failing group in place, or failing it over
-//! * `lease`: addresses that expire unless this node sends heartbeats and its master responds
-//! * `inquiry`: probing the addresses of an unowned group
-//! * `losses`, `duplicates`: addresses that have disappeared, or that another host has too
-//! * `cables`: interfaces that are down or have no carrier; `carrier`: the groups on such interfaces
-//! * `contact`: whether this node is cut off; `cut_off`: what it then does with its groups
-//! * `reload`: applying an edited haresources; `files`, `layout`: nodes whose files differ; `additions`: stop before start
-//! * `inheritance`: what the next core or daemon learns about the groups, and how it continues
-//! * `inspection`: what each node finds on its own machine
-//! * `strays`: services that are running here although another node has their group
-//! * `marks`: what all nodes store; `maintenance`: standbys and pauses; `split_brain`: the record of conflicts
-//! * `common_settings`: settings that differ between nodes
-//! * `tickle`: sharing the connections to virtual IPs with the next owner
+//! 1. `execution`: the resources on this node, and the choice of their scripts
+//! 2. `state`: the groups and the peers
+//! 3. `configuration`: nodes whose files differ
+//! 4. `selection`: which node should run a group
+//! 5. `protection`: fencing, quorum and leases
+//! 6. `addresses`: what the network shows about the virtual IPs
+//! 7. `ownership`: moves, conflicts, repairs and reloads
+//! 8. `exchange`: the messages between nodes
+//!
+//! The other files here have the methods of [`Groups`], and what needs all its parts: the `gate`, which says whether a resource
+//! may be started now, the `report` for the status, and the `invariants` that must hold after every event.
 
-mod additions;
-mod announcer;
+mod addresses;
 mod barred_disks;
-mod batched_release;
-mod bequest;
-pub mod by_name;
-mod cables;
-mod candidates;
-mod carrier;
-mod changes;
-mod clock;
-mod cluster;
 mod commands;
-pub mod common_settings;
-mod conflicts;
-pub mod contact;
-mod counts;
-mod cut_off;
-mod disks;
-pub mod duplicates;
-mod ended;
+mod configuration;
 mod events;
-mod failover;
-mod failures;
-mod families;
-pub mod fencing;
-mod files;
-pub mod fitness;
+mod exchange;
+mod execution;
 mod gate;
-pub mod group;
-mod hb3;
-pub mod health;
-mod holdings;
-pub mod inheritance;
-mod inquiry;
-pub mod inspection;
 mod invariants;
-mod kinds;
-mod layout;
-pub mod lease;
-mod legacy;
-mod links;
 pub mod lookout;
-#[cfg(test)]
-mod lookout_tests;
-mod losses;
-pub mod maintenance;
 pub mod manager;
-pub mod marks;
-pub mod messages;
-mod moves;
-mod needs;
-mod obstacle;
-mod orphans;
-mod pace;
-pub mod peer;
-mod peer_file;
-pub mod place;
-mod placement;
-mod quorum;
-pub mod readiness;
-mod reload;
-pub mod repair;
-mod replication;
+mod ownership;
+mod protection;
 pub mod report;
-mod resets;
-mod say;
-mod scripts;
-mod sequencer;
+mod selection;
 mod sequencing;
-pub mod set;
-mod shutdown;
-mod siblings;
-mod split_brain;
 mod starts;
-mod stray_step;
-pub mod strays;
-pub mod task;
-pub mod tickle;
+mod state;
 
 #[cfg(test)]
 mod tests;
 
-pub use cluster::GroupOrder;
+pub use addresses::duplicates;
+pub use addresses::tickle;
+pub use exchange::messages;
 pub use manager::Groups;
-pub(crate) use replication::NOTICED_WITHIN;
-pub use set::Set;
-pub use task::Task;
+pub use ownership::by_name;
+pub use ownership::inheritance;
+pub use ownership::maintenance;
+pub use ownership::repair;
+pub use ownership::strays;
+pub use protection::fencing;
+pub use protection::lease;
+pub(crate) use selection::replication::NOTICED_WITHIN;
+pub use state::cluster::GroupOrder;
+pub use state::common_settings;
+pub use state::contact;
+pub use state::fitness;
+pub use state::group;
+pub use state::health;
+pub use state::inspection;
+pub use state::marks;
+pub use state::peer;
+pub use state::place;
+pub use state::readiness;
+pub use state::set;
+pub use state::set::Set;
+pub use state::task;
+pub use state::task::Task;

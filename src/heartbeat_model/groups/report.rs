@@ -1,14 +1,17 @@
 //! The groups' part of the status.
 
-use super::cluster::Cluster;
-use super::disks::Lag;
+use super::exchange::holdings;
 use super::gate::{self, Intent};
-use super::group::Group;
 use super::manager::Groups;
-use super::obstacle::Obstacle;
-use super::peer::{Claim, ClaimState};
-use super::replication::{self, lag};
-use super::{by_name, holdings, maintenance, marks, reload, repair, siblings, split_brain};
+use super::ownership::{by_name, maintenance, reload, repair, split_brain};
+use super::selection::replication::{self, lag};
+use super::selection::siblings;
+use super::state::cluster::Cluster;
+use super::state::disks::Lag;
+use super::state::group::Group;
+use super::state::marks;
+use super::state::obstacle::Obstacle;
+use super::state::peer::{Claim, ClaimState};
 use ha_base::ids::NodeName;
 use ha_base::status::{self, Failure, GroupState, Notice, millis};
 use ha_base::time::{Instant, Now};
@@ -51,7 +54,7 @@ pub fn notices(groups: &Groups, now: Instant) -> Vec<Notice> {
     notices.extend(reload::unapplied_lines(&groups.cluster, &groups.files));
     notices.extend(siblings::notices(&groups.cluster));
     notices.extend(groups.quorum.resets.notices(&groups.cluster));
-    notices.extend(super::resets::slow_releases(&groups.cluster));
+    notices.extend(super::protection::resets::slow_releases(&groups.cluster));
     notices.extend(idle_marks(&groups.cluster));
     notices
 }

@@ -1,14 +1,16 @@
-//! Describes the groups to the [`super::sequencer`], carries out its decisions, and passes on the results of the scripts.
+//! Describes the groups to the [`super::execution::sequencer`], carries out its decisions, and passes on the results of the scripts.
 
-use super::cluster::Phase;
+use super::execution::member::Script;
+use super::execution::scripts::was_kept_from_running;
+use super::execution::sequencer::{self, Action, Decisions, Line, Step};
 use super::gate::{self, Intent};
-use super::group::{Circumstances, Group, Script};
 use super::manager::Groups;
-use super::obstacle::{Obstacle, Probe};
-use super::replication::survey::Deferred;
-use super::scripts::was_kept_from_running;
-use super::sequencer::{self, Action, Decisions, Line, Step};
-use super::{failover, needs};
+use super::ownership::failover;
+use super::selection::needs;
+use super::selection::replication::survey::Deferred;
+use super::state::cluster::Phase;
+use super::state::group::{Circumstances, Group};
+use super::state::obstacle::{Obstacle, Probe};
 use ha_base::ids::{JobId, ResourceName};
 use ha_base::time::Now;
 use ha_conf::ResourceSpec;

@@ -1,16 +1,17 @@
-//! Acquires groups, and acts on what their scripts have achieved. [`super::placement`] says where a group is started, and
+//! Acquires groups, and acts on what their scripts have achieved. [`super::selection::placement`] says where a group is started, and
 //! [`super::gate`] says when.
 
-use super::cluster::Cluster;
-use super::contact::CutOff;
 use super::gate::{self, Intent};
-use super::group::{Done, Group};
-use super::hb3::Ability;
 use super::manager::Groups;
-use super::moves::Moves;
-use super::obstacle::{Obstacle, Permit};
-use super::orphans::{LEFT_RUNNING, why_orphan};
-use super::{ended, failover, maintenance, needs, placement, reload, repair, siblings};
+use super::ownership::moves::Moves;
+use super::ownership::orphans::{LEFT_RUNNING, why_orphan};
+use super::ownership::{ended, failover, maintenance, reload, repair};
+use super::selection::{needs, placement, siblings};
+use super::state::cluster::Cluster;
+use super::state::contact::CutOff;
+use super::state::group::{Done, Group};
+use super::state::hb3::Ability;
+use super::state::obstacle::{Obstacle, Permit};
 
 fn acquire(cluster: &mut Cluster, moves: &Moves, i: usize, permit: Permit, why: &str) {
     siblings::prepare_arrival(cluster, i);

@@ -3,6 +3,7 @@
 
 mod bed;
 pub(super) mod fixtures;
+mod lookout;
 
 use super::GroupOrder;
 use crate::messaging::{ClusterEvent, NodeStatus};
@@ -185,7 +186,7 @@ fn a_shutdown_waits_for_a_release_by_an_hb3_node_for_an_hour_at_most() {
 fn an_inherited_release_does_not_contest_a_group_that_runs_here() {
     let cluster = &mut fixtures::cluster("a web\nb mail\n");
     fixtures::run(cluster, 0);
-    super::hb3::inherit_release(cluster, &name("b"), super::Set::ALL);
+    super::state::hb3::inherit_release(cluster, &name("b"), super::Set::ALL);
     let holds = |key: &str| cluster.peers[&name("b")].holds(&key.parse().unwrap());
     assert_eq!((holds("web"), holds("mail")), (false, true));
 }

@@ -1,12 +1,13 @@
 //! Values for the tests of single parts.
 
-use crate::groups::cluster::{Cluster, Phase};
-use crate::groups::group::{Circumstances, Done, Group, find_dependencies};
-use crate::groups::hb3::Dialect;
-use crate::groups::obstacle::Permit;
-use crate::groups::peer::read_claims;
-use crate::groups::scripts::ScriptQueue;
-use crate::groups::{report, sequencer};
+use crate::groups::execution::scripts::ScriptQueue;
+use crate::groups::execution::sequencer;
+use crate::groups::report;
+use crate::groups::state::cluster::{Cluster, Phase};
+use crate::groups::state::group::{Circumstances, Done, Group, find_dependencies};
+use crate::groups::state::hb3::Dialect;
+use crate::groups::state::obstacle::Permit;
+use crate::groups::state::peer::read_claims;
 use ha_base::ids::NodeName;
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::{HaCf, Haresources, ResourceSpec, ha_cf, haresources};

@@ -1,0 +1,121 @@
+//! Whether the dependencies of a resource are up on this node.
+//!
+//! A dependency on known storage is never waived, except by `--force`. Any other is waived if the resource can start nowhere.
+
+use super::{Held, Presence, Sequencer};
+use crate::groups::execution::member::{Cause, Task};
+use ha_conf::ResourceSpec;
+use ha_conf::haresources::Role;
+
+#[derive(Clone, Copy)]
+enum Supply<'a> {
+    Up(Held<'a>),
+    Waived,
+    /// A script is due for it, or its line is about to be acquired.
+    Coming,
+    Missing,
+}
+
+impl<'a> Sequencer<'a> {
+    /// The storage on which the resource would be started, or else the first dependency that it has to wait for.
+    pub(super) fn supplies(&self, user: Held<'a>) -> Result<Vec<Held<'a>>, &'a ResourceSpec> {
+        let items = &self.graph.items;
+        let mut storage = Vec::new();
+        let Some(id) = user.item else { return Ok(storage) };
+        let begins_line = user.member.task.and_then(Task::cause) == Some(Cause::Acquire) && !user.member.has_run();
+        for &need in items[id].awaits.iter().filter(|_| begins_line) {
+            if matches!(self.supply(id, need), Supply::Coming | Supply::Missing) {
+                return Err(&items[need].resource);
+            }
+        }
+        if !items[id].role.has_dependencies() {
+            return Ok(storage);
+        }
+        for &twin in items[id].twins.iter().filter(|twin| self.is_started_with(user, **twin)) {
+            for &need in &items[twin].needs {
+                match self.supply(twin, need) {
+                    Supply::Up(held) if held.member.role == Role::Storage => storage.push(held),
+                    Supply::Up(_) | Supply::Waived => {}
+                    // The failure of one line does not keep a shared resource from serving the others.
+                    Supply::Missing if twin != id => {}
+                    Supply::Coming | Supply::Missing => return Err(&items[need].resource),
+                }
+            }
+        }
+        Ok(storage)
+    }
+
+    /// Whether the start of a resource also serves this item of it, because its line is a sibling that is wanted here.
+    fn is_started_with(&self, user: Held, twin: usize) -> bool {
+        let Some(number) = self.graph.items[twin].line else {
+            return false;
+        };
+        let line = &self.lines[number];
+        let is_wanted = matches!(line.presence, Presence::Acquiring | Presence::Running) || line.is_expected;
+        is_wanted && self.are_siblings(user.line, number)
+    }
+
+    fn supply(&self, user: usize, need: usize) -> Supply<'a> {
+        let is_changing = |twin: Held| {
+            let is_to_start = matches!(
+                twin.member.task,
+                Some(Task::Start(_) | Task::Repeat(_) | Task::Restart(_))
+            );
+            is_to_start || !twin.member.is_kept() && twin.member.script.is_some() || self.is_doomed(twin)
+        };
+        if self.twins(need).any(is_changing) {
+            return Supply::Coming;
+        }
+        let is_up = |twin: &Held| twin.member.is_settled() && self.lines[twin.line].presence != Presence::Leftover;
+        if let Some(twin) = self.twins(need).find(is_up) {
+            return Supply::Up(twin);
+        }
+        let held = self.locate(need);
+        if held.is_some_and(|held| held.member.task.is_some()) {
+            return Supply::Coming;
+        }
+        if self.is_waived(user, need, held) {
+            return Supply::Waived;
+        }
+        match self.graph.items[need].line {
+            Some(line) if self.lines[line].is_expected => Supply::Coming,
+            Some(_) | None => Supply::Missing,
+        }
+    }
+
+    fn is_doomed(&self, held: Held) -> bool {
+        held.item.is_some_and(|id| self.is_doomed[id])
+    }
+
+    /// `need` is down, and no script is due for it.
+    fn is_waived(&self, user: usize, need: usize, held: Option<Held>) -> bool {
+        let item = &self.graph.items[need];
+        if !item.is_listed && !held.is_some_and(|held| held.member.may_be_up()) {
+            return self.graph.items[user].is_listed;
+        }
+        let (Some(line), Some(user_line)) = (item.line, self.graph.items[user].line) else {
+            return false;
+        };
+        let line = &self.lines[line];
+        if (self.is_added)(&item.resource) && self.has_old_dependency(user) {
+            return true;
+        }
+        let is_added = held.is_some_and(|held| held.member.is_added());
+        match line.presence {
+            Presence::Absent if line.is_expected => false,
+            Presence::Absent if self.lines[user_line].waived.contains(line.key) => true,
+            Presence::Leftover | Presence::Releasing => false,
+            _ if item.role == Role::Storage => false,
+            Presence::Acquiring | Presence::Running if !is_added => !line.is_changing,
+            Presence::Absent | Presence::Acquiring | Presence::Running | Presence::Blocked => line.is_given_up,
+        }
+    }
+
+    /// Whether the resource still has a dependency that a reload is waiting to replace. It then follows the old file.
+    fn has_old_dependency(&self, user: usize) -> bool {
+        let items = &self.graph.items;
+        let relations = items[user].needs.iter().chain(&items[user].awaits);
+        let mut old = relations.filter(|need| !items[**need].is_listed);
+        old.any(|need| self.locate(*need).is_some_and(|held| held.member.is_settled()))
+    }
+}

@@ -1,0 +1,287 @@
+//! Groups that two nodes claim: one node keeps such a group, the other stops it.
+
+use super::split_brain;
+use crate::groups::configuration::files::{self, Files};
+use crate::groups::selection::{needs, replication, siblings};
+use crate::groups::state::cluster::Cluster;
+use crate::groups::state::contact::Contact;
+use crate::groups::state::group::Group;
+use crate::groups::state::hb3::{self, Ability, Event, Stance};
+use crate::groups::state::peer::{Claim, ClaimState, Hears, Peer};
+use crate::groups::state::{common_settings, families, peer_file, place};
+use ha_base::problem::IN_STATE;
+use ha_conf::{AutoFailback, ResourceSpec};
+
+/// Whether the claimant has the line, and is not giving it up.
+fn is_kept(claim: &Claim) -> bool {
+    claim.holds() && claim.state != ClaimState::Stopping
+}
+
+fn is_blocked_on(peer: &Peer, line: &Group) -> bool {
+    let claim = peer.claims.get(line.key());
+    claim.is_some_and(|claim| claim.state == ClaimState::Blocked)
+}
+
+/// Why a line decides the conflicts of its family, in order of priority.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Reason {
+    /// A node cannot stop the line, and therefore cannot stop the lines before it either.
+    Blocked,
+    StorageOnOne,
+    StorageOnBoth,
+    /// The start may only be queued, and may fail as it has on the other node.
+    StorageStartingOnOne,
+    Service,
+}
+
+fn reason(peer: &Peer, line: &Group) -> Option<Reason> {
+    if !line.spec.has_service() {
+        return None;
+    }
+    if line.is_blocked() || is_blocked_on(peer, line) {
+        return Some(Reason::Blocked);
+    }
+    let mine = line.claim().filter(is_kept);
+    let theirs = peer.claims.get(line.key()).filter(|claim| is_kept(claim));
+    let storage = match (mine.as_ref(), theirs) {
+        (None, None) => return None,
+        (Some(_), Some(_)) => Reason::StorageOnBoth,
+        (Some(claim), None) | (None, Some(claim)) if claim.state == ClaimState::Running => Reason::StorageOnOne,
+        (Some(_), None) | (None, Some(_)) => Reason::StorageStartingOnOne,
+    };
+    if line.spec.resources.iter().any(ResourceSpec::is_storage) {
+        Some(storage)
+    } else {
+        Some(Reason::Service)
+    }
+}
+
+/// The line whose claims decide a conflict. Siblings may rely on each other, so one node has to keep them all.
+fn deciding_line<'a>(cluster: &'a Cluster, peer: &Peer, group: &'a Group) -> &'a Group {
+    let has_same_rule = common_settings::places_families(peer) && !peer_file::has_other_file(cluster, peer);
+    if is_blocked_on(peer, group) || !has_same_rule || !group.takes_turns() {
+        return group;
+    }
+    let family = families::family_of(cluster, group);
+    let lines = family.iter().map(|i| &cluster.groups[*i]);
+    let ranked = lines.filter_map(|line| Some((reason(peer, line)?, line)));
+    let first = ranked.min_by_key(|(reason, _)| *reason);
+    first.map_or(group, |(_, line)| line)
+}
+
+fn peer_keeps(cluster: &Cluster, peer: &Peer, line: &Group) -> bool {
+    let Some(theirs) = peer.claims.get(line.key()).filter(|claim| is_kept(claim)) else {
+        return false;
+    };
+    let Some(mine) = line.claim().filter(is_kept) else {
+        return true;
+    };
+    let fails_back = cluster.mode != AutoFailback::Off && !replication::is_preferred_suspect(cluster, peer, line);
+    *place::keeper(&line.spec.node, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
+}
+
+/// A node that has lost a conflict, but cannot stop a line, keeps the family as soon as the other node has released it.
+fn keep_blocked_families(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        if !cluster.groups[i].is_blocked() {
+            continue;
+        }
+        let family = families::family_of(cluster, &cluster.groups[i]);
+        let is_lost = |j: &usize| cluster.groups[*j].place.contested && cluster.groups[*j].is_releasing();
+        let lost: Vec<usize> = family.iter().copied().filter(is_lost).collect();
+        let is_on_peer = |j: &usize| cluster.peers.values().any(|peer| peer.holds(cluster.groups[*j].key()));
+        if lost.is_empty() || lost.iter().any(is_on_peer) {
+            continue;
+        }
+        for j in lost {
+            cluster.groups[j].place.contested = false;
+        }
+        siblings::stay_with(cluster, i);
+    }
+}
+
+/// A peer yields to a blocked line, unless it cannot stop its own copy either. Both nodes then keep trying.
+fn retry_blocked_copies(cluster: &mut Cluster) {
+    for group in cluster.groups.iter_mut().filter(|group| group.is_blocked()) {
+        if let Some(peer) = cluster
+            .peers
+            .values()
+            .find(|peer| peer.alive && peer.holds(group.key()))
+            && cluster.clock.has_passed(group.since + cluster.deadtime)
+        {
+            group.release(&mut cluster.scripts, &format!("node {} still has it too", peer.name));
+        }
+    }
+}
+
+/// A node that is not receiving our heartbeats cannot yield. If it receives from no node while others receive from us, it
+/// is the faulty one.
+fn cannot_know(cluster: &Cluster, peer: &Peer) -> bool {
+    match peer.hears {
+        Hears::Us => false,
+        Hears::OthersOnly => true,
+        Hears::NoNode => cluster.peers.values().all(|p| !p.alive || p.hears != Hears::Us),
+    }
+}
+
+/// A split brain while the files differ can leave a resource in a group of another name on each side, which the claims do
+/// not show. A node yields if it has stalled, or if the peer cannot. Otherwise, the node with the newer file does, because
+/// the other cannot tell which of the added resources have been started.
+pub(crate) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Contact) {
+    let is_withdrawn = contact.withdrawal().is_some();
+    retry_replaced(cluster, files);
+    let mut lost = Vec::new();
+    for peer in cluster.peers.values().filter(|peer| files::may_overlap(peer)) {
+        let is_weaker = is_withdrawn || cannot_know(cluster, peer) || !files.is_newer_on(cluster, peer);
+        // A peer with our file stops what that no longer lists, unless that stop fails.
+        let yields = is_weaker && peer_file::has_other_file(cluster, peer);
+        let prevails = |state: &ClaimState| *state == ClaimState::Blocked || (*state == ClaimState::Running && yields);
+        for (i, group) in cluster
+            .groups
+            .iter()
+            .enumerate()
+            .filter(|(_, group)| group.is_wanted_here())
+        {
+            let started = group.resources().filter(|resource| group.uses(&resource.name));
+            let mut copies =
+                started.filter_map(|resource| files.state_in_other_group(cluster, peer, group.key(), resource));
+            if copies.any(prevails) {
+                lost.push((i, split_brain::of_renamed(cluster, group, peer), peer.name.clone()));
+            }
+        }
+    }
+    for (i, overlap, node) in lost {
+        let why = format!("node {node} also has its resources, in a group of another haresources");
+        cluster.groups[i].release(&mut cluster.scripts, &why);
+        siblings::release_later_lines(cluster, i);
+        split_brain::record(cluster, vec![overlap]);
+    }
+}
+
+/// A resource that a reload has added may be a dropped one with other arguments. A group that could not stop the dropped
+/// one therefore keeps trying while a peer may be running the replacement.
+fn retry_replaced(cluster: &mut Cluster, files: &Files) {
+    for i in 0..cluster.groups.len() {
+        let group = &cluster.groups[i];
+        if !(group.is_blocked() || group.has_failed_removal()) || group.change().outgoing().next().is_none() {
+            continue;
+        }
+        let Some(peer) = cluster
+            .peers
+            .values()
+            .find(|peer| may_run_replacement(cluster, files, peer, group))
+        else {
+            continue;
+        };
+        if !cluster.clock.has_passed(group.since + cluster.deadtime) {
+            continue;
+        }
+        if group.is_blocked() {
+            let why = format!("node {} may have its replacement", peer.name);
+            cluster.groups[i].release(&mut cluster.scripts, &why);
+        } else {
+            cluster.groups[i].change_failure = None;
+        }
+    }
+}
+
+/// Every retry interrupts the lines that depend on it. Only a blocked line is worth that, and only for a certain addition. A daemon
+/// that was started during the edit does not know the additions, so the name of the script counts too.
+fn may_run_replacement(cluster: &Cluster, files: &Files, peer: &Peer, group: &Group) -> bool {
+    let held = cluster
+        .groups
+        .iter()
+        .filter(|line| peer.alive && peer.holds(line.key()));
+    let mut resources = held.flat_map(Group::listed_resources);
+    if needs::dependents(cluster, group, group.change().outgoing())
+        .next()
+        .is_some()
+    {
+        return group.is_blocked() && resources.any(|new| files.is_added(new));
+    }
+    resources.any(|new| files.is_added(new) || group.change().outgoing().any(|old| old.script == new.script))
+}
+
+/// Stops each group that another node also claims and is entitled to keep.
+pub(crate) fn resolve(cluster: &mut Cluster, contact: &Contact) {
+    let (mut overlaps, is_withdrawn) = (Vec::new(), contact.withdrawal().is_some());
+    let mut lost = Vec::new();
+    let mut is_repeat_useful = false;
+    let is_enforced = cluster.standing.is_some();
+    for i in 0..cluster.groups.len() {
+        if !cluster.groups[i].is_wanted_here() {
+            cluster.groups[i].place.contested &= !cluster.groups[i].is_stopped();
+            continue;
+        }
+        let key = cluster.groups[i].key();
+        let mut contested = false;
+        let mut lost_to = None;
+        let mut unheard = false;
+        for peer in cluster.peers.values().filter(|p| p.alive && p.has_reported) {
+            let Some(theirs) = peer.claims.get(key).filter(|c| c.holds()) else {
+                continue;
+            };
+            // A claim that still awaits its grant runs nothing, and yields to a running group.
+            let awaits_grant = cluster.groups[i].awaited_grant().is_some();
+            if is_enforced && !awaits_grant && theirs.state == ClaimState::Starting {
+                continue;
+            }
+            if awaits_grant && theirs.state == ClaimState::Running {
+                lost_to = Some(peer.name.clone());
+                continue;
+            }
+            contested |= !awaits_grant;
+            if !cluster.groups[i].place.contested {
+                overlaps.extend(split_brain::overlap(cluster, &cluster.groups[i], peer, is_withdrawn));
+            }
+            is_repeat_useful |= peer.can(Ability::ReadClaims);
+            let cannot_know = cannot_know(cluster, peer);
+            let decider = deciding_line(cluster, peer, &cluster.groups[i]);
+            let it_keeps = match peer.dialect.stance() {
+                Stance::Keeps => true,
+                Stance::Releases => false,
+                Stance::Negotiates => peer_keeps(cluster, peer, decider),
+            };
+            let is_leaving = theirs.state == ClaimState::Stopping && !is_blocked_on(peer, decider);
+            if (cannot_know || it_keeps) && !is_leaving {
+                lost_to = Some(peer.name.clone());
+                unheard |= cannot_know;
+            }
+        }
+        let group = &mut cluster.groups[i];
+        if contested && !group.place.contested {
+            let key = group.key();
+            log::error!(target: IN_STATE, "CRIT: group {key}: Both machines own our resources! (this node and another one)");
+        }
+        if let Some(other) = lost_to {
+            let why = if unheard {
+                "is not receiving this node's heartbeats"
+            } else {
+                "is keeping it"
+            };
+            group.release(&mut cluster.scripts, &format!("node {other} also has it and {why}"));
+            group.place.wants_failback = unheard && group.spec.node == cluster.me;
+            if group.spec.node == cluster.me {
+                hb3::note(cluster, &other, Event::WonConflict);
+            }
+            lost.push(i);
+        } else if group.place.contested && !contested {
+            log::info!(
+                "group {}: this node is the only owner again; announcing its addresses and checking its services",
+                group.key()
+            );
+            group.reclaim(&mut cluster.scripts);
+        }
+        cluster.groups[i].place.contested = contested;
+    }
+    for i in lost {
+        siblings::release_later_lines(cluster, i);
+    }
+    keep_blocked_families(cluster);
+    retry_blocked_copies(cluster);
+    split_brain::record(cluster, overlaps);
+    if is_repeat_useful {
+        // The peer may have missed our last message.
+        cluster.tell_at = cluster.tell_at.min(cluster.clock.now() + cluster.deadtime / 4);
+    }
+}

@@ -1,0 +1,27 @@
+//! When this node releases a group, keeps it, or repairs it.
+//!
+//! * `moves`: standby, takeover and failback; `by_name`: named groups and dry runs; `legacy`: moves in legacy mode
+//! * `orphans`, `conflicts`: groups with no owner or with two; `split_brain`: the record of conflicts
+//! * `repair`: restarting a failing group in place; `failover`, `carrier`: moving a family after a failure or a lost link
+//! * `reload`, `inheritance`: continuing with an edited haresources, or after an earlier process
+//! * `shutdown`: a clean shutdown; `batched_release`: releasing many addresses in batches
+//! * `maintenance`: standbys and pauses; `strays`: services that are running here although another node has their group
+//! * `ended`, `counts`: what follows when a group has started or stopped
+
+pub mod batched_release;
+pub mod by_name;
+pub mod carrier;
+pub mod conflicts;
+pub mod counts;
+pub mod ended;
+pub mod failover;
+pub mod inheritance;
+pub mod legacy;
+pub mod maintenance;
+pub mod moves;
+pub mod orphans;
+pub mod reload;
+pub mod repair;
+pub mod shutdown;
+pub mod split_brain;
+pub mod strays;

@@ -1,0 +1,247 @@
+//! What the dependencies between lines mean for their ownership. The [`crate::groups::execution::sequencer`] starts nothing without what it
+//! depends on. This module keeps a line from waiting here for something that is not going to come.
+
+use crate::groups::execution::member::Member;
+use crate::groups::execution::sequencer::Wait;
+use crate::groups::state::cluster::Cluster;
+use crate::groups::state::families;
+use crate::groups::state::group::{Bond, Group, Provider};
+use crate::groups::state::place::Candidate;
+use ha_base::ids::ResourceName;
+use ha_conf::ResourceSpec;
+use ha_conf::haresources::Role;
+
+/// The earlier lines that the group needs, unless it may do without them.
+fn providers<'a>(cluster: &'a Cluster, group: &'a Group) -> impl Iterator<Item = (&'a Group, Bond)> {
+    let lines = group.providers.iter();
+    let lines = lines.map(|Provider { line, bond }| (&cluster.groups[*line], *bond));
+    lines.filter(|(line, _)| !group.place.waived.contains(line.key()))
+}
+
+fn runs_on_peer(cluster: &Cluster, line: &Group) -> bool {
+    cluster.peers.values().any(|peer| peer.runs(line))
+}
+
+/// Whether another node has the line, or is to start it.
+fn is_elsewhere(cluster: &Cluster, line: &Group) -> bool {
+    if !line.is_stopped() || line.place.is_reserved_for(&cluster.me) {
+        return false;
+    }
+    let is_for_peer = matches!(&line.place.candidate, Candidate::Node(node) if *node != cluster.me);
+    is_for_peer || cluster.peers.values().any(|peer| peer.alive && peer.holds(line.key()))
+}
+
+/// Any script might provide storage, so a failed line gets one retry before others start without it.
+fn awaits_first_retry(cluster: &Cluster, line: &Group) -> bool {
+    !line.place.is_new && line.failures.awaits_first_retry(&cluster.clock)
+}
+
+/// Whether the services of the line that are down can start nowhere.
+pub(crate) fn is_given_up(cluster: &Cluster, line: &Group) -> bool {
+    if !line.is_stopped() {
+        let is_retried = !line.is_paused && line.failed_resources().next().is_some();
+        return !is_retried || !line.failures.awaits_first_retry_in_place(&cluster.clock);
+    }
+    let has_failed = line.has_failed() || line.is_kept_down();
+    has_failed
+        && line.place.missing_line.is_none()
+        && !awaits_first_retry(cluster, line)
+        && !is_elsewhere(cluster, line)
+}
+
+/// Whether a failure of the line keeps down those that have this bond with it.
+fn has_failed_for(cluster: &Cluster, line: &Group, bond: Bond) -> bool {
+    if !line.is_stopped() {
+        return bond != Bond::Service && line.lacks_storage();
+    }
+    let has_failed = line.has_failed() || line.is_kept_down();
+    let is_missing = has_failed && (bond != Bond::Service || awaits_first_retry(cluster, line));
+    (is_missing || line.place.missing_line.is_some()) && !runs_on_peer(cluster, line)
+}
+
+/// Records the failed line for which each line stays down.
+pub(crate) fn note_failures(cluster: &mut Cluster) {
+    let mut has_failure = false;
+    for i in 0..cluster.groups.len() {
+        let group = &cluster.groups[i];
+        let mut missing = None;
+        if has_failure {
+            let failed = providers(cluster, group).find(|(line, bond)| has_failed_for(cluster, line, *bond));
+            missing = failed.map(|(line, _)| line.key().clone());
+        }
+        has_failure |= group.has_failed() || group.is_kept_down() || group.lacks_storage();
+        cluster.groups[i].place.missing_line = missing;
+    }
+}
+
+/// The earlier line that the group needs, and that is not going to be on this node. A line that is placed here although a
+/// peer is running its provider has been separated on purpose, which only known storage forbids.
+pub(crate) fn missing_line<'a>(cluster: &'a Cluster, group: &'a Group) -> Option<&'a ResourceName> {
+    let is_absent = |(line, bond): &(&Group, Bond)| {
+        let is_separated = *bond != Bond::Storage && group.is_stopped() && runs_on_peer(cluster, line);
+        is_elsewhere(cluster, line) && !is_separated
+    };
+    let absent = || providers(cluster, group).find(is_absent).map(|(line, _)| line.key());
+    group.place.missing_line.as_ref().or_else(absent)
+}
+
+/// Group `i` is about to be acquired.
+pub(crate) fn accept_separation(cluster: &mut Cluster, i: usize) {
+    let separated = providers(cluster, &cluster.groups[i]);
+    let separated = separated.filter(|(line, bond)| *bond != Bond::Storage && runs_on_peer(cluster, line));
+    let keys: Vec<ResourceName> = separated.map(|(line, _)| line.key().clone()).collect();
+    cluster.groups[i].place.waived.extend(keys);
+}
+
+/// A command with `--force` brings these lines here. They may start without the lines that stay behind.
+pub(crate) fn waive(cluster: &mut Cluster, keys: &[ResourceName]) {
+    for i in 0..cluster.groups.len() {
+        if keys.contains(cluster.groups[i].key()) {
+            let lines = providers(cluster, &cluster.groups[i]).map(|(line, _)| line.key());
+            let waived: Vec<ResourceName> = lines.filter(|key| !keys.contains(key)).cloned().collect();
+            cluster.groups[i].place.waived.extend(waived);
+        }
+    }
+}
+
+/// A waiver lasts while its line is on this node, and the other one is not. Call this only between moves.
+pub(crate) fn end_waivers(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        let mut waived = std::mem::take(&mut cluster.groups[i].place.waived);
+        waived.retain(|key| !cluster.groups[i].is_stopped() && !cluster.group(key).is_some_and(Group::is_running));
+        cluster.groups[i].place.waived = waived;
+    }
+}
+
+/// Releases the lines that are waiting for one that is not going to be here, or that are keeping an abandoned one from its
+/// stop. If an edit has left the storage of a family on several nodes, it joins the first as soon as a service is waiting for
+/// all of it.
+pub(crate) fn release_stranded_lines(cluster: &mut Cluster) {
+    let has_abandoned = cluster.groups.iter().any(Group::is_abandoned);
+    for i in 0..cluster.groups.len() {
+        let group = &cluster.groups[i];
+        if group.providers.is_empty() || !group.is_wanted_here() {
+            continue;
+        }
+        let mut reason = None;
+        if matches!(group.wait, Some(Wait::Dependency(_))) || is_awaited_storage(cluster, i) {
+            reason = missing_line(cluster, group);
+        }
+        if has_abandoned && group.is_frozen() {
+            let abandoned = providers(cluster, group).find(|(line, _)| line.is_abandoned());
+            reason = reason.or(abandoned.map(|(line, _)| line.key()));
+        }
+        if let Some(key) = reason {
+            let why = format!("it needs group {key}");
+            cluster.groups[i].release(&mut cluster.scripts, &why);
+        }
+    }
+}
+
+fn is_awaited_storage(cluster: &Cluster, i: usize) -> bool {
+    let group = &cluster.groups[i];
+    let awaits_it = |line: &Group| {
+        let is_unowned = line.is_stopped() && matches!(line.place.candidate, Candidate::Node(_));
+        is_unowned && line.providers.iter().any(|provider| provider.line == i)
+    };
+    group.ends_with_storage() && group.is_idle() && !group.is_paused && cluster.groups[i..].iter().any(awaits_it)
+}
+
+/// Adds the lines that need these, and all that the added lines need. The first `named` keys bring along only the lines that
+/// end with storage for them.
+pub(crate) fn add_tied_lines(cluster: &Cluster, keys: &mut Vec<ResourceName>, named: usize) {
+    let mut next = 0;
+    while let Some(key) = keys.get(next).cloned() {
+        let needs_it = |line: &&Group| providers(cluster, line).any(|(provider, _)| *provider.key() == key);
+        let needed = cluster
+            .group(&key)
+            .into_iter()
+            .flat_map(|line| providers(cluster, line));
+        let needed = needed.filter(|(line, bond)| match bond {
+            Bond::Address => false,
+            Bond::Storage | Bond::Service => next >= named || line.ends_with_storage(),
+        });
+        for line in cluster
+            .groups
+            .iter()
+            .filter(needs_it)
+            .chain(needed.map(|(line, _)| line))
+        {
+            if !keys.contains(line.key()) {
+                keys.push(line.key().clone());
+            }
+        }
+        next += 1;
+    }
+}
+
+/// Whether a line that may still be started here needs storage that the group has up.
+pub(crate) fn provides_storage(cluster: &Cluster, i: usize) -> bool {
+    let mut storage = cluster.groups[i].members().all().iter();
+    if !storage.clone().any(|member| member.role == Role::Storage)
+        || storage.any(|member| member.role == Role::Storage && !member.is_settled())
+    {
+        return false;
+    }
+    let needs_it = |line: &Group| {
+        line.providers.contains(&Provider {
+            line: i,
+            bond: Bond::Storage,
+        })
+    };
+    let may_run_here = |line: &Group| {
+        line.is_wanted_here() || (line.is_stopped() && !line.is_kept_down() && !is_elsewhere(cluster, line))
+    };
+    cluster.groups.iter().any(|line| needs_it(line) && may_run_here(line))
+}
+
+/// The resources that depend on these resources of the group, directly or not, each with its line.
+fn users<'a, 'b>(
+    cluster: &'a Cluster,
+    group: &Group,
+    resources: impl Iterator<Item = &'b ResourceSpec>,
+) -> impl Iterator<Item = (&'a Group, &'a Member)> {
+    let graph = &cluster.graph;
+    let line = cluster.group_index(Some(group.key().as_str()));
+    let roots = resources.filter_map(|resource| graph.find(line?, &resource.name));
+    graph
+        .users_of(roots.collect(), |_, _| true)
+        .into_iter()
+        .filter_map(move |id| {
+            let item = &graph.items[id];
+            let line = &cluster.groups[item.line?];
+            let at = line.members().position(&item.resource.name)?;
+            Some((line, &line.members().all()[at]))
+        })
+}
+
+/// The other lines whose services would be stopped with these resources of the group. Those of a paused line may have been
+/// started manually.
+pub(crate) fn dependents<'a, 'b>(
+    cluster: &'a Cluster,
+    group: &'a Group,
+    resources: impl Iterator<Item = &'b ResourceSpec>,
+) -> impl Iterator<Item = &'a Group> {
+    let serving = users(cluster, group, resources).filter(|(line, member)| member.may_serve() || line.is_kept_down());
+    serving.map(|(line, _)| line).filter(|line| line.key() != group.key())
+}
+
+/// A running service that an attempt to start these resources of the group would stop.
+pub(crate) fn disturbed_by_retry<'a, 'b>(
+    cluster: &'a Cluster,
+    group: &Group,
+    resources: impl Iterator<Item = &'b ResourceSpec>,
+) -> Option<&'a ResourceName> {
+    let family = families::family_of(cluster, group);
+    let is_up = |resource: &ResourceSpec| {
+        let mut others = cluster.groups.iter().filter(|line| line.key() != group.key());
+        others.any(|line| line.uses(&resource.name))
+    };
+    let is_disturbed = |(line, member): &(&Group, &Member)| {
+        let is_running = member.is_working() || line.is_blocked() || line.is_kept_down();
+        is_running && families::members(cluster, &family).any(|sibling| sibling.key() == line.key())
+    };
+    let down = resources.filter(|resource| !is_up(resource));
+    let (_, member) = users(cluster, group, down).find(is_disturbed)?;
+    Some(&member.spec.name)
+}

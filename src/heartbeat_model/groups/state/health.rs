@@ -1,0 +1,118 @@
+//! Whether a group that has an owner works, and why groups have failed. Nodes tell each other, so that every status
+//! shows the reason.
+
+use super::cluster::Cluster;
+use super::group::Group;
+use super::peer::{ClaimState, Peer};
+use crate::transitions::Kind;
+use ha_base::json::{Json, Typed};
+use ha_base::msg::Message;
+use ha_base::time::Wall;
+use ha_base::{json_structs, secret};
+
+/// A message from hb_monitor: the checks of `group`, or of all groups, are passing.
+pub const HEALTHY: &str = "hb_healthy";
+/// The field of such messages that names the group.
+pub const GROUP: &str = "group";
+/// A field of a repair request whose sender will send [`HEALTHY`]. Without it, a successful restart ends the failure.
+pub const CONFIRMS: &str = "confirms";
+/// A field in messages between nodes: a JSON list of [`Reason`].
+pub(crate) const REASONS: &str = "hb_why";
+const MOST_REASONS: usize = 8;
+/// In characters.
+const LONGEST: usize = 300;
+
+json_structs! {
+    pub struct Reason {
+        pub key: String,
+        pub why: String,
+        /// When the group stopped working, if the sender still owns it.
+        pub failing: Option<u64>,
+    }
+}
+
+/// Why a group that is owned by this node does not work.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Trouble {
+    pub since: Wall,
+    pub why: String,
+    pub awaits_check: bool,
+    /// The last check got no answer at all.
+    pub has_timed_out: bool,
+}
+
+impl Trouble {
+    /// Records another report. The time remains that of the first.
+    pub(crate) fn report(trouble: &mut Option<Self>, now: Wall, why: &str, awaits_check: bool) {
+        let old = trouble.take();
+        *trouble = Some(Self {
+            since: old.as_ref().map_or(now, |old| old.since),
+            why: why.to_owned(),
+            has_timed_out: false,
+            awaits_check: awaits_check || old.is_some_and(|old| old.awaits_check),
+        });
+    }
+}
+
+impl Reason {
+    fn of(group: &Group) -> Option<Self> {
+        let (why, failing) = match (&group.trouble, group.failures.current(), &group.unready) {
+            (Some(trouble), ..) => (trouble.why.as_str(), Some(trouble.since.0)),
+            (None, Some(failure), _) => (failure.why.as_str(), None),
+            (None, _, Some(unready)) if group.is_stopped() => (unready.why(), None),
+            _ => return None,
+        };
+        Some(Self {
+            key: group.key().to_string(),
+            why: secret::scrub(why).chars().take(LONGEST).collect(),
+            failing,
+        })
+    }
+}
+
+impl Peer {
+    pub(crate) fn take_reasons(&mut self, message: &Message) {
+        let json = message.get(REASONS).and_then(|text| Json::parse(text).ok());
+        self.reasons = json.map(|json| Vec::from_json(&json)).unwrap_or_default();
+    }
+
+    pub(crate) fn reason(&self, group: &Group) -> Option<&Reason> {
+        self.reasons.iter().find(|reason| *group.key() == *reason.key)
+    }
+
+    /// A node that runs heartbeat 3.0.6 reports only that it holds a group.
+    pub(crate) fn runs(&self, group: &Group) -> bool {
+        self.alive
+            && self
+                .claims
+                .get(group.key())
+                .is_some_and(|c| c.state == ClaimState::Running)
+    }
+}
+
+/// The reasons to send, beginning with groups that are not working.
+pub(crate) fn reasons(cluster: &Cluster) -> Vec<Reason> {
+    let (troubled, others): (Vec<&Group>, _) = cluster.groups.iter().partition(|g| g.trouble.is_some());
+    let all = troubled.into_iter().chain(others);
+    all.filter_map(Reason::of).take(MOST_REASONS).collect()
+}
+
+pub(crate) fn healthy(cluster: &mut Cluster, message: &Message) {
+    let only = message.get(GROUP);
+    if let Some(digest) = message.get(super::common_settings::MONITORS) {
+        cluster.settings.monitors = Some(digest.to_owned());
+        cluster.settings.revision = message.get(super::common_settings::REVISION).map(str::to_owned);
+    }
+    for i in 0..cluster.groups.len() {
+        let group = &mut cluster.groups[i];
+        let is_meant = only.is_none_or(|key| *group.key() == *key) && group.is_running();
+        // The administrator may have started what had failed.
+        if is_meant && only.is_some() && group.failed_resources().next().is_some() {
+            group.plan_full_check(cluster.clock.now());
+        }
+        if is_meant && group.trouble.take_if(|trouble| trouble.awaits_check).is_some() && only.is_some() {
+            let key = group.key().clone();
+            cluster.note(false, Kind::Group, &key, "is passing its checks again".to_owned());
+        }
+    }
+}

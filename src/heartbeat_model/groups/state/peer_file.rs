@@ -1,0 +1,29 @@
+//! The haresources file of a peer, according to its last message.
+
+use super::cluster::Cluster;
+use super::hb3::Ability;
+use super::layout::Layout;
+use super::peer::Peer;
+use ha_base::sorted::Set;
+use ha_base::time::Instant;
+
+#[derive(Debug, Default)]
+pub struct PeerFile {
+    pub digest: String,
+    /// The digests of its lines.
+    pub lines: Set<String>,
+    pub(crate) layout: Layout,
+    pub rank: u64,
+    /// It has a resource that our file lacks.
+    pub has_dropped: bool,
+    /// The nodes have been out of contact since the peer last ran only what our file lists.
+    pub was_out_of_contact: bool,
+    /// When they were last out of contact.
+    pub out_of_contact_at: Option<Instant>,
+    /// Since when we have been waiting for the peer to confirm our file. Older releases never do.
+    pub unconfirmed: Option<Instant>,
+}
+
+pub(crate) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {
+    peer.alive && peer.can(Ability::ShareState) && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
+}

@@ -1,0 +1,160 @@
+//! Whether this node could serve a group that another node has, according to hb_monitor's standby checks. Dead
+//! interfaces and conflicting files also count.
+//!
+//! The peers see an unready node as one where the group has failed, with an extra field that marks the difference. It
+//! gets an unowned group only if no ready node can take it, but before the nodes where the start really failed. An owner
+//! compares it with itself ([`super::fitness`]). The node is ready again as soon as the check passes or hb_monitor stops
+//! reporting it. A group that prefers the node then fails back according to `auto_failback`, unless a command has moved it
+//! away.
+
+use super::cluster::Cluster;
+use super::fitness::Fitness;
+use super::group::Group;
+use super::hb3::Ability;
+use super::place::HEARD_WITHIN;
+use crate::transitions::Kind;
+use ha_base::ids::ResourceName;
+use ha_base::msg::{Message, fields};
+use ha_base::sorted::Map;
+use ha_base::time::{Duration, Instant, Wall};
+
+/// A message from hb_monitor about `group`. With `info`, the node is not ready for that reason and for the given
+/// duration. Without it, the node is ready.
+pub const READY: &str = "hb_ready";
+const GROUP: &str = "group";
+/// In milliseconds.
+const FOR: &str = "for";
+/// hb_monitor starts when the node becomes active, and runs its checks immediately.
+const FIRST_CHECK: Duration = Duration::from_secs(3);
+
+/// The message that hb_monitor sends.
+pub fn message(key: &ResourceName, why: Option<(&str, Duration)>) -> Message {
+    let message = Message::new(READY).with(GROUP, key.as_str());
+    match why {
+        Some((why, holds)) => message.with(fields::INFO, why).with(FOR, holds.as_millis().to_string()),
+        None => message,
+    }
+}
+
+/// The sources of a node's unreadiness, in the order in which they are reported.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Cause {
+    /// The haresources files of the nodes differ.
+    Files,
+    /// A service interface is down or has no carrier.
+    Link,
+    /// A standby check of hb_monitor fails.
+    Check,
+}
+
+/// Why this node could not serve a group.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Unready {
+    /// Never empty.
+    causes: Map<Cause, String>,
+    pub since: Wall,
+    /// [`Cause::Check`] expires at this time unless hb_monitor repeats it.
+    until: Instant,
+}
+
+impl Unready {
+    /// The links are judged by [`crate::groups::ownership::carrier`].
+    pub(crate) fn fitness(&self) -> Fitness {
+        let of_cause = |cause: &Cause| match cause {
+            Cause::Files => Fitness::Barred,
+            Cause::Link => Fitness::Ready,
+            Cause::Check => Fitness::Doubtful,
+        };
+        self.causes.keys().map(of_cause).max().unwrap_or_default()
+    }
+
+    pub fn why(&self) -> &str {
+        self.causes.values().next().map_or("", String::as_str)
+    }
+}
+
+pub(crate) fn reported(cluster: &mut Cluster, message: &Message) {
+    let Some(i) = cluster.group_index(message.get(GROUP)) else {
+        return;
+    };
+    let Some(why) = message.get(fields::INFO) else {
+        return clear(cluster, i, Cause::Check, HEARD_WITHIN);
+    };
+    set(cluster, i, Cause::Check, why);
+    if let Some(unready) = &mut cluster.groups[i].unready {
+        unready.until = cluster.clock.now() + Duration::from_millis(message.dec(FOR).unwrap_or(0));
+    }
+}
+
+pub(crate) fn set(cluster: &mut Cluster, i: usize, cause: Cause, why: &str) {
+    let group = &mut cluster.groups[i];
+    if !group.is_stopped() {
+        return;
+    }
+    let why = format!("not ready: {why}");
+    let unready = group.unready.get_or_insert_with(|| Unready {
+        causes: Map::new(),
+        since: cluster.clock.wall(),
+        until: Instant::NEVER,
+    });
+    if unready.causes.insert(cause, why.clone()).as_ref() == Some(&why) {
+        return;
+    }
+    let key = group.key().clone();
+    if cause == Cause::Files {
+        log::warn!("group {key}: this node is {why}; run `ha_propagate haresources` on the node with the correct file");
+    } else {
+        log::warn!("group {key}: this node is {why}; it will take the group only if no other node can");
+    }
+    cluster.note(true, Kind::Group, &key, format!("this node is {why}"));
+}
+
+/// If this was the last cause, the group is not taken over during `pause`.
+pub(crate) fn clear(cluster: &mut Cluster, i: usize, cause: Cause, pause: Duration) {
+    let group = &mut cluster.groups[i];
+    let Some(unready) = &mut group.unready else { return };
+    unready.causes.remove(&cause);
+    if cause == Cause::Check {
+        unready.until = Instant::NEVER;
+    }
+    if group.unready.take_if(|u| u.causes.is_empty()).is_none() || !group.is_stopped() {
+        return;
+    }
+    let key = group.key().clone();
+    log::info!("group {key}: this node is ready for it again");
+    group.failures.end_pause(cluster.clock.now());
+    group.place.wants_failback = group.spec.node == cluster.me && !group.place.sent_away && !group.has_failed();
+    // Another node may be starting it at this moment, since this one was not ready.
+    group.place.transit.postpone(cluster.clock.now() + pause);
+    cluster.note(false, Kind::Group, &key, "this node is ready for it again".to_owned());
+    cluster.ask_again(|p| p.can(Ability::SendClaims));
+}
+
+/// Expires the reports that hb_monitor has not repeated in time, because it may have exited or its file may have
+/// changed.
+pub(crate) fn expire(cluster: &mut Cluster) {
+    for i in 0..cluster.groups.len() {
+        if cluster.groups[i]
+            .unready
+            .as_ref()
+            .is_some_and(|u| cluster.clock.has_passed(u.until))
+        {
+            clear(cluster, i, Cause::Check, HEARD_WITHIN);
+        }
+    }
+}
+
+/// A group that no ready node can take goes to an unready node, once the first checks have had time to run.
+pub(crate) fn takes_unready(cluster: &Cluster, group: &Group) -> bool {
+    cluster.clock.has_passed(unready_from(cluster, group))
+}
+
+fn unready_from(cluster: &Cluster, group: &Group) -> Instant {
+    // A peer's death can cause the loss of carrier on a direct cable, and that must not delay the failover.
+    let lacks_only_a_link = |u: &Unready| u.causes.keys().eq([&Cause::Link]);
+    match group.place.unserved {
+        None => Instant::NEVER,
+        Some(_) if group.unready.as_ref().is_some_and(lacks_only_a_link) => cluster.serving_since + FIRST_CHECK,
+        Some(since) => since.max(cluster.serving_since) + FIRST_CHECK,
+    }
+}
