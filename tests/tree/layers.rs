@@ -280,6 +280,72 @@ fn pure_modules_stay_pure_and_only_sys_calls_the_kernel() {
     assert!(bad.is_empty(), "\n{}", bad.join("\n"));
 }
 
+/// The directories of the group manager. Each may import only itself and those before it.
+const GROUP_LAYERS: [&str; 8] = [
+    "execution",
+    "state",
+    "configuration",
+    "selection",
+    "protection",
+    "addresses",
+    "ownership",
+    "exchange",
+];
+const GROUPS: &str = "heartbeat_model::groups::";
+
+/// The position in [`GROUP_LAYERS`] of a path in the group manager. The loose files are above all layers.
+fn group_layer(path: &str) -> Option<usize> {
+    let name = path.strip_prefix(GROUPS)?.split("::").next()?;
+    let layer = GROUP_LAYERS.iter().position(|layer| *layer == name);
+    Some(layer.unwrap_or(GROUP_LAYERS.len()))
+}
+
+fn upward_imports(code: &str, module: &str) -> Vec<String> {
+    let Some(own) = group_layer(module) else {
+        return Vec::new();
+    };
+    let resolved = paths(code).into_iter().filter_map(|path| from_root(&path, module));
+    resolved.filter(|path| group_layer(path) > Some(own)).collect()
+}
+
+#[test]
+fn the_imports_of_the_group_manager_point_one_way() {
+    let mut bad = Vec::new();
+    for (file, module, code) in product() {
+        let found = upward_imports(&code, &module);
+        bad.extend(found.iter().map(|path| format!("{}: imports {path}", file.display())));
+        if code.contains("Permit::unchecked") && module != format!("{GROUPS}gate") {
+            bad.push(format!("{}: only the gate may create a permit", file.display()));
+        }
+    }
+    assert!(bad.is_empty(), "\n{}", bad.join("\n"));
+    let module = format!("{GROUPS}state::group");
+    for (code, is_upward) in [
+        ("use super::{peer, place};", false),
+        ("use crate::groups::execution::clock::Clock;", false),
+        ("use crate::groups::{execution::job, ownership::moves};", true),
+        ("super::super::gate::permit()", true),
+        ("use crate::groups::Groups;", true),
+    ] {
+        assert_eq!(!upward_imports(code, &module).is_empty(), is_upward, "{code}");
+    }
+}
+
+#[test]
+fn the_group_manager_has_its_layers_and_at_most_a_dozen_loose_files() {
+    let entries = std::fs::read_dir(root().join("src/heartbeat_model/groups")).unwrap();
+    let mut loose_files = 0;
+    for entry in entries.map(Result::unwrap) {
+        let name = entry.file_name().into_string().unwrap();
+        if entry.path().is_dir() {
+            assert!(name == "tests" || GROUP_LAYERS.contains(&name.as_str()), "{name}");
+        } else {
+            loose_files += 1;
+        }
+    }
+    assert!(loose_files <= 12, "{loose_files} files");
+}
+
 /// The directories in src/ that contain a crate.
 fn crates() -> Vec<String> {
     let entries = std::fs::read_dir(root().join("src")).unwrap().map(Result::unwrap);
