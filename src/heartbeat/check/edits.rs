@@ -4,7 +4,8 @@ use super::{Files, Texts, read};
 use ha_base::ids::ResourceName;
 use ha_base::sorted::{self, Map, Set};
 use ha_base::{paths, secret};
-use ha_conf::{GroupSpec, HaCf, Haresources, haresources};
+use ha_conf::haresources::{self, Entry};
+use ha_conf::{GroupSpec, HaCf, Haresources};
 use ha_ipc::pid_file;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -125,24 +126,33 @@ pub fn effects<'a>(old: &'a Haresources, new: &'a Haresources, cf: Option<&HaCf>
     for (file, other) in [(new, old), (old, new)] {
         let other = groups_by_resource(other);
         let entries = haresources::dependencies(&file.groups, is_independent);
-        let mut in_order: Vec<_> = entries.iter().collect();
+        let stays = |entry: &Entry| {
+            let keys = other.get(&entry.resource.name);
+            keys.is_some_and(|keys| keys.contains(&file.groups[entry.line].key()))
+        };
+        let staying: Set<&ResourceName> = entries
+            .iter()
+            .filter(|entry| stays(entry))
+            .map(|entry| &entry.resource.name)
+            .collect();
+        let mut in_order: Vec<&Entry> = entries.iter().collect();
         sorted::sort_by_key(&mut in_order, |entry| entry.rank);
-        let mut disturbed = Set::new();
-        let identity = |entry: &haresources::Entry<'a>| (&file.groups[entry.line].node, &entry.resource.name);
+        // A resource on several lines is stopped for all of them.
+        let mut stopped = Set::new();
         for entry in in_order {
+            let is_stopped = |need: &usize| stopped.contains(&entries[*need].resource.name);
+            if !staying.contains(&entry.resource.name) || entry.needs.iter().any(is_stopped) {
+                stopped.insert(&entry.resource.name);
+            }
+        }
+        for entry in entries
+            .iter()
+            .filter(|entry| stays(entry) && stopped.contains(&entry.resource.name))
+        {
             let group = file.groups[entry.line].key();
             let resource = &entry.resource.name;
-            if !other.get(resource).is_some_and(|keys| keys.contains(&group)) {
-                disturbed.insert(identity(entry));
-            } else if entry
-                .needs
-                .iter()
-                .any(|need| disturbed.contains(&identity(&entries[*need])))
-            {
-                disturbed.insert(identity(entry));
-                if restarted.insert((group, resource)) {
-                    effects.push(Change::Restarted { resource, group });
-                }
+            if restarted.insert((group, resource)) {
+                effects.push(Change::Restarted { resource, group });
             }
         }
     }
@@ -205,7 +215,9 @@ mod tests {
     #[test]
     fn an_edit_is_described_resource_by_resource() {
         #[rustfmt::skip]
-        let table: [(&str, &str, &[&str]); 12] = [
+        let table: [(&str, &str, &[&str]); 13] = [
+            ("a LVM nfs 10.0.0.1", "a LVM nfs 10.0.0.1\na ZFS nfs 10.0.0.2",
+                &["start ZFS (new group)", "start nfs in group ZFS", "start 10.0.0.2 in group ZFS", "restart nfs in group LVM"]),
             ("a 10.0.0.1 web\na 10.0.0.2 db", "a 10.0.0.2 db", &["stop web in group 10.0.0.1", "stop 10.0.0.1"]),
             ("a ip MailTo db",     "a ip db",          &["stop MailTo in group ip"]),
             ("a ip db",            "a ip fs db",       &["start fs in group ip", "restart db in group ip"]),

@@ -57,6 +57,7 @@ impl Groups {
         let describe = |group| Line {
             is_expected: self.is_expected(group),
             may_start: group.is_busy() && gate::permit(self, group, Intent::Script).is_ok(),
+            awaits_retry: group.takes_turns() && needs::awaits_first_retry(cluster, group),
             is_given_up: !group.takes_turns() || needs::is_given_up(cluster, group),
             has_stray: group.takes_turns() && with_strays.contains(&group.key()),
             ..group.as_line()
@@ -136,7 +137,7 @@ impl Groups {
         let circumstances = Circumstances {
             is_patient: self.cluster.phase == Phase::Stopping,
             is_alone: waits || (has_failed && failover::is_alone(&self.cluster, &self.fencing, group)),
-            provides_storage: has_failed && needs::provides_storage(&self.cluster, i),
+            is_needed: has_failed && needs::is_needed(&self.cluster, i),
         };
         let done = self.cluster.groups[i].job_ended(&mut self.cluster.scripts, outcome, circumstances);
         if let Some((resource, script)) = script {

@@ -66,6 +66,7 @@ impl Groups {
         if !self.may_take_over() {
             self.inquiries.forget();
         }
+        self.retry_in_place();
         failover::follow_failures(&mut self.cluster, &self.fencing, &self.moves);
         if !self.moves.is_under_way() && self.moves.awaited().is_empty() {
             needs::end_waivers(&mut self.cluster);
@@ -89,23 +90,31 @@ impl Groups {
             }
         }
         needs::release_stranded_lines(&mut self.cluster);
-        self.retry_in_place();
         self.inquiries.put_question(&mut self.cluster);
     }
 
-    /// Tries again to start the resources of running groups that have failed to start, unless that would stop a service.
+    /// A running group with a resource that has failed to start fails over as soon as there is a target. Until then, that
+    /// start is retried unless it would stop a service.
     fn retry_in_place(&mut self) {
         for i in 0..self.cluster.groups.len() {
             let group = &self.cluster.groups[i];
-            if !group.has_failed_start()
+            if !group.has_failed_start() || group.is_paused || self.moves.takes_away(group.key()) {
+                continue;
+            }
+            let failed = group.failed_resources().next();
+            if let Some(resource) = failed
+                && !failover::is_alone(&self.cluster, &self.fencing, group)
+            {
+                let why = format!("{} could not be started", resource.name);
+                repair::fail_over(&mut self.cluster, &mut self.moves, i, why);
+                continue;
+            }
+            if !group.failures.is_retry_in_place_due(&self.cluster.clock)
                 || repair::retry_obstacle(&self.cluster, group).is_some()
-                || group.is_paused
-                || self.moves.takes_away(group.key())
-                || !group.failures.is_retry_in_place_due(&self.cluster.clock)
             {
                 continue;
             }
-            if group.failed_resources().next().is_some() {
+            if failed.is_some() {
                 self.cluster.groups[i].retry(self.cluster.clock.now());
             } else if group.can_change()
                 && let Ok(permit) = gate::permit(self, group, Intent::Extend)

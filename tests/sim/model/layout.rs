@@ -234,13 +234,6 @@ impl Layout {
         later.filter(move |other| has_none && !other.has_dependencies())
     }
 
-    /// The resources of the family other than addresses, up to the end of this line.
-    pub fn services_up_to<'a>(&'a self, line: &'a Line) -> impl Iterator<Item = &'a Member> {
-        let earlier = self.family(line).take_while(move |other| other.id != line.id);
-        let members = earlier.chain([line]).flat_map(|line| &line.members);
-        members.filter(|member| member.role != Role::Address)
-    }
-
     /// The lines that a chain of dependencies ties to this one, including itself.
     pub fn tied_to<'a>(&'a self, line: &'a Line) -> Vec<&'a Line> {
         let mut tied = vec![line];
@@ -259,6 +252,13 @@ impl Layout {
     /// Whether a resource has the same line and needs the same resources in another version.
     pub fn agrees_on(&self, other: &Self, name: &ResourceName) -> bool {
         self.foundation(name) == other.foundation(name)
+    }
+
+    /// The same, whichever node the lines prefer.
+    pub fn has_same_needs(&self, other: &Self, name: &ResourceName) -> bool {
+        let without_node = |(_, key, name)| (key, name);
+        let ours = self.foundation(name).into_iter().map(without_node);
+        ours.eq(other.foundation(name).into_iter().map(without_node))
     }
 
     fn foundation<'a>(&'a self, name: &'a ResourceName) -> Vec<(usize, &'a ResourceName, &'a ResourceName)> {

@@ -1,7 +1,7 @@
 //! A line that does not work on this node takes its family to a node where none of the lines has failed.
 //!
-//! If there is no such node, one is asked to clear its failures when a retry is due. A node asks that only if no sibling has a
-//! running service, and if it has not moved the family for this line before.
+//! If there is no such node, one is asked to clear its failures when a retry is due. A node asks that only if it has not moved
+//! the family for this line before. If that stops a sibling's service, the line itself must not have failed on the other node.
 
 use super::moves::Moves;
 use super::repair;
@@ -39,7 +39,7 @@ fn is_pinned(cluster: &Cluster, line: &Group, lines: &[&Group]) -> bool {
         let times = line.place.claimed_at.zip(other.place.claimed_at);
         times.is_some_and(|(ours, theirs)| ours.max(theirs) - ours.min(theirs) <= HEARD_WITHIN)
     };
-    let is_arriving = line.is_giving_up() && line.place.server.as_ref() != Some(&cluster.me);
+    let is_arriving = (line.is_giving_up() || line.is_acquiring()) && line.place.server.as_ref() != Some(&cluster.me);
     let is_paused = |other: &&Group| other.is_paused && !(is_arriving && came_with_line(other));
     let family = families::family_of(cluster, line);
     let is_under_repair = families::members(cluster, &family).any(Group::is_kept_down);
@@ -151,15 +151,15 @@ fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
     let moving = with_siblings(cluster, line);
     let lines: Vec<&Group> = families::members(cluster, &moving).collect();
     let has_siblings = lines.len() > 1;
-    let has_service =
-        |other: &&Group| other.key() != line.key() && other.resources().any(|r| Role::of(r) == Role::Service);
-    if has_siblings
-        && (line.failures.has_moved_family || lines.iter().any(has_service) || is_pinned(cluster, line, &lines))
-    {
+    if has_siblings && (line.failures.has_moved_family || is_pinned(cluster, line, &lines)) {
         return false;
     }
+    let has_service =
+        |other: &&Group| other.key() != line.key() && other.resources().any(|r| Role::of(r) == Role::Service);
+    let would_stop_service = lines.iter().any(has_service);
     let is_hopeful = |peer: &&Peer| {
         peer.can_serve()
+            && !(would_stop_service && peer.failure(line.key()).is_some())
             && lag::of_peer(cluster, peer, line) <= Lag::Dependent
             && lines
                 .iter()

@@ -321,13 +321,18 @@ fn restart_or_fail_over(
         }
         return failover::seek_target(cluster, i);
     }
+    cluster.groups[i].failures.expire_after(rule.forget);
+    fail_over(cluster, moves, i, format!("{why}{tried}"));
+}
+
+/// Gives up running group `i`, which has a failover target.
+pub(crate) fn fail_over(cluster: &mut Cluster, moves: &mut Moves, i: usize, why: String) {
     let to = failover::target(cluster, &cluster.groups[i]);
     let must_be_asked = to.filter(|p| !p.can(Ability::ReadClaims)).map(|p| p.name.clone());
     let group = &mut cluster.groups[i];
     group.failures.set_unrepaired(None);
-    group.failures.expire_after(rule.forget);
     match must_be_asked {
-        Some(to) => moves.give_failing(cluster, i, to, format!("{why}{tried}")),
-        None => group.give_up(&mut cluster.scripts, format!("{why}{tried}")),
+        Some(to) => moves.give_failing(cluster, i, to, why),
+        None => group.give_up(&mut cluster.scripts, why),
     }
 }

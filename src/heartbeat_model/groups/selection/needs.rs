@@ -32,15 +32,21 @@ fn is_elsewhere(cluster: &Cluster, line: &Group) -> bool {
 }
 
 /// Any script might provide storage, so a failed line gets one retry before others start without it.
-fn awaits_first_retry(cluster: &Cluster, line: &Group) -> bool {
-    !line.place.is_new && line.failures.awaits_first_retry(&cluster.clock)
+pub(crate) fn awaits_first_retry(cluster: &Cluster, line: &Group) -> bool {
+    if line.is_stopped() {
+        line.has_failed() && !line.place.is_new && line.failures.awaits_first_retry(&cluster.clock)
+    } else if line.is_giving_up() {
+        !line.place.is_new
+    } else {
+        let is_retried = !line.is_paused && line.failed_resources().next().is_some();
+        is_retried && line.failures.awaits_first_retry_in_place(&cluster.clock)
+    }
 }
 
 /// Whether the services of the line that are down can start nowhere.
 pub(crate) fn is_given_up(cluster: &Cluster, line: &Group) -> bool {
     if !line.is_stopped() {
-        let is_retried = !line.is_paused && line.failed_resources().next().is_some();
-        return !is_retried || !line.failures.awaits_first_retry_in_place(&cluster.clock);
+        return !awaits_first_retry(cluster, line);
     }
     let has_failed = line.has_failed() || line.is_kept_down();
     has_failed
@@ -113,25 +119,19 @@ pub(crate) fn end_waivers(cluster: &mut Cluster) {
     }
 }
 
-/// Releases the lines that are waiting for one that is not going to be here, or that are keeping an abandoned one from its
-/// stop. If an edit has left the storage of a family on several nodes, it joins the first as soon as a service is waiting for
+/// Releases the lines that are waiting for one that is not going to be here.
+/// If an edit has left the storage of a family on several nodes, it joins the first as soon as a service is waiting for
 /// all of it.
 pub(crate) fn release_stranded_lines(cluster: &mut Cluster) {
-    let has_abandoned = cluster.groups.iter().any(Group::is_abandoned);
     for i in 0..cluster.groups.len() {
         let group = &cluster.groups[i];
         if group.providers.is_empty() || !group.is_wanted_here() {
             continue;
         }
-        let mut reason = None;
-        if matches!(group.wait, Some(Wait::Dependency(_))) || is_awaited_storage(cluster, i) {
-            reason = missing_line(cluster, group);
-        }
-        if has_abandoned && group.is_frozen() {
-            let abandoned = providers(cluster, group).find(|(line, _)| line.is_abandoned());
-            reason = reason.or(abandoned.map(|(line, _)| line.key()));
-        }
-        if let Some(key) = reason {
+        let is_waiting = matches!(group.wait, Some(Wait::Dependency(_)));
+        if (is_waiting || is_awaited_storage(cluster, i))
+            && let Some(key) = missing_line(cluster, group)
+        {
             let why = format!("it needs group {key}");
             cluster.groups[i].release(&mut cluster.scripts, &why);
         }
@@ -175,8 +175,33 @@ pub(crate) fn add_tied_lines(cluster: &Cluster, keys: &mut Vec<ResourceName>, na
     }
 }
 
+/// Whether another line needs something that group `i` has up, so that the group had better stay although it has failed.
+pub(crate) fn is_needed(cluster: &Cluster, i: usize) -> bool {
+    let group = &cluster.groups[i];
+    let up = group.members().all().iter().filter(|member| member.is_settled());
+    let mut users = users(cluster, group, up.map(|member| &member.spec));
+    users.any(|(line, member)| line.key() != group.key() && member.is_working()) || provides_storage(cluster, i)
+}
+
+/// A paused line that stays on this node, and that would be stopped with these lines.
+pub(crate) fn paused_dependent<'a>(cluster: &'a Cluster, lines: &[&'a Group]) -> Option<&'a Group> {
+    let stays =
+        |other: &Group| other.is_frozen() && other.is_paused && lines.iter().all(|line| line.key() != other.key());
+    if !cluster.groups.iter().any(stays) {
+        return None;
+    }
+    let is_kept = |resource: &ResourceSpec| {
+        cluster
+            .groups
+            .iter()
+            .any(|other| stays(other) && other.uses(&resource.name))
+    };
+    let stopped = |line: &&'a Group| dependents(cluster, line, line.resources().filter(|resource| !is_kept(resource)));
+    lines.iter().flat_map(stopped).find(|other| stays(other))
+}
+
 /// Whether a line that may still be started here needs storage that the group has up.
-pub(crate) fn provides_storage(cluster: &Cluster, i: usize) -> bool {
+fn provides_storage(cluster: &Cluster, i: usize) -> bool {
     let mut storage = cluster.groups[i].members().all().iter();
     if !storage.clone().any(|member| member.role == Role::Storage)
         || storage.any(|member| member.role == Role::Storage && !member.is_settled())

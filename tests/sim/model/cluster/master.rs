@@ -74,7 +74,8 @@ impl Sim {
         machine.master.is_some()
             && paused.any(|line| match new.find(line.key()).next() {
                 Some((same, _)) => {
-                    !old.services_up_to(line).eq(new.services_up_to(same)) || same.members != line.members
+                    let mut members = line.members.iter();
+                    same.members != line.members || members.any(|member| !old.has_same_needs(new, &member.name))
                 }
                 None => !only_removes,
             })

@@ -10,6 +10,8 @@ use std::cmp::Reverse;
 pub(super) enum Change {
     Start,
     Stop,
+    /// A stop that a pause must not prevent, because another node is waiting for the line.
+    Release,
 }
 
 /// Whether the way is clear for a script.
@@ -91,9 +93,13 @@ impl<'a> Sequencer<'a> {
             let wait = Wait::Frozen(self.lines[frozen.line].key.clone());
             return self.decisions.waits.push((head.line, wait));
         }
+        let change = match self.lines[head.line].presence {
+            Presence::Releasing => Change::Release,
+            _ => Change::Stop,
+        };
         let may_have_users = self.twins(id).any(|twin| twin.member.may_have_users());
         let way = if may_have_users {
-            self.stop_users(id, Change::Stop)
+            self.stop_users(id, change)
         } else {
             Way::Clear
         };
@@ -107,7 +113,11 @@ impl<'a> Sequencer<'a> {
     /// Takes the next step towards a state in which nothing is running that depends on the item.
     pub(super) fn stop_users(&mut self, id: usize, change: Change) -> Way {
         let users = self.find_users(id, change);
-        if let Some(frozen) = users.serving.iter().find(|user| self.is_frozen(**user)) {
+        let is_frozen = |user: &&Held| match change {
+            Change::Release => self.lines[user.line].presence == Presence::Blocked,
+            Change::Start | Change::Stop => self.is_frozen(**user),
+        };
+        if let Some(frozen) = users.serving.iter().find(is_frozen) {
             return Way::Barred(Wait::Frozen(self.lines[frozen.line].key.clone()));
         }
         for user in users.serving.iter().filter_map(|user| user.item) {
@@ -165,9 +175,10 @@ impl<'a> Sequencer<'a> {
                 };
                 users.has_outsider |= match change {
                     Change::Start => line.is_expected,
-                    Change::Stop => line.has_stray,
+                    Change::Stop | Change::Release => line.has_stray,
                 };
-                if !is_direct_start && self.locate(id).is_none() {
+                // A line that has dropped a shared resource still has to stop it for the storage that it drops next.
+                if !is_direct_start && items[id].is_listed && self.locate(id).is_none() {
                     continue;
                 }
                 is_visited[id] = true;

@@ -31,6 +31,9 @@ impl<'a> Sequencer<'a> {
         if !items[id].role.has_dependencies() {
             return Ok(storage);
         }
+        if let Some(need) = self.awaited_by_twin(user, id) {
+            return Err(&items[need].resource);
+        }
         for &twin in items[id].twins.iter().filter(|twin| self.is_started_with(user, **twin)) {
             for &need in &items[twin].needs {
                 match self.supply(twin, need) {
@@ -43,6 +46,29 @@ impl<'a> Sequencer<'a> {
             }
         }
         Ok(storage)
+    }
+
+    /// What a shared resource has to wait for on its other lines, even if it is not started for them: a dependency that is
+    /// being stopped or restarted, or the first retry of a sibling.
+    fn awaited_by_twin(&self, user: Held, id: usize) -> Option<usize> {
+        let items = &self.graph.items;
+        for &twin in items[id].twins.iter().filter(|twin| **twin != id) {
+            let Some(number) = items[twin].line else { continue };
+            let is_sibling = self.are_siblings(user.line, number);
+            let is_here = self.locate(twin).is_some() || !items[twin].is_listed;
+            let is_awaited = |need: &usize| {
+                let task = self.locate(*need).and_then(|held| held.member.task);
+                let is_restarting = task.is_some_and(|task| task.stops() || task == Task::Start(Cause::Repair));
+                let would_stop_it = is_sibling || items[*need].stops_for_all_families(&items[twin]);
+                let is_retried = is_sibling && self.lines[number].awaits_retry;
+                (is_here && is_restarting && would_stop_it)
+                    || (is_retried && !self.twins(*need).any(|held| held.member.is_settled()))
+            };
+            if let Some(need) = items[twin].needs.iter().copied().find(is_awaited) {
+                return Some(need);
+            }
+        }
+        None
     }
 
     /// Whether the start of a resource also serves this item of it, because its line is a sibling that is wanted here.

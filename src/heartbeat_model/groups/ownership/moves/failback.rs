@@ -6,7 +6,7 @@ use super::{Move, Request, refusal};
 use crate::groups::configuration::files::keeps_away;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::replication::lag;
-use crate::groups::selection::siblings;
+use crate::groups::selection::{needs, siblings};
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
@@ -47,16 +47,16 @@ pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
         lists.retain(|groups| {
             !siblings::is_stuck(cluster, groups[0]) && !groups.iter().any(|g| g.is_paused || peer.failed(g.key()))
         });
-        let awaits_disks = lists
-            .extract_if(.., |groups| lag::of_peer(cluster, peer, groups[0]) != Lag::None)
-            .count()
-            > 0;
+        let must_wait = |groups: &mut Vec<&Group>| {
+            lag::of_peer(cluster, peer, groups[0]) != Lag::None || needs::paused_dependent(cluster, groups).is_some()
+        };
+        let is_postponed = lists.extract_if(.., must_wait).count() > 0;
         let keys: Vec<_> = lists.iter().flatten().map(|g| g.key().clone()).collect();
         if !keys.is_empty() {
             let (to, request, why) = (Some(to), Request::of_set(Set::FOREIGN), "auto_failback".to_owned());
             return Some(Move { keys, to, request, why });
         }
-        cluster.peers.get_mut(&to)?.failback_due = awaits_disks;
+        cluster.peers.get_mut(&to)?.failback_due = is_postponed;
     }
     None
 }

@@ -2,8 +2,8 @@
 
 use super::{MOVE_WITHIN, Move, Progress, Request, covering_set};
 use crate::groups::ownership::batched_release::BatchedRelease;
-use crate::groups::selection::candidates;
 use crate::groups::selection::replication::lag;
+use crate::groups::selection::{candidates, needs};
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
@@ -113,6 +113,14 @@ impl Giving {
         let is_given = |g: &Group| !g.is_stopped() || (g.has_failed() && must_be_told(g));
         let keys: sorted::Set<ResourceName> = keys.into_iter().collect();
         let lists = families::together(cluster, |g| keys.contains(g.key()) && is_given(g));
+        if !request.is_failover
+            && let Some(paused) = needs::paused_dependent(cluster, &lists.concat())
+        {
+            let why = format!("the paused group {} would be stopped; resume it first", paused.key());
+            log::warn!("standby [{}] refused: {why}", request.set.as_str());
+            request.report(cluster, Progress::Refused, &why, Some(&me), None);
+            return None;
+        }
         let taker_of = |groups: &Vec<&Group>| {
             let is_current = |peer| {
                 groups
@@ -314,6 +322,16 @@ impl Giving {
         let (to, keys, peer) = (&self.to, &self.keys, cluster.peers.get(&self.to));
         let state = |key: &ResourceName| peer.and_then(|p| p.claims.get(key)).map(|c| &c.state);
         let sends_claims = peer.is_some_and(|p| p.can(Ability::SendClaims));
+        // A group that has failed keeps its claim if another one needs its storage.
+        let is_failing = |key: &&ResourceName| {
+            let reason = peer
+                .zip(cluster.group(key))
+                .and_then(|(peer, group)| peer.reason(group));
+            state(key) == Some(&ClaimState::Running) && reason.is_some_and(|reason| reason.failing.is_some())
+        };
+        if let Some(key) = keys.iter().find(is_failing) {
+            return Some(Err(format!("node {to} could not start {key}; see its log")));
+        }
         if keys.iter().all(|k| state(k) == Some(&ClaimState::Running)) || (self.is_taker_done && !sends_claims) {
             return Some(Ok(()));
         }

@@ -159,6 +159,12 @@ impl Takeover {
             }
             keys.push(group.key().clone());
         }
+        for group in cluster.groups.iter_mut().filter(|g| request.selects(&cluster.me, g)) {
+            if request.is_command && !group.is_paused && group.failed_resources().next().is_some() {
+                group.retry(now);
+                keys.push(group.key().clone());
+            }
+        }
         if keys.is_empty() {
             report(cluster, &request, Progress::Done, "this node already has them", None);
             return None;
@@ -184,12 +190,13 @@ impl Takeover {
     /// Notes the groups that have arrived. Returns the outcome if the takeover is over.
     fn outcome(&mut self, cluster: &Cluster) -> Option<Outcome> {
         let before = self.keys.len();
+        let has_failed = |group: &Group| group.has_failed() || group.failed_resources().next().is_some();
         self.keys
-            .retain(|key| cluster.group(key).is_some_and(|g| !g.is_running()));
+            .retain(|key| cluster.group(key).is_some_and(|g| !g.is_running() || has_failed(g)));
         if self.keys.len() < before {
             self.begin_by = cluster.clock.now() + BEGIN_WITHIN;
         }
-        let failed = names((self.keys.iter()).filter(|key| cluster.group(key).is_some_and(Group::has_failed)));
+        let failed = names((self.keys.iter()).filter(|key| cluster.group(key).is_some_and(has_failed)));
         let why = match self.step {
             _ if self.keys.is_empty() => return Some((Progress::Done, String::new())),
             _ if !failed.is_empty() => format!("{failed} could not be started here; see the log"),

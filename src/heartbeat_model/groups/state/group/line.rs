@@ -29,6 +29,7 @@ impl Group {
             may_check: self.awaited_grant().is_none(),
             may_start: self.awaited_grant().is_none(),
             is_changing: self.change_failure.is_none() && !self.is_paused,
+            awaits_retry: false,
             is_given_up: true,
             waived: &self.place.waived,
             has_stray: false,

@@ -25,8 +25,8 @@ pub struct Circumstances {
     pub is_patient: bool,
     /// The group is not to fail over.
     pub is_alone: bool,
-    /// Another line needs storage that this group has up.
-    pub provides_storage: bool,
+    /// Another line needs something that this group has up.
+    pub is_needed: bool,
 }
 
 impl Group {
@@ -235,9 +235,7 @@ impl Group {
             }
         }
         match starting::verdict(cause, &member.spec, verb, outcome, around.is_alone) {
-            starting::Verdict::GiveUp(_, why) if around.is_alone && around.provides_storage => {
-                starting::Verdict::Limp(why)
-            }
+            starting::Verdict::GiveUp(_, why) if around.is_alone && around.is_needed => starting::Verdict::Limp(why),
             starting::Verdict::NotAdded(why) if self.is_indispensable(&member.spec) => {
                 starting::Verdict::GiveUp(Finding::Nothing, why)
             }
