@@ -172,7 +172,11 @@ impl Moves {
                 .replace(cluster, &request, matches!(self.role, Role::Taking(_)));
         }
         let mut keys = Vec::new();
-        for group in (cluster.groups.iter_mut()).filter(|g| !g.is_stopped() && request.selects(&cluster.me, g)) {
+        let is_arriving = |group: &Group| {
+            request.is_command && matches!(&self.role, Role::Taking(taking) if taking.includes(group.key()))
+        };
+        let is_ours = |group: &Group| !group.is_stopped() || is_arriving(group);
+        for group in (cluster.groups.iter_mut()).filter(|g| is_ours(g) && request.selects(&cluster.me, g)) {
             group.place.sent_away = true;
             keys.push(group.key().clone());
         }
@@ -198,14 +202,19 @@ impl Moves {
         self.takeovers.add(cluster, request, self.is_busy());
     }
 
-    /// Cancels the queued commands that would give away what a newer one asks for.
+    /// Keeps the queued commands from giving away what a newer one asks for.
     fn replace_queued_standbys(&mut self, cluster: &mut Cluster, newer: &Request) {
-        for (queued, by) in std::mem::take(&mut self.queue) {
-            if queued.request.is_command && queued.request.overlaps(cluster, newer) {
+        for (mut queued, by) in std::mem::take(&mut self.queue) {
+            if !queued.request.yield_to(cluster, newer) {
                 queued.request.report_replacement(cluster);
-            } else {
-                self.queue.push_back((queued, by));
+                continue;
             }
+            if queued.request.is_command {
+                let is_taken_back =
+                    |key: &ResourceName| cluster.group(key).is_some_and(|g| newer.selects(&cluster.me, g));
+                queued.keys.retain(|key| !is_taken_back(key));
+            }
+            self.queue.push_back((queued, by));
         }
     }
 

@@ -70,9 +70,19 @@ impl Request {
         }
     }
 
-    pub fn overlaps(&self, cluster: &Cluster, other: &Self) -> bool {
-        let is_in_both = |group: &Group| self.selects(&cluster.me, group) && other.selects(&cluster.me, group);
-        cluster.groups.iter().any(is_in_both)
+    /// Removes the groups of a newer command from this one. Returns false if that has taken the last of them.
+    pub fn yield_to(&mut self, cluster: &Cluster, newer: &Self) -> bool {
+        let selected = cluster.groups.iter().filter(|group| self.selects(&cluster.me, group));
+        let (lost, kept): (Vec<_>, Vec<_>) = selected.partition(|group| newer.selects(&cluster.me, group));
+        if !self.is_command || lost.is_empty() {
+            return true;
+        }
+        if self.named.is_none() && newer.named.is_none() {
+            self.set = self.set.without(newer.set);
+        } else {
+            self.named = Some(kept.iter().map(|group| group.key().clone()).collect());
+        }
+        !kept.is_empty()
     }
 
     pub fn report_replacement(&self, cluster: &mut Cluster) {

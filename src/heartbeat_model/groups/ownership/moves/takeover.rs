@@ -79,18 +79,29 @@ impl Takeovers {
         self.queue.push_back(request);
     }
 
-    /// Cancels the commands that would bring back what a newer one gives away. `is_taking` says that the current one has begun.
+    /// Keeps the waiting commands from bringing back what a newer one gives away. `is_taking` says that a move to this node
+    /// has begun.
     pub fn replace(&mut self, cluster: &mut Cluster, newer: &Request, is_taking: bool) {
-        let is_replaced = |request: &Request| request.is_command && request.overlaps(cluster, newer);
-        let is_waiting = |takeover: &Takeover| !is_taking && matches!(takeover.step, Step::Asking { .. });
-        let current = self
-            .current
-            .take_if(|takeover| is_waiting(takeover) && is_replaced(&takeover.request));
-        let (replaced, kept): (VecDeque<_>, _) = std::mem::take(&mut self.queue).into_iter().partition(is_replaced);
-        self.queue = kept;
-        for request in current.map(|takeover| takeover.request).into_iter().chain(replaced) {
-            request.report_replacement(cluster);
+        let mut replaced = Vec::new();
+        if let Some(takeover) = &mut self.current
+            && takeover.request.is_command
+            && !is_taking
+            && matches!(takeover.step, Step::Asking { .. })
+        {
+            let is_given_away = |key: &ResourceName| cluster.group(key).is_some_and(|g| newer.selects(&cluster.me, g));
+            takeover.keys.retain(|key| !is_given_away(key));
+            if !takeover.request.yield_to(cluster, newer) || takeover.keys.is_empty() {
+                replaced.extend(self.current.take().map(|takeover| takeover.request));
+            }
         }
+        for mut request in std::mem::take(&mut self.queue) {
+            if request.yield_to(cluster, newer) {
+                self.queue.push_back(request);
+            } else {
+                replaced.push(request);
+            }
+        }
+        replaced.iter().for_each(|request| request.report_replacement(cluster));
     }
 
     pub fn cancel(&mut self, cluster: &mut Cluster, why: &str) {

@@ -83,6 +83,10 @@ impl Taking {
         &self.from
     }
 
+    pub fn includes(&self, key: &ResourceName) -> bool {
+        self.keys.contains(key)
+    }
+
     pub fn is_acquiring(&self) -> bool {
         self.is_acquiring
     }

@@ -55,7 +55,7 @@ fn after(events: &str) -> String {
         ]);
         for order in cluster.take_orders() {
             match order {
-                GroupOrder::Tell(message) => seen.push(message.get("phase").unwrap().to_uppercase()),
+                GroupOrder::Tell(message) => seen.extend(message.get("phase").map(str::to_uppercase)),
                 GroupOrder::Send(message) => seen.push(message.kind().to_owned()),
                 GroupOrder::SendAside(_) | GroupOrder::Do(_) | GroupOrder::Stopped => {}
             }
