@@ -256,7 +256,7 @@ class Haresources(Editing):
 
     def test_names_with_odd_letters_are_shown_as_they_are_and_their_command_is_quoted(self):
         key = """backup::<img>"a"'b';$HOME,بريد""" + "x" * 200
-        self.paste(self.followed() + f"node1 {key} website::2\n")
+        self.paste(self.followed() + f"node1 {key} website::2 10.77.0.104\n")
         self.preview()
         self.apply()
         self.hand_on()

@@ -251,21 +251,27 @@ fn a_paused_disk_stays_mounted_when_an_earlier_line_returns() {
     site.attach();
     site.start();
     site.expect_rows("hello", 1);
-    site.run("hello", "hb_standby nginx");
+    site.run("hello", "hb_standby nginx && hb_takeover --force Filesystem");
     site.expect_rows("hello", 2);
     site.run("hello", "hb_maintenance pause Filesystem");
     let mounts = site.mount_count();
     site.cluster.forget_calls("hello");
     site.cluster.lab.power_off("web").expect("off");
-    site.cluster.wait("nginx and db are running on hello", || {
-        site.cluster.calls("hello") == ["nginx start"]
-            && site.cluster.shell("hello", "[ -e /run/db.pid ]").code == Some(0)
+    // The paused disk depends on nginx, because its line has no address.
+    site.cluster.wait("nginx waits for the pause", || {
+        let status = site.cluster.shell("hello", "cl_status status --json");
+        status.out.contains("depends on it, and is paused")
     });
     site.run(
         "hello",
         "mountpoint -q /run/data && [ /proc/$(cat /run/db.pid)/cwd -ef /run/data ]",
     );
     assert_eq!((site.mount_count(), site.lost_rows_on("hello")), (mounts, 0));
+    site.run("hello", "hb_maintenance resume Filesystem");
+    site.cluster
+        .wait("nginx has started", || site.cluster.calls("hello") == ["nginx start"]);
+    site.expect_rows("hello", 3);
+    assert_eq!(site.lost_rows_on("hello"), 0);
 }
 
 #[test]

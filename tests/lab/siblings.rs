@@ -65,7 +65,24 @@ fn they_start_in_order_stop_in_reverse_and_move_together() {
     c.wait("hello is ready", || {
         !c.run("web", &["hb_standby", "--dry-run"]).out.contains("would stay")
     });
-    c.run("web", &["hb_standby", "mail"]).good("hb_standby");
+    let check = c.run("web", &["heartbeat", "-t"]).out;
+    assert!(
+        check.contains("mail depends on disk (line 1), www (line 2)\n"),
+        "{check}"
+    );
+    let plan = c.run("web", &["hb_standby", "--dry-run", "disk"]).out;
+    assert!(
+        plan.ends_with("services that would restart: disk, www, mail\n"),
+        "{plan}"
+    );
+    let refused = c.run("web", &["hb_standby", "mail"]);
+    assert!(
+        refused.err.contains(&format!("it depends on disk, {VIP}")),
+        "{refused:?}"
+    );
+    let moved = c.run("web", &["hb_standby", "--force", "mail"]);
+    assert!(moved.out.starts_with("services that will restart: mail\n"), "{moved:?}");
+    moved.good("hb_standby");
     expect_calls(&c, &["web mail stop", "hello mail start"]);
     assert!(is_said_to_be_apart(&c));
 }
