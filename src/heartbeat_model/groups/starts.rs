@@ -93,33 +93,31 @@ impl Groups {
         self.inquiries.put_question(&mut self.cluster);
     }
 
-    /// A running group with a resource that has failed to start fails over as soon as there is a target. Until then, that
-    /// start is retried unless it would stop a service.
+    /// Retries the failed starts of running groups, unless that would stop a service. A failover target ends the pause, and
+    /// gets the group if this attempt fails or cannot be made.
     fn retry_in_place(&mut self) {
         for i in 0..self.cluster.groups.len() {
             let group = &self.cluster.groups[i];
             if !group.has_failed_start() || group.is_paused || self.moves.takes_away(group.key()) {
                 continue;
             }
-            let failed = group.failed_resources().next();
-            if let Some(resource) = failed
-                && !failover::is_alone(&self.cluster, &self.fencing, group)
-            {
-                let why = format!("{} could not be started", resource.name);
-                repair::fail_over(&mut self.cluster, &mut self.moves, i, why);
+            let may_retry = repair::retry_obstacle(&self.cluster, group).is_none();
+            let is_due = may_retry && group.failures.is_retry_in_place_due(&self.cluster.clock);
+            let Some(failed) = group.failed_resources().next() else {
+                if is_due
+                    && group.can_change()
+                    && let Ok(permit) = gate::permit(self, group, Intent::Extend)
+                {
+                    self.cluster.groups[i].start_incoming(permit, &self.cluster.scripts);
+                }
                 continue;
-            }
-            if !group.failures.is_retry_in_place_due(&self.cluster.clock)
-                || repair::retry_obstacle(&self.cluster, group).is_some()
-            {
-                continue;
-            }
-            if failed.is_some() {
+            };
+            let has_target = !failover::is_alone(&self.cluster, &self.fencing, group);
+            if is_due || (has_target && may_retry) {
                 self.cluster.groups[i].retry(self.cluster.clock.now());
-            } else if group.can_change()
-                && let Ok(permit) = gate::permit(self, group, Intent::Extend)
-            {
-                self.cluster.groups[i].start_incoming(permit, &self.cluster.scripts);
+            } else if has_target {
+                let why = format!("{} could not be started", failed.name);
+                repair::fail_over(&mut self.cluster, &mut self.moves, i, why);
             }
         }
     }

@@ -295,20 +295,19 @@ impl Harm {
         Ok(())
     }
 
-    /// Whether the resource needs something on a line of another family that has a reason to stop, by rule 4.
+    /// Whether the resource needs, by rule 4, something on another line that has a reason to stop. A family moves as one, so
+    /// that reason counts only for a line of another family.
     fn has_changing_sharer(&self, world: &World, node: usize, resource: &ResourceName) -> bool {
         let layout = world.layout(node);
-        let is_changing = |other: &Line| {
+        let is_changing = |line: &Line, other: &Line| {
+            let counts = |reason: &&Reason| **reason != Reason::Move || other.family != line.family;
             let has_reason = |reason: &Reason| self.has_reason(world, node, other, *reason, world.now);
             let mut lines = layout.providers(other).chain([other]);
-            lines.any(|line| world.machines[node].has_part_of(line)) && REASONS.iter().any(has_reason)
+            lines.any(|line| world.machines[node].has_part_of(line)) && REASONS.iter().filter(counts).any(has_reason)
         };
         let mut lines = layout.find(resource);
         !world.is_paused(node, resource)
-            && lines.any(|(line, member)| {
-                let mut sharers = layout.sharers(line, member);
-                sharers.any(|other| other.family != line.family && is_changing(other))
-            })
+            && lines.any(|(line, member)| layout.sharers(line, member).any(|other| is_changing(line, other)))
     }
 
     pub fn script_begins_elsewhere(&mut self, node: usize) {

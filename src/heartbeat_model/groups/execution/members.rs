@@ -126,11 +126,14 @@ impl Members {
         self.select(move |member| has_failure && member.fault.is_some())
     }
 
-    /// Plans another attempt for those resources.
+    /// Plans another attempt for those resources. A service that may have started in part is stopped first. Storage is not,
+    /// because that would stop a service that another family shares.
     pub fn retry(&mut self) {
         for member in &mut self.all {
             match member.fault.take() {
-                Some(Fault::StartFailed) if member.may_be_up() => member.task = Some(Task::Restart(Cause::Repair)),
+                Some(Fault::StartFailed) if member.may_be_up() && member.role != Role::Storage => {
+                    member.task = Some(Task::Restart(Cause::Repair))
+                }
                 Some(Fault::StartFailed | Fault::LeftDown) => {
                     member.needs_probe = member.role.has_dependencies();
                     member.task = Some(Task::Check(Cause::Repair));

@@ -117,7 +117,7 @@ pub(crate) fn note_servers(cluster: &mut Cluster) -> bool {
             group.place.next_owner = None;
         }
         if is_served {
-            group.place.is_new = false;
+            group.place.is_new &= group.has_failed_start();
             group.place.needs_retry = false;
         }
         group.place.unserved = group.place.unserved.or(Some(now)).filter(|_| !is_served);

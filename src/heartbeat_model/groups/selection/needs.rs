@@ -208,12 +208,8 @@ fn provides_storage(cluster: &Cluster, i: usize) -> bool {
     {
         return false;
     }
-    let needs_it = |line: &Group| {
-        line.providers.contains(&Provider {
-            line: i,
-            bond: Bond::Storage,
-        })
-    };
+    let is_for_storage = |provider: &Provider| provider.line == i && provider.bond != Bond::Service;
+    let needs_it = |line: &Group| line.providers.iter().any(is_for_storage);
     let may_run_here = |line: &Group| {
         line.is_wanted_here() || (line.is_stopped() && !line.is_kept_down() && !is_elsewhere(cluster, line))
     };

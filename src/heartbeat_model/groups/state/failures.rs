@@ -116,7 +116,8 @@ impl Failures {
         let Series::Recent(first, last) = self.series else {
             return false;
         };
-        last < first + FIRST_PAUSE / 2 && self.due <= last + pause(1) && !self.is_retry_due(clock)
+        let latest = last + pause(1);
+        last < first + FIRST_PAUSE / 2 && self.due <= latest && !clock.has_passed(latest)
     }
 
     /// The group has been working, and now fails a check or has lost a link.

@@ -79,24 +79,23 @@ impl<'a> Sequencer<'a> {
         let Some(id) = head.item else {
             return self.order(head, Action::Stop);
         };
-        let is_still_used = |twin: Held| {
-            let member = twin.member;
-            twin.line != head.line && member.has_run() && member.is_kept() && member.task != Some(Task::Stop)
-        };
-        if head.member.task == Some(Task::Stop) && head.member.is_kept() && self.twins(id).any(is_still_used) {
-            return self.order(head, Action::Leave);
-        }
-        let frozen = self
-            .twins(id)
-            .find(|twin| twin.member.may_serve() && self.is_frozen(*twin));
-        if let Some(frozen) = frozen {
-            let wait = Wait::Frozen(self.lines[frozen.line].key.clone());
-            return self.decisions.waits.push((head.line, wait));
-        }
         let change = match self.lines[head.line].presence {
             Presence::Releasing => Change::Release,
             _ => Change::Stop,
         };
+        let others = || self.twins(id).filter(|twin| twin.line != head.line);
+        let is_still_used = |twin: Held| {
+            let member = twin.member;
+            member.has_run() && member.is_kept() && member.task != Some(Task::Stop)
+        };
+        if head.member.task == Some(Task::Stop) && head.member.is_kept() && others().any(is_still_used) {
+            return self.order(head, Action::Leave);
+        }
+        let frozen = others().find(|twin| twin.member.may_serve() && self.is_frozen(*twin));
+        if let Some(frozen) = frozen {
+            let wait = Wait::Frozen(self.lines[frozen.line].key.clone());
+            return self.decisions.waits.push((head.line, wait));
+        }
         let may_have_users = self.twins(id).any(|twin| twin.member.may_have_users());
         let way = if may_have_users {
             self.stop_users(id, change)
@@ -210,6 +209,12 @@ impl<'a> Sequencer<'a> {
         }
         let Some(number) = items[id].line else { return true };
         let line = &self.lines[number];
+        // If a release waited for a blocked line of another family, no claim would show that, and a peer could keep its copy.
+        let is_stuck_there =
+            |twin: Held| self.lines[twin.line].presence == Presence::Blocked && !self.are_siblings(number, twin.line);
+        if line.presence == Presence::Releasing && self.twins(id).any(is_stuck_there) {
+            return true;
+        }
         let is_for_other_family = |twin: Held| twin.member.is_working() && !self.are_siblings(number, twin.line);
         let is_shared = self.twins(id).any(is_for_other_family);
         if is_start {

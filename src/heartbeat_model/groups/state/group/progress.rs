@@ -266,10 +266,9 @@ impl Group {
                     (Finding::Lost, Some(Cause::Recheck)) => {
                         log::warn!("group {key}: {name} was lost with the address; restarting it");
                     }
-                    (Finding::Running, Some(Cause::Addition)) => {
-                        if self.change_failure.take_if(|(failed, _)| *failed == resource).is_some() {
-                            self.failures.end_series();
-                        }
+                    (Finding::Running, Some(Cause::Addition)) if self.failed_addition() == Some(&resource) => {
+                        self.change_failure = None;
+                        self.failures.end_series();
                     }
                     (Finding::Running, Some(Cause::Restore)) => {
                         self.end_job(scripts.now);

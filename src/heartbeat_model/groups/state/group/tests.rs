@@ -656,8 +656,6 @@ fn a_failed_addition_fails_the_group_only_while_an_interrupted_service_is_listed
     for (added, line_meanwhile, claim) in [
         (&["ip", "new", "web"][..], &["ip", "new", "web"][..], ClaimState::Failed),
         (&["ip", "new", "web"], &["ip", "new"], ClaimState::Running),
-        (&["ip", "web"], &["ip", "web"], ClaimState::Failed),
-        (&["ip", "web"], &["ip"], ClaimState::Running),
     ] {
         let (mut g, mut b) = running(&["ip", "db", "web"]);
         g.redefine(group(added).spec);
@@ -668,6 +666,16 @@ fn a_failed_addition_fails_the_group_only_while_an_interrupted_service_is_listed
         simulate(&mut g, &mut b, &["new start", "web start"]);
         assert_eq!(state(&g), Some(claim), "{added:?} {line_meanwhile:?}");
     }
+}
+
+#[test]
+fn a_service_that_cannot_restart_after_a_removal_fails_the_group() {
+    let (mut g, mut b) = running(&["ip", "db", "web"]);
+    g.redefine(group(&["ip", "web"]).spec);
+    g.stop_outgoing(&b);
+    let (seen, _) = simulate(&mut g, &mut b, &["web start"]);
+    assert_eq!(seen, ["web stop", "db stop", "web start", "web stop", "ip stop"]);
+    assert_eq!(state(&g), Some(ClaimState::Failed));
 }
 
 #[test]
