@@ -218,7 +218,7 @@ impl<'a> Demand<'a> {
         others.all(|other| self.can_be_freed(other, node, tied.iter().copied()) && self.can_family_move(other, node))
     }
 
-    /// A retry must not stop a service that is running without the line, and a repair must not stop a paused one.
+    /// A retry must not stop a service that is running without the line, and nothing but a release may stop a paused one.
     fn would_disturb(self, node: usize, line: &'a Line) -> bool {
         let record = self.history.of(line);
         let shares = |other: &&Line| {
@@ -232,7 +232,7 @@ impl<'a> Demand<'a> {
             .any(|dependent| {
                 let is_running = self.world.machines[node].has_part_of(dependent);
                 (!record.failed_starts.is_empty() && is_running)
-                    || (record.is_failing && self.world.is_paused_anywhere(dependent))
+                    || ((record.is_failing || is_running) && self.world.is_paused_anywhere(dependent))
             })
     }
 

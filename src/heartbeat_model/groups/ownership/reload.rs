@@ -256,6 +256,9 @@ pub(crate) fn change(cluster: &mut Cluster, files: &Files, i: usize, permit: Res
 pub(crate) fn unapplied_lines(cluster: &Cluster, files: &Files) -> Vec<Notice> {
     let notice = |group: &Group| {
         let why = match (&group.change_failure, group.change().is_pending() && !group.removed) {
+            (Some((_, why)), _) if group.failed_addition().is_some() => {
+                format!("{why}; fix the cause, then run hb_monitor --clear")
+            }
             (Some((_, why)), _) => format!("{why}; fix the cause, then move the group"),
             (None, false) => return None,
             (None, true) => match files.obstacle(cluster, group, group.change().incoming())? {

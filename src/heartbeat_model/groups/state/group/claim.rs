@@ -17,7 +17,7 @@ impl Group {
             State::Releasing(_) => ClaimState::Stopping,
             // While a part of the group is down, it must not move to another node.
             State::Acquiring | State::Restarting => ClaimState::Starting,
-            State::Running if self.members.has_task(is_interruption) => ClaimState::Starting,
+            State::Running if self.wait.is_some() || self.members.has_task(is_interruption) => ClaimState::Starting,
             State::Running => ClaimState::Running,
             State::Blocked => ClaimState::Blocked,
             // This claim keeps other nodes from starting the group, and never displaces an owner.
