@@ -295,7 +295,10 @@ fn retry_pause(groups: &Groups, group: &Group) -> Option<Obstacle> {
     if !group.has_failed() || group.is_leftover() || group.place.is_reserved_for(&cluster.me) {
         return None;
     }
-    if let Some(name) = needs::disturbed_by_retry(cluster, group, group.resources()) {
+    // If the line has run elsewhere since its failure, this is a failover.
+    if group.place.needs_retry
+        && let Some(name) = needs::disturbed_by_retry(cluster, group, group.resources())
+    {
         return Some(Obstacle::WouldInterrupt(name.clone()));
     }
     if !groups.moves.is_queued(group.key()) && group.failures.is_retry_due(&cluster.clock) {

@@ -26,6 +26,8 @@ pub enum Actual {
 pub enum Cause {
     Acquire,
     Repair,
+    /// Its last start has failed, and may have left a part of it running.
+    Retry,
     /// It was stopped for a resource that it depends on.
     Interruption,
     /// The same, and a reload has removed that resource from its line.
@@ -256,6 +258,12 @@ impl Member {
                 self.fault = None;
                 self.is_added = true;
                 self.seen_at = now;
+            }
+            Finding::NeedsStart | Finding::Lost if cause == Some(Cause::Retry) => {
+                self.task = Some(Task::Restart(Cause::Repair));
+                if finding == Finding::Lost {
+                    self.actual = Actual::Tried;
+                }
             }
             Finding::NeedsStart if self.has_run() => self.task = cause.map(Task::Repeat),
             Finding::NeedsStart | Finding::Lost => {

@@ -126,20 +126,16 @@ impl Members {
         self.select(move |member| has_failure && member.fault.is_some())
     }
 
-    /// Plans another attempt for those resources. A service that may have started in part is stopped first. Storage is not,
-    /// because that would stop a service that another family shares.
+    /// Plans another attempt for those resources. It begins with a check, because the administrator may have started them.
     pub fn retry(&mut self) {
         for member in &mut self.all {
-            match member.fault.take() {
-                Some(Fault::StartFailed) if member.may_be_up() && member.role != Role::Storage => {
-                    member.task = Some(Task::Restart(Cause::Repair))
-                }
-                Some(Fault::StartFailed | Fault::LeftDown) => {
-                    member.needs_probe = member.role.has_dependencies();
-                    member.task = Some(Task::Check(Cause::Repair));
-                }
-                None => {}
-            }
+            let cause = match member.fault.take() {
+                Some(Fault::StartFailed) if member.role == Role::Service => Cause::Retry,
+                Some(Fault::StartFailed | Fault::LeftDown) => Cause::Repair,
+                None => continue,
+            };
+            member.needs_probe = member.role.has_dependencies();
+            member.task = Some(Task::Check(cause));
         }
     }
 

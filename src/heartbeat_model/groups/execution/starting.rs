@@ -63,6 +63,9 @@ pub fn verdict(cause: Cause, resource: &ResourceSpec, verb: Verb, outcome: &Outc
             _ => Verdict::GiveUp(Finding::Nothing, failure()),
         },
         (Verb::Status, _) => match &outcome.exit {
+            Exit::CannotRun(why) if alone && matches!(cause, Cause::Repair | Cause::Retry) => {
+                Verdict::Limp(format!("{name}: {why}"))
+            }
             Exit::CannotRun(why) => Verdict::GiveUp(Finding::Nothing, format!("{name}: {why}")),
             _ => Verdict::Continue(finding(outcome)),
         },
@@ -123,6 +126,7 @@ mod tests {
             (Cause::Acquire,  "web",   Start,  &no_process, "GiveUp(NeverBegun",    "Retry"),
             (Cause::Acquire,  "web",   Start,  &starved,    "GiveUp(Nothing",       "Retry"),
             (Cause::Acquire,  "web",   Start,  &fails,      "GiveUp(Nothing",       "GiveUp(Nothing"),
+            (Cause::Retry,    "web",   Status, &missing,    "GiveUp(Nothing",       "Limp"),
             (Cause::Repair,   "web",   Start,  &fails,      "GiveUp(Nothing",       "Limp"),
             (Cause::Addition, "web",   Status, &running,    "Continue(Running",     "Continue(Running"),
             (Cause::Addition, IP,      Status, &running,    "Continue(NeedsStart",  "Continue(NeedsStart"),

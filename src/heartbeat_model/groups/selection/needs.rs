@@ -258,9 +258,11 @@ pub(crate) fn disturbed_by_retry<'a, 'b>(
         let mut others = cluster.groups.iter().filter(|line| line.key() != group.key());
         others.any(|line| line.uses(&resource.name))
     };
+    let is_sibling = |line: &Group| families::members(cluster, &family).any(|sibling| sibling.key() == line.key());
     let is_disturbed = |(line, member): &(&Group, &Member)| {
         let is_running = member.is_working() || line.is_blocked() || line.is_kept_down();
-        is_running && families::members(cluster, &family).any(|sibling| sibling.key() == line.key())
+        let is_for_other_family = |other: &Group| other.uses(&member.spec.name) && !is_sibling(other);
+        is_running && is_sibling(line) && !cluster.groups.iter().any(is_for_other_family)
     };
     let down = resources.filter(|resource| !is_up(resource));
     let (_, member) = users(cluster, group, down).find(is_disturbed)?;

@@ -189,10 +189,12 @@ impl<'a> Sequencer<'a> {
                     items[id].twins.iter().for_each(|twin| is_visited[*twin] = true);
                     providers.extend(serving.iter().filter_map(|twin| twin.item));
                     users.serving.extend(serving);
-                } else if let Some(user) = self.locate(id).filter(|user| user.member.needs_probe)
-                    && (change == Change::Start || user.member.may_serve())
-                {
-                    users.unprobed.push(user);
+                } else {
+                    let may_run =
+                        |twin: &Held| twin.member.may_serve() || (change == Change::Start && twin.item == Some(id));
+                    users
+                        .unprobed
+                        .extend(self.twins(id).filter(|twin| twin.member.needs_probe).find(may_run));
                 }
             }
         }
@@ -215,7 +217,7 @@ impl<'a> Sequencer<'a> {
         if line.presence == Presence::Releasing && self.twins(id).any(is_stuck_there) {
             return true;
         }
-        let is_for_other_family = |twin: Held| twin.member.is_working() && !self.are_siblings(number, twin.line);
+        let is_for_other_family = |twin: Held| twin.member.may_serve() && !self.are_siblings(number, twin.line);
         let is_shared = self.twins(id).any(is_for_other_family);
         if is_start {
             is_shared || (line.presence == Presence::Absent && !line.is_expected)

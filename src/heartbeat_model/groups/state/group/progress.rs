@@ -212,7 +212,7 @@ impl Group {
     fn leaves_alone(&self, cause: Cause, resource: &ResourceSpec) -> bool {
         let is_routine = match cause {
             Cause::Acquire | Cause::Confirmation | Cause::Recheck | Cause::Reclaim | Cause::Restore => true,
-            Cause::Repair | Cause::Interruption | Cause::Replacement | Cause::Addition => false,
+            Cause::Repair | Cause::Retry | Cause::Interruption | Cause::Replacement | Cause::Addition => false,
         };
         self.is_frozen() && is_routine && resource.address().is_none()
     }
