@@ -251,8 +251,8 @@ fn a_paused_disk_stays_mounted_when_an_earlier_line_returns() {
     site.attach();
     site.start();
     site.expect_rows("hello", 1);
-    site.run("hello", "hb_standby nginx && hb_takeover --force Filesystem");
-    site.expect_rows("hello", 2);
+    site.run("hello", "hb_standby nginx && hb_takeover --force Filesystem db");
+    site.expect_rows("hello", 3);
     site.run("hello", "hb_maintenance pause Filesystem");
     let mounts = site.mount_count();
     site.cluster.forget_calls("hello");
@@ -270,7 +270,7 @@ fn a_paused_disk_stays_mounted_when_an_earlier_line_returns() {
     site.run("hello", "hb_maintenance resume Filesystem");
     site.cluster
         .wait("nginx has started", || site.cluster.calls("hello") == ["nginx start"]);
-    site.expect_rows("hello", 3);
+    site.expect_rows("hello", 4);
     assert_eq!(site.lost_rows_on("hello"), 0);
 }
 
