@@ -22,6 +22,8 @@ pub fn is_service(resource: &ResourceSpec) -> bool {
 
 /// The address that such a script manages, as written in haresources.
 pub fn leased_address(resource: &ResourceSpec) -> Option<&str> {
-    let address = resource.args.first().filter(|_| is_address_script(resource));
-    address.map(String::as_str)
+    if !is_address_script(resource) {
+        return None;
+    }
+    resource.args.first().map(String::as_str)
 }

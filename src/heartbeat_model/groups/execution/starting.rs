@@ -30,7 +30,8 @@ pub enum Verdict {
 
 /// The first matching rule decides. `alone` means that the group is not to fail over.
 pub fn verdict(cause: Cause, resource: &ResourceSpec, verb: Verb, outcome: &Outcome, alone: bool) -> Verdict {
-    let (name, ok) = (&resource.name, outcome.exit == Exit::Code(0));
+    let name = &resource.name;
+    let ok = outcome.exit == Exit::Code(0);
     let is_lost_service = cause == Cause::Recheck;
     let failure = || format!("{} of {name} {}", verb.as_str(), how(outcome));
     match (verb, cause) {

@@ -86,9 +86,10 @@ pub(crate) fn members<'a>(cluster: &'a Cluster, family: &'a [usize]) -> impl Ite
 /// The listed siblings of a group, and the group itself.
 pub(crate) fn family_of(cluster: &Cluster, group: &Group) -> Family {
     let is_theirs = |family: &&Family| cluster.groups[family[0]].spec.node == group.spec.node;
-    match cluster.has_independent_groups || group.removed {
-        true => cluster.group_index(Some(group.key().as_str())).into_iter().collect(),
-        false => cluster.families.iter().find(is_theirs).cloned().unwrap_or_default(),
+    if cluster.has_independent_groups || group.removed {
+        cluster.group_index(Some(group.key().as_str())).into_iter().collect()
+    } else {
+        cluster.families.iter().find(is_theirs).cloned().unwrap_or_default()
     }
 }
 

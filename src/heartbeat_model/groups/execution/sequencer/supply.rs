@@ -23,10 +23,9 @@ impl<'a> Sequencer<'a> {
         let mut storage = Vec::new();
         let Some(id) = user.item else { return Ok(storage) };
         let begins_line = user.member.task.and_then(Task::cause) == Some(Cause::Acquire) && !user.member.has_run();
-        for &need in items[id].awaits.iter().filter(|_| begins_line) {
-            if matches!(self.supply(id, need), Supply::Coming | Supply::Missing) {
-                return Err(&items[need].resource);
-            }
+        let is_down = |need: &&usize| matches!(self.supply(id, **need), Supply::Coming | Supply::Missing);
+        if begins_line && let Some(need) = items[id].awaits.iter().find(is_down) {
+            return Err(&items[*need].resource);
         }
         if !items[id].role.has_dependencies() {
             return Ok(storage);

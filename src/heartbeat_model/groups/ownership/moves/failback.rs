@@ -88,10 +88,10 @@ pub fn to_this_node(cluster: &mut Cluster, fencing: &Fencing) -> Option<Request>
         !g.is_paused && g.unready.is_none() && !g.has_failed() && cluster.clock.has_passed(g.carrier.stable_from())
     };
     let wants_failback = |g: &Group| g.place.wants_failback && !g.place.joins_siblings;
-    let mut lists = match cluster.groups.iter().any(wants_failback) {
-        true => families::together(cluster, is_away),
-        false => return None,
-    };
+    if !cluster.groups.iter().any(wants_failback) {
+        return None;
+    }
+    let mut lists = families::together(cluster, is_away);
     lists.retain(|groups| is_at_rest(cluster, groups[0]) && !groups.iter().any(|g| g.place.sent_away));
     lists.retain(|groups| {
         let mut owners = cluster.peers.values().filter(|peer| peer.runs(groups[0]));

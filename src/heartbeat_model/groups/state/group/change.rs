@@ -71,8 +71,10 @@ impl Group {
     }
 
     pub fn change(&self) -> Change<'_> {
-        let (members, listed) = (&self.members, self.listed_resources());
-        Change { members, listed }
+        Change {
+            members: &self.members,
+            listed: self.listed_resources(),
+        }
     }
 
     /// Whether the group keeps running with a resource that a reload could not stop.
