@@ -186,9 +186,13 @@ fn owned(status: &Status, group: &Group, owner: &str, found: &mut Found) {
             since,
         ),
         _ if group.trouble.is_some() => {
+            let remedy = group.obstacle.as_ref().map(|obstacle| format!("; {obstacle}"));
             found.bad(
                 Kind::ServiceFailing,
-                format!("resource {key} is NOT WORKING on {owner}{why}"),
+                format!(
+                    "resource {key} is NOT WORKING on {owner}{why}{}",
+                    remedy.unwrap_or_default()
+                ),
                 since,
             );
         }
@@ -432,6 +436,8 @@ mod tests {
             (|v| v.groups[0].here = GroupState::Starting, &["warning: resource IPaddr::10.0.0.1 is starting on n1"]),
             (|v| { on_peer(v, GroupState::Running, 0); trouble(v, "n2", "status: exit code 3"); },
                 &["bad: resource IPaddr::10.0.0.1 is NOT WORKING on n2: status: exit code 3"]),
+            (|v| { trouble(v, "n1", "start of db failed"); v.groups[0].obstacle = Some("a retry would stop app".into()); },
+                &["bad: resource IPaddr::10.0.0.1 is NOT WORKING on n1: start of db failed; a retry would stop app"]),
             (|v| on_peer(v, GroupState::Blocked, 0), &["bad: resource IPaddr::10.0.0.1 is stuck on n2"]),
             (|v| on_peer(v, GroupState::Stopping, 4), &[]),
             (|v| on_peer(v, GroupState::Stopping, 5),
