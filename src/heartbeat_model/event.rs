@@ -82,6 +82,8 @@ pub enum Event {
     /// The configuration files that have been edited since they were loaded.
     Edited {
         files: Vec<String>,
+        /// The edited haresources, if it could be loaded by itself.
+        haresources: Option<Haresources>,
     },
     Inspected {
         inspection: Inspection,

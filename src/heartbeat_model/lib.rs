@@ -238,7 +238,10 @@ impl Daemon {
             }
             Event::Programs { clients } => self.programs = clients,
             Event::FileFaults { faults } => self.file_faults = faults,
-            Event::Edited { files } => self.findings.edited = files,
+            Event::Edited { files, haresources } => {
+                self.findings.edited = files;
+                self.groups.set_edit(haresources.as_ref());
+            }
             Event::Inspected { inspection } => self.groups.set_inspection(inspection),
             Event::Logged { rows } => self.findings.logged = rows,
             Event::Scripts { types } => self.notices.listen_to(types),

@@ -180,7 +180,7 @@ fn an_edit_is_reported_until_it_is_reloaded_and_the_reload_says_what_it_does() {
         "{check}"
     );
     let standby = c.run("hello", &["hb_standby"]);
-    assert!(standby.err.contains("this move uses the old file"), "{standby:?}");
+    assert!(standby.err.contains("edited but not reloaded"), "{standby:?}");
     let reload = c.reload("web").good("reload");
     assert!(reload.contains("  start db in group 10.77.0.100\n"), "{reload}");
     assert!(reload.contains("node hello has a different haresources"), "{reload}");

@@ -1,11 +1,11 @@
 //! Differences between the files on disk and those that the running daemon has loaded.
 
-use super::{Files, Texts, read};
-use ha_base::ids::ResourceName;
+use super::{Files, Texts, machine, quorum, read};
+use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted::{self, Map, Set};
 use ha_base::{paths, secret};
 use ha_conf::haresources::{self, Entry};
-use ha_conf::{GroupSpec, HaCf, Haresources};
+use ha_conf::{GroupSpec, HaCf, Haresources, Severity};
 use ha_ipc::pid_file;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -160,7 +160,35 @@ pub fn effects<'a>(old: &'a Haresources, new: &'a Haresources, cf: Option<&HaCf>
 }
 
 fn parse(file: &Path) -> Option<Haresources> {
-    haresources::parse(file, &read::text(file, "haresources", &mut Vec::new())?, &[]).value
+    parse_text(&read::text(file, "haresources", &mut Vec::new())?)
+}
+
+pub fn parse_text(text: &str) -> Option<Haresources> {
+    haresources::parse(&paths::haresources(), text, &[]).value
+}
+
+/// The text of an edited haresources, if it could be loaded while the other files stay as they are.
+pub fn usable_haresources(loaded: &Texts, cf: &HaCf) -> Option<String> {
+    let file = paths::haresources();
+    let text = read::text(&file, "haresources", &mut Vec::new())?;
+    if cf.crm || text == loaded.haresources {
+        return None;
+    }
+    let nodes: Vec<NodeName> = cf.normal_nodes().cloned().collect();
+    let parsed = haresources::parse(&file, &text, &nodes);
+    let groups = parsed.value?;
+    let mut complaints = parsed.complaints;
+    let sizes = [&loaded.ha_cf, &text, &loaded.authkeys].map(|text| (file.as_path(), text.len()));
+    read::together(sizes, &mut complaints);
+    machine::haresources(&file, &groups, &mut complaints);
+    quorum::witness_address(&file, cf, &groups, &mut complaints);
+    let has_errors = complaints.iter().any(|complaint| complaint.severity == Severity::Error);
+    // The nodes would first have to agree on new quorum settings, which a lost node cannot do.
+    let changes_quorum = quorum::has_only_addresses(cf, &groups) != cf.has_only_addresses;
+    if has_errors || changes_quorum || groups.groups.is_empty() || cf.autojoin_conflict(&groups).is_some() {
+        return None;
+    }
+    Some(text)
 }
 
 /// The haresources of the running daemon. Only root can read the copy, and earlier releases do not write one.

@@ -87,6 +87,7 @@ fn answer(link: &mut End, leases: &mut Leases) -> bool {
         | Task::Fence { .. }
         | Task::Survey { .. }
         | Task::Remember { .. }
+        | Task::LoadEdit { .. }
         | Task::Drop { .. }
         | Task::Lookout { .. } => {
             return true;

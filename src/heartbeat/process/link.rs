@@ -38,8 +38,8 @@ record! {
         Clients { clients: Vec<ClientReport> },
         /// Unwritable files and full disks, one sentence each.
         FileFaults { faults: Vec<String> },
-        /// The configuration files that have been edited since they were loaded.
-        Edited { files: Vec<String> },
+        /// The configuration files that have been edited since they were loaded, and the text of a usable haresources.
+        Edited { files: Vec<String>, haresources: Option<String> },
         Inspected { inspection: Inspection },
         /// The problems that are known only from the log.
         Logged { rows: Vec<Row> },

@@ -223,8 +223,8 @@ impl Master {
             self.sent_faults = faults;
         }
         let loaded = &self.supervisor.checkpoint().configuration.texts;
-        if let Some(files) = self.edits.check(&self.state_writer, loaded, self.cf.crm) {
-            self.children.tell_core(&ToCore::Edited { files });
+        if self.edits.check(&self.state_writer, loaded, &self.cf) {
+            self.children.tell_core(&self.edits.report());
         }
     }
 

@@ -57,6 +57,7 @@ fn for_master(said: &ToMaster) -> Waits {
             // The held groups are sent before the script that they are held for, and do not change until that script
             // has finished, so this order is preserved.
             Task::Remember { .. }
+            | Task::LoadEdit { .. }
             | Task::Run { .. }
             | Task::Abort { .. }
             | Task::Fence { .. }

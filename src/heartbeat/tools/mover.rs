@@ -277,8 +277,8 @@ pub fn run(command: Command, args: &[String], state: &Path, out: &mut dyn Write,
     if crate::check::edits::haresources_is_edited() {
         let _ = writeln!(
             err,
-            "{}: warning: haresources has been edited but not reloaded, so this move uses the old file; \
-             run heartbeat -r on every node to apply it",
+            "{}: warning: haresources has been edited but not reloaded, and this move applies the edit only \
+             if the other node has it too; run ha_propagate to apply it everywhere",
             command.name()
         );
     }

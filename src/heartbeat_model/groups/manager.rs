@@ -4,11 +4,13 @@ use super::addresses::duplicates::Duplicates;
 use super::addresses::inquiry::Inquiries;
 use super::addresses::losses::Losses;
 use super::addresses::tickle::Connections;
+use super::configuration::edit::Edit;
 use super::configuration::files::{self, Digests, Files};
 use super::exchange::announcer::{Announced, Announcer};
 use super::lookout::Lookout;
 use super::ownership::counts::Counts;
 use super::ownership::moves::{Moves, Request};
+use super::ownership::new_lines::NewLines;
 use super::ownership::shutdown::Shutdown;
 use super::ownership::strays::Strays;
 use super::ownership::{carrier, conflicts, inheritance, legacy, maintenance, orphans, reload, repair};
@@ -134,7 +136,16 @@ impl Groups {
         self.cluster.set_time(now);
         self.cluster.touch();
         self.configure(cf);
+        let new_lines = NewLines::of(&self.cluster, &haresources);
         reload::begin(&mut self.cluster, &mut self.files, haresources);
+        new_lines.join_releases(&mut self.cluster);
+        self.moves.add_new_lines(&self.cluster, &new_lines);
+    }
+
+    /// Records the valid haresources that is on disk, if it has been edited.
+    pub fn set_edit(&mut self, file: Option<&Haresources>) {
+        self.files.set_edit(file.and_then(|file| Edit::of(&self.cluster, file)));
+        self.cluster.touch();
     }
 
     /// Handles SIGTERM by releasing everything. `GroupOrder::Stopped` follows.

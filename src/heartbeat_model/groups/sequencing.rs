@@ -19,6 +19,9 @@ use ha_scripts::job::{Exit, Outcome};
 impl Groups {
     /// Orders the scripts that are due.
     pub(super) fn run_due_scripts(&mut self) {
+        if self.awaits_edit() {
+            return;
+        }
         if !self.cluster.groups.iter().any(Group::has_work) {
             return self.cluster.groups.iter_mut().for_each(|group| group.wait = None);
         }

@@ -12,6 +12,7 @@ use super::state::contact::CutOff;
 use super::state::group::{Done, Group};
 use super::state::hb3::Ability;
 use super::state::obstacle::{Obstacle, Permit};
+use super::state::task::Task;
 
 fn acquire(cluster: &mut Cluster, moves: &Moves, i: usize, permit: Permit, why: &str) {
     siblings::prepare_arrival(cluster, i);
@@ -30,6 +31,18 @@ impl Groups {
     /// False while this node is isolated, or another one has to be fenced first.
     fn may_take_over(&self) -> bool {
         self.fencing.obstacle(&self.cluster).is_none() && self.contact.isolation().is_none()
+    }
+
+    /// Has the master load an [edit](super::configuration::edit) that is due, and returns true until it has answered.
+    pub(super) fn awaits_edit(&mut self) -> bool {
+        let may_take_over = self.may_take_over();
+        let Some(edit) = self.files.edit() else { return false };
+        if !edit.is_requested && edit.is_due(&self.cluster, may_take_over, |node| self.moves.is_offered(node)) {
+            edit.is_requested = true;
+            let digest = edit.digest.clone();
+            self.cluster.task(Task::LoadEdit { digest });
+        }
+        edit.is_requested
     }
 
     /// Takes the next steps of a reload, and holds back the groups that must not be started yet.
@@ -63,6 +76,9 @@ impl Groups {
 
     /// Starts the groups that were released for this node, and the unowned groups for which it is the first candidate.
     pub(super) fn start_groups(&mut self) {
+        if self.awaits_edit() {
+            return;
+        }
         if !self.may_take_over() {
             self.inquiries.forget();
         }

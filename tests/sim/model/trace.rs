@@ -186,6 +186,7 @@ fn line_of_task(task: &Task) -> Option<Line> {
             let failed = groups.failed.iter().map(|group| format!("[{}: failed]", group.key));
             Line::Note(format!("remembers {}", list(&held.chain(failed).collect::<Vec<_>>())))
         }
+        Task::LoadEdit { .. } => Line::Note("asks for the edited haresources".to_owned()),
         Task::Renew { at, addresses, .. } => {
             Line::Routine(format!("renews [{}] from {} ms", list(addresses), at.as_millis()))
         }

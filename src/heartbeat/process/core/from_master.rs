@@ -2,6 +2,7 @@
 
 use super::{Driver, ask_for};
 use crate::Event;
+use crate::check::edits;
 use crate::groups::readiness;
 use crate::messaging::quorum::agreement::Agreement;
 use crate::process::link::ToCore;
@@ -69,7 +70,10 @@ impl Driver {
             }
             ToCore::Clients { clients } => self.feed(Event::Programs { clients }),
             ToCore::FileFaults { faults } => self.feed(Event::FileFaults { faults }),
-            ToCore::Edited { files } => self.feed(Event::Edited { files }),
+            ToCore::Edited { files, haresources } => {
+                let haresources = haresources.and_then(|text| edits::parse_text(&text));
+                self.feed(Event::Edited { files, haresources });
+            }
             ToCore::Inspected { inspection } => self.feed(Event::Inspected { inspection }),
             ToCore::Logged { rows } => self.feed(Event::Logged { rows }),
             ToCore::Unchecked { groups } => {

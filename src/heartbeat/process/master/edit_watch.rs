@@ -1,11 +1,13 @@
 //! Detects configuration files that have been edited but not reloaded.
 
 use crate::check::{Files, Texts, edits};
+use crate::process::link::ToCore;
 use crate::process::state_writer::StateWriter;
 use ha_base::time::{Duration, Instant};
+use ha_conf::{HaCf, haresources};
 use ha_sys::inotify::DirectoryWatch;
 use ha_sys::poll::Want;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// An editor may need several steps to save a file.
 const SETTLE: Duration = Duration::from_millis(200);
@@ -15,6 +17,9 @@ const POLL: Duration = Duration::from_secs(10);
 pub(super) struct EditWatch {
     watch: Option<DirectoryWatch>,
     due: Instant,
+    files: Vec<PathBuf>,
+    /// The edited haresources, if it could be loaded by itself.
+    haresources: Option<String>,
 }
 
 impl EditWatch {
@@ -22,6 +27,8 @@ impl EditWatch {
         Self {
             watch: watch_files().ok(),
             due: Instant::NEVER,
+            files: Vec::new(),
+            haresources: None,
         }
     }
 
@@ -33,25 +40,48 @@ impl EditWatch {
         self.due
     }
 
-    /// Makes the next [`Self::check`] compare the files.
-    pub fn hurry(&mut self) {
+    /// Forgets the last comparison, and makes the next [`Self::check`] repeat it.
+    pub fn restart(&mut self) {
+        self.haresources = None;
         self.due = Instant::default();
     }
 
-    /// Returns the edited files, if a comparison was due and the disk has responded.
-    pub fn check(&mut self, state_writer: &StateWriter, loaded: &Texts, crm: bool) -> Option<Vec<String>> {
+    /// Returns true if a comparison was due, and the disk has responded.
+    pub fn check(&mut self, state_writer: &StateWriter, loaded: &Texts, cf: &HaCf) -> bool {
         let now = ha_sys::now();
         if self.watch.as_ref().is_some_and(DirectoryWatch::has_changed) {
             self.due = self.due.min(now + SETTLE);
         }
         if now < self.due {
-            return None;
+            return false;
         }
         let texts = loaded.clone();
-        let edited = state_writer.ask("edits", move || edits::edited_files(&texts, crm));
-        let is_watched = edited.is_some() && self.watch.is_some();
+        let cf = cf.clone();
+        let found = state_writer.ask("edits", move || {
+            (
+                edits::edited_files(&texts, cf.crm),
+                edits::usable_haresources(&texts, &cf),
+            )
+        });
+        let is_watched = found.is_some() && self.watch.is_some();
         self.due = if is_watched { Instant::NEVER } else { now + POLL };
-        Some(edited?.iter().map(|file| file.display().to_string()).collect())
+        let Some(found) = found else { return false };
+        (self.files, self.haresources) = found;
+        true
+    }
+
+    pub fn report(&self) -> ToCore {
+        ToCore::Edited {
+            files: self.files.iter().map(|file| file.display().to_string()).collect(),
+            haresources: self.haresources.clone(),
+        }
+    }
+
+    /// Returns the text of the edited haresources, if it still has this digest. It needs no disk.
+    pub fn take_haresources(&mut self, digest: &str) -> Option<String> {
+        let is_meant =
+            |text: &mut String| edits::parse_text(text).is_some_and(|file| haresources::digest(&file) == digest);
+        self.haresources.take_if(is_meant)
     }
 }
 

@@ -6,7 +6,7 @@ use crate::process::logger;
 use crate::supervisor::{Configuration, Input};
 use crate::{check, media};
 use ha_base::paths;
-use ha_base::problem::Condition;
+use ha_base::problem::{Condition, EVENT};
 use ha_conf::{HaCf, haresources};
 use ha_ipc::log_pipe;
 use ha_scripts::environment;
@@ -65,6 +65,20 @@ impl Master {
         }
     }
 
+    /// Loads the edited haresources for a takeover or a move. The other files stay as they were loaded.
+    pub(super) fn load_edit(&mut self, digest: &str) {
+        let Some(text) = self.edits.take_haresources(digest) else {
+            return self.children.tell_core(&self.edits.report());
+        };
+        log::warn!(target: EVENT, "haresources: loading the edited file, because a peer has it too and its groups are changing nodes");
+        let mut configuration = self.supervisor.checkpoint().configuration.clone();
+        configuration.texts.haresources = text;
+        configuration.texts.learn_secrets();
+        let clients = self.cf.clients.clone();
+        self.feed(Input::Reload { configuration, clients });
+        self.publish_files();
+    }
+
     /// A network may be configured only after heartbeat has started, and an interface may be renamed.
     pub(super) fn follow_routes(&mut self) {
         let interfaces = media::routes::interfaces(&self.cf);
@@ -83,6 +97,7 @@ impl Master {
         };
         let clients = self.cf.clients.clone();
         self.feed(Input::Reload { configuration, clients });
+        self.edits.restart();
     }
 
     fn apply(&mut self, mut cf: HaCf) {
@@ -102,7 +117,7 @@ impl Master {
 
     /// Call this whenever a core has been given the configuration.
     pub(super) fn publish_files(&mut self) {
-        self.edits.hurry();
+        self.edits.restart();
         self.inspector.run_soon();
         let texts = &self.supervisor.checkpoint().configuration.texts;
         self.run_files.write_loaded(texts, self.cf.crm);

@@ -8,6 +8,7 @@
 //! A resource that one file lists in two groups is meant to run in both, and is exempt.
 
 use super::additions::Additions;
+use super::edit::{EDITED, Edit};
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families;
 use crate::groups::state::group::Group;
@@ -61,6 +62,7 @@ pub(crate) struct Files {
     lines: Vec<(usize, String)>,
     layout: Layout,
     additions: Additions,
+    edit: Option<Edit>,
     /// Orders the files by age: when this one was reloaded, in seconds, but always after any file known at that time. A
     /// start says nothing about the age, so the node that most lines prefer then has the highest rank.
     rank: u64,
@@ -75,6 +77,7 @@ impl Files {
     pub(crate) fn load(&mut self, cluster: &mut Cluster, digests: Digests) {
         let old = std::mem::replace(&mut cluster.digest, digests.file);
         self.lines = digests.lines;
+        self.set_edit(None);
         // A resource that could not be added is tried again, even if the file is the same.
         self.unsettled = true;
         // Their files are compared again with their next messages.
@@ -106,6 +109,19 @@ impl Files {
         }
         self.additions.note_file(&self.layout.listed);
         self.revision += 1;
+    }
+
+    pub(crate) fn set_edit(&mut self, edit: Option<Edit>) {
+        let digest_of = |edit: &Option<Edit>| edit.as_ref().map(|edit| edit.digest.clone());
+        if digest_of(&self.edit) != digest_of(&edit) {
+            self.edit = edit;
+            self.revision += 1;
+            self.unsettled = true;
+        }
+    }
+
+    pub(crate) fn edit(&mut self) -> Option<&mut Edit> {
+        self.edit.as_mut()
     }
 
     pub(crate) fn revision(&self) -> u64 {
@@ -259,6 +275,9 @@ impl Files {
 
     /// Adds our layout to a message if a peer needs it. `used` is the size of its other large fields.
     pub(crate) fn add_to(&self, cluster: &Cluster, message: &mut Message, used: usize) {
+        if let Some(edit) = &self.edit {
+            message.set(EDITED, edit.digest.as_str());
+        }
         if self.layout.outgoing.is_empty() && !cluster.peers.values().any(|p| has_other_file(cluster, p)) {
             return;
         }
@@ -293,6 +312,7 @@ impl Files {
                 ..PeerFile::default()
             };
         }
+        file.edit = message.get(EDITED).map(str::to_owned);
         let confirmed = match message.get(FILES) {
             None => same,
             Some(files) => {
@@ -503,9 +523,9 @@ pub(crate) fn other_names<'a>(peer: &'a Peer, group: &'a Group) -> impl Iterator
 }
 
 /// Whether a planned move of the group has to wait for a reload, because the peer would not start it, or would start its
-/// services without their storage.
+/// services without their storage. A peer that has our file on disk loads it for the move.
 pub(crate) fn keeps_away(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
-    if !has_other_file(cluster, peer) {
+    if !has_other_file(cluster, peer) || peer.file.has(&cluster.digest) {
         return false;
     }
     let listed = &peer.file.layout.listed;

@@ -1,6 +1,8 @@
 //! What is safe while the nodes have different haresources files.
 //!
 //! * `files`: the exchange of the files, and their conflicts; `additions`: stop before start
+//! * `edit`: a file that has not been reloaded
 
 pub mod additions;
+pub mod edit;
 pub mod files;

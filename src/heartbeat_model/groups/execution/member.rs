@@ -135,6 +135,14 @@ impl Member {
         }
     }
 
+    /// A resource that a reload has added to a held line.
+    pub fn addition(spec: &ResourceSpec) -> Self {
+        Self {
+            is_added: false,
+            ..Self::new(spec, Actual::Down)
+        }
+    }
+
     pub fn may_be_up(&self) -> bool {
         self.actual != Actual::Down
     }

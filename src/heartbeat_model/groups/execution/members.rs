@@ -104,6 +104,23 @@ impl Members {
         }
     }
 
+    /// Plans the stop of the selected resources of `line` if a probe finds them running. They are added where necessary.
+    pub fn stop_additions(&mut self, line: &[ResourceSpec], is_selected: impl Fn(&ResourceSpec) -> bool) {
+        let mut next = 0;
+        for spec in line {
+            let mut at = self.position(&spec.name);
+            if is_selected(spec) {
+                if at.is_none() {
+                    self.all.insert(next, Member::addition(spec));
+                }
+                let member = &mut self.all[*at.get_or_insert(next)];
+                member.needs_probe = true;
+                member.task = Some(Task::Stop);
+            }
+            next = at.map_or(next, |at| at + 1);
+        }
+    }
+
     /// Plans a restart from this position in [`Self::resources`], or from an earlier resource whose start has failed.
     pub fn restart(&mut self, from: usize) {
         let mut has_begun = false;
@@ -246,10 +263,7 @@ impl Members {
         for spec in line {
             let mut member = match old.iter().position(|member| member.spec == *spec) {
                 Some(at) => old.remove(at),
-                None => Member {
-                    is_added: false,
-                    ..Member::new(spec, Actual::Down)
-                },
+                None => Member::addition(spec),
             };
             if !member.is_added {
                 member.task = first.take();

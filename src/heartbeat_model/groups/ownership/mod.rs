@@ -3,7 +3,7 @@
 //! * `moves`: standby, takeover and failback; `by_name`: named groups and dry runs; `legacy`: moves in legacy mode
 //! * `orphans`, `conflicts`: groups with no owner or with two; `split_brain`: the record of conflicts
 //! * `repair`: restarting a failing group in place; `failover`, `carrier`: moving a family after a failure or a lost link
-//! * `reload`, `inheritance`: continuing with an edited haresources, or after an earlier process
+//! * `reload`, `inheritance`: continuing with an edited haresources, or after an earlier process; `new_lines`: edits during a move
 //! * `shutdown`: a clean shutdown; `batched_release`: releasing many addresses in batches
 //! * `maintenance`: standbys and pauses; `strays`: services that are running here although another node has their group
 //! * `ended`, `counts`: what follows when a group has started or stopped
@@ -19,6 +19,7 @@ pub mod inheritance;
 pub mod legacy;
 pub mod maintenance;
 pub mod moves;
+pub mod new_lines;
 pub mod orphans;
 pub mod reload;
 pub mod repair;

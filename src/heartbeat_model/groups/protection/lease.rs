@@ -424,6 +424,7 @@ mod tests {
                             | Task::Fence { .. }
                             | Task::Survey { .. }
                             | Task::Remember { .. }
+                            | Task::LoadEdit { .. }
                             | Task::Abort { .. },
                         )
                         | GroupOrder::Stopped => {}

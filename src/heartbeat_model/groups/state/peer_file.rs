@@ -10,6 +10,8 @@ use ha_base::time::Instant;
 #[derive(Debug, Default)]
 pub struct PeerFile {
     pub digest: String,
+    /// The digest of a valid file on its disk that it has not loaded.
+    pub edit: Option<String>,
     /// The digests of its lines.
     pub lines: Set<String>,
     pub(crate) layout: Layout,
@@ -22,6 +24,13 @@ pub struct PeerFile {
     pub out_of_contact_at: Option<Instant>,
     /// Since when we have been waiting for the peer to confirm our file. Older releases never do.
     pub unconfirmed: Option<Instant>,
+}
+
+impl PeerFile {
+    /// Whether the peer has the file with this digest, in force or on its disk.
+    pub fn has(&self, digest: &str) -> bool {
+        self.digest == digest || self.edit.as_deref() == Some(digest)
+    }
 }
 
 pub(crate) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {

@@ -166,6 +166,7 @@ impl Node {
                         | Task::Survey { .. }
                         | Task::Drop { .. }
                         | Task::Remember { .. }
+                        | Task::LoadEdit { .. }
                         | Task::Abort { .. },
                     )
                     | GroupOrder::Stopped => {}

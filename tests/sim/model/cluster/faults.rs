@@ -159,7 +159,7 @@ impl Sim {
                 }
             }
             Fault::ReloadOne(node, variant) => self.reload(node, variant),
-            Fault::Edit(node, variant) => self.machines[node].edited = Some(variant),
+            Fault::Edit(node, variant) => self.edit(node, variant),
             Fault::Scripts {
                 start_fails,
                 stop_fails,

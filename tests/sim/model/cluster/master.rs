@@ -12,6 +12,7 @@ use ha_base::ids::{Generation, MediumId};
 use ha_base::json::Typed;
 use ha_base::record::Record;
 use ha_base::time::{Duration, Instant};
+use ha_conf::{Haresources, haresources};
 use ha_heartbeat_model::groups::inheritance::{HeldGroup, Inheritance};
 use ha_heartbeat_model::groups::marks::Marks;
 use ha_heartbeat_model::messaging::quorum::WatchdogState;
@@ -83,7 +84,7 @@ impl Sim {
 
     pub(super) fn reload(&mut self, node: usize, variant: usize) {
         if self.affects_a_pause(node, variant) {
-            self.machines[node].edited = Some(variant);
+            self.edit(node, variant);
             return self.trace.note(self.now, Some(node), "refuses the reload".to_owned());
         }
         (self.machines[node].variant, self.machines[node].edited) = (variant, None);
@@ -91,6 +92,41 @@ impl Sim {
         let (configuration, clients) = (self.read_files(node), Vec::new());
         self.signal_master(node, Input::Reload { configuration, clients });
         self.tell_clients(node, super::clients::Input::Reload);
+    }
+
+    pub(super) fn edit(&mut self, node: usize, variant: usize) {
+        self.machines[node].edited = Some(variant);
+        self.handle(node, self.edit_report(node));
+    }
+
+    /// The edited haresources, if the real master would offer it to the core.
+    fn usable_edit(&self, node: usize) -> Option<&Haresources> {
+        let machine = &self.machines[node];
+        let edited = machine.edited?;
+        let changes_quorum = self.config.has_only_addresses(edited) != self.config.has_only_addresses(machine.variant);
+        let file = &self.files[&edited].1;
+        (!changes_quorum && !file.groups.is_empty()).then_some(file)
+    }
+
+    fn edit_report(&self, node: usize) -> Event {
+        Event::Edited {
+            files: Vec::new(),
+            haresources: self.usable_edit(node).cloned(),
+        }
+    }
+
+    /// Unlike the real master, this also loads the variant's other files.
+    pub(super) fn load_edit(&mut self, node: usize, digest: &str) -> Vec<Event> {
+        if self
+            .usable_edit(node)
+            .is_none_or(|file| haresources::digest(file) != digest)
+        {
+            return vec![self.edit_report(node)];
+        }
+        let machine = &mut self.machines[node];
+        machine.variant = machine.edited.take().unwrap_or(machine.variant);
+        let (configuration, clients) = (self.read_files(node), Vec::new());
+        self.supervise(node, Input::Reload { configuration, clients })
     }
 
     pub(super) fn read_files(&self, node: usize) -> Configuration {
@@ -276,6 +312,9 @@ impl Sim {
         m.daemon = Some(program);
         self.observe(|watch, world| watch.daemon_starts(world, node));
         self.after(node, actions);
+        if self.machines[node].edited.is_some() {
+            self.handle(node, self.edit_report(node));
+        }
         for net in 0..self.net.nets() {
             if self.net.is_down(net, node) {
                 let (medium, why) = (MediumId(net), "the interface is down".to_owned());

@@ -204,6 +204,10 @@ impl Giving {
         &self.to
     }
 
+    pub fn keys_mut(&mut self) -> &mut Vec<ResourceName> {
+        &mut self.keys
+    }
+
     pub fn includes(&self, key: &ResourceName) -> bool {
         self.keys.contains(key)
     }
@@ -297,6 +301,8 @@ impl Giving {
                         "DRBD was disconnected during the move, so {to} has older data; restarting the resources here"
                     )));
                 }
+                // A reload may have removed or renamed a line meanwhile.
+                self.keys.retain(|key| cluster.group(key).is_some());
                 self.step = Step::Given;
                 hb3::gave(cluster, &to, set);
                 ("done", Vec::new())

@@ -15,6 +15,7 @@ mod taking;
 mod tests;
 
 use super::by_name::{GROUPS, selects};
+use super::new_lines::NewLines;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::needs;
 use crate::groups::state::bequest::{OpenMove, Stage};
@@ -95,6 +96,24 @@ impl Moves {
             Role::Idle => None,
             Role::Giving(giving) => Some(giving.taker()),
             Role::Taking(taking) => Some(taking.giver()),
+        }
+    }
+
+    /// Whether a peer is handing over a set that includes the lines which prefer this node.
+    pub fn is_offered(&self, preferred: &NodeName) -> bool {
+        matches!(&self.role, Role::Taking(taking) if taking.set().holds(preferred == taking.giver()))
+    }
+
+    /// Extends the moves to the lines that a reload has added to them.
+    pub fn add_new_lines(&mut self, cluster: &Cluster, new_lines: &NewLines) {
+        let current = match &mut self.role {
+            Role::Idle => None,
+            Role::Giving(giving) => Some(giving.keys_mut()),
+            Role::Taking(taking) => Some(taking.keys_mut()),
+        };
+        let queued = self.queue.iter_mut().map(|(queued, _)| &mut queued.keys);
+        for keys in queued.chain(current).chain(self.takeovers.awaited_mut()) {
+            new_lines.add_to(cluster, keys);
         }
     }
 

@@ -64,6 +64,10 @@ impl Takeovers {
         self.current.as_ref().map_or(&[], |takeover| &takeover.keys)
     }
 
+    pub fn awaited_mut(&mut self) -> Option<&mut Vec<ResourceName>> {
+        self.current.as_mut().map(|takeover| &mut takeover.keys)
+    }
+
     /// The worst fitness that the current takeover accepts.
     pub fn accepts(&self) -> Fitness {
         self.current.as_ref().map_or(Fitness::Ready, |t| t.request.accepts)

@@ -83,6 +83,10 @@ impl Taking {
         &self.from
     }
 
+    pub fn keys_mut(&mut self) -> &mut Vec<ResourceName> {
+        &mut self.keys
+    }
+
     pub fn includes(&self, key: &ResourceName) -> bool {
         self.keys.contains(key)
     }

@@ -3,6 +3,7 @@
 use super::{Group, Permit, ScriptQueue, State};
 use crate::groups::execution::member::{Cause, Task};
 use crate::groups::execution::members::Members;
+use ha_base::time::Instant;
 use ha_conf::haresources::Role;
 use ha_conf::{GroupSpec, ResourceSpec};
 
@@ -63,6 +64,19 @@ impl Group {
         // What has failed is tried again.
         self.change_failure = None;
         self.spec = spec;
+    }
+
+    /// Claims a new line whose family is leaving, so that [`Self::release_additions`] covers it.
+    pub fn join_release(&mut self, now: Instant) {
+        self.last = "released: its family is leaving".to_owned();
+        self.enter(now, State::Releasing(None));
+    }
+
+    /// Extends a release to the selected resources of the line, because they may have been started manually.
+    pub fn release_additions(&mut self, is_new: impl Fn(&ResourceSpec) -> bool) {
+        if self.is_releasing() && !self.removed {
+            self.members.stop_additions(&self.spec.resources, is_new);
+        }
     }
 
     /// The resources that haresources lists for this group.
