@@ -478,13 +478,14 @@ impl Event<'_> {
             }
             Kind::Reload => {
                 let variant = self.random.pick(&[0, 1, 1, 1, 2, 2, 3, 4]);
-                let fault = self.random.pick(&[
-                    Fault::Reload(variant),
-                    Fault::Reload(variant),
-                    Fault::ReloadOne(node, variant),
-                    Fault::Edit(node, variant),
-                ]);
-                self.add([fault]);
+                let on_disk = (0..self.site.nodes).map(|node| Fault::Edit(node, variant));
+                match self.random.below(6) {
+                    0 => self.add([Fault::ReloadOne(node, variant)]),
+                    1 => self.add([Fault::Edit(node, variant)]),
+                    2 => self.add(on_disk),
+                    3 => self.add(on_disk.chain([Fault::ReloadOne(node, variant)])),
+                    _ => self.add([Fault::Reload(variant)]),
+                }
             }
             Kind::ClearFailures => self.add([Fault::ClearFailures]),
             Kind::QuorumEdit => self.edit_quorum(),

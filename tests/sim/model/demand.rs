@@ -119,7 +119,7 @@ impl<'a> Demand<'a> {
     }
 
     /// The lines that it needs. A line without a service may lead clients to any storage before it.
-    fn awaited_lines(self) -> impl Iterator<Item = &'a Line> {
+    fn awaited_lines(self) -> impl Iterator<Item = &'a Line> + Clone {
         let earlier = self.family().take_while(move |line| line.id != self.line.id);
         let served = earlier.filter(move |line| !self.line.has_dependencies() && line.has(Role::KnownStorage));
         self.layout.providers(self.line).chain(served)
@@ -210,6 +210,9 @@ impl<'a> Demand<'a> {
             return false;
         }
         let mut needed = self.awaited_lines().chain([self.line]);
+        if (needed.clone()).any(|line| self.history.lacks_owners_storage(world, node, line)) {
+            return false;
+        }
         if needed.any(|line| !machine.serves(line) && self.would_disturb(node, line)) {
             return false;
         }

@@ -1,11 +1,11 @@
 //! What has happened to each line, as far as a cluster could have learned it. Several invariants depend on that.
 
-use super::layout::{Layout, Line};
+use super::layout::{Layout, Line, Member, Role};
 use super::plan::Fault;
 use super::world::World;
 use ha_base::ids::ResourceName;
 use ha_base::time::{Duration, Instant};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// A command may have to wait for other moves.
@@ -46,6 +46,8 @@ pub struct History {
     pub has_edit: bool,
     /// The node whose DRBD may have been primary without a connection while it had the right to write.
     pub lone_writer: Option<usize>,
+    /// The node that last ran each service, and the version of haresources that it had.
+    last_owners: BTreeMap<ResourceName, (usize, usize)>,
 }
 
 impl History {
@@ -55,6 +57,7 @@ impl History {
             versions: BTreeSet::new(),
             has_edit: false,
             lone_writer: None,
+            last_owners: BTreeMap::new(),
         }
     }
 
@@ -76,6 +79,32 @@ impl History {
     pub fn is_edited(&self, world: &World, node: usize, resource: &ResourceName) -> bool {
         let loaded = world.layout(node);
         self.layouts(world).any(|other| !other.agrees_on(loaded, resource))
+    }
+
+    /// Whether the node's file lacks known storage that the last owner of one of the line's services had, and still lists.
+    pub fn lacks_owners_storage(&self, world: &World, node: usize, line: &Line) -> bool {
+        let is_listed = |storage: &Member| {
+            world
+                .layout(node)
+                .members()
+                .any(|(_, own)| own.instance == storage.instance)
+        };
+        line.members.iter().any(|service| {
+            let Some(&(owner, version)) = self.last_owners.get(&service.instance) else {
+                return false;
+            };
+            let machine = &world.machines[owner];
+            let on_disk = machine
+                .edited
+                .map(|variant| world.layouts.version_of(&world.config.haresources(variant)));
+            if owner == node || machine.loaded != version || on_disk == Some(world.machines[node].loaded) {
+                return false;
+            }
+            let theirs = world.layouts.versions[version].members();
+            let users = theirs.filter(|(_, member)| member.instance == service.instance);
+            let mut needed = users.flat_map(|(line, user)| line.needs_of(user));
+            needed.any(|storage| storage.role == Role::KnownStorage && !is_listed(storage))
+        })
     }
 
     /// Call this before the fault takes effect.
@@ -127,6 +156,11 @@ impl History {
             self.versions.insert(machine.loaded);
             let layout = world.layout(node);
             for line in &layout.lines {
+                if self.has_edit && machine.daemon.is_some() && machine.has_part_of(line) {
+                    for member in line.members.iter().filter(|member| !member.role.is_storage()) {
+                        self.last_owners.insert(member.instance.clone(), (node, machine.loaded));
+                    }
+                }
                 let is_old = self.of(line).named_at.is_some_and(|at| world.now > at + COMMAND_WITHIN);
                 if is_old && layout.family(line).all(|line| machine.serves(line)) && world.is_idle() {
                     let record = &mut self.lines[line.id];

@@ -1,6 +1,6 @@
 //! A haresources file with storage and dependent lines, and the small edits that administrators make to it.
 
-use crate::model::layout::is_storage;
+use crate::model::layout::{is_known_storage, is_storage};
 use crate::model::machine::script_of;
 use crate::model::plan::is_address;
 use ha_heartbeat_model::messaging::random::Random;
@@ -111,6 +111,13 @@ impl File {
     /// Whether haresources(5) lets the change to the `new` file stop one of this file's resources.
     pub fn is_affected(&self, new: &Self, resource: &str) -> bool {
         self.foundation(resource) != new.foundation(resource)
+    }
+
+    /// The devices of the known storage that the services of a line may rely on.
+    pub fn volumes(&self, line: &Line) -> Vec<String> {
+        let all = line.resources.iter().flat_map(|resource| self.foundation(resource));
+        let storage = all.filter(|(_, resource)| is_known_storage(resource));
+        storage.map(|(_, resource)| resource.replace("::option", "")).collect()
     }
 
     /// The lines that the change to the `new` file neither changes nor restarts.

@@ -10,7 +10,7 @@
 
 mod file;
 
-use self::file::{File, index};
+use self::file::{File, Line, index};
 use crate::edits::{judge_seeds, shuffled};
 use crate::model::evidence::Check;
 use crate::model::layout::is_storage;
@@ -176,7 +176,10 @@ impl<'a> Edit<'a> {
             sim.run_for(takeover_time(&sim.config))?;
         }
         sim.run_for(SETTLED_WITHIN)?;
-        for line in self.old.lines.iter().filter(|line| self.new.lines.contains(line)) {
+        // A node must not start a line without the storage that its owner had.
+        let is_unchanged =
+            |line: &&Line| self.new.lines.contains(line) && self.old.volumes(line) == self.new.volumes(line);
+        for line in self.old.lines.iter().filter(is_unchanged) {
             for resource in line.resources.iter().filter(|r| self.paused != Some(r.as_str())) {
                 server(sim, resource)?;
                 sim.note_judged(Check::Progress);

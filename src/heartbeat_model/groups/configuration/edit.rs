@@ -4,6 +4,7 @@
 //! it to all files, and never reload. If a peer has the same file, a node therefore loads it before an edited family leaves
 //! or arrives. A file that only this node has may be unfinished, and is never used.
 
+use super::storage;
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::group::Group;
 use crate::groups::state::peer::Peer;
@@ -79,9 +80,9 @@ impl Edit {
 
     /// A retry is not a takeover, and uses the loaded file.
     fn has_lost_owner(&self, cluster: &Cluster, line: &Group) -> bool {
-        let owner = line.place.server.as_ref().and_then(|node| cluster.peers.get(node));
+        let server = line.place.server.as_ref().filter(|_| !line.place.needs_retry);
+        let owner = storage::owner_with_more(cluster, line).or(server.and_then(|node| cluster.peers.get(node)));
         line.is_stopped()
-            && !line.place.needs_retry
             && owner.is_some_and(|peer| self.is_on(peer))
             && !cluster.peers.values().any(|peer| peer.alive && peer.holds(line.key()))
     }

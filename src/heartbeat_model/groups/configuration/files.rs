@@ -9,6 +9,7 @@
 
 use super::additions::Additions;
 use super::edit::{EDITED, Edit};
+use super::storage::{self, STORAGE};
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families;
 use crate::groups::state::group::Group;
@@ -274,7 +275,7 @@ impl Files {
     }
 
     /// Adds our layout to a message if a peer needs it. `used` is the size of its other large fields.
-    pub(crate) fn add_to(&self, cluster: &Cluster, message: &mut Message, used: usize) {
+    pub(crate) fn add_to(&self, cluster: &Cluster, message: &mut Message, mut used: usize) {
         if let Some(edit) = &self.edit {
             message.set(EDITED, edit.digest.as_str());
         }
@@ -285,6 +286,11 @@ impl Files {
         let known: String = known
             .map(|p| format!(" {}", confirmation(&p.name, &p.file.digest)))
             .collect();
+        let storage = storage::write(cluster);
+        if !storage.is_empty() && used + known.len() + storage.len() <= MAX_MESSAGE {
+            used += storage.len();
+            message.set(STORAGE, storage);
+        }
         let layout = self.layout.write();
         if used + known.len() + layout.len() <= MAX_MESSAGE {
             message.set(LAYOUT, layout);
@@ -336,6 +342,9 @@ impl Files {
             self.revision += 1;
         }
         self.unsettled |= !same || !file.layout.outgoing.is_empty();
+        if !same {
+            storage::read(cluster, from, message.get(STORAGE).unwrap_or_default());
+        }
     }
 
     /// The peers whose confirmation we are waiting for.
@@ -351,6 +360,15 @@ impl Files {
         group: &Group,
         resources: impl Iterator<Item = &'a ResourceSpec>,
     ) -> Option<Obstacle> {
+        if let Some(owner) = storage::owner_with_more(cluster, group) {
+            if self.edit.as_ref().is_some_and(|edit| edit.digest == owner.file.digest) {
+                return Some(Obstacle::Reloading);
+            }
+            return Some(Obstacle::FileConflict(format!(
+                "its haresources lacks storage that node {} had for the group",
+                owner.name
+            )));
+        }
         let lacks_line = |p: &Peer| !self.is_line_on(p, group);
         // The edit may have changed the family of an unchanged line, and with it the node that starts that line.
         let has_siblings = families::family_of(cluster, group).len() > 1;
@@ -509,17 +527,6 @@ pub(crate) fn may_overlap(peer: &Peer) -> bool {
 pub(crate) fn lists(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
     let first = ResourceId::of(&group.spec.resources[0]);
     !has_other_file(cluster, peer) || peer.file.layout.listed.contains(first, group.key())
-}
-
-/// The other names under which a peer's file has the group's resources. A resource of several groups says nothing.
-pub(crate) fn other_names<'a>(peer: &'a Peer, group: &'a Group) -> impl Iterator<Item = &'a ResourceName> {
-    let only_group = |resource| {
-        let mut keys = peer.file.layout.listed.groups_of(ResourceId::of(resource));
-        let first = keys.next();
-        if keys.next().is_none() { first } else { None }
-    };
-    let keys = group.listed_resources().iter().filter_map(only_group);
-    keys.filter(|key| *key != group.key())
 }
 
 /// Whether a planned move of the group has to wait for a reload, because the peer would not start it, or would start its

@@ -176,7 +176,7 @@ fn pause_under_other_name<'a>(cluster: &'a Cluster, group: &'a Group) -> Option<
         .peers
         .values()
         .filter(|peer| peer_file::has_other_file(cluster, peer));
-    let names = peers.flat_map(|peer| files::other_names(peer, group));
+    let names = peers.flat_map(|peer| peer_file::other_names(peer, group));
     let newest = names
         .filter_map(|key| Some((marks::since(pauses, key.as_str())?, key)))
         .max();

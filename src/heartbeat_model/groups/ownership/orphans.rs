@@ -132,7 +132,8 @@ pub(crate) fn note_servers(cluster: &mut Cluster) -> bool {
         {
             unreported.push((group.key().clone(), only.clone()));
         }
-        if server.is_some() {
+        if let Some(node) = &server {
+            group.place.owners_storage.take_if(|known| known.node != *node);
             group.place.server = server;
         }
     }

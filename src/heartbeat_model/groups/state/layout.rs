@@ -17,14 +17,27 @@ pub struct ResourceId(u32);
 
 impl ResourceId {
     pub fn of(resource: &ResourceSpec) -> Self {
-        const CRC: Crc<u32> = Crc::<u32>::new(&CRC_32_ISO_HDLC);
-        Self(match resource.address() {
-            Some(ip) => CRC.checksum(ip.to_string().as_bytes()),
-            None => CRC.checksum(resource.name.as_str().as_bytes()),
-        })
+        match resource.address() {
+            Some(ip) => Self::of_text(&ip.to_string()),
+            None => Self::of_text(resource.name.as_str()),
+        }
     }
 
-    fn parse(word: &str) -> Option<Self> {
+    /// The data that some storage provides, whatever its options are. The first argument of a script names its device.
+    pub fn of_volume(storage: &ResourceSpec) -> Self {
+        let device = match storage.script.as_str() {
+            "OCF" => storage.args.iter().find_map(|word| word.strip_prefix("device=")),
+            _ => storage.args.first().map(String::as_str),
+        };
+        Self::of_text(device.unwrap_or(storage.name.as_str()))
+    }
+
+    fn of_text(text: &str) -> Self {
+        const CRC: Crc<u32> = Crc::<u32>::new(&CRC_32_ISO_HDLC);
+        Self(CRC.checksum(text.as_bytes()))
+    }
+
+    pub fn parse(word: &str) -> Option<Self> {
         u32::from_str_radix(word, 16).ok().map(Self)
     }
 

@@ -1,9 +1,11 @@
 //! The haresources file of a peer, according to its last message.
 
 use super::cluster::Cluster;
+use super::group::Group;
 use super::hb3::Ability;
-use super::layout::Layout;
+use super::layout::{Layout, ResourceId};
 use super::peer::Peer;
+use ha_base::ids::ResourceName;
 use ha_base::sorted::Set;
 use ha_base::time::Instant;
 
@@ -35,4 +37,15 @@ impl PeerFile {
 
 pub(crate) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {
     peer.alive && peer.can(Ability::ShareState) && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
+}
+
+/// The other names under which a peer's file has the group's resources. A resource of several groups says nothing.
+pub(crate) fn other_names<'a>(peer: &'a Peer, group: &'a Group) -> impl Iterator<Item = &'a ResourceName> {
+    let only_group = |resource| {
+        let mut keys = peer.file.layout.listed.groups_of(ResourceId::of(resource));
+        let first = keys.next();
+        if keys.next().is_none() { first } else { None }
+    };
+    let keys = group.listed_resources().iter().filter_map(only_group);
+    keys.filter(|key| *key != group.key())
 }

@@ -2,6 +2,7 @@
 //! which node keeps it when two have it.
 
 use super::disks::Lag;
+use super::layout::ResourceId;
 use super::peer::{Claim, ClaimState};
 use crate::groups::execution::clock::Clock;
 use ha_base::ids::{NodeName, ResourceName};
@@ -37,6 +38,16 @@ pub enum Candidate {
     None,
 }
 
+/// What a peer with another haresources has reported while it was serving a group.
+#[derive(Debug)]
+pub struct OwnersStorage {
+    pub node: NodeName,
+    /// The digest of its file.
+    pub digest: String,
+    /// The storage of the group that some other file does not list.
+    pub volumes: Vec<ResourceId>,
+}
+
 /// What this node knows about the location of a group. The group's scripts do not depend on it.
 #[derive(Debug, Default)]
 pub struct Placement {
@@ -44,6 +55,7 @@ pub struct Placement {
     pub had_by: Option<NodeName>,
     /// The node that was last seen serving the group.
     pub server: Option<NodeName>,
+    pub owners_storage: Option<OwnersStorage>,
     /// The owner according to the recent events.
     pub noted_owner: Option<NodeName>,
     /// The moves to or from this node that a fault has caused. Each is counted on one node.

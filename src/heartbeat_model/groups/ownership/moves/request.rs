@@ -1,6 +1,7 @@
 //! A command's request to move groups, and the progress that is reported to the command.
 
 use super::restarts::all_restarts;
+use crate::groups::configuration::storage;
 use crate::groups::ownership::by_name::RESTARTS;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::replication::{self, lag, leads};
@@ -122,6 +123,12 @@ impl Request {
         }
         if let Some(why) = self.objection_to_disk(cluster, group) {
             return Some(why);
+        }
+        if group.place.unserved.is_some() && !self.is_forced() && storage::owner_with_more(cluster, group).is_some() {
+            return Some(format!(
+                "{}; correct the file and reload it, or use --force",
+                group.held_back.as_ref()?
+            ));
         }
         let unready = group.unready.as_ref().filter(|_| group.place.unserved.is_none())?;
         let owners = cluster.peers.values().filter(|p| p.runs(group));

@@ -172,6 +172,9 @@ impl Takeover {
                 group.place.is_requested = true;
                 group.place.needs_retry = false;
             }
+            if request.is_forced() {
+                group.place.owners_storage = None;
+            }
             keys.push(group.key().clone());
         }
         for group in cluster.groups.iter_mut().filter(|g| request.selects(&cluster.me, g)) {

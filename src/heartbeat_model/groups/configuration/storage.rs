@@ -1,0 +1,93 @@
+//! A node never starts a line without storage that its last owner had. While the files differ, an owner therefore tells its
+//! peers which storage their files lack.
+
+use crate::groups::state::cluster::Cluster;
+use crate::groups::state::families;
+use crate::groups::state::group::{Bond, Group};
+use crate::groups::state::layout::ResourceId;
+use crate::groups::state::peer::{ClaimState, Peer};
+use crate::groups::state::peer_file::{has_other_file, other_names};
+use crate::groups::state::place::OwnersStorage;
+use ha_base::ids::{NodeName, ResourceName};
+use ha_base::sorted::Map;
+use ha_conf::ResourceSpec;
+use ha_conf::haresources::Role;
+
+/// Extension field: `KEY ID,ID,...` for each line of the sender that needs storage which a peer's file does not list.
+pub(crate) const STORAGE: &str = "hb_storage";
+
+/// The storage on which the services of a line depend.
+fn needed_by<'a>(cluster: &'a Cluster, line: &'a Group) -> impl Iterator<Item = &'a ResourceSpec> {
+    let listed = line.listed_resources();
+    let last_service = listed.iter().rposition(|resource| Role::of(resource) == Role::Service);
+    let providers = line.providers.iter().filter(|provider| provider.bond == Bond::Storage);
+    let earlier = providers.flat_map(|provider| cluster.groups[provider.line].listed_resources());
+    let all = earlier.chain(&listed[..last_service.unwrap_or(0)]);
+    all.filter(|resource| resource.is_storage())
+}
+
+/// The value of [`STORAGE`].
+pub(crate) fn write(cluster: &Cluster) -> String {
+    let is_lacking = |resource: &&ResourceSpec| {
+        let mut peers = cluster.peers.values().filter(|peer| has_other_file(cluster, peer));
+        peers.any(|peer| !peer.file.layout.listed.has(ResourceId::of(resource)))
+    };
+    let mut entries = Vec::new();
+    for line in cluster.groups.iter().filter(|line| line.is_wanted_here()) {
+        let lacking = needed_by(cluster, line).filter(is_lacking);
+        let ids: Vec<String> = lacking
+            .map(|storage| ResourceId::of_volume(storage).to_string())
+            .collect();
+        if !ids.is_empty() {
+            entries.push(format!("{} {}", line.key(), ids.join(",")));
+        }
+    }
+    entries.join(" ")
+}
+
+fn is_serving(peer: &Peer, key: &ResourceName) -> bool {
+    let state = peer.claims.get(key).map(|claim| &claim.state);
+    matches!(state, Some(ClaimState::Starting | ClaimState::Running))
+}
+
+/// Records the field of a peer with another file, for the lines that it is serving under any name.
+pub(crate) fn read(cluster: &mut Cluster, from: &NodeName, field: &str) {
+    let Some(peer) = cluster.peers.get(from) else { return };
+    let words: Vec<&str> = field.split_ascii_whitespace().collect();
+    let entries: Map<&str, &str> = words.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
+    for line in cluster.groups.iter_mut().filter(|line| line.is_stopped()) {
+        let keys = other_names(peer, line).chain([line.key()]);
+        let mut served = keys.filter(|key| is_serving(peer, key)).peekable();
+        if served.peek().is_none() {
+            continue;
+        }
+        let lists = served.filter_map(|key| entries.get(key.as_str()));
+        let volumes = lists
+            .flat_map(|list| list.split(','))
+            .filter_map(ResourceId::parse)
+            .collect();
+        line.place.owners_storage = Some(OwnersStorage {
+            node: from.clone(),
+            digest: peer.file.digest.clone(),
+            volumes,
+        });
+    }
+}
+
+/// The last owner of the line, if it had storage for it that our file lacks. That no longer counts once the owner has been
+/// given another file.
+pub(crate) fn owner_with_more<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer> {
+    let known = line.place.owners_storage.as_ref()?;
+    let owner = cluster.peers.get(&known.node)?;
+    if owner.file.digest != known.digest || owner.file.has(&cluster.digest) || !line.spec.has_service() {
+        return None;
+    }
+    let family = families::family_of(cluster, line);
+    let ours = families::members(cluster, &family).flat_map(Group::listed_resources);
+    let ours = ours.filter(|resource| resource.is_storage());
+    let is_listed = |volume: &ResourceId| ours.clone().any(|resource| ResourceId::of_volume(resource) == *volume);
+    if known.volumes.iter().all(is_listed) {
+        return None;
+    }
+    Some(owner)
+}
