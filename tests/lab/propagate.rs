@@ -106,13 +106,15 @@ fn a_fault_on_one_node_changes_no_node() {
 }
 
 #[test]
-fn a_resource_that_fails_to_start_is_removed_again_and_the_edit_is_kept() {
+fn a_resource_that_fails_to_start_is_removed_again_and_the_edit_is_set_aside() {
     with_cluster("undo", |c| {
         c.recorder_in("ha.d/resource.d", "broken", "[ $verb != start ] || exit 1");
         for line in ["node1 10.77.0.100 db broken", r"node1 10.77.0.100 db\nnode2 broken"] {
-            edit(c, "node1", &format!("printf '{line}\\n' >haresources"));
             let before = TWO.map(|node| files(c, node));
-            assert_fails(admin(c, "node1", "ha_propagate"), 1, &["broken", "node2: restored"]);
+            edit(c, "node1", &format!("printf '{line}\\n' >haresources"));
+            let words = ["broken", "node2: restored", "previous/haresources"];
+            assert_fails(admin(c, "node1", "ha_propagate"), 1, &words);
+            edit(c, "node1", "grep broken previous/haresources");
             assert_eq!(TWO.map(|node| files(c, node)), before);
             c.wait("the old line is in effect", || {
                 TWO.iter()

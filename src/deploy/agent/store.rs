@@ -136,7 +136,10 @@ pub fn restore(earlier: &State) -> Result<(), String> {
     }
     let current = read([].into_iter())?;
     let must_reload = !is_loaded(&old);
-    if (must_reload && earlier.on_disk != earlier.in_effect) || current.get("monitors") != old.get("monitors") {
+    let may_be_withdrawn = |name| current.get(name) != old.get(name);
+    if (must_reload && earlier.on_disk != earlier.in_effect)
+        || ["haresources", "monitors"].into_iter().any(may_be_withdrawn)
+    {
         back_up(&old).map_err(|why| format!("cannot save the edited files: {why}"))?;
     }
     let mut reloaded = Ok(());

@@ -13,6 +13,7 @@ pub enum Outcome {
     /// Scripts are running.
     Working,
     Failed(String),
+    GroupFailed(String),
     CheckRejected(String),
 }
 
@@ -85,7 +86,7 @@ pub fn of(before: &[Group], status: &Status) -> Outcome {
                 Outcome::Done
             }
             Some(_) if old.is_some_and(|old| old.unserved_ms.is_some()) => Outcome::Done,
-            Some((node, why)) => Outcome::Failed(format!("{node}: group {}: {why}", group.key)),
+            Some((node, why)) => Outcome::GroupFailed(format!("{node}: group {}: {why}", group.key)),
             None if matches!(group.owner_state, Some(GroupState::Starting | GroupState::Stopping)) => Outcome::Working,
             None if is_down => Outcome::Waiting(format!(
                 "{} is not running: {}",

@@ -161,6 +161,10 @@ pub fn apply(targets: &mut [Target]) -> Result<Option<String>, Failure> {
         }
         say(&target.step());
         if let Err(why) = target.session.ask(Verb::Apply, target.files.to_json()) {
+            if matches!(ask_outcome(target, false), Outcome::GroupFailed(_)) {
+                let why = withdraw_groups(targets, why);
+                return Err(restore(targets, targets.len(), why));
+            }
             return Err(restore(targets, i + 1, why));
         }
     }
@@ -168,9 +172,33 @@ pub fn apply(targets: &mut [Target]) -> Result<Option<String>, Failure> {
         Outcome::Done | Outcome::Differing | Outcome::Working => return Ok(None),
         Outcome::Waiting(why) => return Ok(Some(why)),
         Outcome::Failed(why) => why,
+        Outcome::GroupFailed(why) => withdraw_groups(targets, why),
         Outcome::CheckRejected(why) => withdraw_checks(targets, why),
     };
     Err(restore(targets, targets.len(), why))
+}
+
+/// Makes [`restore`] undo the local edit of haresources too, because the next start or takeover would use it.
+fn withdraw_groups(targets: &mut [Target], why: String) -> String {
+    let mut is_withdrawn = false;
+    for Target { session, files, .. } in targets {
+        let State { on_disk, in_effect, .. } = &mut session.before;
+        let old = in_effect.get("haresources");
+        if on_disk.get("haresources") == files.get("haresources") && old != files.get("haresources") {
+            on_disk.set("haresources", old.cloned());
+            is_withdrawn = true;
+        }
+    }
+    if is_withdrawn {
+        with_previous(&why, "haresources")
+    } else {
+        why
+    }
+}
+
+fn with_previous(why: &str, name: &str) -> String {
+    let path = ha_base::paths::config().join("previous").join(name);
+    format!("{why}\nThe edited file is now {}.", path.display())
 }
 
 /// The `monitors` of a running node on which that file is replaced.
@@ -189,10 +217,7 @@ fn withdraw_checks(targets: &mut [Target], why: String) -> String {
             session.before.in_effect.set("monitors", old.clone());
         }
     }
-    format!(
-        "{why}\nThe edited file is now {}.",
-        ha_base::paths::config().join("previous/monitors").display()
-    )
+    with_previous(&why, "monitors")
 }
 
 /// A node that cannot be asked is no failure, because it could not be restored either.

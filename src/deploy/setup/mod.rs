@@ -480,7 +480,9 @@ impl Setup {
             ..status.clone()
         };
         say(&format!("\n{}", screen::text(&brief, ha_sys::clock::local_time)));
-        if let Outcome::Waiting(why) | Outcome::Failed(why) | Outcome::CheckRejected(why) = settled {
+        if let Outcome::Waiting(why) | Outcome::Failed(why) | Outcome::GroupFailed(why) | Outcome::CheckRejected(why) =
+            settled
+        {
             return Err(why);
         }
         if status.count(Severity::Bad) > 0 || status.members().any(|node| !node.faults.is_empty()) {
