@@ -360,6 +360,11 @@ pub fn ipv6_advice(word: &str) -> Option<String> {
     Some(format!("\"{word}\" is an IPv6 address; use `IPv6addr::{whole}{rest}`"))
 }
 
+/// Whether a script's name leads into the directory in which it is looked up, as `db` and `site/db` do.
+pub fn is_below_directory(script: &str) -> bool {
+    script.split('/').all(|part| !part.is_empty() && !part.starts_with('.'))
+}
+
 pub fn resource(word: &str) -> Result<ResourceSpec, String> {
     let name: ResourceName = word.parse().map_err(|e: BadName| e.to_string())?;
     let (script, rest) = if looks_like_address(word) {
@@ -388,9 +393,9 @@ pub fn resource(word: &str) -> Result<ResourceSpec, String> {
             argument.escape_debug()
         ));
     }
-    if let Some((_, last)) = script.rsplit_once('/') {
+    if let Some((_, last)) = script.rsplit_once('/').filter(|_| !is_below_directory(script)) {
         return Err(format!(
-            "\"{name}\" is a path; use only the script name (`{}`), which is looked up in resource.d and init.d",
+            "\"{name}\" is outside resource.d and init.d; link it there, and use only the script name (`{}`)",
             last.escape_debug()
         ));
     }

@@ -1,5 +1,6 @@
 //! Locates a resource script: the first executable file with that name in `resource.d`, then in `init.d`.
 
+use ha_conf::haresources::is_below_directory;
 use std::io::ErrorKind;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -14,7 +15,7 @@ pub enum NoScript {
 
 /// Finds the first executable file named `script` in `places`, following symbolic links.
 pub fn find(places: &[PathBuf], script: &str) -> Result<PathBuf, NoScript> {
-    if script.contains('/') || script.starts_with('.') || script.is_empty() {
+    if !is_below_directory(script) {
         return Err(NoScript::Missing(format!(
             "invalid script name \"{script}\"; omit the path"
         )));

@@ -69,6 +69,15 @@ pub fn says_running(exit: &Exit, output: &str) -> bool {
     words && !matches!(exit, Exit::Code(code) if says_down(*code) || says_neither(*code))
 }
 
+/// Whether `status` shows that no start is needed. As in heartbeat 3.0.6, other spellings of "running" do not count, because
+/// the flags of an interface include RUNNING whether or not it has the address.
+pub fn proves_running(exit: &Exit, output: &str) -> bool {
+    let has_word = ["running", "Running", "OK", "Active: active ("]
+        .iter()
+        .any(|word| output.contains(word));
+    has_word && says_running(exit, output)
+}
+
 /// Whether `status` shows a server that must not run twice. Debian's init scripts for PostgreSQL and MariaDB use words that
 /// heartbeat 3.0.6 does not know.
 pub fn shows_a_copy(exit: &Exit, output: &str) -> bool {

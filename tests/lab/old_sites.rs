@@ -511,3 +511,21 @@ fn a_kernel_without_pidfd_open_is_reported_at_startup() {
         );
     }
 }
+
+#[test]
+fn a_script_in_a_subdirectory_is_started_although_its_status_prints_the_flags_of_an_interface() {
+    let Some(c) = Setup::haresources("hello site/ownip\n").make("old-own-address") else {
+        return;
+    };
+    let flags = "if [ $verb = status ]; then echo 'eth0: flags=4163<UP,BROADCAST,RUNNING,MULTICAST>'; exit 0; fi";
+    for node in ["hello", "web"] {
+        c.shell(node, "mkdir $HA_DIR/resource.d/site").good("mkdir");
+    }
+    c.recorder_in("ha.d/resource.d/site", "ownip", flags);
+    ["hello", "web"].iter().for_each(|node| c.start(node));
+    c.wait("it is started", || c.calls("hello") == ["ownip start"]);
+    c.stable(&["hello", "web"]);
+    c.replace_process("hello", "core process");
+    c.stable(&["hello", "web"]);
+    assert_eq!(c.calls("hello"), ["ownip start"]);
+}

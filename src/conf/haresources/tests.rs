@@ -118,6 +118,7 @@ fn every_error_has_its_line() {
         ("n1 a \\ # x\n",                  1, Severity::Error,   "must be its last character"),
         ("n1 a \\\n 10.0.0.256\n",         2, Severity::Error,   "not an IPv4 address"),
         ("node2\u{200b} a\n",               1, Severity::Error,   "node2\\u{200b} is not a node in ha.cf"),
+        ("n1 site/../../httpd\n",          1, Severity::Error,   "is outside resource.d and init.d"),
         ("n1 /etc/init.d/httpd\n",         1, Severity::Error,   "(`httpd`)"),
         ("n1 OCF\n",                     1, Severity::Error,   "use OCF::AGENT::NAME=VALUE"),
         ("n1 OCF::IPaddr2::a::b=1\n",    1, Severity::Error,   "\"a\" is not a parameter"),

@@ -11,7 +11,7 @@ use ha_conf::{GroupSpec, HaCf, Haresources, Parsed, ResourceSpec, ha_cf, haresou
 use ha_scripts::environment::script_env;
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 use ha_scripts::runner::{Jobs, run_to_end};
-use ha_scripts::status::{is_starved, says_running, says_stopped};
+use ha_scripts::status::{is_starved, proves_running, says_stopped};
 use std::io::Write;
 use std::path::Path;
 
@@ -92,7 +92,7 @@ impl Manager {
         let outcome = self.run(resource, Verb::Status);
         match &outcome.exit {
             Exit::CannotRun(why) | Exit::NotStarted(why) => Err(why.clone()),
-            Exit::Code(_) | Exit::Signal(_) | Exit::TimedOut => Ok(says_running(&outcome.exit, &outcome.output)),
+            Exit::Code(_) | Exit::Signal(_) | Exit::TimedOut => Ok(proves_running(&outcome.exit, &outcome.output)),
         }
     }
 

@@ -5,7 +5,7 @@ use super::member::{Cause, Finding};
 use super::scripts::{how, was_kept_from_running};
 use ha_conf::ResourceSpec;
 use ha_scripts::job::{Exit, Outcome, Verb};
-use ha_scripts::status::{says_nothing, says_running, says_stopped};
+use ha_scripts::status::{proves_running, says_nothing, says_stopped};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
@@ -84,7 +84,7 @@ pub fn verdict(cause: Cause, resource: &ResourceSpec, verb: Verb, outcome: &Outc
 
 /// What a `status` has shown.
 pub fn finding(outcome: &Outcome) -> Finding {
-    if says_running(&outcome.exit, &outcome.output) {
+    if proves_running(&outcome.exit, &outcome.output) {
         Finding::Running
     } else if says_clearly_stopped(outcome) {
         Finding::Lost

@@ -13,7 +13,7 @@ use ha_base::problem::IN_STATE;
 use ha_base::time::{Duration, Instant, Now};
 use ha_conf::ResourceSpec;
 use ha_scripts::job::{Exit, Outcome, Verb};
-use ha_scripts::status::{has_reliable_status, says_nothing};
+use ha_scripts::status::{has_reliable_status, says_nothing, says_running};
 
 /// The delay before a check that has had no answer is repeated.
 const CHECK_AGAIN: Duration = Duration::from_secs(30);
@@ -223,7 +223,11 @@ impl Group {
         if verb == Verb::Status {
             // If the script of some storage has no such action, its last start is all that can be known.
             let has_no_status = says_nothing(&outcome.exit, &outcome.output) && member.actual == Actual::Up;
-            if cause == Cause::Confirmation && has_no_status {
+            // Less proof is needed for a resource that this node has started.
+            let is_still_up = member.has_run() && cause != Cause::Retry && finding != Finding::Running;
+            if (cause == Cause::Confirmation && has_no_status)
+                || (is_still_up && says_running(&outcome.exit, &outcome.output))
+            {
                 return starting::Verdict::Continue(Finding::Running);
             }
             if self.leaves_alone(cause, &member.spec) {
