@@ -74,10 +74,11 @@ impl Outcome {
         matches!(self.exit, Exit::NotStarted(_)) || crate::status::is_starved(&self.output)
     }
 
-    /// The last line of output, which is usually the error message. Fence agents follow that with a fixed hint.
+    /// The last line of output, which is usually the error message. Fence agents and mount follow that with a fixed hint.
     pub fn last_words(&self) -> Option<&str> {
         let mut lines = self.output.lines().map(str::trim);
-        lines.rfind(|line| !line.is_empty() && !line.ends_with("Please use '-h' for usage"))
+        let is_hint = |line: &str| line.ends_with("Please use '-h' for usage") || line.starts_with("dmesg(1) may have");
+        lines.rfind(|line| !line.is_empty() && !is_hint(line))
     }
 
     /// Logs work that a daemon did in place of a script, as if the script had run.

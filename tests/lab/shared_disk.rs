@@ -343,3 +343,90 @@ fn only_force_separates_a_service_from_the_disk_on_an_earlier_line() {
     site.run("hello", "hb_standby nginx");
     site.expect_rows("web", 3);
 }
+
+/// The administrator has moved the data to the disk manually, and has added that to these nodes' files without a reload.
+fn with_forgotten_reload(test: &str, edited: &[&str]) -> Option<Site> {
+    let site = Site::new(test, "hello VIP db\n")?;
+    site.attach();
+    site.start();
+    site.cluster.wait("the service runs", || site.lost_rows() == 1);
+    site.cluster.stable(&NODES);
+    site.run(
+        "hello",
+        "cd $HA_DIR/resource.d && ./db stop && mount /run/disk /run/data && ./db start",
+    );
+    for node in edited {
+        site.write(node, "hello VIP FS db\n");
+        site.cluster.wait("the edit is noticed", || {
+            site.cluster
+                .run(node, &["cl_status", "status"])
+                .out
+                .contains("edited but not reloaded")
+        });
+    }
+    Some(site)
+}
+
+#[test]
+fn a_takeover_after_a_forgotten_reload_has_the_new_disk() {
+    let Some(site) = with_forgotten_reload("forgotten", &NODES) else {
+        return;
+    };
+    site.run("hello", "sync -f /run/data");
+    site.cluster.lab.power_off("hello").expect("off");
+    let rows = || site.cluster.shell("web", "cat /run/data/rows").out;
+    site.cluster.wait("web adds its row", || rows().contains("web"));
+    assert_eq!((rows().as_str(), site.lost_rows_on("web")), ("hello\nweb\n", 0));
+}
+
+#[test]
+fn a_move_and_a_shutdown_after_a_forgotten_reload_unmount_the_new_disk_first() {
+    for (test, command) in [("forgotten-move", "hb_standby"), ("forgotten-stop", "heartbeat -k")] {
+        let Some(site) = with_forgotten_reload(test, &NODES) else {
+            return;
+        };
+        site.run("hello", command);
+        site.expect_rows("web", 2);
+        assert_eq!(site.lost_rows_on("web"), 0);
+    }
+}
+
+#[test]
+fn a_service_stays_down_until_the_survivor_has_the_disk_of_its_owner() {
+    let Some(site) = with_forgotten_reload("one-sided", &["hello"]) else {
+        return;
+    };
+    site.cluster.reload("hello").good("the reload");
+    site.cluster.wait_log("web", "lacks storage that node hello had");
+    site.run("hello", "sync -f /run/data");
+    site.cluster.lab.power_off("hello").expect("off");
+    site.cluster
+        .wait("hello is dead", || site.cluster.node_status("web", "hello") == "dead");
+    let refusal = site.cluster.run("web", &["hb_takeover"]);
+    assert!(
+        refusal.code == Some(1) && refusal.err.contains("lacks storage"),
+        "{refusal:?}"
+    );
+    site.write("web", "hello VIP FS db\n");
+    let rows = || site.cluster.shell("web", "cat /run/data/rows").out;
+    site.cluster.wait("web adds its row", || rows().contains("web"));
+    assert_eq!((rows().as_str(), site.lost_rows_on("web")), ("hello\nweb\n", 0));
+}
+
+#[test]
+fn a_misspelt_file_system_type_is_named_by_the_check_and_by_the_status() {
+    let Some(site) = Site::new("misspelt", "hello VIP Filesystem::/run/disk::/run/data::etx4 db\n") else {
+        return;
+    };
+    site.attach();
+    let check = site.cluster.run("hello", &["heartbeat", "-t"]);
+    assert!(
+        check.err.contains("haresources:1") && check.err.contains("unknown file system type \"etx4\""),
+        "{check:?}"
+    );
+    site.start();
+    site.cluster.wait("the status has the reason of mount", || {
+        let status = site.cluster.run("hello", &["cl_status", "status"]).out;
+        status.contains("unknown filesystem type 'etx4'")
+    });
+}
