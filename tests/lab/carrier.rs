@@ -200,3 +200,36 @@ fn a_core_that_was_backlogged_learns_that_the_carrier_is_gone() {
         c.run("hello", &["cl_status", "status"]).out.contains("no carrier")
     });
 }
+
+#[test]
+fn a_standby_whose_interface_is_down_holds_back_although_haresources_has_no_address() {
+    let Some(c) = Setup::haresources("hello db\n").make("carrier-no-address") else {
+        return;
+    };
+    let c = running(c);
+    set_eth0(&c, "web", "down");
+    c.wait("web misses hello", || c.node_status("web", "hello") == "dead");
+    let refusal = c.run("web", &["hb_takeover", "--force"]);
+    assert!(
+        refusal.code == Some(1) && refusal.err.contains("are down or have no carrier"),
+        "{refusal:?}"
+    );
+    stays("db runs only on hello", LONG, || c.turns("db") == ["hello"]);
+}
+
+/// The carrier of a direct cable is lost when the peer loses power.
+#[test]
+fn a_standby_with_another_working_interface_takes_over_although_haresources_has_no_address() {
+    let setup = Setup {
+        media: "bcast eth0 eth1\n".to_owned(),
+        ..Setup::haresources("hello db\n")
+    };
+    let Some(c) = setup.make("carrier-direct-cable") else {
+        return;
+    };
+    c.change_ha_cf("bcast eth0 eth1", "bcast eth0");
+    let c = running(c);
+    set_eth0(&c, "web", "down");
+    c.lab.power_off("hello").expect("off");
+    c.wait_writers("db", &["web"]);
+}

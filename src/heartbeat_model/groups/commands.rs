@@ -53,10 +53,15 @@ impl Groups {
             ..Request::of_set(set)
         };
         let (cluster, fencing) = (&mut self.cluster, &self.fencing);
+        let isolation = self.contact.isolation();
         let is_for_me = message.get(fields::DEST).map(|to| to == cluster.me.as_str());
         match (message.kind(), message.get(fields::INFO), Set::of_message(&message)) {
             ("ask_resources" | "hb_takeover", _, None) => {
                 request(Set::NONE).report(cluster, Progress::Refused, "unknown resource set", None, None);
+            }
+            ("hb_takeover", ..) | (MOVE, Some("takeover"), _) if isolation.is_some() => {
+                let why = isolation.map(|cause| cause.to_string()).unwrap_or_default();
+                request(Set::NONE).report(cluster, Progress::Refused, &why, None, None);
             }
             ("ask_resources", Some("me"), Some(set)) => {
                 // A client such as ipfail, or else the command.

@@ -24,6 +24,8 @@ enum HeldAt {
 
 /// A machine has few physical links.
 const MOST_INTERFACES: usize = 64;
+/// `RT_SCOPE_UNIVERSE`, which excludes link-local addresses.
+const GLOBAL_SCOPE: u8 = 0;
 
 #[derive(Debug)]
 struct Held {
@@ -102,12 +104,8 @@ impl Interfaces {
         let mut routes = Vec::new();
         for family in [Family::V4, Family::V6] {
             let is_in_family = |spec: &Spec| Family::of(spec.ip) == family;
-            if self
-                .all
-                .values()
-                .chain(self.held.values().map(|h| &h.spec))
-                .any(is_in_family)
-            {
+            let mut watched = self.all.values().chain(self.held.values().map(|h| &h.spec));
+            if self.all.is_empty() || watched.any(is_in_family) {
                 addresses.extend(self.netlink.addresses(family)?);
             }
             // Routes are needed only to find the interface of an address that does not name one.
@@ -154,7 +152,12 @@ impl Interfaces {
         if !self.is_set {
             return Ok(events);
         }
-        let state = vec![self.without_carrier(), self.stranded(), self.cards(), self.placed()];
+        let state = vec![
+            self.without_carrier(),
+            self.stranded(),
+            self.cards(&addresses),
+            self.placed(),
+        ];
         events.extend(state.iter().filter(|event| !self.sent.contains(event)).cloned());
         self.sent = state;
         Ok(events)
@@ -215,14 +218,29 @@ impl Interfaces {
         AddressEvent::Placed { addresses }
     }
 
-    fn cards(&self) -> AddressEvent {
+    fn cards(&self, addresses: &[Address]) -> AddressEvent {
         let is_used = |l: &&Link| self.placements.values().any(|index| *index == l.index);
         let placements = || self.links.iter().filter(is_used);
         let mut macs: Vec<Mac> = placements().filter_map(|l| l.mac).collect();
         // A VLAN shares the MAC address of its parent.
         macs.dedup();
         macs.truncate(MOST_INTERFACES);
-        let unplugged = !self.placements.is_empty() && placements().all(|l| l.is_dead(&self.links));
+        let is_dead = |link: &Link| link.is_dead(&self.links);
+        let unplugged = if self.all.is_empty() {
+            // Without virtual IPs, the clients may use any of the machine's own addresses.
+            let is_reachable = |link: &&Link| {
+                addresses
+                    .iter()
+                    .any(|a| a.index == link.index && a.scope == GLOBAL_SCOPE)
+            };
+            self.links
+                .iter()
+                .filter(|link| !link.is_loopback())
+                .filter(is_reachable)
+                .all(is_dead)
+        } else {
+            !self.placements.is_empty() && placements().all(is_dead)
+        };
         AddressEvent::Cards { macs, unplugged }
     }
 
