@@ -246,6 +246,11 @@ pub fn marks() -> PathBuf {
     state().join("hb_marks")
 }
 
+/// The resources of the paused groups, and whether those were down.
+pub fn pauses() -> PathBuf {
+    state().join("hb_paused")
+}
+
 /// The checks that hb_monitor has accepted, and those that have yet to pass.
 pub fn checks() -> PathBuf {
     state().join("hb_checks")

@@ -79,3 +79,27 @@ fn s2_14_extra_lines_are_reported_on_the_node_that_lacks_them() {
     c.wait_log("hello", "haresources: node web has 1 more line than this node");
     c.wait_log("web", "haresources:2: node hello does not have \"web more\"");
 }
+
+#[test]
+fn lines_of_different_nodes_may_be_in_another_order() {
+    let Some(c) = Setup::haresources("hello first\nhello second\nweb third\n").make("other-order") else {
+        return;
+    };
+    ["first", "second", "third"].iter().for_each(|name| c.recorder(name));
+    let write = |text| c.lab.write("web", "ha.d/haresources", text).expect("written");
+    write("web third\nhello first\nhello second\n");
+    ["hello", "web"].iter().for_each(|node| c.start(node));
+    c.wait("all lines run", || c.calls("hello").len() + c.calls("web").len() == 3);
+    c.stable(&["hello", "web"]);
+    let complains = |node| {
+        c.run(node, &["cl_status", "status"])
+            .out
+            .contains("in a different order")
+    };
+    assert!(!complains("hello") && !complains("web"));
+    write("web third\nhello second\nhello first\n");
+    c.reload("web").good("reload");
+    c.wait("the order within a family counts", || {
+        complains("hello") && complains("web")
+    });
+}

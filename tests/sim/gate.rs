@@ -4,7 +4,6 @@ use crate::model::trace::Line;
 use crate::model::{Config, Fault, Sim};
 use crate::unheard::{loss, run, settled};
 use ha_base::time::{Duration, Instant};
-use ha_heartbeat_model::groups::Set;
 use ha_scripts::job::Verb;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -37,18 +36,24 @@ fn the_keeper_of_a_contested_group_starts_nothing_until_the_other_node_has_stopp
         ..pair()
     };
     let mut sim = settled(1, config);
-    sim.fault(Fault::Standby(0, Set::ALL));
-    run(&mut sim, 30_000);
     sim.fault(cut(0, 1));
     sim.fault(cut(1, 0));
-    while !sim.running_on("disk").contains(&0) {
+    for node in 0..2 {
+        sim.fault(Fault::PowerOff(node));
+        sim.fault(Fault::Start(node));
+    }
+    while sim.running_on("disk").len() < 2 {
         run(&mut sim, 100);
     }
     sim.heal();
     run(&mut sim, 30_000);
     let (starts, stops) = (times(&sim, 0, Verb::Start), times(&sim, 1, Verb::Stop));
-    assert_eq!((starts.len(), stops.len()), (6, 3), "{}", sim.report(""));
-    assert!(starts[4] >= stops[2] + SECOND * 2, "{}", sim.report("db ran twice"));
+    assert_eq!((starts.len(), sim.running_on("db")), (6, vec![0]), "{}", sim.report(""));
+    assert!(
+        starts[4] >= stops[stops.len() - 1] + SECOND * 2,
+        "{}",
+        sim.report("db ran twice")
+    );
 }
 
 #[test]

@@ -494,3 +494,29 @@ fn a_node_in_standby_starts_the_missing_line_of_a_family_that_cannot_leave() {
     sim.fault(Fault::PowerOff(1));
     expect(&mut sim, 15, "db", &[0]);
 }
+
+#[test]
+fn a_paused_group_that_is_down_stays_down_after_a_restart_of_the_cluster_even_under_a_new_name() {
+    for variant in 0..2 {
+        let config = Config {
+            files: vec!["n1 10.0.0.1 web\n".to_owned(), "n1 10.0.0.2 web\n".to_owned()],
+            ..config(2)
+        };
+        let mut sim = settled(6, config);
+        command(&mut sim, 0, "pause", "web");
+        let unstartable = |node, fails| Fault::Unstartable { node, group: 0, fails };
+        (0..2).for_each(|node| sim.fault(unstartable(node, true)));
+        sim.fault(Fault::Standby(0, Set::ALL));
+        run(&mut sim, 30_000);
+        for node in 0..2 {
+            sim.fault(unstartable(node, false));
+            sim.fault(Fault::Edit(node, variant));
+        }
+        restart_all(&mut sim, 2);
+        run(&mut sim, 90_000);
+        assert_eq!(sim.running_on("web"), [], "{}", sim.state());
+        command(&mut sim, 1, "resume", "web");
+        run(&mut sim, 30_000);
+        assert_eq!(sim.running_on("web").len(), 1, "{}", sim.state());
+    }
+}

@@ -318,10 +318,10 @@ fn a_starting_peer_waits_for_the_claims_of_a_new_core() {
     }
 }
 
-/// The third node is off, so the new core is not active until initdead has expired.
+/// The third node is off, so the new core is not active until initdead has expired. It yields to the node that is serving.
 #[test]
 fn a_core_that_is_not_active_yet_takes_part_in_a_conflict() {
-    for (auto_failback, keeper) in [("on", 0), ("off", 1)] {
+    for auto_failback in ["on", "off"] {
         let mut sim = settled(&Config {
             nodes: 3,
             auto_failback,
@@ -333,7 +333,7 @@ fn a_core_that_is_not_active_yet_takes_part_in_a_conflict() {
         sim.fault(Fault::DaemonDies { node: 0, back_after });
         run(&mut sim, 45_000);
         assert!(!sim.status(0).active && sim.acquisitions(1) == 1, "{}", sim.state());
-        assert_eq!(sim.running_on("10.0.0.1"), [keeper], "{}", sim.state());
+        assert_eq!(sim.running_on("10.0.0.1"), [1], "{}", sim.state());
         assert_eq!(sim.status(1).groups[0].owners.len(), 1, "{}", sim.state());
     }
 }

@@ -2,7 +2,7 @@
 
 use super::addresses::tickle;
 use super::exchange::changes;
-use super::exchange::messages::{self, is_ours};
+use super::exchange::messages::{self, ABORT_GIVEUP, YOU_ARE_DEAD, is_ours};
 use super::manager::Groups;
 use super::ownership::{carrier, inheritance, legacy, maintenance, repair, split_brain};
 use super::protection::cut_off;
@@ -92,6 +92,7 @@ impl Groups {
                     (peer.hears, peer.incomplete) = (Hears::Us, false);
                     peer.leased_at.clear();
                     peer.stable = false;
+                    peer.has_fewer_ping_nodes = false;
                     (peer.leaving, peer.stopped_at) = (false, None);
                     peer.silent_since = now.mono;
                 }
@@ -157,6 +158,9 @@ impl Groups {
         if kind == MARKS {
             let marks = message.get(field::JSON).and_then(Marks::parse);
             return maintenance::merge(cluster, marks.unwrap_or_default());
+        }
+        if kind == YOU_ARE_DEAD || kind == ABORT_GIVEUP {
+            return messages::follow_ipfail(cluster, from, kind);
         }
         if !is_ours(kind) || !messages::take_claims(cluster, &mut self.files, from, number, message) {
             return;

@@ -13,7 +13,7 @@ use super::ownership::moves::{Moves, Request};
 use super::ownership::new_lines::NewLines;
 use super::ownership::shutdown::Shutdown;
 use super::ownership::strays::Strays;
-use super::ownership::{carrier, conflicts, inheritance, legacy, maintenance, orphans, reload, repair};
+use super::ownership::{carrier, conflicts, inheritance, legacy, maintenance, orphans, reload, repair, stored_pauses};
 use super::protection::cut_off::{self, IsolationPolicy};
 use super::protection::fencing::Fencing;
 use super::protection::lease::Leases;
@@ -113,6 +113,7 @@ impl Groups {
         inheritance::inherit(&mut groups.cluster, &inheritance, haresources);
         groups.cluster.marks = Replica::of(Marks::parse(&inheritance.marks).unwrap_or_default());
         maintenance::apply(&mut groups.cluster);
+        stored_pauses::restore(&mut groups.cluster, &inheritance.pauses);
         groups.quorum.resets = Resets::inherit(&mut groups.cluster, &inheritance.reset_for, is_replacement);
         if let Some(open) = &inheritance.open_move {
             groups.moves.resume(&mut groups.cluster, open);
@@ -256,7 +257,7 @@ impl Groups {
                 self.fencing.proceed(&mut self.cluster);
                 // An inherited group is claimed before this node is active.
                 if !cut_off::must_stay_withdrawn(&self.cluster, &self.contact) {
-                    conflicts::resolve(&mut self.cluster, &self.contact);
+                    conflicts::resolve(&mut self.cluster, &self.files, &self.contact);
                     cut_off::serve_again(&mut self.cluster, &mut self.contact);
                 }
             }
@@ -266,8 +267,9 @@ impl Groups {
                 self.fencing.proceed(&mut self.cluster);
                 hb3::end_waits(&mut self.cluster);
                 conflicts::resolve_renamed(&mut self.cluster, &self.files, &self.contact);
-                conflicts::resolve(&mut self.cluster, &self.contact);
+                conflicts::resolve(&mut self.cluster, &self.files, &self.contact);
                 cut_off::serve_again(&mut self.cluster, &mut self.contact);
+                stored_pauses::follow_renames(&mut self.cluster);
                 self.apply_file();
                 self.start_groups();
                 self.move_groups();

@@ -3,6 +3,7 @@
 use super::{Action, Event, Ipfail, Settings};
 use crate::groups::Set;
 use crate::groups::fitness::{ACCEPTS, Fitness};
+use crate::groups::messages::{ABORT_GIVEUP, YOU_ARE_DEAD};
 use ha_base::msg::request;
 use ha_base::msg::{Message, fields};
 use ha_base::sorted::Map;
@@ -15,8 +16,6 @@ const NUM_PING_NODES: &str = "num_ping_nodes";
 const NUM_PING: &str = "num_ping";
 /// Extension field: the names of the sender's ping nodes.
 const PING_NODES: &str = "hb_ping_nodes";
-const YOU_ARE_DEAD: &str = "you_are_dead";
-const ABORT_GIVEUP: &str = "abort_giveup";
 const ASK_RESOURCES: &str = "ask_resources";
 const CLIENT_STATUS: &str = "hbapi-clstat";
 const PING: &str = "ping";

@@ -156,6 +156,7 @@ pub struct Machine {
     pub drbd_leads: String,
     /// The file of hb_maintenance.
     pub marks: Marks,
+    pub pauses: String,
     /// The quorum settings in ha.cf.
     pub settings: QuorumEdit,
     /// It has broken down, or the administrator has confirmed that it is off.
@@ -218,6 +219,7 @@ impl Machine {
             reset_for: Vec::new(),
             drbd_leads: String::new(),
             marks: Marks::default(),
+            pauses: String::new(),
             settings: QuorumEdit::Original,
             is_kept_off: false,
             has_dead_watchdog: false,

@@ -231,6 +231,7 @@ fn first_checkpoint(me: NodeName, cf: &HaCf, texts: Texts) -> io::Result<Checkpo
             reset_for: resets::culprits(),
             drbd_leads: super::drbd::read_leads(),
             marks: super::marks_file::read(),
+            pauses: super::marks_file::read_pauses(),
             ..Inheritance::default()
         },
         nodes,

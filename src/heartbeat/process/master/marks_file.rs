@@ -1,4 +1,4 @@
-//! The file that keeps the cluster's [`Marks`] across a restart.
+//! The files that keep the cluster's [`Marks`] and the state of its paused groups across a restart.
 
 use crate::groups::marks::Marks;
 use crate::process::state_writer::StateWriter;
@@ -25,6 +25,18 @@ pub(super) fn read() -> String {
 pub(super) fn store(state_writer: &StateWriter, marks: &str) {
     let (file, text) = (paths::marks(), format!("{marks}\n"));
     state_writer.write("marks", file.clone(), move || {
+        files::put(&file, text.as_bytes(), 0o600, true)
+    });
+}
+
+pub(super) fn read_pauses() -> String {
+    files::read_plain(&paths::pauses(), LONGEST).unwrap_or_default()
+}
+
+pub(super) fn store_pauses(state_writer: &StateWriter, pauses: &str) {
+    let file = paths::pauses();
+    let text = pauses.to_owned();
+    state_writer.write("pauses", file.clone(), move || {
         files::put(&file, text.as_bytes(), 0o600, true)
     });
 }

@@ -121,6 +121,9 @@ impl Master {
                 if groups.marks != self.supervisor.checkpoint().groups.marks {
                     marks_file::store(&self.state_writer, &groups.marks);
                 }
+                if groups.pauses != self.supervisor.checkpoint().groups.pauses {
+                    marks_file::store_pauses(&self.state_writer, &groups.pauses);
+                }
                 if groups.drbd_leads != self.supervisor.checkpoint().groups.drbd_leads {
                     drbd::store_leads(&self.state_writer, groups.drbd_leads.clone());
                 }

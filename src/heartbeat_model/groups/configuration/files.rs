@@ -11,17 +11,18 @@ use super::additions::Additions;
 use super::edit::{EDITED, Edit};
 use super::storage::{self, STORAGE};
 use crate::groups::state::cluster::{Cluster, Phase};
-use crate::groups::state::families;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::layout::{Layout, ResourceId};
 use crate::groups::state::obstacle::Obstacle;
 use crate::groups::state::peer::{Claim, ClaimState, Hears, Peer};
 use crate::groups::state::peer_file::{PeerFile, has_other_file};
+use crate::groups::state::{common_settings, families};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::Message;
 use ha_base::problem::IN_STATE;
 use ha_base::secret;
+use ha_base::sorted::Map;
 use ha_base::time::Instant;
 use ha_conf::haresources::{digest, line_digests};
 use ha_conf::{Haresources, ResourceSpec};
@@ -154,11 +155,32 @@ impl Files {
         }
     }
 
+    /// Whether a peer's file differs only in the order of lines that prefer different nodes, which has no effect.
+    fn has_same_families(&self, cluster: &Cluster, from: &NodeName, lines: &str) -> bool {
+        let theirs: Vec<&str> = lines.split_ascii_whitespace().collect();
+        if theirs.len() != self.lines.len() || !cluster.peers.get(from).is_some_and(common_settings::is_after_0_4) {
+            return false;
+        }
+        let positions: Map<&str, usize> = theirs.into_iter().zip(0..).collect();
+        let position = |line: &Group| positions.get(self.of_line(line.spec.line)?.as_str());
+        cluster.families.iter().all(|family| {
+            let found: Option<Vec<&usize>> = families::members(cluster, family).map(position).collect();
+            found.is_some_and(|found| found.is_sorted())
+        })
+    }
+
     /// Logs, once, the lines of haresources that the peer does not have.
     pub fn compare(&mut self, cluster: &mut Cluster, from: &NodeName, message: &Message) {
         let (Some(digest), Some(lines)) = (message.get(DIGEST), message.get(LINES)) else {
             return;
         };
+        let is_equivalent = digest != cluster.digest && self.has_same_families(cluster, from, lines);
+        let digest = if is_equivalent {
+            cluster.digest.clone()
+        } else {
+            digest.to_owned()
+        };
+        let digest = digest.as_str();
         self.read_peer_file(cluster, from, digest, lines, message);
         let Some(peer) = cluster.peers.get_mut(from) else {
             return;

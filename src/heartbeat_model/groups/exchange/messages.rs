@@ -46,6 +46,20 @@ pub(crate) const AWAITS: &str = "hb_awaits";
 /// Extension field of `starting`: the sender replaces a core whose groups were moved away, and wants no failback.
 pub(crate) const NO_FAILBACK: &str = "hb_no_failback";
 
+/// A message of ipfail: its sender reaches more ping nodes than its recipient.
+pub const YOU_ARE_DEAD: &str = "you_are_dead";
+/// A message of ipfail: both nodes reach the same number of ping nodes.
+pub const ABORT_GIVEUP: &str = "abort_giveup";
+
+/// Records the result of ipfail's last comparison, whichever node has made it.
+pub(crate) fn follow_ipfail(cluster: &mut Cluster, from: &NodeName, kind: &str) {
+    let are_peers_worse = kind == YOU_ARE_DEAD && *from == cluster.me;
+    for peer in cluster.peers.values_mut() {
+        peer.has_fewer_ping_nodes = are_peers_worse;
+    }
+    cluster.touch();
+}
+
 /// Whether this message type is exchanged between resource managers.
 pub(crate) fn is_ours(kind: &str) -> bool {
     matches!(

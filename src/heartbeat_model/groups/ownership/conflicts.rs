@@ -9,6 +9,7 @@ use crate::groups::state::group::Group;
 use crate::groups::state::hb3::{self, Ability, Event, Stance};
 use crate::groups::state::peer::{Claim, ClaimState, Hears, Peer};
 use crate::groups::state::{common_settings, families, peer_file, place};
+use ha_base::ids::NodeName;
 use ha_base::problem::IN_STATE;
 use ha_conf::{AutoFailback, ResourceSpec};
 
@@ -69,15 +70,45 @@ fn deciding_line<'a>(cluster: &'a Cluster, peer: &Peer, group: &'a Group) -> &'a
     first.map_or(group, |(_, line)| line)
 }
 
-fn peer_keeps(cluster: &Cluster, peer: &Peer, line: &Group) -> bool {
+/// The node that is serving the line's family while the other is still starting it. Both nodes get the same result.
+fn only_server<'a>(cluster: &'a Cluster, peer: &'a Peer, line: &Group) -> Option<&'a NodeName> {
+    if !common_settings::is_after_0_4(peer) {
+        return None;
+    }
+    let family = families::family_of(cluster, line);
+    let mut lines = vec![line];
+    if !peer_file::has_other_file(cluster, peer) {
+        lines.extend(families::members(cluster, &family));
+    }
+    let is_starting = |claim: &Claim| claim.state == ClaimState::Starting;
+    let starts_here = lines
+        .iter()
+        .filter_map(|line| line.claim())
+        .any(|claim| is_starting(&claim));
+    let starts_there = lines
+        .iter()
+        .filter_map(|line| peer.claims.get(line.key()))
+        .any(is_starting);
+    match (starts_here, starts_there) {
+        (true, false) => Some(&peer.name),
+        (false, true) => Some(&cluster.me),
+        (true, true) | (false, false) => None,
+    }
+}
+
+fn peer_keeps(cluster: &Cluster, files: &Files, peer: &Peer, line: &Group) -> bool {
     let Some(theirs) = peer.claims.get(line.key()).filter(|claim| is_kept(claim)) else {
         return false;
     };
     let Some(mine) = line.claim().filter(is_kept) else {
         return true;
     };
-    let fails_back = cluster.mode != AutoFailback::Off && !replication::is_preferred_suspect(cluster, peer, line);
-    *place::keeper(&line.spec.node, fails_back, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
+    // Another form of the line may prefer another node.
+    let is_disputed = common_settings::is_after_0_4(peer) && !files.is_line_on(peer, line);
+    let fails_back =
+        cluster.mode != AutoFailback::Off && !is_disputed && !replication::is_preferred_suspect(cluster, peer, line);
+    let favourite = only_server(cluster, peer, line).or(fails_back.then_some(&line.spec.node));
+    *place::keeper(favourite, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
 }
 
 /// A node that has lost a conflict, but cannot stop a line, keeps the family as soon as the other node has released it.
@@ -203,7 +234,7 @@ fn may_run_replacement(cluster: &Cluster, files: &Files, peer: &Peer, group: &Gr
 }
 
 /// Stops each group that another node also claims and is entitled to keep.
-pub(crate) fn resolve(cluster: &mut Cluster, contact: &Contact) {
+pub(crate) fn resolve(cluster: &mut Cluster, files: &Files, contact: &Contact) {
     let (mut overlaps, is_withdrawn) = (Vec::new(), contact.withdrawal().is_some());
     let mut lost = Vec::new();
     let mut is_repeat_useful = false;
@@ -240,7 +271,7 @@ pub(crate) fn resolve(cluster: &mut Cluster, contact: &Contact) {
             let it_keeps = match peer.dialect.stance() {
                 Stance::Keeps => true,
                 Stance::Releases => false,
-                Stance::Negotiates => peer_keeps(cluster, peer, decider),
+                Stance::Negotiates => peer_keeps(cluster, files, peer, decider),
             };
             let is_leaving = theirs.state == ClaimState::Stopping && !is_blocked_on(peer, decider);
             if (cannot_know || it_keeps) && !is_leaving {

@@ -1,4 +1,5 @@
-//! A line that does not work on this node takes its family to a node where none of the lines has failed.
+//! A line that does not work on this node takes its family to a node where none of the lines has failed, unless
+//! ipfail would move it back.
 //!
 //! If there is no such node, one is asked to clear its failures when a retry is due. A node asks that only if it has not moved
 //! the family for this line before. If that stops a sibling's service, the line itself must not have failed on the other node.
@@ -69,7 +70,9 @@ pub(crate) fn target<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer>
             .any(|other| other.place.unserved.is_some() && peer.failure(other.key()).is_some())
     };
     candidates::best(cluster, &lines, Lag::Dependent, |peer, fitness| {
-        fitness <= worst.min(Fitness::ANY_DEGRADED) && !(line.failures.has_moved_family && would_return(peer))
+        fitness <= worst.min(Fitness::ANY_DEGRADED)
+            && !peer.has_fewer_ping_nodes
+            && !(line.failures.has_moved_family && would_return(peer))
     })
 }
 
@@ -159,6 +162,7 @@ fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
     let would_stop_service = lines.iter().any(has_service);
     let is_hopeful = |peer: &&Peer| {
         peer.can_serve()
+            && !(has_siblings && peer.has_fewer_ping_nodes)
             && !(would_stop_service && peer.failure(line.key()).is_some())
             && lag::of_peer(cluster, peer, line) <= Lag::Dependent
             && lines

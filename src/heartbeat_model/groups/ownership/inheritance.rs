@@ -6,7 +6,7 @@
 //! After all processes were killed, any time may have passed. The groups are then *leftovers*, which are claimed without
 //! starting anything. If another node has taken one over, it is stopped here. Otherwise this node acquires it again.
 
-use super::{reload, split_brain};
+use super::{reload, split_brain, stored_pauses};
 use crate::groups::selection::replication;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::group::Group;
@@ -121,5 +121,6 @@ pub(crate) fn current(cluster: &Cluster, open_move: Option<OpenMove>, reset_for:
         reset_for: reset_for.to_vec(),
         drbd_leads: replication::stored(cluster),
         marks: cluster.marks.text().to_owned(),
+        pauses: stored_pauses::text(cluster),
     }
 }

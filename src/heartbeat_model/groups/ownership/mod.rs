@@ -5,7 +5,8 @@
 //! * `repair`: restarting a failing group in place; `failover`, `carrier`: moving a family after a failure or a lost link
 //! * `reload`, `inheritance`: continuing with an edited haresources, or after an earlier process; `new_lines`: edits during a move
 //! * `shutdown`: a clean shutdown; `batched_release`: releasing many addresses in batches
-//! * `maintenance`: standbys and pauses; `strays`: services that are running here although another node has their group
+//! * `maintenance`, `stored_pauses`: standbys and pauses
+//! * `strays`: services that are running here although another node has their group
 //! * `ended`, `counts`: what follows when a group has started or stopped
 
 pub mod batched_release;
@@ -25,4 +26,5 @@ pub mod reload;
 pub mod repair;
 pub mod shutdown;
 pub mod split_brain;
+pub mod stored_pauses;
 pub mod strays;

@@ -77,6 +77,8 @@ record! {
         pub marks: String,
         /// So do the leads on DRBD resources.
         pub drbd_leads: String,
+        /// And so do the [`crate::groups::ownership::stored_pauses`].
+        pub pauses: String,
     }
 }
 

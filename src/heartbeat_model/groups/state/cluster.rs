@@ -73,6 +73,8 @@ pub(crate) struct Cluster {
     /// `None` unless the quorum protocol is in force.
     pub standing: Option<Standing>,
     pub marks: Replica,
+    /// See [`crate::groups::ownership::stored_pauses`]. It is `None` once that text has been used.
+    pub stored_pauses: Option<String>,
     /// [`crate::groups::ownership::maintenance::apply`] derives this from the marks.
     pub is_in_standby: bool,
     /// The number of split brains that this process has learnt of.
@@ -122,6 +124,7 @@ impl Cluster {
             serving_since: now.mono,
             standing: None,
             marks: Replica::of(Marks::default()),
+            stored_pauses: None,
             is_in_standby: false,
             split_brains: 0,
             settings: CommonSettings::default(),

@@ -18,9 +18,21 @@ pub const REVISION: &str = "revision";
 /// Not a setting of ha.cf. Version 0.3.0 does not send it, and so does not compare it.
 const PLACES_FAMILIES: &str = "placement=families";
 
+/// Nor is this one, which version 0.4.0 does not send. Its value never changes.
+const AFTER_0_4: &str = "after=0.4";
+
+fn has_setting(peer: &Peer, wanted: &str) -> bool {
+    peer.can(Ability::ShareState) && peer.settings.split(' ').any(|setting| setting == wanted)
+}
+
 /// See [`crate::groups::selection::placement`].
 pub(crate) fn places_families(peer: &Peer) -> bool {
-    peer.can(Ability::ShareState) && peer.settings.split(' ').any(|setting| setting == PLACES_FAMILIES)
+    has_setting(peer, PLACES_FAMILIES)
+}
+
+/// Whether the peer ranks conflicting claims and compares files as this version does. Both nodes must use the same rules.
+pub(crate) fn is_after_0_4(peer: &Peer) -> bool {
+    has_setting(peer, AFTER_0_4)
 }
 
 #[derive(Debug, Default)]
@@ -45,7 +57,7 @@ impl CommonSettings {
             mode => word(mode == AutoFailback::On),
         };
         self.of_ha_cf += &format!(
-            " auto_failback={failback} independent_groups={} hb_monitor={} ipfail={}",
+            " auto_failback={failback} independent_groups={} hb_monitor={} ipfail={} {AFTER_0_4}",
             word(cf.independent_groups),
             word(runs("hb_monitor")),
             word(runs("ipfail"))

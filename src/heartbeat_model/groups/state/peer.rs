@@ -139,6 +139,8 @@ pub struct Peer {
     /// When it completed a clean shutdown, unless it has started again.
     pub stopped_at: Option<Wall>,
     pub hears: Hears,
+    /// ipfail has found that it reaches fewer ping nodes than this node.
+    pub has_fewer_ping_nodes: bool,
     /// The MAC addresses with which it answers for virtual IPs, if it answers only while it sends heartbeats.
     pub leased_at: Vec<String>,
     /// One of its messages is missing, and may still be retransmitted.
@@ -200,6 +202,7 @@ impl Peer {
             died_at: None,
             stopped_at: None,
             hears: Hears::Us,
+            has_fewer_ping_nodes: false,
             leased_at: Vec::new(),
             has_gap: false,
             incomplete: false,

@@ -163,17 +163,12 @@ pub fn choose<'a>(preferred: &NodeName, able: &[&'a NodeName]) -> Option<&'a Nod
     able.iter().find(|n| **n == preferred).or_else(|| able.first()).copied()
 }
 
-/// Chooses which of two claimants keeps a group. In order of priority: a node that cannot stop it, the preferred node
-/// (unless `auto_failback` is off), the older claim, the lower name. Both nodes compare the same facts, so they agree.
-pub fn keeper<'a>(
-    preferred: &NodeName,
-    fails_back: bool,
-    a: (&'a NodeName, &Claim),
-    b: (&'a NodeName, &Claim),
-) -> &'a NodeName {
+/// Chooses which of two claimants keeps a group. In order of priority: a node that cannot stop it, the `favourite`, the
+/// older claim, the lower name. Both nodes compare the same facts, so they agree.
+pub fn keeper<'a>(favourite: Option<&NodeName>, a: (&'a NodeName, &Claim), b: (&'a NodeName, &Claim)) -> &'a NodeName {
     let rank = |(name, claim): (&'a NodeName, &Claim)| {
         let blocked = claim.state == ClaimState::Blocked;
-        (!blocked, !(fails_back && name == preferred), claim.stamp, name)
+        (!blocked, favourite != Some(name), claim.stamp, name)
     };
     if rank(a) <= rank(b) { a.0 } else { b.0 }
 }
@@ -240,12 +235,12 @@ mod tests {
         ];
         for (preferred, preferred_node, ca, cb, want) in table {
             assert_eq!(
-                keeper(preferred, preferred_node, (&a, &ca), (&b, &cb)),
+                keeper(preferred_node.then_some(preferred), (&a, &ca), (&b, &cb)),
                 want,
                 "{ca:?} {cb:?}"
             );
             assert_eq!(
-                keeper(preferred, preferred_node, (&b, &cb), (&a, &ca)),
+                keeper(preferred_node.then_some(preferred), (&b, &cb), (&a, &ca)),
                 want,
                 "{ca:?} {cb:?} asked by b"
             );

@@ -57,6 +57,7 @@ impl Sim {
                 reset_for: m.reset_for.clone(),
                 drbd_leads: m.drbd_leads.clone(),
                 marks: m.marks.to_json().to_string(),
+                pauses: m.pauses.clone(),
                 ..Inheritance::default()
             },
             nodes: m.nodes.clone(),
@@ -212,6 +213,7 @@ impl Sim {
                 m.heir.iter_mut().for_each(|kept| kept.clone_from(&master.saved));
                 m.reset_for.clone_from(&checkpoint.groups.reset_for);
                 m.drbd_leads.clone_from(&checkpoint.groups.drbd_leads);
+                m.pauses.clone_from(&checkpoint.groups.pauses);
                 m.marks = Marks::parse(&checkpoint.groups.marks).unwrap_or_default();
                 let held = checkpoint.groups.held.iter();
                 m.held = held.map(|group| HeldGroup::leftover(group.resources.clone())).collect();
