@@ -74,6 +74,12 @@ impl Groups {
             (MOVE, direction, Some(set)) => {
                 let takes = direction == Some("takeover");
                 let request = by_name::resolve(cluster, request(set), &message, takes)?;
+                let named = request.named.as_deref().unwrap_or_default();
+                if self.files.edit().is_some_and(|edit| edit.is_divided_by(cluster, named)) {
+                    let why = "an edit of haresources may change its dependencies; run ha_propagate first";
+                    request.report(cluster, Progress::Refused, why, None, None);
+                    return None;
+                }
                 match (message.get(DRY), takes) {
                     (Some(_), _) => by_name::tell_plan(cluster, fencing, &request, takes),
                     (None, true) => self.moves.takeover(cluster, fencing, request),

@@ -6,9 +6,10 @@
 
 use super::storage;
 use crate::groups::state::cluster::{Cluster, Phase};
+use crate::groups::state::families;
 use crate::groups::state::group::Group;
 use crate::groups::state::peer::Peer;
-use ha_base::ids::NodeName;
+use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted::{Map, Set};
 use ha_conf::haresources::digest;
 use ha_conf::{GroupSpec, Haresources, ResourceSpec};
@@ -59,13 +60,26 @@ impl Edit {
     }
 
     fn changes(&self, line: &Group) -> bool {
-        self.families.contains(&line.spec.node)
+        !line.removed && self.families.contains(&line.spec.node)
+    }
+
+    fn is_shared(&self, cluster: &Cluster) -> bool {
+        cluster.peers.values().any(|peer| self.is_on(peer))
+    }
+
+    /// Whether a move of these lines would load the edit, and divide a family whose dependencies it may change.
+    pub fn is_divided_by(&self, cluster: &Cluster, keys: &[ResourceName]) -> bool {
+        let stays = |line: &Group| line.place.unserved.is_none() && !keys.contains(line.key());
+        let divides = |line: &Group| {
+            self.changes(line) && families::members(cluster, &families::family_of(cluster, line)).any(stays)
+        };
+        self.is_shared(cluster) && keys.iter().filter_map(|key| cluster.group(key)).any(divides)
     }
 
     /// Whether the edit has to be loaded before any further script. `is_offered` says whether a peer is handing over lines
     /// that prefer a node.
     pub fn is_due(&self, cluster: &Cluster, may_take_over: bool, is_offered: impl Fn(&NodeName) -> bool) -> bool {
-        if !cluster.peers.values().any(|peer| self.is_on(peer)) {
+        if !self.is_shared(cluster) {
             return false;
         }
         let mut lines = cluster.groups.iter().filter(|line| self.changes(line));

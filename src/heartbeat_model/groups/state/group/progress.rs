@@ -145,8 +145,10 @@ impl Group {
 
     /// Terminates a running start or status script, because the stop cannot begin before it has ended.
     pub fn abort_start(&mut self, scripts: &mut ScriptQueue) {
+        let is_for_stop = |member: &Member| member.script == Some(Script::Probe) && member.task == Some(Task::Stop);
+        let is_needed = self.members.is_stopping() || self.current().is_some_and(is_for_stop);
         if let Some(job) = &mut self.job
-            && !self.members.is_stopping()
+            && !is_needed
         {
             scripts.aborts.extend(job.abort());
         }
