@@ -113,6 +113,10 @@ impl GroupSpec {
         self.resources.iter().any(|r| r.address().is_none())
     }
 
+    pub fn has_address(&self) -> bool {
+        self.resources.iter().any(|r| r.address().is_some())
+    }
+
     pub fn key(&self) -> &ResourceName {
         &self.resources[0].name
     }

@@ -89,7 +89,7 @@ struct Family {
 
 impl Family {
     fn add_line<'a>(&mut self, entries: &mut Vec<Entry<'a>>, number: usize, line: &'a GroupSpec) {
-        let has_address = line.resources.iter().any(|resource| resource.address().is_some());
+        let has_address = line.has_address();
         let has_storage = line.resources.iter().any(ResourceSpec::is_storage);
         let mut needs = Vec::new();
         for &(provider, provider_has_address) in &self.providers {

@@ -244,7 +244,9 @@ fn older_disk(groups: &Groups, group: &Group) -> Option<Obstacle> {
     if group.family_disks.is_empty() {
         return None;
     }
-    if let Some(obstacle) = replication::older_disk(&groups.cluster, group) {
+    if let Some(obstacle) = replication::older_disk(&groups.cluster, group)
+        && !replication::can_go_ahead(&groups.cluster, &groups.cluster.disks.replicas, group)
+    {
         return Some(obstacle);
     }
     if replication::is_pending(&groups.cluster, group) || groups.surveys.is_bringing_up(group) {

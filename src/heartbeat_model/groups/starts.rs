@@ -5,7 +5,7 @@ use super::gate::{self, Intent};
 use super::manager::Groups;
 use super::ownership::moves::Moves;
 use super::ownership::orphans::{LEFT_RUNNING, why_orphan};
-use super::ownership::{ended, failover, maintenance, reload, repair};
+use super::ownership::{ended, failover, maintenance, reload, repair, reunion};
 use super::selection::{needs, placement, siblings};
 use super::state::cluster::Cluster;
 use super::state::contact::CutOff;
@@ -84,6 +84,9 @@ impl Groups {
         }
         self.retry_in_place();
         failover::follow_failures(&mut self.cluster, &self.fencing, &self.moves);
+        if self.may_take_over() {
+            reunion::join_families(&mut self.cluster, &self.moves);
+        }
         if !self.moves.is_under_way() && self.moves.awaited().is_empty() {
             needs::end_waivers(&mut self.cluster);
         }
@@ -147,11 +150,13 @@ impl Groups {
             }
             Ok(permit) => {
                 let why = why_orphan(&self.cluster, group);
+                let is_inherited = group.is_leftover();
                 let in_use = self.inquiries.end(&mut self.cluster, i);
                 self.counts.answered_takeovers += u64::from(!in_use.is_empty());
                 self.duplicates.suspect(self.cluster.clock.now(), &in_use);
                 if !siblings::leave_to_host(&mut self.cluster, i) {
                     acquire(&mut self.cluster, &self.moves, i, permit, &why);
+                    self.cluster.groups[i].place.awaits_family = !is_inherited;
                 }
             }
             Err(Obstacle::Probe(probe)) => self.inquiries.pursue(&mut self.cluster, &mut self.fencing, i, probe),

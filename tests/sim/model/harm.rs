@@ -222,7 +222,11 @@ impl Harm {
             let is_commanded = self.places[sibling.id][node].is_commanded(world.now);
             let is_reported = is_held && is_commanded && record.has_single_report;
             let is_contested = is_held && world.nodes().any(|rival| may_claim(world, rival, sibling, node));
-            ((is_broken || is_reported) && world.nodes().any(may_work)) || is_contested
+            // The progress invariant demands that the family is reunited.
+            let is_apart = !is_held
+                && !layout.family(line).any(|line| history.of(line).is_named())
+                && world.machines.iter().any(|other| other.serves(sibling));
+            ((is_broken || is_reported) && world.nodes().any(may_work)) || is_contested || is_apart
         })
     }
 

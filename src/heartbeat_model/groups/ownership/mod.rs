@@ -3,6 +3,7 @@
 //! * `moves`: standby, takeover and failback; `by_name`: named groups and dry runs; `legacy`: moves in legacy mode
 //! * `orphans`, `conflicts`: groups with no owner or with two; `split_brain`: the record of conflicts
 //! * `repair`: restarting a failing group in place; `failover`, `carrier`: moving a family after a failure or a lost link
+//! * `reunion`: ending an accidental separation of a family
 //! * `reload`, `inheritance`: continuing with an edited haresources, or after an earlier process; `new_lines`: edits during a move
 //! * `shutdown`: a clean shutdown; `batched_release`: releasing many addresses in batches
 //! * `maintenance`, `stored_pauses`: standbys and pauses
@@ -24,6 +25,7 @@ pub mod new_lines;
 pub mod orphans;
 pub mod reload;
 pub mod repair;
+pub mod reunion;
 pub mod shutdown;
 pub mod split_brain;
 pub mod stored_pauses;

@@ -99,7 +99,15 @@ pub(crate) fn decide(cluster: &mut Cluster, files: &Files) {
     for group in &mut cluster.groups {
         group.place.candidate = Candidate::Undecided;
     }
-    for (i, candidate) in decisions {
+    for (i, mut candidate) in decisions {
+        let line = &cluster.groups[i];
+        if candidate == Candidate::None && !line.family_disks.is_empty() {
+            let can_go_ahead =
+                |node: &NodeName| replication::can_go_ahead(cluster, replication::on(cluster, node), line);
+            candidate = choose_among(cluster, line, &[line], |node| {
+                has_older_disk(cluster, node, line) && can_go_ahead(node)
+            });
+        }
         cluster.groups[i].place.candidate = candidate;
     }
 }
@@ -162,7 +170,7 @@ fn claims<'a>(cluster: &'a Cluster, line: &'a Group) -> impl Iterator<Item = (&'
 }
 
 /// The node that holds the family, if there is one. Of several, that is the one with the first line of the highest [`Weight`].
-fn host(cluster: &Cluster, lines: &[&Group]) -> Option<Candidate> {
+pub(crate) fn host(cluster: &Cluster, lines: &[&Group]) -> Option<Candidate> {
     let mut host: Option<(Weight, &NodeName)> = None;
     for line in lines {
         let mut holder = None;
@@ -229,12 +237,17 @@ fn peer_record<'a>(cluster: &Cluster, peer: &'a Peer, lines: &[&Group]) -> Recor
 /// Chooses a ready node, or else an unready one, or else the node whose failure is oldest. That turn passes only when its
 /// holder has failed again, so two nodes never think that they have it. `unowned` is one of the `lines`.
 fn choose(cluster: &Cluster, unowned: &Group, lines: &[&Group]) -> Candidate {
+    choose_among(cluster, unowned, lines, |node| !has_older_disk(cluster, node, unowned))
+}
+
+fn choose_among(
+    cluster: &Cluster,
+    unowned: &Group,
+    lines: &[&Group],
+    has_disks: impl Fn(&NodeName) -> bool,
+) -> Candidate {
     let mut records = Vec::new();
-    for node in cluster
-        .order
-        .iter()
-        .filter(|node| !has_older_disk(cluster, node, unowned))
-    {
+    for node in cluster.order.iter().filter(|node| has_disks(node)) {
         let Some(peer) = cluster.peers.get(node) else {
             records.push(own_record(cluster, lines));
             continue;

@@ -87,6 +87,8 @@ pub struct Placement {
     pub is_new: bool,
     /// A reload has added the line to a running family, which does not fail back on its account.
     pub joins_siblings: bool,
+    /// This node has started it as an unowned group, and has not had its whole family since.
+    pub awaits_family: bool,
     /// The group is down, and a start on this node would be a retry rather than a failover.
     pub needs_retry: bool,
     /// hb_takeover has asked for the group, and this node has not tried to start it since.
@@ -107,6 +109,7 @@ impl Placement {
         self.is_requested = false;
         self.accepted_lag = Lag::None;
         self.joins_siblings = false;
+        self.awaits_family = false;
     }
 
     pub fn is_reserved_for(&self, node: &NodeName) -> bool {

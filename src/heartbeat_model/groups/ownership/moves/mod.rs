@@ -131,6 +131,11 @@ impl Moves {
         self.taker_of(key).is_some() || self.is_queued(key)
     }
 
+    /// Whether this group is leaving or arriving, or is about to leave.
+    pub fn includes(&self, key: &ResourceName) -> bool {
+        self.takes_away(key) || matches!(&self.role, Role::Taking(taking) if taking.includes(key))
+    }
+
     /// Whether a move of this group is waiting to begin.
     pub fn is_queued(&self, key: &ResourceName) -> bool {
         self.queue.iter().any(|(queued, _)| queued.keys.contains(key))

@@ -2,7 +2,7 @@
 //!
 //! DRBD calls a disconnected disk up to date, and after a split brain it cannot tell which disk the clients have used. So an
 //! owner whose writes are not mirrored takes the *lead*, and keeps it until the disks are in sync. A node that cannot reach
-//! the data of a higher lead is *behind*, and starts no line of that family. Both facts are sent with the claims.
+//! the data of a higher lead is *behind*, and gets no family that uses it. Both facts are sent with the claims.
 //!
 //! The lead of a node that was stopped stays in force. That of a dead node does only if DRBD has our fencing.
 //!
@@ -18,6 +18,7 @@ pub(crate) mod survey;
 
 pub(crate) use formats::{restore, stored};
 
+use super::needs;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::group::Group;
 use crate::groups::state::obstacle::Obstacle;
@@ -50,7 +51,25 @@ fn used_by<'a>(replicas: &'a [Replica], group: &'a Group) -> impl Iterator<Item 
 
 /// Whether the node with these replicas refuses to start the group.
 pub(crate) fn is_behind(replicas: &[Replica], group: &Group) -> bool {
-    used_by(replicas, group).any(|replica| replica.behind || replica.barred.is_some())
+    used_by(replicas, group).any(is_unusable)
+}
+
+fn is_unusable(replica: &Replica) -> bool {
+    replica.behind || replica.barred.is_some()
+}
+
+/// Whether the line is a separate service that needs none of the disks on which that node is behind. It is then started
+/// there if no node can have its whole family.
+pub(crate) fn can_go_ahead(cluster: &Cluster, replicas: &[Replica], line: &Group) -> bool {
+    let mut keys = vec![line.key().clone()];
+    needs::add_tied_lines(cluster, &mut keys, 0);
+    let is_older = |name: &str| {
+        replicas
+            .iter()
+            .any(|replica| replica.is_called(name) && is_unusable(replica))
+    };
+    let mut tied = keys.iter().filter_map(|key| cluster.group(key));
+    tied.all(|line| line.spec.has_service() && line.spec.has_address() && !line.drbd_resources().any(is_older))
 }
 
 /// The obstacle on a node that is barred or behind.

@@ -1,0 +1,66 @@
+//! A line that was started without its family joins it once that is running on another node.
+//!
+//! This happens if an older disk has kept its siblings down, or if two nodes have each started a part of the family. Lines
+//! that a move has separated stay apart.
+
+use super::moves::Moves;
+use crate::groups::selection::{placement, replication, siblings};
+use crate::groups::state::cluster::Cluster;
+use crate::groups::state::disks::Lag;
+use crate::groups::state::families;
+use crate::groups::state::fitness::Fitness;
+use crate::groups::state::group::Group;
+use crate::groups::state::hb3::Ability;
+use crate::groups::state::peer_file::has_other_file;
+use crate::groups::state::place::{Candidate, NextOwner};
+use ha_base::ids::NodeName;
+
+pub(crate) fn join_families(cluster: &mut Cluster, moves: &Moves) {
+    if !cluster.groups.iter().any(|line| line.place.awaits_family) {
+        return;
+    }
+    for family in cluster.families.clone() {
+        let lines: Vec<&Group> = families::members(cluster, &family).collect();
+        let is_moved = |line: &&Group| moves.includes(line.key());
+        if lines.iter().all(|line| line.is_running()) || lines.iter().any(is_moved) {
+            family
+                .iter()
+                .for_each(|i| cluster.groups[*i].place.awaits_family = false);
+        } else if let Some(host) = host_to_join(cluster, &lines) {
+            let why = format!("the other groups of its preferred node are on node {host}");
+            for i in family.iter() {
+                let line = &mut cluster.groups[*i];
+                if line.is_wanted_here() {
+                    line.release(&mut cluster.scripts, &why);
+                    line.place.next_owner = Some(NextOwner::Peer(host.clone()));
+                }
+            }
+        }
+    }
+}
+
+/// The peer that has the family, if it is ready for the lines of this node and all of those are waiting for it.
+fn host_to_join(cluster: &Cluster, lines: &[&Group]) -> Option<NodeName> {
+    let ours: Vec<&Group> = lines.iter().copied().filter(|line| !line.is_stopped()).collect();
+    let is_free =
+        |line: &&Group| line.place.awaits_family && line.is_idle() && !line.is_paused && !line.place.contested;
+    if ours.is_empty() || !ours.iter().all(is_free) || siblings::is_stuck(cluster, ours[0]) {
+        return None;
+    }
+    let Candidate::Node(node) = placement::host(cluster, lines)? else {
+        return None;
+    };
+    let peer = cluster.peers.get(&node)?;
+    let is_at_rest = |line: &&Group| !peer.holds(line.key()) || peer.runs(line);
+    let accepts = |line: &&Group| Fitness::of_peer(cluster, peer, line.key()) == Fitness::Ready;
+    let is_ready = peer.can_serve()
+        && peer.can(Ability::ReadClaims)
+        && cluster.is_informed_by(peer)
+        && !has_other_file(cluster, peer)
+        && lines.iter().all(is_at_rest)
+        && ours.iter().all(accepts)
+        && ours
+            .iter()
+            .all(|line| replication::lag::of_peer(cluster, peer, line) <= Lag::Dependent);
+    is_ready.then_some(node)
+}
