@@ -4,9 +4,9 @@
 //! Addresses and notifications have no dependencies in either direction. For all other resources of a family:
 //!
 //! 1. A resource depends on those before it on its line.
-//! 2. Two lines that each have an address are separate services. The later one depends only on the storage of the earlier
-//!    one, and not even on that if it has storage of its own.
-//! 3. If either line has no address, the later one depends on all of the earlier one.
+//! 2. Two lines are separate services if each has an address, or if each has storage and ends with a service. The later one
+//!    depends only on the storage of the earlier one, and not even on that if it has storage of its own.
+//! 3. Otherwise, the later one depends on all of the earlier one.
 //! 4. A resource on several lines depends on what precedes it on each of them. It has an [`Entry`] for each line.
 
 use super::{GroupSpec, ResourceSpec};
@@ -83,17 +83,36 @@ pub fn dependencies(lines: &[GroupSpec], are_independent: bool) -> Vec<Entry<'_>
 #[derive(Default)]
 struct Family {
     entries: Vec<usize>,
-    /// The entries that others can depend on, and whether their lines have an address.
-    providers: Vec<(usize, bool)>,
+    /// The entries that others can depend on, and the shapes of their lines.
+    providers: Vec<(usize, Shape)>,
+}
+
+/// What shows whether a line is a service of its own.
+#[derive(Clone, Copy)]
+struct Shape {
+    has_address: bool,
+    is_self_contained: bool,
+}
+
+impl GroupSpec {
+    /// Whether the line has storage, and a service of its own after the last of that.
+    pub fn is_self_contained(&self) -> bool {
+        let mut roles = self.resources.iter().map(Role::of);
+        roles.rfind(|role| role.has_dependencies()) == Some(Role::Service) && roles.any(|role| role == Role::Storage)
+    }
 }
 
 impl Family {
     fn add_line<'a>(&mut self, entries: &mut Vec<Entry<'a>>, number: usize, line: &'a GroupSpec) {
-        let has_address = line.has_address();
+        let shape = Shape {
+            has_address: line.has_address(),
+            is_self_contained: line.is_self_contained(),
+        };
         let has_storage = line.resources.iter().any(ResourceSpec::is_storage);
         let mut needs = Vec::new();
-        for &(provider, provider_has_address) in &self.providers {
-            let is_separate = has_address && provider_has_address;
+        for &(provider, earlier) in &self.providers {
+            let is_separate =
+                (shape.has_address && earlier.has_address) || (shape.is_self_contained && earlier.is_self_contained);
             if !is_separate || (entries[provider].role == Role::Storage && !has_storage) {
                 needs.push(provider);
             }
@@ -114,7 +133,7 @@ impl Family {
             if entry.role.has_dependencies() {
                 entry.needs.clone_from(&needs);
                 needs.push(id);
-                self.providers.push((id, has_address));
+                self.providers.push((id, shape));
             }
             self.entries.push(id);
             entries.push(entry);
@@ -140,7 +159,7 @@ struct Unranked {
     followers: Vec<(usize, bool)>,
 }
 
-/// Ranks every resource after its dependencies. Rule 4 can make them circular, as in `FS0 nfs` / `FS1 nfs`, where FS1 would
+/// Ranks every resource after its dependencies. Rule 4 can make them circular, as in `web nfs` / `FS nfs`, where FS would
 /// also depend on nfs. The dependencies on the services of other lines are then dropped first.
 fn rank_shared_resources(entries: &mut [Entry], family: &[usize]) {
     let mut resources: Vec<Unranked> = Vec::new();
@@ -192,8 +211,8 @@ fn rank_shared_resources(entries: &mut [Entry], family: &[usize]) {
 /// A line begins when its first service could. A line without one may belong to any storage that has no address of its own.
 fn add_waits(entries: &mut [Entry], family: &Family) {
     let mut unaddressed_storage = Vec::new();
-    for &(id, has_address) in &family.providers {
-        if entries[id].role == Role::Storage && !has_address {
+    for &(id, shape) in &family.providers {
+        if entries[id].role == Role::Storage && !shape.has_address {
             unaddressed_storage.push(id);
         }
     }
@@ -256,11 +275,13 @@ mod tests {
             ("V FS0 db / app",                            "app: FS0 db",            ""),
             ("FS0 / V db",                                "db: FS0",                "V: FS0"),
             ("mymount / V db",                            "db: mymount",            "V: mymount"),
-            ("V FS0 db / FS1 app",                        "FS1: FS0 db; app: FS0 db", ""),
+            ("drbddisk::r0 vm0 / drbddisk::r1 vm1",       "",                       ""),
+            ("V FS0 / FS1 app",                           "FS1: FS0; app: FS0",     ""),
+            ("V FS0 db / FS1",                            "FS1: FS0 db",            ""),
             ("MailTo::root / V db MailTo::dba",           "",                       ""),
             ("FS0 db / V",                                "",                       "V: FS0"),
             ("V FS0 db / W",                              "",                       ""),
-            ("FS0 nfs / FS1 nfs",                         "FS1: FS0; nfs: FS0",     ""),
+            ("FS0 nfs / FS1 nfs",                         "",                       ""),
             ("V FS0 web / app / W FS0 db",                "app: FS0 web; db: app",  ""),
         ];
         for (file, needs, awaits) in table {

@@ -60,7 +60,7 @@ impl Groups {
         let describe = |group| Line {
             is_expected: self.is_expected(group),
             may_start: group.is_busy() && gate::permit(self, group, Intent::Script).is_ok(),
-            awaits_retry: group.takes_turns() && needs::awaits_first_retry(cluster, group),
+            awaits_retry: group.takes_turns() && needs::delays_shared_service(cluster, group),
             is_given_up: !group.takes_turns() || needs::is_given_up(cluster, group),
             has_stray: group.takes_turns() && with_strays.contains(&group.key()),
             ..group.as_line()

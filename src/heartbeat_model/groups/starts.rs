@@ -204,6 +204,7 @@ impl Groups {
             }
             Done::Failed { .. } => {
                 ended::date_failure(&mut self.cluster, i);
+                needs::hurry_for_shared_service(&mut self.cluster, i);
                 repair::note_whether_cut_off(&mut self.cluster, i);
                 self.moves.offer_failed(&mut self.cluster, i);
                 ended::pass_on_failed(&mut self.cluster, &self.fencing, i);

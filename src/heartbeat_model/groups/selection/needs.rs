@@ -3,6 +3,7 @@
 
 use crate::groups::execution::member::Member;
 use crate::groups::execution::sequencer::Wait;
+use crate::groups::execution::sequencer::graph::Item;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families;
 use crate::groups::state::group::{Bond, Group, Provider};
@@ -32,7 +33,7 @@ fn is_elsewhere(cluster: &Cluster, line: &Group) -> bool {
 }
 
 /// Any script might provide storage, so a failed line gets one retry before others start without it.
-pub(crate) fn awaits_first_retry(cluster: &Cluster, line: &Group) -> bool {
+fn awaits_first_retry(cluster: &Cluster, line: &Group) -> bool {
     if line.is_stopped() {
         line.has_failed() && !line.place.is_new && line.failures.awaits_first_retry(&cluster.clock)
     } else if line.is_giving_up() {
@@ -41,6 +42,23 @@ pub(crate) fn awaits_first_retry(cluster: &Cluster, line: &Group) -> bool {
         let is_retried = !line.is_paused && line.failed_resources().next().is_some();
         is_retried && line.failures.awaits_first_retry_in_place(&cluster.clock)
     }
+}
+
+/// Line `i` has failed. Once a service that it shares with its siblings is running, no retry may stop that, so it waits for
+/// one quick retry.
+pub(crate) fn hurry_for_shared_service(cluster: &mut Cluster, i: usize) {
+    let graph = &cluster.graph;
+    let family = families::family_of(cluster, &cluster.groups[i]);
+    let is_on_sibling = |twin: &Item| twin.line.is_some_and(|line| line != i && family.contains(&line));
+    let is_shared = |id: usize| graph.items[id].role == Role::Service && graph.twins(id).any(is_on_sibling);
+    if graph.of_line(i).any(is_shared) {
+        cluster.groups[i].failures.hurry_first_retry();
+    }
+}
+
+/// Whether a shared service has to wait for that retry.
+pub(crate) fn delays_shared_service(cluster: &Cluster, line: &Group) -> bool {
+    awaits_first_retry(cluster, line) && (!line.is_stopped() || line.failures.awaits_hurried_retry(&cluster.clock))
 }
 
 /// Whether the services of the line that are down can start nowhere.

@@ -16,6 +16,8 @@ use ha_conf::Repair;
 /// The time from the beginning of one attempt to the next. It doubles with each retry. The attempts do not coincide with
 /// those of a version 0.2.0 peer, which retries after 30 and 60 s without taking turns.
 const FIRST_PAUSE: Duration = Duration::from_secs(8);
+/// The same if a service of other lines is waiting for the result.
+const SHORT_PAUSE: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 /// The retries are no longer counted if none has been needed for this long.
 const QUIET: Duration = Duration::from_secs(600);
@@ -118,6 +120,25 @@ impl Failures {
         };
         let latest = last + pause(1);
         last < first + FIRST_PAUSE / 2 && self.due <= latest && !clock.has_passed(latest)
+    }
+
+    /// When the group failed, if it has done so only once since it last ran.
+    fn only_failure(&self) -> Option<Instant> {
+        match self.series {
+            Series::Recent(first, last) if first == last => Some(first),
+            Series::None | Series::Recent(..) | Series::Old => None,
+        }
+    }
+
+    pub fn hurry_first_retry(&mut self) {
+        if let Some(at) = self.only_failure() {
+            self.due = self.due.min(at + SHORT_PAUSE);
+        }
+    }
+
+    /// Whether that retry has yet to take place.
+    pub fn awaits_hurried_retry(&self, clock: &Clock) -> bool {
+        self.only_failure().is_some() && self.awaits_first_retry(clock)
     }
 
     /// The group has been working, and now fails a check or has lost a link.

@@ -69,7 +69,9 @@ pub(crate) fn can_go_ahead(cluster: &Cluster, replicas: &[Replica], line: &Group
             .any(|replica| replica.is_called(name) && is_unusable(replica))
     };
     let mut tied = keys.iter().filter_map(|key| cluster.group(key));
-    tied.all(|line| line.spec.has_service() && line.spec.has_address() && !line.drbd_resources().any(is_older))
+    let is_complete =
+        |line: &Group| (line.spec.has_service() && line.spec.has_address()) || line.spec.is_self_contained();
+    tied.all(|line| is_complete(line) && !line.drbd_resources().any(is_older))
 }
 
 /// The obstacle on a node that is barred or behind.

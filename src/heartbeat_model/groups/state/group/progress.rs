@@ -219,6 +219,17 @@ impl Group {
         self.is_frozen() && is_routine && resource.address().is_none()
     }
 
+    /// Whether a later resource of the line, which depends on this one, may be about to start.
+    fn has_waiting_user(&self, member: &Member) -> bool {
+        let mut later = self
+            .members
+            .all()
+            .iter()
+            .skip_while(|other| other.spec != member.spec)
+            .skip(1);
+        member.role.has_dependencies() && later.any(|user| user.role.has_dependencies() && user.task.is_some())
+    }
+
     fn judge_start(&self, member: &Member, verb: Verb, outcome: &Outcome, around: Circumstances) -> starting::Verdict {
         let cause = member.task.and_then(Task::cause).unwrap_or(Cause::Repair);
         let finding = starting::finding(outcome);
@@ -241,6 +252,9 @@ impl Group {
             }
         }
         match starting::verdict(cause, &member.spec, verb, outcome, around.is_alone) {
+            starting::Verdict::Ignore(_) if self.has_waiting_user(member) => {
+                starting::verdict(Cause::Repair, &member.spec, verb, outcome, around.is_alone)
+            }
             starting::Verdict::GiveUp(_, why) if around.is_alone && around.is_needed => starting::Verdict::Limp(why),
             starting::Verdict::NotAdded(why) if self.is_indispensable(&member.spec) => {
                 starting::Verdict::GiveUp(Finding::Nothing, why)
