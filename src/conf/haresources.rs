@@ -4,9 +4,11 @@
 
 mod address_fields;
 mod dependencies;
+mod partial;
 
 pub use address_fields::AddressFields;
 pub use dependencies::{Entry, Role, dependencies};
+pub use partial::{changed_families, partial_edit};
 
 use super::call::{self, Call, With};
 use super::{Complaints, Parsed, lines, saved};
@@ -68,6 +70,22 @@ impl ResourceSpec {
             "OCF" => call::parse(&self.args).is_ok_and(|call| NAMES.contains(&call.agent.as_str())),
             "systemd" => self.args.first().is_some_and(|unit| unit.ends_with(".mount")),
             script => NAMES.contains(&script),
+        }
+    }
+
+    /// What this acts on, without its options: an address, or else a script or an agent with its device or first argument.
+    pub fn instance(&self) -> String {
+        if let Some(ip) = self.address() {
+            return ip.to_string();
+        }
+        if self.script != "OCF" {
+            let words: Vec<&str> = self.name.as_str().split("::").take(2).collect();
+            return words.join("::");
+        }
+        let device = self.args.iter().find_map(|word| word.strip_prefix("device="));
+        match (call::parse(&self.args), device) {
+            (Ok(call), Some(device)) => format!("{}::{device}", call.agent),
+            _ => self.name.to_string(),
         }
     }
 

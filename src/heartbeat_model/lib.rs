@@ -240,7 +240,7 @@ impl Daemon {
             Event::FileFaults { faults } => self.file_faults = faults,
             Event::Edited { files, haresources } => {
                 self.findings.edited = files;
-                self.groups.set_edit(haresources.as_ref());
+                self.groups.set_edit(haresources);
             }
             Event::Inspected { inspection } => self.groups.set_inspection(inspection),
             Event::Logged { rows } => self.findings.logged = rows,

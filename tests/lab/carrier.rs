@@ -228,6 +228,8 @@ fn a_standby_with_another_working_interface_takes_over_although_haresources_has_
         return;
     };
     c.change_ha_cf("bcast eth0 eth1", "bcast eth0");
+    c.shell("web", "ip addr flush eth1")
+        .good("a link that only a script would configure");
     let c = running(c);
     set_eth0(&c, "web", "down");
     c.lab.power_off("hello").expect("off");

@@ -397,14 +397,15 @@ fn a_service_stays_down_until_the_survivor_has_the_disk_of_its_owner() {
         return;
     };
     site.cluster.reload("hello").good("the reload");
-    site.cluster.wait_log("web", "lacks storage that node hello had");
+    site.cluster
+        .wait_log("web", "lacks Filesystem::/run/disk, which node hello had");
     site.run("hello", "sync -f /run/data");
     site.cluster.lab.power_off("hello").expect("off");
     site.cluster
         .wait("hello is dead", || site.cluster.node_status("web", "hello") == "dead");
     let refusal = site.cluster.run("web", &["hb_takeover"]);
     assert!(
-        refusal.code == Some(1) && refusal.err.contains("lacks storage"),
+        refusal.code == Some(1) && refusal.err.contains("lacks Filesystem"),
         "{refusal:?}"
     );
     site.write("web", "hello VIP FS db\n");

@@ -277,8 +277,7 @@ pub fn run(command: Command, args: &[String], state: &Path, out: &mut dyn Write,
     if crate::check::edits::haresources_is_edited() {
         let _ = writeln!(
             err,
-            "{}: warning: haresources has been edited but not reloaded, and this move applies the edit only \
-             if the other node has it too; run ha_propagate to apply it everywhere",
+            "{}: warning: haresources has been edited but not reloaded; run ha_propagate to apply it on all nodes",
             command.name()
         );
     }

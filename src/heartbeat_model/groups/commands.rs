@@ -1,5 +1,6 @@
 //! Local requests to the resource manager from scripts, tools and clients, and the replies.
 
+use super::configuration::files::Files;
 use super::gate::{self, Intent};
 use super::manager::Groups;
 use super::ownership::by_name::{self, DRY, MOVE};
@@ -7,8 +8,10 @@ use super::ownership::moves::{Progress, Request};
 use super::ownership::{maintenance, repair, split_brain};
 use super::selection::replication::lag;
 use super::selection::replication::survey::Deferred;
+use super::state::cluster::Cluster;
 use super::state::disks::Lag;
 use super::state::fitness::Fitness;
+use super::state::group::Group;
 use super::state::set::Set;
 use super::state::{health, readiness};
 use ha_base::json::{Json, Typed};
@@ -60,26 +63,26 @@ impl Groups {
                 request(Set::NONE).report(cluster, Progress::Refused, "unknown resource set", None, None);
             }
             ("hb_takeover", ..) | (MOVE, Some("takeover"), _) if isolation.is_some() => {
-                let why = isolation.map(|cause| cause.to_string()).unwrap_or_default();
+                let why =
+                    isolation.map(|cause| format!("{cause}; repair that, or set \"isolated_takeover on\" and reload"));
+                let why = why.unwrap_or_default();
                 request(Set::NONE).report(cluster, Progress::Refused, &why, None, None);
             }
             ("ask_resources", Some("me"), Some(set)) => {
                 // A client such as ipfail, or else the command.
                 let by = message.get(fields::FROM_ID).unwrap_or("hb_standby");
-                self.moves.standby(cluster, fencing, request(set), by);
+                let request = unless_edited(cluster, &self.files, request(set), false)?;
+                self.moves.standby(cluster, fencing, request, by);
             }
             ("hb_takeover", _, Some(set)) => {
-                (self.moves).takeover(cluster, fencing, request(Set::of_takeover(&message).unwrap_or(set)));
+                let request = request(Set::of_takeover(&message).unwrap_or(set));
+                let request = unless_edited(cluster, &self.files, request, true)?;
+                self.moves.takeover(cluster, fencing, request);
             }
             (MOVE, direction, Some(set)) => {
                 let takes = direction == Some("takeover");
                 let request = by_name::resolve(cluster, request(set), &message, takes)?;
-                let named = request.named.as_deref().unwrap_or_default();
-                if self.files.edit().is_some_and(|edit| edit.is_divided_by(cluster, named)) {
-                    let why = "an edit of haresources may change its dependencies; run ha_propagate first";
-                    request.report(cluster, Progress::Refused, why, None, None);
-                    return None;
-                }
+                let request = unless_edited(cluster, &self.files, request, takes)?;
                 match (message.get(DRY), takes) {
                     (Some(_), _) => by_name::tell_plan(cluster, fencing, &request, takes),
                     (None, true) => self.moves.takeover(cluster, fencing, request),
@@ -136,4 +139,15 @@ impl Groups {
             Err(obstacle) => log::warn!("group {}: {why}, but {obstacle}; request ignored", group.key()),
         }
     }
+}
+
+/// Refuses a command that does not agree with an edit of haresources which has not been reloaded.
+fn unless_edited(cluster: &mut Cluster, files: &Files, request: Request, takes: bool) -> Option<Request> {
+    let selects = |line: &Group| request.selects(&cluster.me, line);
+    let edit = files.edit().filter(|_| request.is_command && !request.is_forced());
+    let Some(why) = edit.and_then(|edit| edit.objection(cluster, selects, takes)) else {
+        return Some(request);
+    };
+    request.report(cluster, Progress::Refused, why, None, None);
+    None
 }

@@ -144,7 +144,7 @@ impl Groups {
     }
 
     /// Records the valid haresources that is on disk, if it has been edited.
-    pub fn set_edit(&mut self, file: Option<&Haresources>) {
+    pub fn set_edit(&mut self, file: Option<Haresources>) {
         self.files.set_edit(file.and_then(|file| Edit::of(&self.cluster, file)));
         self.cluster.touch();
     }

@@ -12,7 +12,6 @@ use super::state::contact::CutOff;
 use super::state::group::{Done, Group};
 use super::state::hb3::Ability;
 use super::state::obstacle::{Obstacle, Permit};
-use super::state::task::Task;
 
 fn acquire(cluster: &mut Cluster, moves: &Moves, i: usize, permit: Permit, why: &str) {
     siblings::prepare_arrival(cluster, i);
@@ -36,11 +35,14 @@ impl Groups {
     /// Has the master load an [edit](super::configuration::edit) that is due, and returns true until it has answered.
     pub(super) fn awaits_edit(&mut self) -> bool {
         let may_take_over = self.may_take_over();
-        let Some(edit) = self.files.edit() else { return false };
-        if !edit.is_requested && edit.is_due(&self.cluster, may_take_over, |node| self.moves.is_offered(node)) {
+        let Some(edit) = self.files.edit_mut() else {
+            return false;
+        };
+        if !edit.is_requested
+            && let Some(task) = edit.due_task(&self.cluster, may_take_over, |node| self.moves.is_offered(node))
+        {
             edit.is_requested = true;
-            let digest = edit.digest.clone();
-            self.cluster.task(Task::LoadEdit { digest });
+            self.cluster.task(task);
         }
         edit.is_requested
     }

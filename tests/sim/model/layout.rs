@@ -303,12 +303,11 @@ fn add_needs(line: &mut Line, earlier_lines: &[Line]) {
 }
 
 /// All versions of the file in one run.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Layouts {
     pub versions: Vec<Layout>,
     texts: Vec<String>,
-    /// The number of different keys.
-    pub line_count: usize,
+    ids: BTreeMap<ResourceName, usize>,
 }
 
 impl Layouts {
@@ -317,25 +316,30 @@ impl Layouts {
         nodes: &[NodeName],
         is_independent: bool,
     ) -> Self {
-        let mut ids = BTreeMap::new();
-        let mut versions = Vec::new();
-        let mut texts = Vec::new();
+        let mut layouts = Self::default();
         for (text, file) in files {
-            if !texts.contains(&text) {
-                versions.push(Layout::new(file, nodes, is_independent, &mut ids));
-                texts.push(text);
-            }
+            layouts.add(&text, file, nodes, is_independent);
         }
-        Self {
-            versions,
-            texts,
-            line_count: ids.len(),
+        layouts
+    }
+
+    /// A version that is added during the run must have no new keys.
+    pub fn add(&mut self, text: &str, file: &Haresources, nodes: &[NodeName], is_independent: bool) {
+        if !self.texts.iter().any(|known| known == text) {
+            self.versions
+                .push(Layout::new(file, nodes, is_independent, &mut self.ids));
+            self.texts.push(text.to_owned());
         }
+    }
+
+    /// The number of different keys.
+    pub fn line_count(&self) -> usize {
+        self.ids.len()
     }
 
     pub fn version_of(&self, text: &str) -> usize {
         let found = self.texts.iter().position(|known| known == text);
-        found.expect("every file of a run is known at its start")
+        found.expect("the file has been added")
     }
 
     /// The scripts that need this storage in some version.

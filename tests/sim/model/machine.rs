@@ -10,6 +10,7 @@ use super::plan::{Config, Victim, is_address};
 use super::program::Program;
 use ha_base::ids::{Generation, JobId, MediumId, ResourceName};
 use ha_base::time::{Duration, Instant};
+use ha_conf::Haresources;
 use ha_heartbeat_model::groups::inheritance::HeldGroup;
 use ha_heartbeat_model::groups::marks::{self, Marks};
 use ha_heartbeat_model::messaging::Table;
@@ -157,6 +158,8 @@ pub struct Machine {
     /// The file of hb_maintenance.
     pub marks: Marks,
     pub pauses: String,
+    /// The haresources in force, if the daemon has loaded only a part of an edit.
+    pub partial: Option<(String, Haresources)>,
     /// The quorum settings in ha.cf.
     pub settings: QuorumEdit,
     /// It has broken down, or the administrator has confirmed that it is off.
@@ -220,6 +223,7 @@ impl Machine {
             drbd_leads: String::new(),
             marks: Marks::default(),
             pauses: String::new(),
+            partial: None,
             settings: QuorumEdit::Original,
             is_kept_off: false,
             has_dead_watchdog: false,

@@ -163,6 +163,7 @@ fn every_message_round_trips() {
         Task::Remember {
             groups: Inheritance {
                 marks: "{}".to_owned(),
+                pauses: "down web\n".to_owned(),
                 sent_away: vec!["10.0.0.2".parse().unwrap()],
                 reset_for: Vec::new(),
                 drbd_leads: "a r0 1\n".to_owned(),

@@ -24,8 +24,6 @@ enum HeldAt {
 
 /// A machine has few physical links.
 const MOST_INTERFACES: usize = 64;
-/// `RT_SCOPE_UNIVERSE`, which excludes link-local addresses.
-const GLOBAL_SCOPE: u8 = 0;
 
 #[derive(Debug)]
 struct Held {
@@ -104,8 +102,12 @@ impl Interfaces {
         let mut routes = Vec::new();
         for family in [Family::V4, Family::V6] {
             let is_in_family = |spec: &Spec| Family::of(spec.ip) == family;
-            let mut watched = self.all.values().chain(self.held.values().map(|h| &h.spec));
-            if self.all.is_empty() || watched.any(is_in_family) {
+            if self
+                .all
+                .values()
+                .chain(self.held.values().map(|h| &h.spec))
+                .any(is_in_family)
+            {
                 addresses.extend(self.netlink.addresses(family)?);
             }
             // Routes are needed only to find the interface of an address that does not name one.
@@ -152,12 +154,7 @@ impl Interfaces {
         if !self.is_set {
             return Ok(events);
         }
-        let state = vec![
-            self.without_carrier(),
-            self.stranded(),
-            self.cards(&addresses),
-            self.placed(),
-        ];
+        let state = vec![self.without_carrier(), self.stranded(), self.cards(), self.placed()];
         events.extend(state.iter().filter(|event| !self.sent.contains(event)).cloned());
         self.sent = state;
         Ok(events)
@@ -218,28 +215,18 @@ impl Interfaces {
         AddressEvent::Placed { addresses }
     }
 
-    fn cards(&self, addresses: &[Address]) -> AddressEvent {
+    fn cards(&self) -> AddressEvent {
         let is_used = |l: &&Link| self.placements.values().any(|index| *index == l.index);
         let placements = || self.links.iter().filter(is_used);
         let mut macs: Vec<Mac> = placements().filter_map(|l| l.mac).collect();
         // A VLAN shares the MAC address of its parent.
         macs.dedup();
         macs.truncate(MOST_INTERFACES);
-        let is_dead = |link: &Link| link.is_dead(&self.links);
         let unplugged = if self.all.is_empty() {
-            // Without virtual IPs, the clients may use any of the machine's own addresses.
-            let is_reachable = |link: &&Link| {
-                addresses
-                    .iter()
-                    .any(|a| a.index == link.index && a.scope == GLOBAL_SCOPE)
-            };
-            self.links
-                .iter()
-                .filter(|link| !link.is_loopback())
-                .filter(is_reachable)
-                .all(is_dead)
+            // Without virtual IPs, the clients may use any interface.
+            !self.links.iter().any(|link| link.is_running() && !link.is_loopback())
         } else {
-            !self.placements.is_empty() && placements().all(is_dead)
+            !self.placements.is_empty() && placements().all(|l| l.is_dead(&self.links))
         };
         AddressEvent::Cards { macs, unplugged }
     }

@@ -40,9 +40,13 @@ impl EditWatch {
         self.due
     }
 
-    /// Forgets the last comparison, and makes the next [`Self::check`] repeat it.
-    pub fn restart(&mut self) {
+    /// A reload has read the files, which may be newer than the last comparison.
+    pub fn forget(&mut self) {
         self.haresources = None;
+    }
+
+    /// Makes the next [`Self::check`] compare the files.
+    pub fn hurry(&mut self) {
         self.due = Instant::default();
     }
 
@@ -78,10 +82,9 @@ impl EditWatch {
     }
 
     /// Returns the text of the edited haresources, if it still has this digest. It needs no disk.
-    pub fn take_haresources(&mut self, digest: &str) -> Option<String> {
-        let is_meant =
-            |text: &mut String| edits::parse_text(text).is_some_and(|file| haresources::digest(&file) == digest);
-        self.haresources.take_if(is_meant)
+    pub fn haresources(&self, digest: &str) -> Option<String> {
+        let is_meant = |text: &String| edits::parse_text(text).is_some_and(|file| haresources::digest(&file) == digest);
+        self.haresources.clone().filter(is_meant)
     }
 }
 

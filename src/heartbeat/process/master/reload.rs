@@ -61,18 +61,19 @@ impl Master {
         self.watch();
         self.feed(Input::Reload { configuration, clients });
         if has_changed {
+            self.edits.forget();
             self.publish_files();
         }
     }
 
     /// Loads the edited haresources for a takeover or a move. The other files stay as they were loaded.
-    pub(super) fn load_edit(&mut self, digest: &str) {
-        let Some(text) = self.edits.take_haresources(digest) else {
+    pub(super) fn load_edit(&mut self, digest: &str, part: Option<String>) {
+        let Some(text) = self.edits.haresources(digest) else {
             return self.children.tell_core(&self.edits.report());
         };
-        log::warn!(target: EVENT, "haresources: loading the edited file, because a peer has it too and its groups are changing nodes");
+        log::warn!(target: EVENT, "haresources: loading the edited lines of the groups that are changing nodes");
         let mut configuration = self.supervisor.checkpoint().configuration.clone();
-        configuration.texts.haresources = text;
+        configuration.texts.haresources = part.unwrap_or(text);
         configuration.texts.learn_secrets();
         let clients = self.cf.clients.clone();
         self.feed(Input::Reload { configuration, clients });
@@ -97,7 +98,6 @@ impl Master {
         };
         let clients = self.cf.clients.clone();
         self.feed(Input::Reload { configuration, clients });
-        self.edits.restart();
     }
 
     fn apply(&mut self, mut cf: HaCf) {
@@ -117,7 +117,7 @@ impl Master {
 
     /// Call this whenever a core has been given the configuration.
     pub(super) fn publish_files(&mut self) {
-        self.edits.restart();
+        self.edits.hurry();
         self.inspector.run_soon();
         let texts = &self.supervisor.checkpoint().configuration.texts;
         self.run_files.write_loaded(texts, self.cf.crm);

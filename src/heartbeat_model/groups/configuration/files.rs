@@ -79,7 +79,7 @@ impl Files {
     pub(crate) fn load(&mut self, cluster: &mut Cluster, digests: Digests) {
         let old = std::mem::replace(&mut cluster.digest, digests.file);
         self.lines = digests.lines;
-        self.set_edit(None);
+        self.edit = self.edit.take().and_then(|edit| Edit::of(cluster, edit.file));
         // A resource that could not be added is tried again, even if the file is the same.
         self.unsettled = true;
         // Their files are compared again with their next messages.
@@ -122,7 +122,11 @@ impl Files {
         }
     }
 
-    pub(crate) fn edit(&mut self) -> Option<&mut Edit> {
+    pub(crate) fn edit(&self) -> Option<&Edit> {
+        self.edit.as_ref()
+    }
+
+    pub(crate) fn edit_mut(&mut self) -> Option<&mut Edit> {
         self.edit.as_mut()
     }
 
@@ -382,12 +386,13 @@ impl Files {
         group: &Group,
         resources: impl Iterator<Item = &'a ResourceSpec>,
     ) -> Option<Obstacle> {
-        if let Some(owner) = storage::owner_with_more(cluster, group) {
+        if let Some((owner, storage)) = storage::missing(cluster, group) {
             if self.edit.as_ref().is_some_and(|edit| edit.digest == owner.file.digest) {
                 return Some(Obstacle::Reloading);
             }
             return Some(Obstacle::FileConflict(format!(
-                "its haresources lacks storage that node {} had for the group",
+                "its haresources lacks {storage}, which node {} had for the group; add that and reload, or do without it \
+                 with hb_takeover --force",
                 owner.name
             )));
         }

@@ -9,11 +9,12 @@ use crate::groups::state::peer::{ClaimState, Peer};
 use crate::groups::state::peer_file::{has_other_file, other_names};
 use crate::groups::state::place::OwnersStorage;
 use ha_base::ids::{NodeName, ResourceName};
+use ha_base::secret;
 use ha_base::sorted::Map;
 use ha_conf::ResourceSpec;
 use ha_conf::haresources::Role;
 
-/// Extension field: `KEY ID,ID,...` for each line of the sender that needs storage which a peer's file does not list.
+/// Extension field: `KEY ID NAME` for the storage that a line of the sender needs, and a peer's file does not list.
 pub(crate) const STORAGE: &str = "hb_storage";
 
 /// The storage on which the services of a line depend.
@@ -34,12 +35,9 @@ pub(crate) fn write(cluster: &Cluster) -> String {
     };
     let mut entries = Vec::new();
     for line in cluster.groups.iter().filter(|line| line.is_wanted_here()) {
-        let lacking = needed_by(cluster, line).filter(is_lacking);
-        let ids: Vec<String> = lacking
-            .map(|storage| ResourceId::of_volume(storage).to_string())
-            .collect();
-        if !ids.is_empty() {
-            entries.push(format!("{} {}", line.key(), ids.join(",")));
+        for storage in needed_by(cluster, line).filter(is_lacking) {
+            let name = secret::hide(&storage.instance()).replace(' ', "");
+            entries.push(format!("{} {} {name}", line.key(), ResourceId::of_instance(storage)));
         }
     }
     entries.join(" ")
@@ -54,40 +52,46 @@ fn is_serving(peer: &Peer, key: &ResourceName) -> bool {
 pub(crate) fn read(cluster: &mut Cluster, from: &NodeName, field: &str) {
     let Some(peer) = cluster.peers.get(from) else { return };
     let words: Vec<&str> = field.split_ascii_whitespace().collect();
-    let entries: Map<&str, &str> = words.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
+    let mut entries: Map<&str, Vec<(ResourceId, String)>> = Map::new();
+    for entry in words.chunks_exact(3) {
+        let volume = ResourceId::parse(entry[1]).map(|id| (id, entry[2].escape_debug().to_string()));
+        entries.entry(entry[0]).or_default().extend(volume);
+    }
     for line in cluster.groups.iter_mut().filter(|line| line.is_stopped()) {
         let keys = other_names(peer, line).chain([line.key()]);
         let mut served = keys.filter(|key| is_serving(peer, key)).peekable();
         if served.peek().is_none() {
             continue;
         }
-        let lists = served.filter_map(|key| entries.get(key.as_str()));
-        let volumes = lists
-            .flat_map(|list| list.split(','))
-            .filter_map(ResourceId::parse)
+        let volumes = served
+            .filter_map(|key| entries.get(key.as_str()))
+            .flatten()
+            .cloned()
             .collect();
-        line.place.owners_storage = Some(OwnersStorage {
-            node: from.clone(),
-            digest: peer.file.digest.clone(),
-            volumes,
-        });
+        let digest = peer.file.digest.clone();
+        line.place
+            .owners_storage
+            .insert(from.clone(), OwnersStorage { digest, volumes });
     }
 }
 
-/// The last owner of the line, if it had storage for it that our file lacks. That no longer counts once the owner has been
-/// given another file.
-pub(crate) fn owner_with_more<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer> {
-    let known = line.place.owners_storage.as_ref()?;
-    let owner = cluster.peers.get(&known.node)?;
-    if owner.file.digest != known.digest || owner.file.has(&cluster.digest) || !line.spec.has_service() {
+/// The last owner of the line, and storage that it had for the line and that our file lacks. That no longer counts once the
+/// owner has been given another file.
+pub(crate) fn missing<'a>(cluster: &'a Cluster, line: &'a Group) -> Option<(&'a Peer, &'a str)> {
+    if line.place.owners_storage.is_empty() || !line.spec.has_service() {
         return None;
     }
-    let family = families::family_of(cluster, line);
-    let ours = families::members(cluster, &family).flat_map(Group::listed_resources);
-    let ours = ours.filter(|resource| resource.is_storage());
-    let is_listed = |volume: &ResourceId| ours.clone().any(|resource| ResourceId::of_volume(resource) == *volume);
-    if known.volumes.iter().all(is_listed) {
-        return None;
-    }
-    Some(owner)
+    let is_listed = |id: ResourceId| {
+        let family = families::family_of(cluster, line);
+        let mut ours = families::members(cluster, &family).flat_map(Group::listed_resources);
+        ours.any(|resource| resource.is_storage() && ResourceId::of_instance(resource) == id)
+    };
+    line.place.owners_storage.iter().find_map(|(node, known)| {
+        let owner = cluster.peers.get(node)?;
+        if owner.file.digest != known.digest || owner.file.has(&cluster.digest) {
+            return None;
+        }
+        let (_, name) = known.volumes.iter().find(|(id, _)| !is_listed(*id))?;
+        Some((owner, name.as_str()))
+    })
 }

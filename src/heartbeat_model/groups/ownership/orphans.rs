@@ -132,8 +132,11 @@ pub(crate) fn note_servers(cluster: &mut Cluster) -> bool {
         {
             unreported.push((group.key().clone(), only.clone()));
         }
-        if let Some(node) = &server {
-            group.place.owners_storage.take_if(|known| known.node != *node);
+        if server.is_some() && server != group.place.server {
+            group
+                .place
+                .owners_storage
+                .retain(|node, _| Some(node) == server.as_ref());
             group.place.server = server;
         }
     }

@@ -105,7 +105,7 @@ impl Cables {
         &self.macs
     }
 
-    /// Whether all interfaces with virtual IPs are faulty. Without virtual IPs, every interface with an address counts.
+    /// Whether all interfaces with virtual IPs are faulty. Without virtual IPs, every interface counts.
     pub fn are_unplugged(&self) -> bool {
         self.are_unplugged
     }

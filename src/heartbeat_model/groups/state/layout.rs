@@ -23,13 +23,9 @@ impl ResourceId {
         }
     }
 
-    /// The data that some storage provides, whatever its options are. The first argument of a script names its device.
-    pub fn of_volume(storage: &ResourceSpec) -> Self {
-        let device = match storage.script.as_str() {
-            "OCF" => storage.args.iter().find_map(|word| word.strip_prefix("device=")),
-            _ => storage.args.first().map(String::as_str),
-        };
-        Self::of_text(device.unwrap_or(storage.name.as_str()))
+    /// The same for any options.
+    pub fn of_instance(resource: &ResourceSpec) -> Self {
+        Self::of_text(&resource.instance())
     }
 
     fn of_text(text: &str) -> Self {

@@ -6,6 +6,7 @@ use super::layout::ResourceId;
 use super::peer::{Claim, ClaimState};
 use crate::groups::execution::clock::Clock;
 use ha_base::ids::{NodeName, ResourceName};
+use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 
 /// How long a released group is reserved for its target node.
@@ -41,11 +42,10 @@ pub enum Candidate {
 /// What a peer with another haresources has reported while it was serving a group.
 #[derive(Debug)]
 pub struct OwnersStorage {
-    pub node: NodeName,
     /// The digest of its file.
     pub digest: String,
-    /// The storage of the group that some other file does not list.
-    pub volumes: Vec<ResourceId>,
+    /// The storage of the group that some other file does not list, with a name for the status.
+    pub volumes: Vec<(ResourceId, String)>,
 }
 
 /// What this node knows about the location of a group. The group's scripts do not depend on it.
@@ -55,7 +55,7 @@ pub struct Placement {
     pub had_by: Option<NodeName>,
     /// The node that was last seen serving the group.
     pub server: Option<NodeName>,
-    pub owners_storage: Option<OwnersStorage>,
+    pub owners_storage: Map<NodeName, OwnersStorage>,
     /// The owner according to the recent events.
     pub noted_owner: Option<NodeName>,
     /// The moves to or from this node that a fault has caused. Each is counted on one node.

@@ -147,7 +147,7 @@ impl Sim {
             return;
         };
         let groups = daemon.status(self.clock(node)).groups;
-        let haresources = &self.files[&self.machines[node].variant].1;
+        let haresources = self.loaded_groups(node);
         let monitors = monitors::parse(Path::new("monitors"), self.config.monitors, Some(haresources)).value;
         let monitors = monitors.expect("the checks of the simulator are valid");
         self.machines[node].clients.checks = Some(Checks::new(&monitors, 0, Default::default()));
@@ -168,7 +168,7 @@ impl Sim {
         let Some(claims) = message.get(CLAIMS).filter(|_| is_mine).and_then(read_claims) else {
             return;
         };
-        let groups = self.files[&self.machines[node].variant].1.groups.iter();
+        let groups = self.loaded_groups(node).groups.iter();
         for key in groups.map(|g| g.key().clone()).collect::<Vec<_>>() {
             let runs = claims.get(&key).is_some_and(|c| c.state == ClaimState::Running);
             self.tell_checks(node, checks::Event::Group { key, runs });

@@ -49,6 +49,7 @@ impl Sim {
         }
         let m = &mut self.machines[node];
         m.variant = m.edited.take().unwrap_or(m.variant);
+        m.partial = None;
         let mut uuid = [0; 16];
         uuid[15] = node as u8 + 1;
         let checkpoint = Checkpoint {
@@ -89,9 +90,11 @@ impl Sim {
             return self.trace.note(self.now, Some(node), "refuses the reload".to_owned());
         }
         (self.machines[node].variant, self.machines[node].edited) = (variant, None);
+        self.machines[node].partial = None;
         self.reloads += 1;
         let (configuration, clients) = (self.read_files(node), Vec::new());
         self.signal_master(node, Input::Reload { configuration, clients });
+        self.handle(node, self.edit_report(node));
         self.tell_clients(node, super::clients::Input::Reload);
     }
 
@@ -116,8 +119,8 @@ impl Sim {
         }
     }
 
-    /// Unlike the real master, this also loads the variant's other files.
-    pub(super) fn load_edit(&mut self, node: usize, digest: &str) -> Vec<Event> {
+    /// With a whole edit, this also loads the variant's other files, which the real master does not.
+    pub(super) fn load_edit(&mut self, node: usize, digest: &str, part: Option<String>) -> Vec<Event> {
         if self
             .usable_edit(node)
             .is_none_or(|file| haresources::digest(file) != digest)
@@ -125,17 +128,33 @@ impl Sim {
             return vec![self.edit_report(node)];
         }
         let machine = &mut self.machines[node];
-        machine.variant = machine.edited.take().unwrap_or(machine.variant);
+        machine.partial = part.map(|text| {
+            let file = haresources::parse("haresources".as_ref(), &text, &self.names).value;
+            (text, file.expect("a part of a valid edit is valid"))
+        });
+        match &machine.partial {
+            Some((text, file)) => self.layouts.add(text, file, &self.names, self.config.is_independent),
+            None => machine.variant = machine.edited.take().unwrap_or(machine.variant),
+        }
         let (configuration, clients) = (self.read_files(node), Vec::new());
         self.supervise(node, Input::Reload { configuration, clients })
     }
 
+    pub(super) fn loaded_groups(&self, node: usize) -> &Haresources {
+        let machine = &self.machines[node];
+        machine
+            .partial
+            .as_ref()
+            .map_or(&self.files[&machine.variant].1, |(_, file)| file)
+    }
+
     pub(super) fn read_files(&self, node: usize) -> Configuration {
         let (variant, edit) = (self.machines[node].variant, self.machines[node].settings);
+        let partial = self.machines[node].partial.as_ref();
         let key = if edit == QuorumEdit::OtherKey { OTHER_KEY } else { KEY };
         let texts = Texts {
             ha_cf: format!("{}# {}\n", self.config.edited_ha_cf(node, variant, edit), self.reloads),
-            haresources: self.config.haresources(variant),
+            haresources: partial.map_or_else(|| self.config.haresources(variant), |(text, _)| text.clone()),
             authkeys: self.config.keys.get(variant).unwrap_or(&"auth 1\n1 crc\n").to_string(),
             witness_key: key.map(|byte| format!("{byte:02x}")).concat(),
         };

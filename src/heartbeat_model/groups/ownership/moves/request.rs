@@ -124,11 +124,8 @@ impl Request {
         if let Some(why) = self.objection_to_disk(cluster, group) {
             return Some(why);
         }
-        if group.place.unserved.is_some() && !self.is_forced() && storage::owner_with_more(cluster, group).is_some() {
-            return Some(format!(
-                "{}; correct the file and reload it, or use --force",
-                group.held_back.as_ref()?
-            ));
+        if group.place.unserved.is_some() && !self.is_forced() && storage::missing(cluster, group).is_some() {
+            return group.held_back.as_ref().map(Obstacle::to_string);
         }
         let unready = group.unready.as_ref().filter(|_| group.place.unserved.is_none())?;
         let owners = cluster.peers.values().filter(|p| p.runs(group));

@@ -173,7 +173,7 @@ impl Takeover {
                 group.place.needs_retry = false;
             }
             if request.is_forced() {
-                group.place.owners_storage = None;
+                group.place.owners_storage.clear();
             }
             keys.push(group.key().clone());
         }
