@@ -1,7 +1,8 @@
-//! PostgreSQL on a shared ext4 file system, judged by the rows that survive and by the kernel's mount table.
+//! PostgreSQL on a shared ext4 file system, judged by the rows that survive, an open session and the kernel's mount table.
 
 use crate::cluster::{Cluster, Setup, VIP, skipped};
 use crate::scripts::disks::Disk;
+use ha::lab::{CLIENT, Inside};
 use std::path::Path;
 
 const NODES: [&str; 2] = ["hello", "web"];
@@ -29,7 +30,7 @@ ctl() {{ {AS_OWNER} {PROGRAMS}/pg_ctl -D /run/data/pg "$@"; }}
 runs() {{ {PROGRAMS}/pg_isready -q -h 127.0.0.1 -U postgres; }}
 cd /
 case $1 in
-start) ctl -l /run/data/pg/log -o "-h 127.0.0.1 -k '' -c dynamic_shared_memory_type=mmap" start ;;
+start) ctl -l /run/data/pg/log -o "-h 0.0.0.0 -k '' -c dynamic_shared_memory_type=mmap" start ;;
 stop) if runs; then ctl stop; fi ;;
 status) if runs; then echo "15/main (port 5432): online"; else echo "15/main (port 5432): down"; exit 3; fi ;;
 esac
@@ -45,6 +46,7 @@ esac
         let prepare = format!(
             "set -e; cd /; install -d -o postgres /run/data/pg /run/new
              {AS_OWNER} {PROGRAMS}/initdb --no-sync --no-locale --wal-segsize=1 /run/data/pg
+             echo 'host all all samenet trust' >>/run/data/pg/pg_hba.conf
              echo 'create table rows (n int)' | {AS_OWNER} {PROGRAMS}/postgres --single -D /run/data/pg postgres
              mount {} /run/new; cp -a /run/data/pg /run/new; umount /run/new",
             disk.device
@@ -83,6 +85,105 @@ esac
         let count = self.query(node, "insert into rows values (1); select count(*) from rows");
         assert_eq!(count, total.to_string(), "{}", self.cluster.lab.logs());
     }
+}
+
+/// A client's single connection to the address, which inserts numbered rows. It never reconnects.
+struct Session<'a> {
+    cluster: &'a Cluster,
+    psql: Inside,
+}
+
+impl<'a> Session<'a> {
+    fn open(cluster: &'a Cluster) -> Self {
+        let script = format!(
+            "n=0; until [ -e /run/enough ]; do n=$((n + 1)); echo \"insert into rows values ($n) returning n;\"; sleep 0.1; done |
+             {PROGRAMS}/psql -qtA -v ON_ERROR_STOP=1 -h {VIP} -U postgres >/run/committed 2>/run/errors"
+        );
+        let psql = cluster.spawn(CLIENT, &["sh", "-c", &script]);
+        Self { cluster, psql }
+    }
+
+    fn read(&self, file: &str) -> String {
+        std::fs::read_to_string(self.cluster.lab.files(CLIENT).run().join(file)).unwrap_or_default()
+    }
+
+    /// Waits for more commits, which shows that the connection has survived the event.
+    #[track_caller]
+    fn survives(&self, event: &str) {
+        let before = self.read("committed").lines().count();
+        self.cluster.wait(&format!("commits after {event}"), || {
+            assert_eq!(self.read("errors"), "", "after {event}\n{}", self.cluster.lab.logs());
+            self.read("committed").lines().count() >= before + 5
+        });
+    }
+
+    /// Returns the numbers of the committed rows.
+    fn close(mut self) -> String {
+        self.cluster.shell(CLIENT, "touch /run/enough").good("touch");
+        let status = self.psql.wait().expect("psql ends");
+        assert!(status.success(), "{}", self.read("errors"));
+        self.read("committed")
+    }
+}
+
+#[test]
+fn a_session_survives_the_failure_edit_and_move_of_an_unrelated_line() {
+    let Some(site) = Site::new("session") else { return };
+    let c = &site.cluster;
+    let write = |node, first_line| site.write(node, &format!("hello {first_line}\nhello FS database VIP\n"));
+    let edit = |first_line| {
+        NODES.map(|node| {
+            write(node, first_line);
+            c.reload(node).code
+        })
+    };
+    let count = |node, call| c.calls(node).iter().filter(|made| *made == call).count();
+    let refusal = "if [ $verb = start ] && [ -e /run/broken ]; then exit 1; fi";
+    c.recorder("www");
+    c.recorder_in("ha.d/resource.d", "mail", refusal);
+    c.monitor_status();
+    for node in NODES {
+        c.lab
+            .write(node, "ha.d/monitors", "* status every=500ms\n")
+            .expect("written");
+        write(node, "10.77.0.101 www");
+        c.start(node);
+    }
+    c.wait("the database answers", || site.query("hello", "select 1") == "1");
+    c.stable(&NODES);
+    let session = Session::open(c);
+    session.survives("the start");
+
+    c.shell("hello", "rm /run/www.started").good("the crash");
+    c.wait("www is restarted", || count("hello", "www start") == 2);
+    session.survives("a crash");
+
+    c.shell("hello", "touch /run/broken").good("touch");
+    assert_eq!(edit("10.77.0.101 www mail"), [Some(1), Some(0)]);
+    session.survives("a failed start");
+    c.shell("hello", "rm /run/broken").good("rm");
+    c.wait("mail is retried", || count("hello", "mail start") == 1);
+    session.survives("a retry");
+
+    assert_eq!(edit("10.77.0.101 mail"), [Some(0), Some(0)]);
+    c.wait("www is removed", || count("hello", "www stop") == 2);
+    c.stable(&NODES);
+    session.survives("an edit");
+
+    c.run("hello", &["hb_standby", "10.77.0.101"]).good("hb_standby");
+    c.wait("mail moves", || count("web", "mail start") == 1);
+    c.stable(&NODES);
+    session.survives("a move");
+    c.run("hello", &["hb_takeover", "10.77.0.101"]).good("hb_takeover");
+    c.wait("mail returns", || count("hello", "mail start") > 1);
+    c.stable(&NODES);
+    session.survives("the move back");
+
+    // The rows must be on the disk, and not in the copy beneath the mount point.
+    let committed = session.close();
+    c.run("hello", &["hb_standby"]).good("hb_standby");
+    c.wait("the database moves", || site.query("web", "select 1") == "1");
+    assert_eq!(site.query("web", "select n from rows order by n"), committed.trim());
 }
 
 #[test]
