@@ -3,7 +3,7 @@
 use crate::observer::{Observer, Watch};
 use crate::wait;
 use ha::lab::{Config, Inside, Lab, Options, Watcher};
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::process::Output;
 use std::thread;
@@ -203,6 +203,19 @@ pub fn possible() -> Result<(), String> {
             String::from_utf8_lossy(&said.stderr)
         ))
     }
+}
+
+/// Creates a lab whose nodes both run heartbeat 3.0.6, or both this version.
+pub fn lab_of_one_version(name: &str, config: Config, ping: Vec<IpAddr>, is_hb3: bool) -> Lab {
+    let version = if is_hb3 { "hb3" } else { "ours" };
+    let mut options = Options::new(&format!("{name}-{version}-{}", std::process::id()));
+    options.program = Some(PathBuf::from(env!("CARGO_BIN_EXE_hb_lab")));
+    options.config = config;
+    options.ping = ping;
+    if is_hb3 {
+        options.hb3 = vec![PRIMARY.into(), SECONDARY.into()];
+    }
+    Lab::up(&options).unwrap_or_else(|e| panic!("{e}"))
 }
 
 /// The exit status and output of a command.

@@ -5,9 +5,8 @@ use super::client::{COMMON_PORT, Client, OWN_PORT};
 use super::commands::{self, Facts, Survey};
 use super::site::{Fault, Incident, NODES, RECORDED, ROUTER, Site};
 use crate::wait;
-use ha::lab::{Config, Lab, Options, handle};
+use ha::lab::{Config, Lab, handle};
 use std::cell::Cell;
-use std::path::PathBuf;
 use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -172,17 +171,12 @@ pub fn run(site: &Site, is_hb3: bool) -> Outcome {
 
 /// Creates a lab with the files of a site.
 pub fn lab(name: &str, site: &Site, is_hb3: bool) -> Lab {
-    let version = if is_hb3 { "hb3" } else { "ours" };
-    let mut options = Options::new(&format!("{name}-{}-{version}-{}", site.seed, std::process::id()));
-    options.program = Some(PathBuf::from(env!("CARGO_BIN_EXE_hb_lab")));
-    options.config = Config::Texts {
+    let config = Config::Texts {
         ha_cf: site.ha_cf(),
         haresources: site.haresources(),
         authkeys: site.authkeys(),
     };
-    options.ping = vec![ROUTER.into()];
-    options.hb3 = NODES.iter().filter(|_| is_hb3).map(|node| (*node).into()).collect();
-    Lab::up(&options).unwrap_or_else(|e| panic!("{e}"))
+    crate::bed::lab_of_one_version(&format!("{name}-{}", site.seed), config, vec![ROUTER.into()], is_hb3)
 }
 
 impl<'a> Run<'a> {
