@@ -12,6 +12,7 @@ mod bed;
 mod clients;
 mod differential;
 mod failing;
+mod families;
 mod ipfail;
 mod keys;
 mod leaving;

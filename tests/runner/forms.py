@@ -1,5 +1,6 @@
 """The long forms that `tests/run long` runs. A piece should take at most five minutes, if its test can be divided."""
 
+import re
 import subprocess
 from dataclasses import dataclass, field
 
@@ -40,6 +41,14 @@ def seed_ranges(program: str, test: str, count: int, size: int, load: float = Te
 def random_walks(tests: list[str], seeds: range, steps: int) -> list[Test]:
     """For lab tests that take HA_TEST_COUNT steps, which all follow from the one seed in HA_TEST_SEED."""
     return [Test("lab", test, {"HA_TEST_SEED": seed, "HA_TEST_COUNT": steps}) for test in tests for seed in seeds]
+
+
+def family_sites(size: int) -> list[Test]:
+    names = re.findall(r"^\[(.+)\]$", (ROOT / "tests/interop/families/sites.txt").read_text(), re.MULTILINE)
+    test = "families::every_site_is_served_as_well_as_with_hb3"
+    # Their load makes the pieces run one at a time, because they measure waits.
+    return [Test("interop", test, {"HA_TEST_SITES": ",".join(names[first:first + size])}, MAX_LOAD)
+            for first in range(0, len(names), size)]
 
 
 def database(*words: str, evidence: str = "no acknowledged row was lost") -> Job:
@@ -170,6 +179,7 @@ def all_forms() -> list[Form]:
              [Test("interop", sites, {"HA_TEST_SEED": first, "HA_TEST_COUNT": 10}, load=1.5) for first in range(0, 200, 10)]
              + [Test("interop", "differential::spellings::files_that_hb3_accepts_are_accepted", {"HA_TEST_COUNT": 100})],
              ("lab", "hb3")),
+        Form("families", "sites with several lines compared with heartbeat 3.0.6", family_sites(9), ("lab", "hb3")),
         Form("interop", "every scenario with heartbeat 3.0.6 on each side",
              [Test("interop", "", {"HA_TEST_COMPLETE": 1})], ("lab", "hb3")),
         Form("self-test", "BasicSanityCheck of heartbeat 3.0.6",
