@@ -291,19 +291,23 @@ fn a_cluster_with_a_witness_upgrades_one_host_at_a_time() {
 /// The claims of so many lines are longer than one fragment, and version 0.3.0 places each line by itself.
 #[test]
 #[ignore = "needs the released commits; see tests/README.md"]
-fn a_large_family_stays_together_beside_version_0_3() {
+fn a_large_family_stays_together_beside_each_release() {
+    for (commit, old) in Version::released("heartbeat") {
+        move_large_family(commit, old);
+    }
+}
+
+fn move_large_family(commit: &str, old: Version) {
     let new = Version::current();
-    let mut releases = Version::released("heartbeat").into_iter();
-    let Some((_, old)) = releases.find(|(commit, _)| *commit == "23a17140") else {
-        return;
-    };
     let addresses: String = (101..160).map(|n| format!("node1 10.77.0.{n}\n")).collect();
     let setup = Setup {
         nodes: TWO.to_vec(),
         auto_failback: "off",
         ..Setup::haresources(&format!("node1 disk\nnode1 {VIP} db\n{addresses}"))
     };
-    let Some(c) = setup.make("family-upgrade") else { return };
+    let Some(c) = setup.make(&format!("family-{commit}")) else {
+        return;
+    };
     c.writer("disk");
     c.writer("db");
     old.start(&c, "node1", "heartbeat", "heartbeat");

@@ -80,7 +80,7 @@ def all_forms() -> list[Form]:
     responses = "execution::maintenance_and_every_response_to_a_failure_are_handled_as_by_pacemaker"
     upgrades = [f"releases::{mode}_upgrades_from_each_release" for mode in ("haresources", "the_crm", "hb_vrrp")]
     upgrades.append("releases::a_cluster_with_a_witness_upgrades_one_host_at_a_time")
-    upgrades.append("releases::a_large_family_stays_together_beside_version_0_3")
+    upgrades.append("releases::a_large_family_stays_together_beside_each_release")
     handlers = [f"fence_peer::the_handler_of_{version}_places_and_removes_its_constraint" for version in (8, 9)]
     resets = [f"witness::an_isolated_owner_is_reset_in_time_{case}" for case in (
         "with_the_itco_watchdog", "with_the_ipmi_watchdog", "by_ipmi_if_its_daemon_is_frozen",
