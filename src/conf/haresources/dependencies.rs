@@ -4,7 +4,7 @@
 //! Addresses and notifications have no dependencies in either direction. For all other resources of a family:
 //!
 //! 1. A resource depends on those before it on its line.
-//! 2. Two lines are separate services if each has an address, or if each has storage and ends with a service. The later one
+//! 2. Two lines are separate services if each has an address, or if each begins with drbddisk and ends with a service. The later one
 //!    depends only on the storage of the earlier one, and not even on that if it has storage of its own.
 //! 3. Otherwise, the later one depends on all of the earlier one.
 //! 4. A resource on several lines depends on what precedes it on each of them. It has an [`Entry`] for each line.
@@ -95,10 +95,19 @@ struct Shape {
 }
 
 impl GroupSpec {
-    /// Whether the line has storage, and a service of its own after the last of that.
+    /// Whether the line begins with a DRBD device, and ends with a service. Other storage may be built on that of another line.
     pub fn is_self_contained(&self) -> bool {
-        let mut roles = self.resources.iter().map(Role::of);
-        roles.rfind(|role| role.has_dependencies()) == Some(Role::Service) && roles.any(|role| role == Role::Storage)
+        let with_dependencies = || {
+            self.resources
+                .iter()
+                .filter(|resource| Role::of(resource).has_dependencies())
+        };
+        with_dependencies()
+            .next()
+            .is_some_and(|first| first.drbd_resource().is_some())
+            && with_dependencies()
+                .next_back()
+                .is_some_and(|last| Role::of(last) == Role::Service)
     }
 }
 
@@ -159,7 +168,7 @@ struct Unranked {
     followers: Vec<(usize, bool)>,
 }
 
-/// Ranks every resource after its dependencies. Rule 4 can make them circular, as in `web nfs` / `FS nfs`, where FS would
+/// Ranks every resource after its dependencies. Rule 4 can make them circular, as in `FS0 nfs` / `FS1 nfs`, where FS1 would
 /// also depend on nfs. The dependencies on the services of other lines are then dropped first.
 fn rank_shared_resources(entries: &mut [Entry], family: &[usize]) {
     let mut resources: Vec<Unranked> = Vec::new();
@@ -276,12 +285,12 @@ mod tests {
             ("FS0 / V db",                                "db: FS0",                "V: FS0"),
             ("mymount / V db",                            "db: mymount",            "V: mymount"),
             ("drbddisk::r0 vm0 / drbddisk::r1 vm1",       "",                       ""),
-            ("V FS0 / FS1 app",                           "FS1: FS0; app: FS0",     ""),
-            ("V FS0 db / FS1",                            "FS1: FS0 db",            ""),
+            ("drbddisk::r0 / drbddisk::r1 db",            "drbddisk::r1: drbddisk::r0; db: drbddisk::r0", ""),
+            ("V FS0 db / FS1 app",                        "FS1: FS0 db; app: FS0 db", ""),
             ("MailTo::root / V db MailTo::dba",           "",                       ""),
             ("FS0 db / V",                                "",                       "V: FS0"),
             ("V FS0 db / W",                              "",                       ""),
-            ("FS0 nfs / FS1 nfs",                         "",                       ""),
+            ("FS0 nfs / FS1 nfs",                         "FS1: FS0; nfs: FS0",     ""),
             ("V FS0 web / app / W FS0 db",                "app: FS0 web; db: app",  ""),
         ];
         for (file, needs, awaits) in table {

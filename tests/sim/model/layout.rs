@@ -3,9 +3,10 @@
 //! Addresses and notifications need nothing, and nothing needs them. For all other resources:
 //!
 //! 1. A resource needs those before it on its line.
-//! 2. Two lines of a family are separate services if each has an address, or if each has known storage and ends with a service.
-//!    The later one needs only the known storage of the earlier one, and not even that if it has known storage of its own.
-//! 3. Otherwise, the later one needs all of the earlier one.
+//! 2. Two lines of a family that each have an address are separate services. The later one needs only the known storage of
+//!    the earlier one, and not even that if it has known storage of its own.
+//! 3. If either line has no address, the later one needs all of the earlier one. The exception for two DRBD devices does not
+//!    arise, because the model has only one.
 //! 4. A resource on several lines needs what precedes it on each of them.
 
 use super::machine::{instance, script_of};
@@ -122,12 +123,7 @@ impl Line {
 
     /// What this line needs from an earlier line of its family.
     fn needs_from<'a>(&self, earlier: &'a Self) -> impl Iterator<Item = &'a Member> + use<'a> {
-        let is_self_contained = |line: &Self| {
-            let last = line.members.iter().rfind(|member| member.role.has_dependencies());
-            line.has(Role::KnownStorage) && last.is_some_and(|member| member.role != Role::KnownStorage)
-        };
-        let is_separate = (self.has(Role::Address) && earlier.has(Role::Address))
-            || (is_self_contained(self) && is_self_contained(earlier));
+        let is_separate = self.has(Role::Address) && earlier.has(Role::Address);
         let has_own_storage = self.has(Role::KnownStorage);
         earlier.members.iter().filter(move |member| match member.role {
             Role::Address | Role::Notification => false,

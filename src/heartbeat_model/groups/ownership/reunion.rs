@@ -14,6 +14,7 @@ use crate::groups::state::hb3::Ability;
 use crate::groups::state::peer_file::has_other_file;
 use crate::groups::state::place::{Candidate, NextOwner};
 use ha_base::ids::NodeName;
+use ha_conf::ResourceSpec;
 
 pub(crate) fn join_families(cluster: &mut Cluster, moves: &Moves) {
     if !cluster.groups.iter().any(|line| line.place.awaits_family) {
@@ -47,20 +48,30 @@ fn host_to_join(cluster: &Cluster, lines: &[&Group]) -> Option<NodeName> {
     if ours.is_empty() || !ours.iter().all(is_free) || siblings::is_stuck(cluster, ours[0]) {
         return None;
     }
-    let Candidate::Node(node) = placement::host(cluster, lines)? else {
-        return None;
-    };
-    let peer = cluster.peers.get(&node)?;
+    let peer = cluster.peers.get(&host(cluster, lines)?)?;
     let is_at_rest = |line: &&Group| !peer.holds(line.key()) || peer.runs(line);
-    let accepts = |line: &&Group| Fitness::of_peer(cluster, peer, line.key()) == Fitness::Ready;
+    let accepts = |line: &&Group| {
+        let has_data = match line.drbd_resources().next() {
+            Some(_) => replication::lag::of_peer(cluster, peer, line) <= Lag::Dependent,
+            None => !replication::is_behind(&peer.disks.replicas, line),
+        };
+        has_data && Fitness::of_peer(cluster, peer, line.key()) == Fitness::Ready
+    };
     let is_ready = peer.can_serve()
         && peer.can(Ability::ReadClaims)
         && cluster.is_informed_by(peer)
         && !has_other_file(cluster, peer)
         && lines.iter().all(is_at_rest)
-        && ours.iter().all(accepts)
-        && ours
-            .iter()
-            .all(|line| replication::lag::of_peer(cluster, peer, line) <= Lag::Dependent);
-    is_ready.then_some(node)
+        && ours.iter().all(accepts);
+    is_ready.then(|| peer.name.clone())
+}
+
+/// The other lines join those that have storage, so that a database is not restarted for a web server.
+fn host(cluster: &Cluster, lines: &[&Group]) -> Option<NodeName> {
+    let has_storage = |line: &&Group| line.spec.resources.iter().any(ResourceSpec::is_storage);
+    let with_storage: Vec<&Group> = lines.iter().copied().filter(has_storage).collect();
+    match placement::host(cluster, &with_storage).or_else(|| placement::host(cluster, lines))? {
+        Candidate::Node(node) => Some(node),
+        Candidate::Undecided | Candidate::None => None,
+    }
 }

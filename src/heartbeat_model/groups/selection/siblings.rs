@@ -6,6 +6,7 @@
 //! Only a command that names a line separates it from its siblings.
 
 use super::placement::Weight;
+use super::replication;
 use crate::groups::configuration::files::lacks_group;
 use crate::groups::execution::sequencer::Ordering;
 use crate::groups::state::cluster::{Cluster, Phase};
@@ -105,6 +106,7 @@ fn host<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
         }
         host = holder_of(sibling);
     }
+    let host = host.filter(|p| !replication::is_behind(&p.disks.replicas, group));
     host.filter(|p| p.can_serve() && p.hears == Hears::Us && p.can(Ability::ReadClaims) && !group.is_leftover())
 }
 

@@ -137,7 +137,9 @@ impl Sim {
             None => machine.variant = machine.edited.take().unwrap_or(machine.variant),
         }
         let (configuration, clients) = (self.read_files(node), Vec::new());
-        self.supervise(node, Input::Reload { configuration, clients })
+        let events = self.supervise(node, Input::Reload { configuration, clients });
+        self.tell_clients(node, super::clients::Input::Reload);
+        events
     }
 
     pub(super) fn loaded_groups(&self, node: usize) -> &Haresources {
