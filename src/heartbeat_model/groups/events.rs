@@ -72,7 +72,9 @@ impl Groups {
                 if !peer.alive || peer.active != active {
                     peer.silent_since = now.mono;
                 }
-                let joins = active && !peer.active && !peer.can(Ability::ReadClaims);
+                // Its claims may not have arrived yet, but heartbeat 3.0.6 cannot take part in the quorum protocol.
+                let may_be_hb3 = !peer.can(Ability::ReadClaims) && self.cluster.standing.is_none();
+                let joins = active && !peer.active && may_be_hb3;
                 peer.alive = true;
                 peer.active = active;
                 if joins && self.cluster.mode == AutoFailback::Legacy && self.cluster.phase == Phase::Serving {

@@ -78,9 +78,11 @@ impl Harm {
 
     /// Notes a command for a line of the first file. It concerns the lines that are tied to that one too.
     fn command_for(&mut self, world: &World, group: usize) {
-        let key = world.layouts.versions[0].lines[group].key();
+        let first = &world.layouts.versions[0].lines[group].members[0];
         for layout in &world.layouts.versions {
-            let tied = layout.find(key).flat_map(|(line, _)| layout.tied_to(line));
+            // An edit may have changed its options.
+            let named = layout.members().filter(|(_, member)| member.instance == first.instance);
+            let tied = named.flat_map(|(line, _)| layout.tied_to(line));
             for line in tied.flat_map(|line| layout.addresses_of(line).chain([line])) {
                 for place in &mut self.places[line.id] {
                     place.commanded_at = Some(world.now);
