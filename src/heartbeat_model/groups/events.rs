@@ -181,7 +181,7 @@ impl Groups {
                 messages::peer_left(cluster, from);
                 self.cancel_move(from, "it has stopped");
             }
-            "hb_takeover" => self.moves.peer_wants(cluster, from, message),
+            "hb_takeover" => self.moves.peer_wants(cluster, self.files.edit(), from, message),
             "ip-request" => say = legacy::requested(cluster, from, message),
             "ip-request-resp" => legacy::replied(cluster, message),
             repair::CLEAR if message.get(fields::DEST) == Some(cluster.me.as_str()) => {

@@ -66,11 +66,20 @@ fn host_to_join(cluster: &Cluster, lines: &[&Group]) -> Option<NodeName> {
     is_ready.then(|| peer.name.clone())
 }
 
-/// The other lines join those that have storage, so that a database is not restarted for a web server.
+/// A line with DRBD is the hardest to move, and then one with other storage.
 fn host(cluster: &Cluster, lines: &[&Group]) -> Option<NodeName> {
-    let has_storage = |line: &&Group| line.spec.resources.iter().any(ResourceSpec::is_storage);
-    let with_storage: Vec<&Group> = lines.iter().copied().filter(has_storage).collect();
-    match placement::host(cluster, &with_storage).or_else(|| placement::host(cluster, lines))? {
+    let host_of = |is_anchor: fn(&ResourceSpec) -> bool| {
+        let anchors = lines
+            .iter()
+            .copied()
+            .filter(|line| line.spec.resources.iter().any(is_anchor));
+        placement::host(cluster, &anchors.collect::<Vec<_>>())
+    };
+    let of_drbd = host_of(|resource| resource.drbd_resource().is_some());
+    match of_drbd
+        .or_else(|| host_of(ResourceSpec::is_storage))
+        .or_else(|| host_of(|_| true))?
+    {
         Candidate::Node(node) => Some(node),
         Candidate::Undecided | Candidate::None => None,
     }

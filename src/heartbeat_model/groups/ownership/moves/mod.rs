@@ -16,6 +16,7 @@ mod tests;
 
 use super::by_name::{GROUPS, selects};
 use super::new_lines::NewLines;
+use crate::groups::configuration::edit::Edit;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::needs;
 use crate::groups::state::bequest::{OpenMove, Stage};
@@ -131,9 +132,9 @@ impl Moves {
         self.taker_of(key).is_some() || self.is_queued(key)
     }
 
-    /// Whether this group is leaving or arriving, or is about to leave.
+    /// Whether this group is part of the current move.
     pub fn includes(&self, key: &ResourceName) -> bool {
-        self.takes_away(key) || matches!(&self.role, Role::Taking(taking) if taking.includes(key))
+        self.taker_of(key).is_some() || matches!(&self.role, Role::Taking(taking) if taking.includes(key))
     }
 
     /// Whether a move of this group is waiting to begin.
@@ -248,7 +249,7 @@ impl Moves {
     }
 
     /// Handles `hb_takeover` from a peer.
-    pub fn peer_wants(&mut self, cluster: &mut Cluster, from: &NodeName, message: &Message) {
+    pub fn peer_wants(&mut self, cluster: &mut Cluster, edit: Option<&Edit>, from: &NodeName, message: &Message) {
         let is_possible = cluster.mode != AutoFailback::Legacy && cluster.phase == Phase::Serving;
         let Some(set) = Set::of_takeover(message).filter(|_| is_possible) else {
             return;
@@ -265,6 +266,11 @@ impl Moves {
         if message.get(WAIVES_STORAGE).is_none() {
             needs::add_tied_lines(cluster, &mut keys, 0);
             keys.retain(|key| cluster.group(key).is_some_and(|g| !g.is_stopped()) && !is_on_its_way(key));
+        }
+        let edit = edit.filter(|_| Fitness::accepted_by(message) != Fitness::Dark);
+        if let Some(why) = edit.and_then(|edit| edit.objection(cluster, |g| keys.contains(g.key()), false)) {
+            log::warn!("node {from}: its takeover request is refused: {why}");
+            return;
         }
         for group in cluster.groups.iter_mut().filter(|g| keys.contains(g.key())) {
             group.place.sent_away = true;

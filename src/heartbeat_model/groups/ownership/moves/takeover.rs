@@ -220,7 +220,7 @@ impl Takeover {
             _ if !failed.is_empty() => format!("{failed} could not be started here; see the log"),
             Step::Asking { .. } if cluster.clock.has_passed(self.begin_by) => {
                 let seconds = BEGIN_WITHIN.as_secs();
-                format!("the current owner did not begin the move within {seconds} s")
+                format!("the current owner did not begin the move within {seconds} s; see its log")
             }
             Step::Begun { until } if cluster.clock.has_passed(until) => {
                 "starting the resources took longer than an hour".to_owned()
