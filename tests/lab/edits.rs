@@ -168,12 +168,13 @@ fn an_edit_is_reported_until_it_is_reloaded_and_the_reload_says_what_it_does() {
             .out
             .contains("haresources has been edited but not reloaded")
     };
-    for node in NODES {
+    let edit = |node| {
         c.lab
             .write(node, "ha.d/haresources", "hello 10.77.0.100 www db\n")
             .expect("written");
         c.wait("the status warns", || warns(node));
-    }
+    };
+    edit("hello");
     let check = c.run("hello", &[&c.program("heartbeat"), "-t"]).good("heartbeat -t");
     assert!(
         check.contains("a reload would:\n  start db in group 10.77.0.100\nheartbeat: configuration OK"),
@@ -181,6 +182,7 @@ fn an_edit_is_reported_until_it_is_reloaded_and_the_reload_says_what_it_does() {
     );
     let standby = c.run("hello", &["hb_standby"]);
     assert!(standby.err.contains("edited but not reloaded"), "{standby:?}");
+    edit("web");
     let reload = c.reload("web").good("reload");
     assert!(reload.contains("  start db in group 10.77.0.100\n"), "{reload}");
     assert!(reload.contains("node hello has a different haresources"), "{reload}");

@@ -1,6 +1,6 @@
 //! Applying an edit to some families only, so that the others keep running as they are.
 
-use super::{GroupSpec, ResourceSpec};
+use super::{GroupSpec, ResourceSpec, parse};
 use ha_base::ids::NodeName;
 use ha_base::sorted::Set;
 
@@ -46,14 +46,10 @@ pub fn partial_edit(old: &[GroupSpec], new: &[GroupSpec], families: &Set<NodeNam
         return None;
     }
     let edited = new.iter().filter(|line| families.contains(&line.node));
-    let lines: Vec<&GroupSpec> = edited
-        .chain(old.iter().filter(|line| !families.contains(&line.node)))
-        .collect();
-    let keys: Set<_> = lines.iter().map(|line| line.key()).collect();
-    if keys.len() < lines.len() {
-        return None;
-    }
-    Some(lines.iter().map(|line| line.canonical() + "\n").collect())
+    let kept = old.iter().filter(|line| !families.contains(&line.node));
+    let text: String = edited.chain(kept).map(|line| line.canonical() + "\n").collect();
+    // The first resource of a line may now appear on another one too.
+    parse("haresources".as_ref(), &text, &[]).value.map(|_| text)
 }
 
 #[cfg(test)]
@@ -63,7 +59,7 @@ mod tests {
     #[test]
     fn another_family_keeps_its_lines_unless_a_resource_may_change_families() {
         let lines = |text: &str| {
-            crate::haresources::parse("f".as_ref(), &text.replace(" / ", "\n"), &[])
+            parse("f".as_ref(), &text.replace(" / ", "\n"), &[])
                 .value
                 .unwrap()
                 .groups
@@ -79,7 +75,7 @@ mod tests {
             ("a web / b 10.0.0.1 db",   "a web 10.0.0.1/24 / b db",          None),
             ("a web / b mail db::x",    "a web db::y / b mail",              None),
             ("a web db / b mail",       "a web / b mail db",                 None),
-            ("a web nfs / b nfs db",    "a nfs web / b db nfs",              None),
+            ("a web nfs / b db nfs",    "a nfs web / b db",                  None),
         ];
         for (old, new, partial) in table {
             assert_eq!(
