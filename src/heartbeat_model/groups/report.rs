@@ -1,9 +1,10 @@
 //! The groups' part of the status.
 
 use super::exchange::holdings;
+use super::execution::kinds::service_name;
 use super::gate::{self, Intent};
 use super::manager::Groups;
-use super::ownership::{by_name, maintenance, reload, repair, split_brain};
+use super::ownership::{maintenance, reload, repair, split_brain};
 use super::selection::replication::{self, lag};
 use super::selection::siblings;
 use super::state::cluster::Cluster;
@@ -143,11 +144,7 @@ fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
     status::Group {
         key: group.key().to_string(),
         resources: group.resources().map(|r| r.name.to_string()).collect(),
-        services: group
-            .resources()
-            .filter_map(by_name::service_name)
-            .map(str::to_owned)
-            .collect(),
+        services: group.resources().filter_map(service_name).map(str::to_owned).collect(),
         paused: marks::since(&cluster.marks.get().paused, group.key().as_str()),
         failovers: group.place.failovers,
         preferred: group.spec.node.to_string(),

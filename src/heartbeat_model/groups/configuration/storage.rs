@@ -1,6 +1,7 @@
 //! A node never starts a line without storage that its last owner had. While the files differ, an owner therefore tells its
 //! peers which storage their files lack.
 
+use crate::groups::execution::kinds::service_name;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families;
 use crate::groups::state::group::{Bond, Group};
@@ -14,30 +15,50 @@ use ha_base::sorted::Map;
 use ha_conf::ResourceSpec;
 use ha_conf::haresources::Role;
 
-/// Extension field: `KEY ID NAME` for the storage that a line of the sender needs, and a peer's file does not list.
+/// Extension field: `KEY ID NAME SERVICE,...` for storage that these services of the sender need, and that a peer's file
+/// does not list.
 pub(crate) const STORAGE: &str = "hb_storage";
 
-/// The storage on which the services of a line depend.
-fn needed_by<'a>(cluster: &'a Cluster, line: &'a Group) -> impl Iterator<Item = &'a ResourceSpec> {
+/// The storage that a line may need, each with the resources of the line that follow it.
+fn needed_by<'a>(
+    cluster: &'a Cluster,
+    line: &'a Group,
+) -> impl Iterator<Item = (&'a ResourceSpec, &'a [ResourceSpec])> {
     let listed = line.listed_resources();
-    let last_service = listed.iter().rposition(|resource| Role::of(resource) == Role::Service);
     let providers = line.providers.iter().filter(|provider| provider.bond == Bond::Storage);
     let earlier = providers.flat_map(|provider| cluster.groups[provider.line].listed_resources());
-    let all = earlier.chain(&listed[..last_service.unwrap_or(0)]);
-    all.filter(|resource| resource.is_storage())
+    let own = listed
+        .iter()
+        .enumerate()
+        .map(move |(at, resource)| (resource, &listed[at + 1..]));
+    let all = earlier.map(move |resource| (resource, listed)).chain(own);
+    all.filter(|(resource, _)| resource.is_storage())
+}
+
+/// The names have no arguments, because those often change with the storage.
+fn services(resources: &[ResourceSpec]) -> impl Iterator<Item = &str> {
+    let services = resources.iter().filter(|resource| Role::of(resource) == Role::Service);
+    services.filter_map(service_name).filter(|name| !name.is_empty())
 }
 
 /// The value of [`STORAGE`].
 pub(crate) fn write(cluster: &Cluster) -> String {
-    let is_lacking = |resource: &&ResourceSpec| {
+    let is_lacking = |resource: &ResourceSpec| {
         let mut peers = cluster.peers.values().filter(|peer| has_other_file(cluster, peer));
         peers.any(|peer| !peer.file.layout.listed.has(ResourceId::of(resource)))
     };
     let mut entries = Vec::new();
     for line in cluster.groups.iter().filter(|line| line.is_wanted_here()) {
-        for storage in needed_by(cluster, line).filter(is_lacking) {
-            let name = secret::hide(&storage.instance()).replace(' ', "");
-            entries.push(format!("{} {} {name}", line.key(), ResourceId::of_instance(storage)));
+        for (storage, later) in needed_by(cluster, line).filter(|(storage, _)| is_lacking(storage)) {
+            let users = services(later).collect::<Vec<_>>().join(",");
+            if !users.is_empty() {
+                let name = secret::hide(&storage.instance()).replace(' ', "");
+                entries.push(format!(
+                    "{} {} {name} {users}",
+                    line.key(),
+                    ResourceId::of_instance(storage)
+                ));
+            }
         }
     }
     entries.join(" ")
@@ -52,10 +73,9 @@ fn is_serving(peer: &Peer, key: &ResourceName) -> bool {
 pub(crate) fn read(cluster: &mut Cluster, from: &NodeName, field: &str) {
     let Some(peer) = cluster.peers.get(from) else { return };
     let words: Vec<&str> = field.split_ascii_whitespace().collect();
-    let mut entries: Map<&str, Vec<(ResourceId, String)>> = Map::new();
-    for entry in words.chunks_exact(3) {
-        let volume = ResourceId::parse(entry[1]).map(|id| (id, entry[2].escape_debug().to_string()));
-        entries.entry(entry[0]).or_default().extend(volume);
+    let mut entries: Map<&str, Vec<&[&str]>> = Map::new();
+    for entry in words.chunks_exact(4) {
+        entries.entry(entry[0]).or_default().push(entry);
     }
     for line in cluster.groups.iter_mut().filter(|line| line.is_stopped()) {
         let keys = other_names(peer, line).chain([line.key()]);
@@ -63,11 +83,15 @@ pub(crate) fn read(cluster: &mut Cluster, from: &NodeName, field: &str) {
         if served.peek().is_none() {
             continue;
         }
-        let volumes = served
-            .filter_map(|key| entries.get(key.as_str()))
-            .flatten()
-            .cloned()
-            .collect();
+        let mut volumes = Vec::new();
+        for entry in served.filter_map(|key| entries.get(key.as_str())).flatten() {
+            if let [_, id, name, users] = entry
+                && let Some(id) = ResourceId::parse(id)
+                && services(&line.spec.resources).any(|own| users.split(',').any(|user| user == own))
+            {
+                volumes.push((id, name.escape_debug().to_string()));
+            }
+        }
         let digest = peer.file.digest.clone();
         line.place
             .owners_storage
@@ -78,7 +102,7 @@ pub(crate) fn read(cluster: &mut Cluster, from: &NodeName, field: &str) {
 /// The last owner of the line, and storage that it had for the line and that our file lacks. That no longer counts once the
 /// owner has been given another file.
 pub(crate) fn missing<'a>(cluster: &'a Cluster, line: &'a Group) -> Option<(&'a Peer, &'a str)> {
-    if line.place.owners_storage.is_empty() || !line.spec.has_service() {
+    if line.place.owners_storage.is_empty() {
         return None;
     }
     let is_listed = |id: ResourceId| {

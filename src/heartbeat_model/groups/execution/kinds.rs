@@ -27,3 +27,15 @@ pub fn leased_address(resource: &ResourceSpec) -> Option<&str> {
     }
     resource.args.first().map(String::as_str)
 }
+
+/// The short name of a resource: its unit, agent or script. Addresses and notifications have none.
+pub(crate) fn service_name(resource: &ResourceSpec) -> Option<&str> {
+    let mut words = resource.args.iter().map(String::as_str);
+    match resource.script.as_str() {
+        _ if resource.address().is_some() => None,
+        "MailTo" | "SendArp" | "WinPopup" | "AudibleAlarm" => None,
+        "systemd" => words.next(),
+        "OCF" => words.take_while(|word| !word.contains('=')).last(),
+        script => script.rsplit('/').next(),
+    }
+}

@@ -3,6 +3,7 @@
 //! These use a separate message type, so that an older daemon cannot misread them as a request to move everything.
 
 use super::moves::{Progress, Request, refusal, restarts};
+use crate::groups::execution::kinds::service_name;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::{candidates, needs};
 use crate::groups::state::cluster::{Cluster, GroupOrder};
@@ -15,7 +16,6 @@ use ha_base::json::{Json, object};
 use ha_base::msg::Message;
 use ha_base::msg::request::field;
 use ha_base::sorted;
-use ha_conf::ResourceSpec;
 
 /// The message type. `info` is `standby` or `takeover`.
 pub const MOVE: &str = "hb_move";
@@ -118,18 +118,6 @@ pub(crate) fn find_one<'a>(cluster: &'a Cluster, word: &str) -> Result<&'a Resou
                 "wrong resources({word}): no such group (configured groups: {all})"
             ))
         }
-    }
-}
-
-/// The short name of a resource: its unit, agent or script. Addresses and notifications have none.
-pub(crate) fn service_name(resource: &ResourceSpec) -> Option<&str> {
-    let mut words = resource.args.iter().map(String::as_str);
-    match resource.script.as_str() {
-        _ if resource.address().is_some() => None,
-        "MailTo" | "SendArp" | "WinPopup" | "AudibleAlarm" => None,
-        "systemd" => words.next(),
-        "OCF" => words.take_while(|word| !word.contains('=')).last(),
-        script => script.rsplit('/').next(),
     }
 }
 

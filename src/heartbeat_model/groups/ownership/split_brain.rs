@@ -1,7 +1,8 @@
 //! The record of groups that were on several nodes at once. The nodes resolve that within milliseconds, but the data may
 //! have been damaged, so it stays in the [`crate::groups::state::marks`] until an administrator acknowledges it.
 
-use super::{by_name, maintenance};
+use super::maintenance;
+use crate::groups::execution::kinds::service_name;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
@@ -34,8 +35,7 @@ pub(crate) fn overlap(cluster: &Cluster, group: &Group, peer: &Peer, is_withdraw
     let since = since.max(ours).unwrap_or(until).min(until);
     // Under the quorum protocol, a claim in transition may never have been granted.
     let was_started = cluster.standing.is_none() || matches!(theirs?.state, ClaimState::Running | ClaimState::Blocked);
-    let matters =
-        group.resources().any(|r| by_name::service_name(r).is_some()) || (!is_withdrawn && until - since >= SAME_END);
+    let matters = group.resources().any(|r| service_name(r).is_some()) || (!is_withdrawn && until - since >= SAME_END);
     (was_started && matters && group.may_be_running()).then(|| SplitBrain {
         groups: vec![secret::hide(group.key().as_str()).into_owned()],
         nodes: vec![cluster.me.to_string(), peer.name.to_string()],

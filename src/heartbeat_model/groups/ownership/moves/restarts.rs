@@ -1,7 +1,7 @@
 //! The services that a move is going to restart, for the command that asks for it.
 
+use crate::groups::execution::kinds::service_name;
 use crate::groups::execution::sequencer::graph::Item;
-use crate::groups::ownership::by_name::service_name;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::group::Group;
 use ha_base::ids::{NodeName, ResourceName};
