@@ -192,6 +192,12 @@ active [2] proctype node() {
 		assert(!FENCED(i))
 #endif
 	}
+	/* A heartbeat says whether its sender reaches the witness, and may be out of date. That only makes a node give up its lease
+	 * for a failed stop. It is no vote, and says nothing about promises. */
+	:: d_step { state[i] == RUNS && GUARDED(i) -> lease[i] = 0; state[i] = STOPS }
+#ifdef STATEMENT_IS_VOTE
+	:: d_step { wire[THIRD(j)] > 0 -> MAX(lease[i], wire[THIRD(j)]) }
+#endif
 	:: d_step { state[i] != IDLE -> withdraw(i) }	/* a stop completes, or a claim times out */
 #if defined FEED_AT_ONCE || defined ADDRESSES
 	:: d_step { state[i] == RUNS -> dog[i] = FEED(i); assert(!WRITES(j)) }
