@@ -294,6 +294,26 @@ fn a_waiver_survives_the_last_heartbeats_of_the_node_that_gave_it() {
     }
 }
 
+/// Until the returning node has removed its leave marker, its peer may run without votes, and would not self-fence.
+#[test]
+fn the_protection_is_reported_only_when_a_takeover_is_possible() {
+    for seed in 0..20 {
+        let mut sim = settled(seed, config(2));
+        sim.fault(Fault::Stop(1));
+        wait(&mut sim, T * 2 + Duration::from_millis(seed * 11));
+        sim.fault(Fault::Start(1));
+        wait(&mut sim, Duration::from_millis(1));
+        let deadline = sim.now() + LONG;
+        while !sim.status(1).quorum.is_some_and(|quorum| quorum.in_force) {
+            assert!(sim.now() < deadline, "{}", sim.state());
+            wait(&mut sim, Duration::from_millis(1));
+        }
+        apply(&mut sim, isolate(0));
+        wait(&mut sim, LONG);
+        assert_eq!(sim.owners(0), [1], "seed {seed}{}", sim.state());
+    }
+}
+
 #[test]
 fn a_node_that_returns_only_briefly_renews_the_waiver() {
     for ms in (0..8).chain((20..600).step_by(60)) {

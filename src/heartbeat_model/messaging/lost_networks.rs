@@ -7,8 +7,10 @@ use ha_base::ids::LinkName;
 use ha_base::msg::Message;
 use ha_base::time::Instant;
 
-/// The heartbeat field of a node that has a dead link to a live peer, but still reaches the third host.
+/// The heartbeat field of a node that reaches the third host. Version 0.4.0 sends it only while it has a dead link.
 pub(super) const CONNECTED: &str = "hb_connected";
+/// A heartbeat field with `NODE/LINK` for each link on which the sender is not receiving from a live peer.
+pub(super) const MISSED: &str = "hb_missed";
 
 fn is_up(node: &Node, link: &LinkName) -> bool {
     matches!(node.links.get(link), Some(Link::Up { .. }))
@@ -28,9 +30,13 @@ impl Messaging {
             .map(|medium| &medium.link)
     }
 
+    /// The links on which this node hears no peer, or no peer hears it. A peer's link is assumed to have the same name.
     fn silent_links(&self) -> impl Iterator<Item = &LinkName> {
-        self.network_links()
-            .filter(|link| !self.live_peers().any(|peer| is_up(peer, link)))
+        self.network_links().filter(|link| {
+            let name = format!("{}/{link}", self.me);
+            let misses_us = |peer: &Node| peer.missed.split(' ').any(|missed| missed == name);
+            !self.live_peers().any(|peer| is_up(peer, link)) || self.live_peers().all(misses_us)
+        })
     }
 
     /// `None` if there is no third host.
@@ -47,15 +53,24 @@ impl Messaging {
     }
 
     pub(super) fn add_connectivity(&self, now: Instant, heartbeat: &mut Message) {
-        let has_dead_link = self
-            .live_peers()
-            .any(|peer| self.network_links().any(|link| !is_up(peer, link)));
-        if has_dead_link && self.reaches_third_host(now) == Some(true) {
+        let Some(is_connected) = self.reaches_third_host(now) else {
+            return;
+        };
+        if is_connected {
             heartbeat.set(CONNECTED, "1");
+        }
+        let mut missed = Vec::new();
+        for peer in self.live_peers() {
+            let links = self.network_links().filter(|link| !is_up(peer, link));
+            missed.extend(links.map(|link| format!("{}/{link}", peer.name)));
+        }
+        missed.dedup();
+        if !missed.is_empty() {
+            heartbeat.set(MISSED, missed.join(" "));
         }
     }
 
-    /// The interfaces on which this node hears no peer, if the fault is known to be its own.
+    /// The interfaces on which this node is in contact with no peer, if the fault is known to be its own.
     pub fn lost_networks(&self, now: Instant) -> Vec<String> {
         let mut lost = Vec::new();
         if self.live_peers().any(|peer| peer.is_connected) && self.reaches_third_host(now) == Some(false) {

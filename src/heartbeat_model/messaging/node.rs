@@ -112,6 +112,8 @@ pub struct Node {
     pub reads_fragments: bool,
     /// Its latest heartbeat has [`super::lost_networks::CONNECTED`].
     pub is_connected: bool,
+    /// Its [`super::lost_networks::MISSED`].
+    pub missed: String,
     /// The DRBD stances in its latest heartbeat.
     pub stances: String,
     pub has_sent_stances: bool,
@@ -181,6 +183,7 @@ impl Node {
             speaks_protocol: false,
             reads_fragments: false,
             is_connected: false,
+            missed: String::new(),
             stances: String::new(),
             has_sent_stances: false,
             ack_digit: digit,

@@ -395,6 +395,15 @@ impl Quorum {
         self.witness.as_ref()?.peer_wish(now)
     }
 
+    /// If the peer does not say so itself, it is assumed to reach the witness if this node does.
+    fn peer_reaches_witness(&self, now: Instant) -> bool {
+        match self.peers.first().filter(|peer| peer.is_heard(now)) {
+            Some(peer) if peer.flags.reaches_witness => true,
+            Some(peer) if peer.flags.misses_witness => false,
+            Some(_) | None => self.witness_responds(now),
+        }
+    }
+
     fn hears_any_peer(&self, now: Instant) -> bool {
         self.peers.iter().any(|peer| peer.is_heard(now))
     }
@@ -432,7 +441,7 @@ impl Quorum {
             is_self_fencing: self.self_fencing.as_ref().is_some_and(|state| now >= state.stop_at),
             stop_within_ms: self.settings().stop_within.as_millis() as u64,
             has_rival: self.peer_wish(now) == Some(Wish::VoteIfFree),
-            is_essential: voters + usize::from(self.witness_responds(now)) <= self.votes_needed(),
+            is_essential: voters + usize::from(self.peer_reaches_witness(now)) <= self.votes_needed(),
             peers: peers.collect(),
         }
     }
@@ -693,6 +702,8 @@ impl Quorum {
             is_changing: false,
             is_shutting_down: self.is_shutting_down,
             has_retired: self.leaving.is_final() && !self.holds() && !self.has_witness(),
+            reaches_witness: self.witness_responds(now),
+            misses_witness: self.has_witness() && !self.witness_responds(now),
         }
     }
 

@@ -388,6 +388,8 @@ impl Messaging {
         if is_status {
             if newest {
                 self.nodes[i].is_connected = message.get(super::lost_networks::CONNECTED).is_some();
+                let missed = message.get(super::lost_networks::MISSED).unwrap_or_default();
+                missed.clone_into(&mut self.nodes[i].missed);
                 self.take_ballot(now.mono, &name, &message);
                 self.take_stances(i, &message);
             }

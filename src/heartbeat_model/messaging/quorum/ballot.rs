@@ -24,6 +24,9 @@ pub struct Flags {
     pub is_shutting_down: bool,
     /// The sender holds nothing, and this daemon will start nothing again.
     pub has_retired: bool,
+    /// Version 0.4.0 sets neither of these. They never count as a vote.
+    pub reaches_witness: bool,
+    pub misses_witness: bool,
 }
 
 /// What the sender reports about one node.
@@ -107,6 +110,8 @@ impl Ballot {
             is_changing,
             is_shutting_down,
             has_retired,
+            reaches_witness,
+            misses_witness,
         ] = parse_flags(flags)?;
         let (stamp, round) = parse_stamp(stamp)?;
         Some(Self {
@@ -122,6 +127,8 @@ impl Ballot {
                 is_changing,
                 is_shutting_down,
                 has_retired,
+                reaches_witness,
+                misses_witness,
             },
             digest: parse_number(digest)?,
             stamp,
@@ -144,6 +151,8 @@ impl fmt::Display for Ballot {
             self.flags.is_changing,
             self.flags.is_shutting_down,
             self.flags.has_retired,
+            self.flags.reaches_witness,
+            self.flags.misses_witness,
         ]);
         let stamp = format_stamp(self.stamp, self.round);
         write!(f, "{:x} {flags:x} {:x} {stamp}", self.settings, self.digest)?;

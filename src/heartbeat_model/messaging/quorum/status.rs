@@ -26,6 +26,7 @@ impl Quorum {
     }
 
     pub fn status(&self, now: Instant) -> shown::Quorum {
+        // While this node has its leave marker, the peer may be running under its waiver, and would not self-fence.
         let unconfirmed =
             self.peer_names(|peer| peer.is_heard(now) && !peer.is_different && !peer.flags.would_self_fence);
         let witness = self.witness_status(now);
@@ -39,7 +40,10 @@ impl Quorum {
         let has_unmanaged = self.holdings.unmanaged_since > 0 && self.record.guard == Guard::Protected;
         shown::Quorum {
             enforced: true,
-            in_force: self.would_self_fence() && unconfirmed.is_empty() && self.peers.iter().all(Peer::self_fences),
+            in_force: self.would_self_fence()
+                && !self.is_marked
+                && unconfirmed.is_empty()
+                && self.peers.iter().all(Peer::self_fences),
             lease: self.record.has_lease(now),
             self_fencing: self.self_fencing.as_ref().map(|state| state.reason.clone()),
             awaits_settings: self.awaits_settings,
