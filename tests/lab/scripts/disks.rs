@@ -207,6 +207,13 @@ fn nothing_is_mounted_that_could_be_damaged_by_it() {
     c.shell(NODE, &format!("blockdev --setrw {}", disk.device))
         .good("blockdev");
     script.walk("ext4 again", || is_mounted(&c, &place));
+    script.good("start");
+    c.shell(NODE, &format!("mount --bind {place} {elsewhere}"))
+        .good("mount");
+    script.refuses("stop", &format!("is also mounted at {elsewhere}"));
+    assert!(script.runs(), "the service could not be started here again");
+    c.shell(NODE, &format!("umount {elsewhere}")).good("umount");
+    script.good("stop");
 }
 
 #[test]
