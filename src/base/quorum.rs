@@ -7,6 +7,9 @@
 
 use crate::json_structs;
 
+/// The time for a stop that no administrator has asked for, if a reset could end it. The clients are already waiting.
+pub const UNPLANNED_STOP: crate::time::Duration = crate::time::Duration::from_secs(50);
+
 json_structs! {
     /// The state of this node's resource manager.
     pub struct Holdings {
@@ -46,7 +49,7 @@ json_structs! {
         pub stop_within_ms: u64,
         /// The peer is asking the witness for a vote, and would take over if this node held nothing.
         pub has_rival: bool,
-        /// The voters that this node can reach would have no majority without it.
+        /// The other voters would have no majority without this node.
         pub is_essential: bool,
         pub peers: Vec<PeerStanding>,
     }

@@ -29,9 +29,10 @@ class Faults:
         time.sleep(self.random.uniform(0, 3))
         self.cluster.report(f"{name}; the owner is node{self.owner}")
         sessions = {guest: self.cluster.watch(guest, r"ack (\w+-\d+)-\d+;") for guest in (self.owner, CLIENT)}
-        KINDS[name](self)
+        fault = (KINDS | FAILED_STOPS)[name]
+        fault(self)
         self.cluster.await_recovery()
-        if KINDS[name] in HARMLESS:
+        if fault in HARMLESS:
             for guest, seen in sessions.items():
                 expect(len(set(seen())) == 1, f"the client on guest {guest} has lost its connection")
         self.cluster.report(f"  recovered, with all {self.cluster.check_rows()} acknowledged rows")
@@ -110,6 +111,28 @@ class Faults:
         # The daemon surveys DRBD a moment after the kernel has finished synchronizing.
         wait_for("the move", lambda: self.guests.run(self.owner, "hb_standby").returncode == 0)
         self.expect_service_on(self.standby)
+
+    def move_with_a_bind_mount(self) -> None:
+        boot_id = "cat /proc/sys/kernel/random/boot_id"
+        before = self.guests.check(self.owner, boot_id)
+        self.guests.check(self.owner, f"mount --bind {self.cluster.server.directory} /mnt")
+        result = self.guests.run(self.owner, "hb_standby 2>&1")
+        expect(result.returncode == 1 and "mounted at /mnt" in result.stdout, result.stdout)
+        self.expect_service_on(self.owner)
+        expect(self.guests.check(self.owner, boot_id) == before, "the owner was reset")
+        self.guests.check(self.owner, "umount /mnt")
+        self.planned_move()
+
+    def move_with_a_long_checkpoint(self) -> None:
+        boot_id = "cat /proc/sys/kernel/random/boot_id"
+        before = self.guests.check(self.owner, boot_id)
+        resume = "systemd-run --on-active=150 --timer-property=AccuracySec=1 /bin/kill -CONT $pid"
+        self.guests.check(self.owner, f"pid=$(pgrep -f 'postgres.*[c]heckpointer') && kill -STOP $pid && {resume}")
+        start = time.monotonic()
+        result = self.guests.run(self.owner, "hb_standby --timeout 280 2>&1", 300)
+        expect(result.returncode == 0 and time.monotonic() - start > 140, result.stdout)
+        self.expect_service_on(self.standby)
+        expect(self.guests.check(self.owner, boot_id) == before, "the owner was reset")
 
     def reboot(self, node: int) -> None:
         """The other node's writes must not have to wait for DRBD's timeout."""
@@ -208,6 +231,10 @@ KINDS: dict[str, Callable[[Faults], None]] = {
         Faults.target_dies_during_resynchronization,
         Faults.source_is_isolated_during_resynchronization,
     )
+}
+# These are for PostgreSQL, and are not part of the random schedules.
+FAILED_STOPS: dict[str, Callable[[Faults], None]] = {
+    fault.__name__: fault for fault in (Faults.move_with_a_bind_mount, Faults.move_with_a_long_checkpoint)
 }
 # The service must keep running.
 HARMLESS = (

@@ -23,6 +23,7 @@ mod edits;
 mod errors;
 mod errors_in_files;
 mod examples;
+mod failed_stops;
 mod faults;
 mod fence_devices;
 mod fencing;

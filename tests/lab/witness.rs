@@ -304,7 +304,7 @@ fn an_owner_whose_stop_fails_is_reset(mode: Mode) {
     };
     break_stop(&c, "a", "exit 1");
     let _move = match mode {
-        Mode::Haresources => c.spawn("a", &["hb_standby"]),
+        Mode::Haresources => c.spawn("a", &["hb_msg", "hb_repair", "group=db", "restarts=0"]),
         Mode::Crm => c.spawn("b", &["crm", "node", "standby", "a"]),
     };
     c.wait("a is reset", || was_reset(&c, "a"));

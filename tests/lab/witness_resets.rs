@@ -10,7 +10,6 @@ use ha::base::status::ProblemKind;
 in_both_modes!(
     a_new_service_that_is_not_installed_resets_no_node,
     a_running_service_whose_program_is_missing_is_not_taken_for_stopped,
-    a_new_service_whose_script_is_broken_resets_only_the_first_node,
     the_last_node_is_not_reset_for_a_failed_stop,
     a_node_whose_vote_is_needed_is_not_reset_for_a_failed_stop,
     a_node_is_reset_for_a_service_only_once_until_that_is_cleared,
@@ -49,7 +48,7 @@ fn wait_stuck(c: &Cluster, node: &str, service: &str) {
 /// Makes the cluster stop `db` on its node, and start it on the other if that is possible.
 fn move_away(c: &Cluster, mode: Mode, node: &str) {
     let command = match mode {
-        Mode::Haresources => "hb_standby all".to_owned(),
+        Mode::Haresources => "hb_msg hb_repair group=db restarts=0".to_owned(),
         Mode::Crm => format!("crm resource clear db; crm resource ban db {node}"),
     };
     c.shell(node, &format!("({command}) >/dev/null 2>&1 &"));
@@ -99,7 +98,27 @@ fn a_running_service_whose_program_is_missing_is_not_taken_for_stopped(mode: Mod
     assert_turns(&c, &["a", "b"]);
 }
 
-fn a_new_service_whose_script_is_broken_resets_only_the_first_node(mode: Mode) {
+#[test]
+fn a_new_line_whose_script_is_broken_resets_no_node_and_can_be_removed() {
+    let Some(c) = started("broken", Mode::Haresources, &NODES) else {
+        return;
+    };
+    add_service(&c, Mode::Haresources, "if");
+    wait_stuck(&c, "a", "app");
+    stays("a is not reset", LONG, || !was_reset(&c, "a"));
+    for node in NODES {
+        c.lab.write(node, "ha.d/haresources", "a db\n").expect("written");
+        c.reload(node);
+    }
+    c.wait("app is gone", || status(&c, "a").groups.len() == 1);
+    assert_turns(&c, &["a"]);
+    c.shell("a", "hb_standby").good("hb_standby");
+    assert_turns(&c, &["a", "b"]);
+}
+
+#[test]
+fn a_new_service_whose_script_is_broken_resets_only_the_first_node_of_the_crm() {
+    let mode = Mode::Crm;
     let Some(c) = started("broken", mode, &NODES) else {
         return;
     };
@@ -149,7 +168,7 @@ fn a_script_that_lacks_only_its_helpers_is_not_taken_for_one_that_is_not_install
     };
     let script = "case $1 in start) log_end_msg 0;; stop) killproc app;; status) status_of_proc app;; esac";
     add_service(&c, Mode::Haresources, script);
-    c.wait("a is reset", || was_reset(&c, "a"));
+    wait_stuck(&c, "a", "app");
 }
 
 #[test]
@@ -180,7 +199,7 @@ fn a_blocked_group_that_has_been_repaired_causes_no_reset() {
     wait_stuck(&c, "a", "db");
     c.shell("a", "touch /run/repaired").good("repair");
     c.start("b");
-    c.wait_log("a", "group db: released");
+    c.wait_log("a", "db has stopped");
     assert!(!c.log("a").contains("self-fencing"), "{}", c.lab.logs());
 }
 

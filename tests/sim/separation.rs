@@ -3,7 +3,6 @@
 use crate::dependencies::{
     KNOWN_STORAGE, TWO_LINES, config, expect_together, move_away, move_by_name, set_unstartable, with_files,
 };
-use crate::judge::tolerate;
 use crate::model::plan::GroupLine;
 use crate::model::{Config, Fault, Sim};
 use crate::retries::expect;
@@ -196,7 +195,7 @@ fn after_a_split_brain_a_preferred_node_with_half_of_the_storage_yields() {
 }
 
 #[test]
-fn after_a_split_brain_a_node_that_cannot_stop_a_line_keeps_the_whole_family() {
+fn after_a_split_brain_a_node_that_cannot_stop_a_line_keeps_the_whole_family_unless_it_has_unmounted() {
     let names = ["10.0.0.1", "drbddisk", "Filesystem", "db", "10.0.0.2"];
     let lines: [GroupLine; 5] = [
         (0, &["10.0.0.1"]),
@@ -219,9 +218,11 @@ fn after_a_split_brain_a_node_that_cannot_stop_a_line_keeps_the_whole_family() {
             heal(&mut sim);
             run(&mut sim, 120_000);
             for name in names {
-                let is_only_there = sim.has_copy(1, name) && !sim.has_copy(0, name);
-                let problem = format!("{stuck} is stuck on n2, but {name} is not there alone");
-                assert!(is_only_there, "{}", sim.report(&problem));
+                let is_on_n1 = stuck == "drbddisk";
+                let expected = [is_on_n1, !is_on_n1 || name == stuck];
+                let problem = format!("{stuck} is stuck on n2, and {name} is in the wrong place");
+                let copies = [0, 1].map(|node| sim.has_copy(node, name));
+                assert_eq!(copies, expected, "{}", sim.report(&problem));
             }
             sim.set_unstoppable(1, None);
             sim.fault(Fault::Standby(1, Set::ALL));
@@ -234,32 +235,31 @@ fn after_a_split_brain_a_node_that_cannot_stop_a_line_keeps_the_whole_family() {
 }
 
 #[test]
-fn the_lines_after_a_blocked_one_start_again_only_if_its_storage_is_known_to_be_up() {
+fn an_undone_move_starts_the_storage_and_the_later_lines_again() {
     let plain: [GroupLine; 3] = [(0, &["drbddisk", "Filesystem"]), (0, &["db"]), (0, &["10.0.0.1"])];
     let with_service: [GroupLine; 2] = [(0, &["drbddisk", "Filesystem", "web"]), (0, &["db"])];
     #[rustfmt::skip]
-    let table: [(&[GroupLine], _, _, &[usize]); 5] = [
-        // lines        stuck         has status  nodes with db
-        (&plain,        "drbddisk",   true,       &[]),
-        (&plain,        "Filesystem", true,       &[0]),
-        (&plain,        "Filesystem", false,      &[]),
-        (&with_service, "drbddisk",   true,       &[]),
-        (&with_service, "web",        true,       &[0]),
+    let table: [(&[GroupLine], _, _); 5] = [
+        // lines        stuck         has status
+        (&plain,        "drbddisk",   true),
+        (&plain,        "Filesystem", true),
+        (&plain,        "Filesystem", false),
+        (&with_service, "drbddisk",   true),
+        (&with_service, "web",        true),
     ];
-    for (lines, stuck, has_status, expected) in table {
+    for (lines, stuck, has_status) in table {
         let config = Config {
             strict: false,
             ..config(lines)
         };
         let mut sim = settled(1, config);
-        tolerate(&mut sim, "failed-stop-is-not-retried");
         sim.set_unstoppable(0, Some(stuck));
         sim.fault(Fault::Standby(0, Set::ALL));
         run(&mut sim, 3000);
         if !has_status {
             sim.fault(Fault::StatusFails(0));
         }
-        expect(&mut sim, 300, "db", expected);
+        expect(&mut sim, 300, "db", &[0]);
         sim.fault(Fault::StatusRecovers(0));
         sim.set_unstoppable(0, None);
         sim.fault(Fault::Standby(0, Set::ALL));
@@ -280,7 +280,7 @@ fn an_address_after_blocked_storage_does_not_prevent_a_move_to_heartbeat_3() {
     expect(&mut sim, 60, "db", &[0]);
     sim.set_unstoppable(0, Some("LVM"));
     sim.fault(Fault::Standby(0, Set::ALL));
-    expect(&mut sim, 60, "db", &[]);
+    expect(&mut sim, 60, "db", &[0]);
     sim.set_unstoppable(0, None);
     let message = Message::new("ask_resources")
         .with(fields::INFO, "me")

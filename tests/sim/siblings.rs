@@ -187,12 +187,11 @@ fn a_line_that_is_down_is_tried_as_soon_as_the_earlier_lines_have_moved() {
 
 #[test]
 fn a_line_that_cannot_be_stopped_keeps_the_earlier_lines_until_it_has_stopped() {
-    // The move is undone, but the shutdown continues.
-    for (fault, db) in [(Fault::Standby(0, Set::ALL), &[0][..]), (Fault::Stop(0), &[])] {
+    for fault in [Fault::Standby(0, Set::ALL), Fault::Stop(0)] {
         let mut sim = settled(1, unchained(2, "off"));
         sim.refuse_to_stop("web");
         sim.fault(fault);
-        expect(&mut sim, 60, "db", db);
+        expect(&mut sim, 60, "db", &[0]);
         expect(&mut sim, 0, "disk", &[0]);
         assert_eq!(sim.running_on("web"), [0]);
         sim.refuse_to_stop("nothing");

@@ -230,7 +230,7 @@ fn replace(sim: &mut Sim, node: usize, victim: Victim) {
 }
 
 #[test]
-fn a_replacement_knows_which_groups_have_failed_and_which_cannot_be_stopped() {
+fn a_replacement_knows_which_groups_have_failed_and_undoes_a_failed_stop() {
     for victim in [Victim::Master, Victim::Core] {
         let mut sim = settled(&pair(&["n1 db web\n"]));
         fail_starts(&mut sim, 1000);
@@ -246,9 +246,9 @@ fn a_replacement_knows_which_groups_have_failed_and_which_cannot_be_stopped() {
 
         sim.refuse_to_stop("db");
         sim.fault(Fault::Takeover(1, Set::ALL));
-        run(&mut sim, 25_000);
+        run(&mut sim, 5000);
         replace(&mut sim, 0, victim);
-        assert_eq!(sim.status(0).groups[0].here, GroupState::Blocked, "{victim:?}");
+        assert_running(&sim, 0);
     }
 }
 

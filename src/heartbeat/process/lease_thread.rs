@@ -84,6 +84,7 @@ fn answer(link: &mut End, leases: &mut Leases) -> bool {
         }
         Task::Run { .. }
         | Task::Abort { .. }
+        | Task::Reset
         | Task::Fence { .. }
         | Task::Survey { .. }
         | Task::Remember { .. }

@@ -60,6 +60,7 @@ fn for_master(said: &ToMaster) -> Waits {
             | Task::LoadEdit { .. }
             | Task::Run { .. }
             | Task::Abort { .. }
+            | Task::Reset
             | Task::Fence { .. }
             | Task::Survey { .. } => Waits::Each,
         },

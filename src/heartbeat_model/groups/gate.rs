@@ -32,6 +32,8 @@ pub(super) enum Intent {
     Restore,
     /// The next start script of a group that this node claims. Every start script needs this, whatever its cause.
     Script,
+    /// A stop has failed, and what was stopped before it is started again.
+    Undo,
 }
 
 type Rule = fn(&Groups, &Group) -> Option<Obstacle>;
@@ -40,30 +42,31 @@ const X: bool = true;
 const O: bool = false;
 
 #[rustfmt::skip]
-const RULES: [(Rule, [bool; 6]); 22] = [
-    //                Orphan  Handover  Manual  Extend  Restore  Script
-    (other_owner,     [X,     X,        X,      O,      O,       O]),
-    (not_serving,     [X,     X,        X,      X,      X,       O]),
-    (in_standby,      [X,     X,        X,      O,      O,       O]),
-    (paused,          [X,     O,        O,      X,      O,       O]),
-    (withdrawn,       [X,     X,        X,      X,      X,       X]),
-    (isolated,        [X,     O,        O,      X,      O,       O]),
-    (unreported_peer, [X,     X,        X,      X,      X,       O]),
-    (missed_message,  [X,     X,        X,      X,      O,       O]),
-    (other_marks,     [X,     O,        X,      O,      O,       O]),
-    (unfenced_peer,   [X,     X,        X,      X,      O,       O]),
-    (contested,       [O,     O,        O,      X,      X,       X]),
-    (no_grant,        [O,     O,        O,      O,      O,       X]),
-    (missing_line,    [X,     X,        X,      O,      O,       O]),
-    (line_on_its_way, [O,     X,        O,      O,      O,       O]),
-    (other_files,     [X,     X,        X,      X,      O,       O]),
-    (older_disk,      [X,     X,        X,      O,      O,       O]),
-    (failed_here,     [O,     X,        O,      O,      O,       O]),
-    (in_transit,      [X,     O,        O,      O,      O,       O]),
-    (other_candidate, [X,     O,        O,      O,      O,       O]),
-    (retry_pause,     [X,     O,        O,      O,      O,       O]),
-    (siblings_away,   [X,     O,        O,      O,      O,       O]),
-    (address_probe,   [X,     O,        O,      O,      O,       O]),
+const RULES: [(Rule, [bool; 7]); 23] = [
+    //                Orphan  Handover  Manual  Extend  Restore  Script  Undo
+    (other_owner,     [X,     X,        X,      O,      O,       O,      X]),
+    (not_serving,     [X,     X,        X,      X,      X,       O,      O]),
+    (in_standby,      [X,     X,        X,      O,      O,       O,      O]),
+    (paused,          [X,     O,        O,      X,      O,       O,      O]),
+    (withdrawn,       [X,     X,        X,      X,      X,       X,      X]),
+    (isolated,        [X,     O,        O,      X,      O,       O,      X]),
+    (unreported_peer, [X,     X,        X,      X,      X,       O,      X]),
+    (missed_message,  [X,     X,        X,      X,      O,       O,      X]),
+    (other_marks,     [X,     O,        X,      O,      O,       O,      O]),
+    (unfenced_peer,   [X,     X,        X,      X,      O,       O,      O]),
+    (no_lease,        [O,     O,        O,      O,      O,       O,      X]),
+    (contested,       [O,     O,        O,      X,      X,       X,      O]),
+    (no_grant,        [O,     O,        O,      O,      O,       X,      O]),
+    (missing_line,    [X,     X,        X,      O,      O,       O,      O]),
+    (line_on_its_way, [O,     X,        O,      O,      O,       O,      O]),
+    (other_files,     [X,     X,        X,      X,      O,       O,      O]),
+    (older_disk,      [X,     X,        X,      O,      O,       O,      O]),
+    (failed_here,     [O,     X,        O,      O,      O,       O,      O]),
+    (in_transit,      [X,     O,        O,      O,      O,       O,      O]),
+    (other_candidate, [X,     O,        O,      O,      O,       O,      O]),
+    (retry_pause,     [X,     O,        O,      O,      O,       O,      O]),
+    (siblings_away,   [X,     O,        O,      O,      O,       O,      O]),
+    (address_probe,   [X,     O,        O,      O,      O,       O,      O]),
 ];
 
 pub(super) fn permit(groups: &Groups, group: &Group, intent: Intent) -> Result<Permit, Obstacle> {
@@ -186,6 +189,12 @@ fn await_report(groups: &Groups, is_awaited: impl Fn(&Peer) -> bool) -> Option<O
 
 fn unfenced_peer(groups: &Groups, _: &Group) -> Option<Obstacle> {
     groups.fencing.obstacle(&groups.cluster)
+}
+
+/// No other node can have fenced this one while it has its lease, so that is enough for a group that it still claims.
+fn no_lease(groups: &Groups, _: &Group) -> Option<Obstacle> {
+    let standing = groups.cluster.standing.as_ref()?;
+    (!standing.has_lease || standing.is_self_fencing).then_some(Obstacle::Quorum)
 }
 
 fn contested(_: &Groups, group: &Group) -> Option<Obstacle> {

@@ -281,6 +281,7 @@ impl Groups {
                 self.say(say);
             }
         }
+        self.resolve_failed_stops();
         if orphans::note_servers(&mut self.cluster) {
             self.strays.poll_soon(&self.cluster);
         }

@@ -4,6 +4,7 @@ use super::exchange::holdings;
 use super::execution::kinds::service_name;
 use super::gate::{self, Intent};
 use super::manager::Groups;
+use super::ownership::failed_stops;
 use super::ownership::{maintenance, reload, repair, split_brain};
 use super::selection::replication::{self, lag};
 use super::selection::siblings;
@@ -54,6 +55,7 @@ pub fn notices(groups: &Groups, now: Instant) -> Vec<Notice> {
     notices.extend(groups.strays.notices(&groups.cluster, now));
     notices.extend(reload::unapplied_lines(&groups.cluster, &groups.files));
     notices.extend(siblings::notices(&groups.cluster));
+    notices.extend(failed_stops::notices(&groups.cluster, now));
     notices.extend(groups.quorum.resets.notices(&groups.cluster));
     notices.extend(super::protection::resets::slow_releases(&groups.cluster));
     notices.extend(idle_marks(&groups.cluster));
@@ -168,7 +170,8 @@ fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
         trouble: trouble_here.or(trouble_there),
         changing: group.is_busy() && group.change().is_pending(),
         change_failure: group.change_failure.as_ref().map(|(_, why)| why.clone()),
-        obstacle: obstacle(groups, group).map(|obstacle| obstacle.to_string()),
+        obstacle: failed_stops::outlook(cluster, &groups.quorum.resets, &groups.fencing, group, now.mono)
+            .or_else(|| Some(obstacle(groups, group)?.to_string())),
     }
 }
 

@@ -5,10 +5,10 @@ use super::execution::scripts::was_kept_from_running;
 use super::execution::sequencer::{self, Action, Decisions, Line, Step};
 use super::gate::{self, Intent};
 use super::manager::Groups;
+use super::ownership::failed_stops;
 use super::ownership::failover;
 use super::selection::needs;
 use super::selection::replication::survey::Deferred;
-use super::state::cluster::Phase;
 use super::state::group::{Circumstances, Group};
 use super::state::obstacle::{Obstacle, Probe};
 use ha_base::ids::{JobId, ResourceName};
@@ -59,7 +59,8 @@ impl Groups {
         let with_strays: Vec<&ResourceName> = self.strays.stopping(cluster).map(Group::key).collect();
         let describe = |group| Line {
             is_expected: self.is_expected(group),
-            may_start: group.is_busy() && gate::permit(self, group, Intent::Script).is_ok(),
+            may_stay: failed_stops::may_stay(cluster, group),
+            may_start: group.has_work() && gate::permit(self, group, Intent::Script).is_ok(),
             awaits_retry: group.takes_turns() && needs::delays_shared_service(cluster, group),
             is_given_up: !group.takes_turns() || needs::is_given_up(cluster, group),
             has_stray: group.takes_turns() && with_strays.contains(&group.key()),
@@ -138,7 +139,6 @@ impl Groups {
             || matches!(outcome.exit, Exit::CannotRun(_))
             || was_kept_from_running(outcome);
         let circumstances = Circumstances {
-            is_patient: self.cluster.phase == Phase::Stopping,
             is_alone: waits || (has_failed && failover::is_alone(&self.cluster, &self.fencing, group)),
             is_needed: has_failed && needs::is_needed(&self.cluster, i),
         };

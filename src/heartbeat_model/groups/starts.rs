@@ -3,6 +3,7 @@
 
 use super::gate::{self, Intent};
 use super::manager::Groups;
+use super::ownership::failed_stops;
 use super::ownership::moves::Moves;
 use super::ownership::orphans::{LEFT_RUNNING, why_orphan};
 use super::ownership::{ended, failover, maintenance, reload, repair, reunion};
@@ -173,6 +174,13 @@ impl Groups {
         }
     }
 
+    pub(super) fn resolve_failed_stops(&mut self) {
+        let blocked = self.cluster.groups.iter().filter(|group| group.is_blocked());
+        let permitted = blocked.filter(|group| gate::permit(self, group, Intent::Undo).is_ok());
+        let permitted: Vec<_> = permitted.map(|group| group.key().clone()).collect();
+        failed_stops::resolve(&mut self.cluster, &mut self.quorum.resets, &self.fencing, &permitted);
+    }
+
     /// `waits` means that the interface of an address is missing, and is being waited for.
     pub(super) fn goal_reached(&mut self, i: usize, done: Done, waits: bool) {
         if !self.cluster.groups.iter().any(Group::is_busy) {
@@ -213,8 +221,7 @@ impl Groups {
             }
             Done::Changed => self.files.unsettle(),
             Done::Limping { .. } => failover::seek_target(&mut self.cluster, i),
-            Done::Blocked { .. } => siblings::stay_with(&mut self.cluster, i),
-            Done::Restarted => {}
+            Done::Blocked { .. } | Done::Restarted => {}
         }
         if self.cluster.groups[i].removed && self.cluster.groups[i].is_stopped() {
             self.cluster.forget_removed_group(i);

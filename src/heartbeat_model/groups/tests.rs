@@ -153,7 +153,7 @@ fn a_set_is_offered_once_however_many_of_its_groups_ask_for_it() {
 
 /// The other groups would be stopped in vain, and 3.0.6 would wait for the end of the move for an hour.
 #[test]
-fn a_set_with_a_blocked_group_moves_only_on_a_command() {
+fn a_set_whose_stop_has_just_failed_moves_only_on_a_command() {
     let mut bed = Bed::home("off");
     let (cf, lines) = files("off", "a web\na db\nb mail\n");
     bed.groups.reload(bed.now, &cf, lines);
@@ -162,8 +162,8 @@ fn a_set_with_a_blocked_group_moves_only_on_a_command() {
     let cluster = &mut bed.groups.cluster;
     cluster.groups[1].release(&mut cluster.scripts, "test");
     cluster.touch();
-    bed.wait(Duration::from_secs(120));
-    assert_eq!(fixtures::word(&bed.groups.cluster.groups[1]), "blocked");
+    bed.wait(Duration::from_secs(15));
+    assert!(bed.groups.cluster.groups[1].undone.is_some());
     let wanted = Message::new("hb_takeover").with(fields::RSC_HOLD, "foreign");
     assert_eq!(bed.hear(wanted), NOTHING);
     assert_eq!(bed.command("ask_resources", "local"), ["> ask_resources local me"]);

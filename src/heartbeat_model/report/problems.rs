@@ -179,22 +179,17 @@ fn owned(status: &Status, group: &Group, owner: &str, found: &mut Found) {
     let why = because(group.trouble.as_ref().and_then(|t| t.why.as_deref()));
     let waits = because(group.obstacle.as_deref());
     let since = group.trouble.as_ref().map(|t| status.ago(t.time)).or(group.unserved_ms);
+    let remedy = group.obstacle.as_ref().map(|obstacle| format!("; {obstacle}"));
+    let remedy = remedy.unwrap_or_default();
     match state {
         GroupState::Blocked => found.bad(
             Kind::ServiceBlocked,
-            format!("resource {key} is stuck on {owner}{why}"),
+            format!("resource {key} is stuck on {owner}{why}{remedy}"),
             since,
         ),
         _ if group.trouble.is_some() => {
-            let remedy = group.obstacle.as_ref().map(|obstacle| format!("; {obstacle}"));
-            found.bad(
-                Kind::ServiceFailing,
-                format!(
-                    "resource {key} is NOT WORKING on {owner}{why}{}",
-                    remedy.unwrap_or_default()
-                ),
-                since,
-            );
+            let text = format!("resource {key} is NOT WORKING on {owner}{why}{remedy}");
+            found.bad(Kind::ServiceFailing, text, since);
         }
         GroupState::Running => {}
         // Clients cannot tell a slow start or stop from an outage.

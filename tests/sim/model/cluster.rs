@@ -599,6 +599,7 @@ impl Sim {
         match task {
             Task::Run { job, command } => return self.tell_master(node, FromCore::Run(job, command)),
             Task::Abort { job } => self.abort_script(node, job),
+            Task::Reset => self.reset_for_fencing(node),
             Task::Fence { job, command } => self.fence(node, job, &command),
             Task::Survey { job, to_bring_up, .. } => self.survey(node, job, !to_bring_up.is_empty()),
             Task::Remember { groups } => return self.tell_master(node, FromCore::Remember(groups)),

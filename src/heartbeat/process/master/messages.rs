@@ -1,5 +1,6 @@
 //! Handles the messages and the deaths of the master's children.
 
+use super::quorum::QuorumFiles;
 use super::resets::{self, Note};
 use super::{Master, drbd, marks_file, media};
 use crate::check;
@@ -134,6 +135,7 @@ impl Master {
                 self.orders.abort(job);
                 self.fences.abort(ha_sys::now(), job);
             }
+            Task::Reset => QuorumFiles::reset_for_fencing(&self.cf),
             Task::Fence { job, command } => self.fences.order(ha_sys::now(), &self.cf.fencing, job, command),
             Task::Survey {
                 job,

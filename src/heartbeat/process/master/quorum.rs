@@ -150,6 +150,14 @@ impl QuorumFiles {
         }
     }
 
+    /// With a fencing device, the core can have any node reset anyway. If the reset fails, the device still ends this node.
+    pub fn reset_for_fencing(cf: &HaCf) {
+        if cf.has_fencing {
+            log::error!("CRIT: Resource STOP failure. Reboot required!");
+            Self::reset();
+        }
+    }
+
     fn reset() -> ! {
         log_pipe::settle(Duration::from_millis(100));
         let error = reboot::now();

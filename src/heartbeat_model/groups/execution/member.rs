@@ -116,6 +116,8 @@ pub struct Member {
     pub is_added: bool,
     /// It may be running although this node has not started it, and no `status` has shown whether it is.
     pub needs_probe: bool,
+    /// Its stop has failed, and its line has not been started or stopped since.
+    pub is_stuck: bool,
     /// When a script last found it running.
     pub seen_at: Instant,
 }
@@ -131,6 +133,7 @@ impl Member {
             fault: None,
             is_added: true,
             needs_probe: false,
+            is_stuck: false,
             seen_at: Instant::default(),
         }
     }
@@ -282,6 +285,7 @@ impl Member {
             }
             Finding::Stopped => {
                 self.actual = Actual::Down;
+                self.is_stuck = false;
                 // Otherwise a failure to add it would become a failure of its restart.
                 if self.is_added {
                     self.task = cause.map(Task::Start);

@@ -219,6 +219,30 @@ impl Members {
         }
     }
 
+    /// Cancels all tasks because the stop of one resource has failed. Nothing may be started on that resource.
+    pub fn block(&mut self, stuck: usize) {
+        for member in &mut self.all {
+            member.task = None;
+            member.script = None;
+            member.needs_probe = false;
+        }
+        self.all[stuck].fault = Some(Fault::LeftDown);
+        self.all[stuck].is_stuck = true;
+    }
+
+    pub fn forget_failed_stops(&mut self) {
+        self.all.iter_mut().for_each(|member| member.is_stuck = false);
+    }
+
+    /// Plans a `start` of the addresses, which adds or announces them.
+    pub fn restore_addresses(&mut self) {
+        for member in self.managed().filter(|member| is_address_script(&member.spec)) {
+            if member.fault.is_none() && member.task.is_none() {
+                member.task = Some(Task::Start(Cause::Reclaim));
+            }
+        }
+    }
+
     /// Plans the stop of the selected positions in [`Self::resources`] for a reload. The `listed` ones are started again.
     pub fn shrink(&mut self, listed: &[ResourceSpec], is_selected: impl Fn(usize) -> bool) {
         for (_, member) in self.managed().enumerate().filter(|(at, _)| is_selected(*at)) {

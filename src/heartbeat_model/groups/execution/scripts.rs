@@ -36,9 +36,15 @@ impl ScriptQueue {
     }
 
     pub fn order(&mut self, resource: &ResourceSpec, verb: Verb) -> JobId {
+        self.order_within(resource, verb, None)
+    }
+
+    /// `stop_limit` shortens the timeout of a stop.
+    pub fn order_within(&mut self, resource: &ResourceSpec, verb: Verb, stop_limit: Option<Duration>) -> JobId {
         let limit = match verb {
             Verb::Status => STATUS_LIMIT.min(self.limit),
-            Verb::Start | Verb::Stop => self.limit,
+            Verb::Start => self.limit,
+            Verb::Stop => stop_limit.map_or(self.limit, |limit| limit.min(self.limit)),
         };
         let job = self.new_job();
         let resource = resource.clone();

@@ -6,7 +6,13 @@ use ha_scripts::job::Verb;
 #[derive(Debug, Default)]
 pub struct StopTimes {
     /// When the running stop script was ordered.
-    pub running_since: Option<Instant>,
+    running_since: Option<Instant>,
+    /// When the first attempt to stop the current resource was ordered.
+    pub stopping_since: Instant,
+    /// A stop has timed out since the last release, or the last command.
+    pub has_hung: bool,
+    /// The timeout of the next stop, if that does not get all of `resource_timeout`.
+    pub limit: Option<Duration>,
     /// The time in stop scripts since the group last reached a goal.
     spent: Duration,
     /// Self-fencing has begun the current release, even if it has been cancelled since.

@@ -4,6 +4,7 @@ use super::scripts::{how, was_kept_from_running};
 use crc::{CRC_32_ISO_HDLC, Crc};
 use ha_base::ids::ResourceName;
 use ha_base::problem::{EVENT, IN_STATE};
+use ha_base::time::Duration;
 use ha_scripts::job::{Exit, Outcome, Verb};
 use ha_scripts::status::{
     is_starved, may_be_running, says_down, says_not_installed, says_nothing, says_running, says_stopped,
@@ -11,6 +12,8 @@ use ha_scripts::status::{
 
 /// The maximum number of stop attempts, like `HA_STOPRETRYMAX` in heartbeat 3.0.6.
 const MAX_STOPS: u32 = 10;
+/// No further attempts are made for known storage after this time. Its services are down, and its script has waited already.
+const BUSY_STORAGE: Duration = Duration::from_secs(20);
 /// What dash and bash print after the name of a program that they cannot run.
 const SHELL_ERRORS: [&str; 4] = [
     ": command not found",
@@ -26,7 +29,8 @@ pub enum Verdict {
     Verify,
     /// [`Stopping::verb`] is run after a pause.
     Retry(String),
-    /// The resource cannot be stopped. `is_running` is false if `status` does not say whether it is.
+    /// The stop has failed: its attempts are used up, or it has hung. `is_running` is false if `status` does not say whether
+    /// the resource is.
     Stuck {
         why: String,
         is_running: bool,
@@ -71,8 +75,9 @@ pub struct Stop<'a> {
     /// The quorum protocol is enforced, so a missing script is no proof that a resource that has run is down.
     pub must_confirm: bool,
     pub has_reliable_status: bool,
-    /// The number of attempts is unlimited.
-    pub is_patient: bool,
+    pub is_storage: bool,
+    /// The timeout of one attempt, which also limits their sum.
+    pub limit: Duration,
 }
 
 #[derive(Debug, Default)]
@@ -81,6 +86,10 @@ pub struct Stopping {
     is_verifying: bool,
     /// The last stop has timed out or could not be run.
     is_hopeless: bool,
+    /// The time that the failed attempts have taken.
+    spent: Duration,
+    /// How the last of them ended.
+    how: String,
 }
 
 impl Stopping {
@@ -89,9 +98,14 @@ impl Stopping {
         if self.is_verifying { Verb::Status } else { Verb::Stop }
     }
 
-    /// Whether the resource is unlikely to stop soon.
-    pub fn is_failing(&self) -> bool {
-        self.is_hopeless || self.failures >= MAX_STOPS
+    /// Whether the last stop has timed out or could not be run.
+    pub fn is_hopeless(&self) -> bool {
+        self.is_hopeless
+    }
+
+    fn is_used_up(&self, stop: &Stop) -> bool {
+        let is_busy_storage = stop.is_storage && self.failures > 1 && self.spent >= BUSY_STORAGE;
+        self.failures >= MAX_STOPS || self.is_hopeless || self.spent >= stop.limit || is_busy_storage
     }
 
     pub fn script_ended(&mut self, stop: &Stop, outcome: &Outcome) -> Verdict {
@@ -110,7 +124,11 @@ impl Stopping {
             Exit::Code(0) if !is_starved(&outcome.output) => return Verdict::Stopped,
             // The script reported success, although its commands could not be run.
             Exit::Code(0) => self.failures += u32::from(self.failures > 0),
-            _ if is_unconfirmed || was_kept_from_running(outcome) => return self.hindered(stop, outcome),
+            _ if was_kept_from_running(outcome) => return self.hindered(stop, outcome),
+            _ if is_unconfirmed => {
+                let why = format!("stop of {resource} {}", how(outcome));
+                return Verdict::Stuck { why, is_running: false };
+            }
             _ if Complaint::of(outcome).map(Past::NotInstalled) == Some(stop.past) => {
                 log::info!("group {group}: {resource} is not installed, so there is nothing to stop");
                 return Verdict::Stopped;
@@ -123,9 +141,16 @@ impl Stopping {
                 return Verdict::Stopped;
             }
             Exit::Code(_) | Exit::Signal(_) | Exit::TimedOut | Exit::NotStarted(_) => {
-                self.failures += 1;
-                let (how, attempt) = (how(outcome), self.failures);
-                log::warn!("group {group}: stop of {resource} {how} (attempt {attempt})");
+                self.failures = self.failures.saturating_add(1);
+                self.spent += outcome.took;
+                self.how = how(outcome);
+                if self.failures <= MAX_STOPS {
+                    log::warn!(
+                        "group {group}: stop of {resource} {} (attempt {})",
+                        self.how,
+                        self.failures
+                    );
+                }
             }
         }
         self.is_verifying = true;
@@ -164,17 +189,18 @@ impl Stopping {
             }
             return Verdict::Stopped;
         }
-        if !was_last || stop.is_patient {
-            (self.is_verifying, self.failures) = (false, self.failures.max(1));
+        self.is_verifying = false;
+        self.failures = self.failures.max(1);
+        if !self.is_used_up(stop) {
             return Verdict::Retry("it was not down after its stop action".to_owned());
         }
         let is_running = says_running(&outcome.exit, &outcome.output);
         let said = if is_running {
-            "is still running"
+            "it is still running"
         } else {
-            "does not report that it has stopped"
+            "it does not report that it has stopped"
         };
-        let why = format!("{resource} cannot be stopped ({MAX_STOPS} attempts) and {said}");
+        let why = format!("{resource} cannot be stopped, and {said} (its stop {})", self.how);
         Verdict::Stuck { why, is_running }
     }
 
@@ -220,7 +246,8 @@ mod tests {
                 past: Past::HasRun,
                 must_confirm,
                 has_reliable_status,
-                is_patient: false,
+                is_storage: false,
+                limit: Duration::from_secs(300),
             };
             let mut stopping = Stopping::default();
             for attempt in 1..=MAX_STOPS {

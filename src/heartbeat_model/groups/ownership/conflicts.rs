@@ -39,7 +39,7 @@ fn reason(peer: &Peer, line: &Group) -> Option<Reason> {
     if !line.spec.has_service() {
         return None;
     }
-    if line.is_blocked() || is_blocked_on(peer, line) {
+    if line.stuck().is_some_and(|stuck| !stuck.yields) || is_blocked_on(peer, line) {
         return Some(Reason::Blocked);
     }
     let mine = line.claim().filter(is_kept);
@@ -111,40 +111,6 @@ fn peer_keeps(cluster: &Cluster, files: &Files, peer: &Peer, line: &Group) -> bo
     *place::keeper(favourite, (&cluster.me, &mine), (&peer.name, theirs)) != cluster.me
 }
 
-/// A node that has lost a conflict, but cannot stop a line, keeps the family as soon as the other node has released it.
-fn keep_blocked_families(cluster: &mut Cluster) {
-    for i in 0..cluster.groups.len() {
-        if !cluster.groups[i].is_blocked() {
-            continue;
-        }
-        let family = families::family_of(cluster, &cluster.groups[i]);
-        let is_lost = |j: &usize| cluster.groups[*j].place.contested && cluster.groups[*j].is_releasing();
-        let lost: Vec<usize> = family.iter().copied().filter(is_lost).collect();
-        let is_on_peer = |j: &usize| cluster.peers.values().any(|peer| peer.holds(cluster.groups[*j].key()));
-        if lost.is_empty() || lost.iter().any(is_on_peer) {
-            continue;
-        }
-        for j in lost {
-            cluster.groups[j].place.contested = false;
-        }
-        siblings::stay_with(cluster, i);
-    }
-}
-
-/// A peer yields to a blocked line, unless it cannot stop its own copy either. Both nodes then keep trying.
-fn retry_blocked_copies(cluster: &mut Cluster) {
-    for group in cluster.groups.iter_mut().filter(|group| group.is_blocked()) {
-        if let Some(peer) = cluster
-            .peers
-            .values()
-            .find(|peer| peer.alive && peer.holds(group.key()))
-            && cluster.clock.has_passed(group.since + cluster.deadtime)
-        {
-            group.release(&mut cluster.scripts, &format!("node {} still has it too", peer.name));
-        }
-    }
-}
-
 /// A node that is not receiving our heartbeats cannot yield. If it receives from no node while others receive from us, it
 /// is the faulty one.
 fn cannot_know(cluster: &Cluster, peer: &Peer) -> bool {
@@ -194,43 +160,32 @@ pub(crate) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Co
 fn retry_replaced(cluster: &mut Cluster, files: &Files) {
     for i in 0..cluster.groups.len() {
         let group = &cluster.groups[i];
-        if !(group.is_blocked() || group.has_failed_removal()) || group.change().outgoing().next().is_none() {
+        if !group.has_failed_removal() || group.change().outgoing().next().is_none() {
             continue;
         }
-        let Some(peer) = cluster
+        let is_replaced = cluster
             .peers
             .values()
-            .find(|peer| may_run_replacement(cluster, files, peer, group))
-        else {
-            continue;
-        };
-        if !cluster.clock.has_passed(group.since + cluster.deadtime) {
-            continue;
-        }
-        if group.is_blocked() {
-            let why = format!("node {} may have its replacement", peer.name);
-            cluster.groups[i].release(&mut cluster.scripts, &why);
-        } else {
+            .any(|peer| may_run_replacement(cluster, files, peer, group));
+        if is_replaced && cluster.clock.has_passed(group.since + cluster.deadtime) {
             cluster.groups[i].change_failure = None;
         }
     }
 }
 
-/// Every retry interrupts the lines that depend on it. Only a blocked line is worth that, and only for a certain addition. A daemon
-/// that was started during the edit does not know the additions, so the name of the script counts too.
+/// A retry must not interrupt the lines that depend on the group. A daemon that was started during the edit does not know the
+/// additions, so the name of the script counts too.
 fn may_run_replacement(cluster: &Cluster, files: &Files, peer: &Peer, group: &Group) -> bool {
     let held = cluster
         .groups
         .iter()
         .filter(|line| peer.alive && peer.holds(line.key()));
     let mut resources = held.flat_map(Group::listed_resources);
-    if needs::dependents(cluster, group, group.change().outgoing())
+    let is_needed = needs::dependents(cluster, group, group.change().outgoing())
         .next()
-        .is_some()
-    {
-        return group.is_blocked() && resources.any(|new| files.is_added(new));
-    }
-    resources.any(|new| files.is_added(new) || group.change().outgoing().any(|old| old.script == new.script))
+        .is_some();
+    !is_needed
+        && resources.any(|new| files.is_added(new) || group.change().outgoing().any(|old| old.script == new.script))
 }
 
 /// Stops each group that another node also claims and is entitled to keep.
@@ -308,8 +263,6 @@ pub(crate) fn resolve(cluster: &mut Cluster, files: &Files, contact: &Contact) {
     for i in lost {
         siblings::release_later_lines(cluster, i);
     }
-    keep_blocked_families(cluster);
-    retry_blocked_copies(cluster);
     split_brain::record(cluster, overlaps);
     if is_repeat_useful {
         // The peer may have missed our last message.

@@ -51,7 +51,7 @@ fn is_pinned(cluster: &Cluster, line: &Group, lines: &[&Group]) -> bool {
 pub(crate) fn target<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer> {
     let moving = with_siblings(cluster, line);
     if moving.len() <= 1 {
-        return candidates::failover_target(cluster, line);
+        return candidates::failover_target(cluster, line).filter(|_| !siblings::is_stuck(cluster, line));
     }
     let lines: Vec<&Group> = families::members(cluster, &moving).collect();
     if is_pinned(cluster, line, &lines) {

@@ -5,7 +5,7 @@ use crate::groups::selection::replication::lag;
 use crate::groups::state::cluster::{Cluster, GroupOrder};
 use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
-use crate::groups::state::group::Group;
+use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::say::Say;
 use ha_base::ids::NodeName;
@@ -84,8 +84,15 @@ pub(crate) fn keep_promises(cluster: &mut Cluster) {
 }
 
 fn give(cluster: &mut Cluster, i: usize, from: &NodeName) -> Option<Say> {
+    let can_wait = cluster
+        .peers
+        .get(from)
+        .is_some_and(|peer| peer.can(Ability::ReadClaims));
     let group = &mut cluster.groups[i];
     let was_here = group.is_wanted_here();
+    if was_here && can_wait {
+        group.plan_release(Motive::Preference);
+    }
     if was_here || group.is_leftover() {
         group.release(&mut cluster.scripts, &format!("node {from} requested it (ip-request)"));
     }

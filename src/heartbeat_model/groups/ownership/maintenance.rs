@@ -241,6 +241,9 @@ pub(crate) fn apply(cluster: &mut Cluster) {
     let mut resumed = Vec::new();
     for (i, group) in cluster.groups.iter_mut().enumerate() {
         let is_paused = is_on(&marks.paused, group.key().as_str());
+        if cluster.is_in_standby != was_in_standby {
+            group.undone = None;
+        }
         let is_resumed = group.is_paused && !is_paused;
         // A node that has not seen the group running cannot be witnessing its failover.
         let is_unexpected = !group.is_paused || (group.place.server.is_none() && !group.place.is_requested);

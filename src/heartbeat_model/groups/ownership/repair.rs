@@ -26,6 +26,7 @@ use ha_base::msg::{Message, fields};
 use ha_base::problem::{Condition, IN_STATE};
 use ha_base::time::Duration;
 use ha_conf::Repair;
+use ha_conf::ResourceSpec;
 
 pub use crate::groups::state::health::GROUP;
 
@@ -96,6 +97,9 @@ pub(crate) fn clear(cluster: &mut Cluster, resets: &mut Resets, message: &Messag
             };
             if forget(&mut group.failures) {
                 cleared.push(group.key().clone());
+            }
+            if !is_retry {
+                group.undone = None;
             }
             // If it is still failing, hb_monitor reports that with its next check.
             if group.is_running() {
@@ -245,13 +249,15 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
     }
 }
 
-/// Whether a restart from this position would stop a resource of a paused or blocked group.
+/// Whether a restart from this position would stop a resource of a paused or blocked group. A blocked one is left running,
+/// unless it would lose its storage.
 fn is_frozen(cluster: &Cluster, group: &Group, from: usize) -> bool {
     let restarted = || group.resources().skip(from);
     let is_sharing = |line: &&Group| restarted().any(|resource| line.uses(&resource.name));
     let sharing = cluster.groups.iter().filter(|line| line.is_frozen()).filter(is_sharing);
-    let mut disturbed = needs::dependents(cluster, group, restarted()).chain(sharing);
-    disturbed.any(|line| line.is_paused || line.is_blocked())
+    let has_storage = restarted().any(ResourceSpec::is_storage);
+    let mut dependents = needs::dependents(cluster, group, restarted());
+    dependents.any(|line| line.is_paused || (line.is_blocked() && has_storage)) || sharing.count() > 0
 }
 
 /// Records that group `i` does not work, and returns the reason.

@@ -9,7 +9,7 @@ use crate::groups::state::cluster::Cluster;
 use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
 use crate::groups::state::fitness::Fitness;
-use crate::groups::state::group::Group;
+use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::peer_file::has_other_file;
 use crate::groups::state::place::{Candidate, NextOwner};
@@ -32,6 +32,7 @@ pub(crate) fn join_families(cluster: &mut Cluster, moves: &Moves) {
             for i in family.iter() {
                 let line = &mut cluster.groups[*i];
                 if line.is_wanted_here() {
+                    line.plan_release(Motive::Preference);
                     line.release(&mut cluster.scripts, &why);
                     line.place.next_owner = Some(NextOwner::Peer(host.clone()));
                 }

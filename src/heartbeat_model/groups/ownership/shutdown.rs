@@ -14,7 +14,7 @@ use ha_base::time::Duration;
 
 /// How long we keep running after `shutdone`, as in heartbeat 3.0.6.
 const LINGER: Duration = Duration::from_secs(1);
-const WHY: &str = "heartbeat is stopping";
+pub(super) const WHY: &str = "heartbeat is stopping";
 
 #[derive(Debug, Default)]
 pub(crate) struct Shutdown {

@@ -425,7 +425,8 @@ mod tests {
                             | Task::Survey { .. }
                             | Task::Remember { .. }
                             | Task::LoadEdit { .. }
-                            | Task::Abort { .. },
+                            | Task::Abort { .. }
+                            | Task::Reset,
                         )
                         | GroupOrder::Stopped => {}
                     }

@@ -67,7 +67,6 @@ fn would_start(cluster: &Cluster, group: &Group) -> bool {
 
 impl QuorumState {
     pub(crate) fn obey(&mut self, cluster: &mut Cluster, files: &mut Files) {
-        self.resets.decide(cluster);
         if cluster.is_self_fencing() {
             self_fence(cluster);
             return;

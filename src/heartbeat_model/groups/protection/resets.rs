@@ -1,19 +1,26 @@
-//! When a node that has its quorum lease resets itself for a group that it cannot stop: only if another node could then
-//! run the group, and only once until an administrator clears that. Otherwise the group stays blocked.
+//! When a node resets itself for a group that it cannot stop: only if the quorum protocol or a fencing device lets another
+//! node take the group over, and only once until an administrator clears that.
 
 use crate::groups::configuration::files;
+use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::candidates;
 use crate::groups::selection::replication::lag;
-use crate::groups::state::cluster::Cluster;
+use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families;
-use crate::groups::state::group::{Group, is_service};
+use crate::groups::state::fitness::Fitness;
+use crate::groups::state::group::{Group, Motive, is_service};
+use crate::groups::state::health::Trouble;
+use crate::groups::state::task::Task;
 use ha_base::ids::ResourceName;
+use ha_base::problem::IN_STATE;
+use ha_base::quorum::UNPLANNED_STOP;
 use ha_base::status::Notice;
-use ha_base::time::Duration;
+use ha_base::time::{Duration, Instant};
 
-const UNPLANNED_STOP: Duration = Duration::from_secs(60);
 /// A service whose check has timed out has used up most of that time.
 const STOP_AFTER_TIMEOUT: Duration = Duration::from_secs(20);
+/// The time in which the master stores the culprits before a reset.
+const STORED_WITHIN: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
 pub(crate) struct Resets {
@@ -21,32 +28,66 @@ pub(crate) struct Resets {
     culprits: Vec<ResourceName>,
     /// The one that it is self-fencing for.
     current: Option<ResourceName>,
+    /// Without the quorum protocol, when the reset for that one is ordered.
+    reset_at: Option<Instant>,
 }
 
 fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
     let is_able = |peer| cluster.is_informed_by(peer) && files::lists(cluster, peer, group);
     let has_target = || candidates::failover_target(cluster, group).is_some_and(is_able);
-    let is_spare = cluster.standing.as_ref().is_some_and(|standing| !standing.is_essential);
+    let is_spare = cluster.standing.as_ref().is_none_or(|standing| !standing.is_essential);
     !group.removed && !lag::needs_this_machine(cluster, group) && (cluster.has_rival() || (is_spare && has_target()))
 }
 
-/// An unplanned stop, for example on a hung disk, does not get all of `resource_timeout` while the clients are waiting.
-fn is_hung(cluster: &Cluster, group: &Group, stop_within: Duration) -> bool {
-    let Some(since) = group.stop_times.running_since else {
+/// A resource that has not run since it was configured is protecting no data, and would probably fail on a peer too. A reset is
+/// still worth it if the clients cannot reach this node, or if the script hangs.
+pub(crate) fn has_never_run(group: &Group) -> bool {
+    let Some(member) = group.stopping_member() else {
         return false;
     };
+    let is_new = group.place.is_new || group.place.server.is_none() || !member.is_added();
+    is_new && !member.has_run() && !group.stop_times.has_hung && group.carrier.fitness() == Fitness::Ready
+}
+
+fn troubles<'a>(cluster: &'a Cluster, family: &'a [usize]) -> impl Iterator<Item = &'a Trouble> {
+    families::members(cluster, family).filter_map(|line| line.trouble.as_ref())
+}
+
+/// Whether an administrator has asked for the group's stop. A line may also be stopped for another that it depends on.
+fn is_planned(cluster: &Cluster, group: &Group) -> bool {
+    let is_asked_for = |line: &Group| {
+        // Without `stop_within`, nothing says how long a healthy service may take to stop.
+        let is_failback = line.motive == Motive::Preference && cluster.standing.is_none();
+        !line.is_stopped()
+            && (line.motive == Motive::Command || is_failback || line.change().outgoing().next().is_some())
+    };
+    let is_ordered = cluster.phase == Phase::Stopping
+        || is_asked_for(group)
+        || (!group.is_releasing() && cluster.groups.iter().any(is_asked_for));
     // The later lines are stopped first, and may use the same disk.
     let family = families::family_of(cluster, group);
-    let troubles = || families::members(cluster, &family).filter_map(|line| line.trouble.as_ref());
-    let least = if troubles().any(|trouble| trouble.has_timed_out) {
+    is_ordered && !group.stop_times.has_self_fenced && troubles(cluster, &family).next().is_none()
+}
+
+/// The time after which a stop counts as hung although its script is still running. A planned one has `resource_timeout`.
+pub(crate) fn short_limit(cluster: &Cluster, group: &Group) -> Option<Duration> {
+    if is_planned(cluster, group) && !group.stop_times.has_hung {
+        return None;
+    }
+    let family = families::family_of(cluster, group);
+    let least = if troubles(cluster, &family).any(|trouble| trouble.has_timed_out) {
         STOP_AFTER_TIMEOUT
-    } else if group.stop_times.has_self_fenced || troubles().next().is_some() {
-        UNPLANNED_STOP
     } else {
-        return false;
+        UNPLANNED_STOP
     };
-    let limit = least.max(stop_within).max(group.stop_times.last_release * 2);
-    cluster.clock.has_passed(since + limit)
+    let stop_within = cluster.stop_within().unwrap_or_default();
+    Some(least.max(stop_within).max(group.stop_times.last_release * 2))
+}
+
+/// When the stop in progress counts as hung.
+pub(crate) fn hung_at(cluster: &Cluster, group: &Group) -> Option<Instant> {
+    group.stopping_member()?;
+    Some(group.stop_times.stopping_since + short_limit(cluster, group)?)
 }
 
 /// Warns of the families whose last release was too slow for self-fencing. Their lines stop one after another.
@@ -87,36 +128,68 @@ impl Resets {
         }
         Self {
             culprits: culprits.to_vec(),
-            current: None,
+            ..Self::default()
         }
     }
 
-    pub fn decide(&mut self, cluster: &mut Cluster) {
+    /// Whether this node is reset if the group's stop fails.
+    pub fn would_reset(&self, cluster: &Cluster, fencing: &Fencing, group: &Group) -> bool {
+        let is_protected = match cluster.standing {
+            Some(_) => cluster.stop_within().is_some(),
+            None => fencing.has_devices,
+        };
+        is_protected
+            && group.motive == Motive::Fault
+            && group.claim().is_some_and(|claim| claim.holds())
+            && !self.culprits.contains(group.key())
+            && !has_never_run(group)
+            && could_run_elsewhere(cluster, group)
+    }
+
+    /// Whether a reset is imminent.
+    pub fn is_due(&self) -> bool {
+        self.current.is_some()
+    }
+
+    pub fn decide(&mut self, cluster: &mut Cluster, fencing: &Fencing) {
         let is_over = |key: &mut ResourceName| cluster.group(key).is_none_or(|g| !g.may_be_running());
         if let Some(key) = self.current.take_if(is_over) {
             self.clear(Some(key.as_str()));
+            self.reset_at = None;
+        }
+        if self.reset_at.take_if(|at| cluster.clock.has_passed(*at)).is_some() {
+            cluster.task(Task::Reset);
         }
         if self.current.is_some() || cluster.is_self_fencing() {
             return;
         }
-        let Some(stop_within) = cluster.stop_within() else {
-            return;
-        };
-        let is_culprit = |g: &Group| {
-            let is_stuck =
-                (g.cannot_stop() || is_hung(cluster, g, stop_within)) && g.claim().is_some_and(|claim| claim.holds());
-            is_stuck && !self.culprits.contains(g.key()) && could_run_elsewhere(cluster, g)
+        let is_culprit = |group: &Group| {
+            let is_hung = || hung_at(cluster, group).is_some_and(|at| cluster.clock.has_passed(at));
+            (group.cannot_stop() || is_hung()) && self.would_reset(cluster, fencing, group)
         };
         let Some(i) = cluster.groups.iter().position(is_culprit) else {
             return;
         };
+        let now = cluster.clock.now();
         let group = &mut cluster.groups[i];
-        if group.is_busy() {
-            self.current = Some(group.key().clone());
-            self.culprits.push(group.key().clone());
-        } else {
-            // The administrator may have repaired it since it was blocked.
-            group.release(&mut cluster.scripts, "another node could run it");
+        // An older failure is confirmed first, because the administrator may have repaired the resource.
+        let is_retrying = group.is_in_script() && group.stop_times.has_hung;
+        if let Some(stuck) = group.stuck_mut()
+            && !stuck.is_fresh
+            && !is_retrying
+        {
+            stuck.retry_at = now;
+            return;
+        }
+        self.current = Some(group.key().clone());
+        self.culprits.push(group.key().clone());
+        if cluster.standing.is_none() {
+            log::error!(
+                target: IN_STATE, "CRIT: group {} cannot be stopped; resetting this node so that another can take over",
+                group.key()
+            );
+            self.reset_at = Some(now + STORED_WITHIN);
+            cluster.touch();
         }
     }
 

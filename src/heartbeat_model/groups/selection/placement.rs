@@ -171,11 +171,16 @@ fn claims<'a>(cluster: &'a Cluster, line: &'a Group) -> impl Iterator<Item = (&'
 
 /// The node that holds the family, if there is one. Of several, that is the one with the first line of the highest [`Weight`].
 pub(crate) fn host(cluster: &Cluster, lines: &[&Group]) -> Option<Candidate> {
+    // A node that is shutting down starts nothing more, however long a failed stop keeps it.
+    let is_stuck_leaver = |node: &NodeName| match cluster.peers.get(node) {
+        Some(peer) => peer.leaving && peer.claims.values().any(|claim| claim.state == ClaimState::Blocked),
+        None => false,
+    };
     let mut host: Option<(Weight, &NodeName)> = None;
     for line in lines {
         let mut holder = None;
         let mut is_moving = false;
-        for (node, claim) in claims(cluster, line) {
+        for (node, claim) in claims(cluster, line).filter(|(node, claim)| claim.is_moving() || !is_stuck_leaver(node)) {
             if claim.is_for(&cluster.me) && line.place.missing_line.is_some() {
                 // The other nodes are waiting for this one, which has to retry the earlier line first.
                 holder = holder.or(Some(&cluster.me));

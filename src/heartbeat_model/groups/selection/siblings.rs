@@ -9,7 +9,7 @@ use super::placement::Weight;
 use super::replication;
 use crate::groups::configuration::files::lacks_group;
 use crate::groups::execution::sequencer::Ordering;
-use crate::groups::state::cluster::{Cluster, Phase};
+use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families::{Family, family_of, members};
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
@@ -22,26 +22,15 @@ use ha_base::sorted::Map;
 use ha_base::status::Notice;
 use std::cmp::Reverse;
 
-/// Group `i` cannot be stopped, so its siblings stay with it.
-pub(crate) fn stay_with(cluster: &mut Cluster, i: usize) {
-    let blocked = &cluster.groups[i];
-    if cluster.phase != Phase::Serving || cluster.is_self_fencing() || !blocked.takes_turns() {
-        return;
-    }
-    let why = format!("group {} cannot be stopped", blocked.key());
-    let node = blocked.position.family.clone();
-    for group in cluster.groups.iter_mut().filter(|group| group.position.family == node) {
-        group.cancel_release(cluster.clock.now(), &why);
-    }
-}
-
-/// Whether a line of the group's family cannot be stopped here, which keeps the others here too.
+/// Whether a failed stop keeps the group's family on this node for now.
 pub(crate) fn is_stuck(cluster: &Cluster, group: &Group) -> bool {
-    group.takes_turns()
-        && cluster
-            .groups
-            .iter()
-            .any(|line| line.is_blocked() && line.spec.node == group.spec.node)
+    let stays = |line: &Group| {
+        let undone = line.undone.as_ref();
+        undone.is_some_and(|undone| !cluster.clock.has_passed(undone.stays_until))
+    };
+    let is_sibling = |line: &Group| group.takes_turns() && line.spec.node == group.spec.node;
+    let mut lines = cluster.groups.iter();
+    stays(group) || (group.takes_turns() && lines.any(|line| is_sibling(line) && (line.is_blocked() || stays(line))))
 }
 
 /// Whether a live peer holds a line of the group's family, and this node keeps none.

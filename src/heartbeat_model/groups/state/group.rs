@@ -2,9 +2,11 @@
 //!
 //! * `progress`: running the scripts that the sequencer chooses
 //! * `providers`: the earlier lines that it depends on
+//! * `blocked`: a stop that has failed
 //! * `change`: applying a reload; `position`: the order of the stops meanwhile
 //! * `claim`, `inheritance`, `line`: the group as the other nodes, the next process and the sequencer see it
 
+mod blocked;
 mod change;
 mod claim;
 mod inheritance;
@@ -13,6 +15,7 @@ mod position;
 mod progress;
 mod providers;
 
+pub use self::blocked::{Motive, Stuck, Undone};
 pub use self::position::Position;
 pub use self::progress::Circumstances;
 pub use self::providers::{Bond, Provider, find_dependencies};
@@ -57,8 +60,8 @@ enum State {
     Restarting,
     /// With a reason, the group counts as failed on this node afterwards.
     Releasing(Option<String>),
-    /// A resource cannot be stopped.
-    Blocked,
+    /// The stop of a resource has failed, and is being retried.
+    Blocked(Box<Stuck>),
     /// A daemon that was killed held the group, so any of its resources may still be running.
     Leftover,
 }
@@ -100,7 +103,7 @@ pub enum Done {
     },
     /// A running group has completed its tasks.
     Changed,
-    /// A stop script keeps failing, and the resource is still running.
+    /// A stop has failed, and the resource may still be running.
     Blocked {
         why: String,
     },
@@ -122,6 +125,9 @@ pub struct Group {
     pub unready: Option<Unready>,
     pub carrier: Carrier,
     pub stop_times: stop_times::StopTimes,
+    /// Why the group is being released.
+    pub motive: Motive,
+    pub undone: Option<Undone>,
     pub place: Placement,
     pub failures: Failures,
     /// When the current claim was made. `place::keeper` compares it.
@@ -166,6 +172,8 @@ impl Group {
             unready: None,
             carrier: Carrier::default(),
             stop_times: stop_times::StopTimes::default(),
+            motive: Motive::Fault,
+            undone: None,
             place: Placement {
                 unserved: Some(now),
                 next_owner: Some(NextOwner::WithSiblings),
@@ -246,14 +254,21 @@ impl Group {
         }
     }
 
+    /// Whether the group is being released, but could run here.
+    pub fn can_stay(&self) -> bool {
+        matches!(self.state, State::Releasing(None)) && !self.removed && self.place.missing_line.is_none()
+    }
+
     /// Undoes a voluntary release.
     pub fn cancel_release(&mut self, now: Instant, why: &str) {
-        if !matches!(self.state, State::Releasing(None)) || self.removed || self.place.contested {
+        if !self.can_stay() {
             return;
         }
         log::warn!("group {}: keeping it ({why})", self.key());
         self.last = format!("kept: {why}");
-        self.place.claimed(None);
+        self.place.claimed(Some(now));
+        self.place.asked_by = None;
+        self.place.contested = false;
         self.members.cancel_tasks(|_| true);
         self.start_all(now);
     }
@@ -299,6 +314,12 @@ impl Group {
 
     fn stop_all(&mut self, now: Instant, failure: Option<String>) {
         self.members.stop_all();
+        if self.is_blocked() {
+            self.stop_times.stopping_since = now;
+        }
+        if failure.is_some() {
+            self.motive = Motive::Fault;
+        }
         if !self.members.is_stopping() {
             self.job.take_if(|job| !job.supersede());
         }
@@ -422,7 +443,7 @@ impl Group {
         match self.state {
             State::Stopped => false,
             State::Acquiring | State::Restarting | State::Releasing(_) => true,
-            State::Running | State::Blocked | State::Leftover => self.job.is_some() || self.members.next().is_some(),
+            State::Running | State::Blocked(_) | State::Leftover => self.job.is_some() || self.members.next().is_some(),
         }
     }
 
@@ -445,7 +466,7 @@ impl Group {
     }
 
     pub fn is_blocked(&self) -> bool {
-        matches!(self.state, State::Blocked)
+        matches!(self.state, State::Blocked(_))
     }
 
     /// Repeats a peer's failure of a paused group, so that the group stays down when that peer is restarted too.
@@ -490,7 +511,7 @@ impl Group {
     /// The addresses whose leases are to be renewed. A leftover's address that has not expired is still ours, because no
     /// peer can have declared this node dead yet. A renewal never adds an address.
     pub fn addresses_up(&self) -> impl Iterator<Item = &str> {
-        let is_held = !self.is_stopped() && !self.is_blocked();
+        let is_held = !self.is_stopped() && self.stuck().is_none_or(|stuck| !stuck.is_rivalled);
         self.leased(self.members.kept().take_while(move |_| is_held))
     }
 

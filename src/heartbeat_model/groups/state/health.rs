@@ -60,7 +60,7 @@ impl Reason {
             (Some(trouble), ..) => (trouble.why.as_str(), Some(trouble.since.0)),
             (None, Some(failure), _) => (failure.why.as_str(), None),
             (None, _, Some(unready)) if group.is_stopped() => (unready.why(), None),
-            _ => return None,
+            _ => (group.undone.as_ref()?.why.as_str(), None),
         };
         Some(Self {
             key: group.key().to_string(),

@@ -18,6 +18,8 @@ record! {
         Abort { job: JobId },
         /// Run a STONITH device. It completes like a script.
         Fence { job: JobId, command: FenceCommand },
+        /// Reset this machine, which cannot stop a resource. A peer then fences it, and takes over.
+        Reset,
         /// Bring up some DRBD resources, and query all. It completes like a script, whose output is a JSON list of replicas.
         Survey { job: JobId, names: Vec<String>, to_bring_up: Vec<String>, with_settings: bool, limit: Duration },
         /// Save this for the process that takes over if this one dies.

@@ -167,7 +167,8 @@ impl Node {
                         | Task::Drop { .. }
                         | Task::Remember { .. }
                         | Task::LoadEdit { .. }
-                        | Task::Abort { .. },
+                        | Task::Abort { .. }
+                        | Task::Reset,
                     )
                     | GroupOrder::Stopped => {}
                 }

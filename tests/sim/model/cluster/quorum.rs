@@ -188,11 +188,28 @@ impl Sim {
         self.judge_and_reset(node);
     }
 
+    pub(super) fn reset_for_fencing(&mut self, node: usize) {
+        let life = self.machines[node].life;
+        self.push(self.now, What::Reset { node, life });
+    }
+
+    /// Without the quorum protocol, a reset needs a fencing device and a stop that has failed or is too slow.
+    fn judge_reset_for_fencing(&mut self, node: usize) {
+        let excused_at = self.machines[node].excused_at;
+        let is_excused = excused_at.is_some_and(|at| self.now <= at + self.config.resource_timeout * 2);
+        if self.config.fencing.is_empty() || !is_excused {
+            let what = format!("{} is reset without a reason", self.names[node]);
+            self.broken(Invariant::NeedlessReset, what);
+        }
+        self.reset(node);
+    }
+
     /// The only causes of a reset are a daemon that is dead or frozen, and a stop that fails or is too slow.
     pub(super) fn judge_and_reset(&mut self, node: usize) {
         let terms = self.terms(node);
-        let quorum = terms.as_ref().map(|terms| &terms.settings).or(self.quorum());
-        let quorum = quorum.expect("only then is there a watchdog");
+        let Some(quorum) = terms.as_ref().map(|terms| &terms.settings).or(self.quorum()) else {
+            return self.judge_reset_for_fencing(node);
+        };
         if self.machines[node].quorum.record.is_for_addresses {
             self.broken(
                 Invariant::NeedlessReset,

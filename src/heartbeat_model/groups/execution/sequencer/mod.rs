@@ -58,6 +58,8 @@ pub struct Line<'a> {
     pub is_expected: bool,
     /// None of its resources may be stopped for another one.
     pub is_frozen: bool,
+    /// A sibling is blocked, and it is undecided whether this line stays with it.
+    pub may_stay: bool,
     pub is_in_script: bool,
     pub may_check: bool,
     /// The gate allows its next start.

@@ -3,6 +3,7 @@
 use super::{Action, Held, Presence, Queue, Sequencer, Wait};
 use crate::groups::execution::member::Task;
 use ha_base::sorted::{self, Set};
+use ha_conf::haresources::Role;
 use std::cmp::Reverse;
 
 /// What is about to happen to a resource.
@@ -65,7 +66,7 @@ impl<'a> Sequencer<'a> {
         for (_, line) in releasing().filter(|(_, line)| !is_finished(line)) {
             unfinished.insert(line.old_family);
         }
-        for (number, line) in releasing().filter(|(_, line)| is_finished(line)) {
+        for (number, line) in releasing().filter(|(_, line)| is_finished(line) && !line.may_stay) {
             if line.ordering == super::Ordering::None || !unfinished.contains(&line.old_family) {
                 self.decisions.released.push(number);
             }
@@ -86,7 +87,10 @@ impl<'a> Sequencer<'a> {
         let others = || self.twins(id).filter(|twin| twin.line != head.line);
         let is_still_used = |twin: Held| {
             let member = twin.member;
-            member.has_run() && member.is_kept() && member.task != Some(Task::Stop)
+            // A sibling has the resource only because it could not be stopped.
+            let has_stayed =
+                self.lines[head.line].presence == Presence::Blocked && self.are_siblings(head.line, twin.line);
+            member.has_run() && member.is_kept() && member.task != Some(Task::Stop) && !has_stayed
         };
         if head.member.task == Some(Task::Stop) && head.member.is_kept() && others().any(is_still_used) {
             return self.order(head, Action::Leave);
@@ -111,7 +115,12 @@ impl<'a> Sequencer<'a> {
 
     /// Takes the next step towards a state in which nothing is running that depends on the item.
     pub(super) fn stop_users(&mut self, id: usize, change: Change) -> Way {
-        let users = self.find_users(id, change);
+        let mut users = self.find_users(id, change);
+        // A service that has failed is repaired even if one of its users cannot be stopped.
+        let is_to_start = |twin: Held| twin.member.task.and_then(Task::cause).is_some();
+        if self.graph.items[id].role == Role::Service && self.twins(id).any(is_to_start) {
+            users.serving.retain(|user| !self.is_stuck(*user));
+        }
         let is_frozen = |user: &&Held| match change {
             Change::Release => self.lines[user.line].presence == Presence::Blocked,
             Change::Start | Change::Stop => self.is_frozen(**user),
@@ -136,6 +145,11 @@ impl<'a> Sequencer<'a> {
             }
             None => Way::Clear,
         }
+    }
+
+    fn is_stuck(&self, user: Held) -> bool {
+        let mut twins = user.item.into_iter().flat_map(|id| self.twins(id));
+        self.lines[user.line].presence == Presence::Blocked || twins.any(|twin| twin.member.is_stuck)
     }
 
     fn is_frozen(&self, user: Held) -> bool {

@@ -129,10 +129,10 @@ impl<'a> Sequencer<'a> {
         match line.presence {
             Presence::Absent if line.is_expected => false,
             Presence::Absent if self.lines[user_line].waived.contains(line.key) => true,
-            Presence::Leftover | Presence::Releasing => false,
+            Presence::Leftover | Presence::Releasing | Presence::Blocked => false,
             _ if item.role == Role::Storage => false,
             Presence::Acquiring | Presence::Running if !is_added => !line.is_changing,
-            Presence::Absent | Presence::Acquiring | Presence::Running | Presence::Blocked => line.is_given_up,
+            Presence::Absent | Presence::Acquiring | Presence::Running => line.is_given_up,
         }
     }
 

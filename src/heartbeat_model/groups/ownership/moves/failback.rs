@@ -53,7 +53,11 @@ pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
         let is_postponed = lists.extract_if(.., must_wait).count() > 0;
         let keys: Vec<_> = lists.iter().flatten().map(|g| g.key().clone()).collect();
         if !keys.is_empty() {
-            let (to, request, why) = (Some(to), Request::of_set(Set::FOREIGN), "auto_failback".to_owned());
+            let request = Request {
+                is_failback: true,
+                ..Request::of_set(Set::FOREIGN)
+            };
+            let (to, why) = (Some(to), "auto_failback".to_owned());
             return Some(Move { keys, to, request, why });
         }
         cluster.peers.get_mut(&to)?.failback_due = is_postponed;
@@ -103,5 +107,5 @@ pub fn to_this_node(cluster: &mut Cluster, fencing: &Fencing) -> Option<Request>
         let i = cluster.group_index(Some(key.as_str()))?;
         cluster.groups[i].place.wants_failback = false;
     }
-    (!keys.is_empty()).then(|| Request::of_keys(keys))
+    (!keys.is_empty()).then(|| Request::of_failback(keys))
 }

@@ -250,6 +250,9 @@ impl Giving {
                 group.place.accepted_lag = self.request.accepted_lag;
             }
         }
+        for group in cluster.groups.iter_mut().filter(|group| self.includes(group.key())) {
+            group.plan_release(self.request.motive());
+        }
         let batches = BatchedRelease::begin(cluster, self.keys.clone(), format!("handed over to {to}"));
         (self.step, self.until) = (Step::Releasing(batches), cluster.clock.now() + MOVE_WITHIN);
         Some(Say::Report(Some("standby")))
@@ -263,6 +266,12 @@ impl Giving {
     /// Takes the next step. Breaks with the result when the move is over.
     pub fn proceed(&mut self, cluster: &mut Cluster) -> ControlFlow<Result<(), String>, Option<Say>> {
         let (to, set, is_late) = (self.to.clone(), self.request.set, cluster.clock.has_passed(self.until));
+        let mut given = self.keys.iter().filter_map(|key| cluster.group(key));
+        if self.is_releasing()
+            && let Some(stuck) = given.find_map(Group::stuck)
+        {
+            return Break(Err(stuck.why.clone()));
+        }
         let (step, keys) = match &mut self.step {
             Step::Asking { .. } if is_late => {
                 log::warn!("No reply to standby request of node {to}. Standby request cancelled.");
@@ -286,12 +295,6 @@ impl Giving {
             }
             Step::Releasing(_) => {
                 let groups = || self.keys.iter().filter_map(|key| cluster.group(key));
-                if let Some(stuck) = groups().find(|g| g.is_blocked()) {
-                    return Break(Err(format!(
-                        "group {} cannot be stopped here; see the log",
-                        stuck.key()
-                    )));
-                }
                 // A group may have failed there and been acquired here again, while others are still being stopped.
                 if !groups().all(|g| g.is_stopped() || g.is_wanted_here()) {
                     return Continue(None);

@@ -44,12 +44,16 @@ pub(crate) use restarts::restarts;
 
 /// A field of `hb_takeover`: the siblings of the listed groups are wanted too.
 const WHOLE: &str = "hb_families";
+/// A field of `hb_takeover`: no administrator has asked for it.
+const FAILBACK: &str = "hb_failback";
 /// A field of `hb_takeover` and of a standby request: the listed groups may be separated from their storage.
 pub(crate) const WAIVES_STORAGE: &str = "hb_waives_storage";
 /// The timeout for a move, as in heartbeat 3.0.6. Scripts may be slow.
 const MOVE_WITHIN: Duration = Duration::from_secs(3600);
 /// How long a move waits for a taker that is busy with a move of its own.
 const CALM_WITHIN: Duration = Duration::from_secs(20);
+/// How long a peer's requests are ignored after a move has been undone. Version 0.4.0 repeats a request for 30 s.
+const UNDONE_FOR: Duration = Duration::from_secs(20);
 /// The delay before retrying a move that was not requested.
 const AUTOMATIC_AGAIN: Duration = Duration::from_secs(5);
 
@@ -267,6 +271,14 @@ impl Moves {
             needs::add_tied_lines(cluster, &mut keys, 0);
             keys.retain(|key| cluster.group(key).is_some_and(|g| !g.is_stopped()) && !is_on_its_way(key));
         }
+        // The request is repeated until the move is complete.
+        let has_just_stayed = |group: &Group| {
+            let undone = group.undone.as_ref();
+            undone.is_some_and(|undone| !cluster.clock.has_passed(undone.at + UNDONE_FOR))
+        };
+        if keys.iter().filter_map(|key| cluster.group(key)).any(has_just_stayed) {
+            return;
+        }
         let edit = edit.filter(|_| Fitness::accepted_by(message) != Fitness::Dark);
         if let Some(why) = edit.and_then(|edit| edit.objection(cluster, |g| keys.contains(g.key()), false)) {
             log::warn!("node {from}: its takeover request is refused: {why}");
@@ -280,6 +292,7 @@ impl Moves {
             let to = Some(from.clone());
             let request = Request {
                 accepted_lag: Lag::accepted_by(message),
+                is_failback: message.get(FAILBACK).is_some(),
                 may_separate: message.get(GROUPS).is_some() && message.get(WHOLE).is_none(),
                 ..Request::of_set(covering_set(cluster, &keys))
             };
@@ -422,7 +435,7 @@ impl Moves {
             }
             Role::Taking(taking) => {
                 hb3::note(cluster, taking.giver(), Event::ReleaseOver);
-                self.takeovers.move_ended(cluster);
+                self.takeovers.move_ended(cluster, taking.giver());
                 None
             }
         }

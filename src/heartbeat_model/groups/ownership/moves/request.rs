@@ -8,7 +8,7 @@ use crate::groups::selection::replication::{self, lag, leads};
 use crate::groups::state::cluster::{Cluster, GroupOrder, Phase};
 use crate::groups::state::disks::Lag;
 use crate::groups::state::fitness::Fitness;
-use crate::groups::state::group::Group;
+use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::obstacle::Obstacle;
 use crate::groups::state::set::Set;
 use ha_base::ids::{NodeName, ResourceName};
@@ -35,6 +35,8 @@ pub struct Request {
     pub accepted_lag: Lag,
     /// A fault is the cause. Only the giver knows that.
     pub is_failover: bool,
+    /// `auto_failback on` is the cause.
+    pub is_failback: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -61,12 +63,14 @@ impl Request {
             may_separate: false,
             waives_storage: false,
             is_failover: false,
+            is_failback: false,
         }
     }
 
-    pub fn of_keys(keys: Vec<ResourceName>) -> Self {
+    pub fn of_failback(keys: Vec<ResourceName>) -> Self {
         Self {
             named: Some(keys),
+            is_failback: true,
             ..Self::of_set(Set::ALL)
         }
     }
@@ -101,6 +105,16 @@ impl Request {
                 .with(field::REQID, id.as_str())
                 .with(fields::INFO, services);
             cluster.orders.push(GroupOrder::Tell(message));
+        }
+    }
+
+    pub fn motive(&self) -> Motive {
+        if self.is_failover {
+            Motive::Fault
+        } else if self.is_failback {
+            Motive::Preference
+        } else {
+            Motive::Command
         }
     }
 

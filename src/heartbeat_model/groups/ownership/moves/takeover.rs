@@ -145,8 +145,16 @@ impl Takeovers {
         }
     }
 
-    /// The groups that are still missing after a move are requested again.
-    pub fn move_ended(&mut self, cluster: &Cluster) {
+    /// The groups that are still missing after a move are requested again, unless the giver could not stop them.
+    pub fn move_ended(&mut self, cluster: &mut Cluster, giver: &NodeName) {
+        if let Some(why) = self
+            .current
+            .as_ref()
+            .and_then(|takeover| takeover.why_kept(cluster, giver))
+            && let Some(takeover) = self.current.take()
+        {
+            report(cluster, &takeover.request, Progress::Failed, &why, Some(giver));
+        }
         if let Some(takeover) = self.current.as_mut().filter(|t| matches!(t.step, Step::Begun { .. })) {
             let again = cluster.clock.now() + ASK_AGAIN;
             takeover.step = Step::Asking { again };
@@ -205,6 +213,16 @@ impl Takeover {
         })
     }
 
+    /// The reason that the giver reports for a group that it has kept after beginning to release it.
+    fn why_kept(&self, cluster: &Cluster, giver: &NodeName) -> Option<String> {
+        let peer = cluster.peers.get(giver).filter(|peer| peer.alive && peer.stable)?;
+        let kept = self.keys.iter().filter(|key| peer.holds(key));
+        let reason = kept
+            .filter_map(|key| cluster.group(key))
+            .find_map(|group| peer.reason(group))?;
+        Some(format!("node {giver} keeps {}: {}", reason.key, reason.why))
+    }
+
     /// Notes the groups that have arrived. Returns the outcome if the takeover is over.
     fn outcome(&mut self, cluster: &Cluster) -> Option<Outcome> {
         let before = self.keys.len();
@@ -258,6 +276,9 @@ impl Takeover {
                 .with(GROUPS, words(self.keys.iter().map(ResourceName::as_str)));
             if !self.request.may_separate {
                 message.set(WHOLE, "1");
+            }
+            if self.request.is_failback {
+                message.set(super::FAILBACK, "1");
             }
             if self.request.waives_storage {
                 message.set(WAIVES_STORAGE, "1");

@@ -22,6 +22,7 @@ fn after(events: &str) -> String {
             may_separate: Set::parse(word).is_none(),
             waives_storage: false,
             is_failover: false,
+            is_failback: false,
             accepts: Default::default(),
             id: Some("1".to_owned()),
             set: Set::parse(word).unwrap_or(Set::ALL),

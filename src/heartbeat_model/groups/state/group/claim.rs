@@ -19,7 +19,8 @@ impl Group {
             State::Acquiring | State::Restarting => ClaimState::Starting,
             State::Running if self.wait.is_some() || self.members.has_task(is_interruption) => ClaimState::Starting,
             State::Running => ClaimState::Running,
-            State::Blocked => ClaimState::Blocked,
+            State::Blocked(stuck) if stuck.yields => ClaimState::Stopping,
+            State::Blocked(_) => ClaimState::Blocked,
             // This claim keeps other nodes from starting the group, and never displaces an owner.
             State::Leftover => ClaimState::Stopping,
             State::Stopped => match (&self.place.moving, self.failures.current(), &self.unready) {
@@ -84,7 +85,7 @@ impl Group {
     }
 
     pub fn cannot_stop(&self) -> bool {
-        matches!(self.state, State::Blocked) || self.job.as_ref().is_some_and(|job| job.stopping.is_failing())
+        self.is_blocked() || self.job.as_ref().is_some_and(|job| job.stopping.is_hopeless())
     }
 
     /// Why the current script is being retried, or else the last event for the group on this node.

@@ -1,6 +1,6 @@
 //! Runs the scripts that the sequencer has chosen for a group, one at a time, and acts on their results.
 
-use super::{AddressLease, Done, DueCheck, Group, Permit, ScriptQueue, State};
+use super::{AddressLease, Done, DueCheck, Group, Motive, Permit, ScriptQueue, State};
 use crate::groups::execution::clock::Clock;
 use crate::groups::execution::job::Job;
 use crate::groups::execution::member::{Actual, Cause, Fault, Finding, Member, Script, Task};
@@ -12,6 +12,7 @@ use ha_base::ids::{JobId, ResourceName};
 use ha_base::problem::IN_STATE;
 use ha_base::time::{Duration, Instant, Now};
 use ha_conf::ResourceSpec;
+use ha_conf::haresources::Role;
 use ha_scripts::job::{Exit, Outcome, Verb};
 use ha_scripts::status::{has_reliable_status, says_nothing, says_running};
 
@@ -21,8 +22,6 @@ const CHECK_AGAIN: Duration = Duration::from_secs(30);
 /// What the rest of the cluster means for the result of a script.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Circumstances {
-    /// A failing stop is retried indefinitely.
-    pub is_patient: bool,
     /// The group is not to fail over.
     pub is_alone: bool,
     /// Another line needs something that this group has up.
@@ -65,7 +64,7 @@ impl Group {
         let cause = match self.state {
             State::Acquiring => Some(Cause::Acquire),
             State::Restarting | State::Running => Some(Cause::Interruption),
-            State::Stopped | State::Leftover | State::Releasing(_) | State::Blocked => None,
+            State::Stopped | State::Leftover | State::Releasing(_) | State::Blocked(_) => None,
         };
         self.members.at(at).interrupt(cause);
     }
@@ -106,7 +105,13 @@ impl Group {
             Script::Start => Verb::Start,
             Script::Stop => Verb::Stop,
         };
-        self.job = Some(Job::new(scripts.order(&member.spec, verb)));
+        let mut job = Job::new(scripts.order_within(&member.spec, verb, self.stop_times.limit));
+        match &mut self.state {
+            State::Blocked(stuck) if script == Script::Stop => job.stopping = std::mem::take(&mut stuck.stopping),
+            _ if script == Script::Stop => self.stop_times.stopping_since = scripts.now.mono,
+            _ => {}
+        }
+        self.job = Some(job);
         self.stop_times.script_ordered(scripts.now.mono, verb);
         if !self.is_blocked() {
             self.since = scripts.now.mono;
@@ -117,7 +122,7 @@ impl Group {
     fn continue_stop(&mut self, scripts: &mut ScriptQueue) {
         if let (Some(job), Some(at)) = (&mut self.job, self.members.current()) {
             let verb = job.stopping.verb();
-            job.try_again(scripts.order(&self.members.all()[at].spec, verb));
+            job.try_again(scripts.order_within(&self.members.all()[at].spec, verb, self.stop_times.limit));
             self.stop_times.script_ordered(scripts.now.mono, verb);
         }
     }
@@ -193,7 +198,7 @@ impl Group {
             }
             Script::Check => self.start_ended(scripts, at, Verb::Status, outcome, around),
             Script::Start => self.start_ended(scripts, at, Verb::Start, outcome, around),
-            Script::Stop => self.stop_ended(scripts, at, outcome, around),
+            Script::Stop => self.stop_ended(scripts, at, outcome),
         }
     }
 
@@ -366,13 +371,7 @@ impl Group {
         Done::Limping { why }
     }
 
-    fn stop_ended(
-        &mut self,
-        scripts: &mut ScriptQueue,
-        at: usize,
-        outcome: &Outcome,
-        around: Circumstances,
-    ) -> Option<Done> {
+    fn stop_ended(&mut self, scripts: &mut ScriptQueue, at: usize, outcome: &Outcome) -> Option<Done> {
         let member = &self.members.all()[at];
         let stop = Stop {
             group: self.spec.key(),
@@ -380,8 +379,10 @@ impl Group {
             past: member.past(),
             must_confirm: scripts.needs_grants,
             has_reliable_status: has_reliable_status(&member.spec),
-            is_patient: around.is_patient,
+            is_storage: member.role == Role::Storage,
+            limit: scripts.limit,
         };
+        self.stop_times.has_hung |= outcome.exit == Exit::TimedOut;
         let now = scripts.now.mono;
         match self.job.as_mut()?.stopping.script_ended(&stop, outcome) {
             stopping::Verdict::Stopped => {
@@ -402,25 +403,9 @@ impl Group {
                 self.change_failure = Some((member.spec.clone(), why));
                 return self.end_job(scripts.now);
             }
-            stopping::Verdict::Stuck { why, is_running } => return Some(self.block(now, at, why, is_running)),
+            stopping::Verdict::Stuck { why, is_running } => return self.block(now, at, why, is_running),
         }
         None
-    }
-
-    fn block(&mut self, now: Instant, stuck: usize, why: String, is_running: bool) -> Done {
-        log::error!(
-            target: IN_STATE, "CRIT: group {}: {why}; this node keeps the group so that no other node starts it. \
-             Stop the resource manually, then run hb_standby",
-            self.key()
-        );
-        self.last = format!("blocked: {why}");
-        if !is_running {
-            self.members.at(stuck).note(Finding::LeftDown, now);
-        }
-        self.members.abandon();
-        self.job = None;
-        self.enter(now, State::Blocked);
-        Done::Blocked { why }
     }
 
     fn pause(&mut self, now: Instant, why: String) {
@@ -443,9 +428,10 @@ impl Group {
                 self.change_failure = None;
                 Done::Restarted
             }
-            State::Stopped | State::Leftover | State::Running | State::Releasing(_) | State::Blocked => return None,
+            State::Stopped | State::Leftover | State::Running | State::Releasing(_) | State::Blocked(_) => return None,
         };
         self.failures.end_series();
+        self.members.forget_failed_stops();
         self.enter(now, State::Running);
         Some(done)
     }
@@ -460,6 +446,8 @@ impl Group {
         self.enter(now.mono, State::Stopped);
         self.members = Members::down(&self.spec.resources);
         self.awaited_grant = None;
+        self.undone = None;
+        self.stop_times.has_hung = false;
         let Some(why) = failure else {
             self.failures.released(now);
             return Done::Released;
@@ -473,12 +461,15 @@ impl Group {
     }
 
     pub(super) fn enter(&mut self, now: Instant, state: State) {
-        if matches!(state, State::Stopped | State::Blocked) {
+        if matches!(state, State::Stopped | State::Blocked(_)) {
             self.lease = AddressLease::Renewed;
             self.change_failure = None;
             self.trouble = None;
             self.due_check = None;
             self.check_from = now;
+        }
+        if !matches!(state, State::Releasing(_) | State::Blocked(_)) {
+            self.motive = Motive::Fault;
         }
         if self.job.is_none() {
             self.hindrance = None;

@@ -41,6 +41,7 @@ impl Machine {
                 group.run_due_check(permit, scripts);
             }
             7 => group.redefine(line(choice)),
+            8 if group.is_blocked() && !group.is_in_script() => group.undo_stop(scripts.now.mono, choice < 128),
             8 => group.retry_now(scripts.now.mono),
             _ if !can_change => {}
             _ if group.change().outgoing().next().is_some() => group.stop_outgoing(scripts),
@@ -62,6 +63,8 @@ impl Machine {
             self.scripts.now.mono += Duration::from_secs(1);
             let clock = Clock::new(self.scripts.now);
             self.group.timer(&mut self.scripts, &clock);
+            self.group.unblock_if_stopped(clock.now());
+            self.group.retry_stop(&clock);
             self.take_order(false);
             advance(&mut self.group, &mut self.scripts);
             return self.take_order(true);
@@ -118,7 +121,7 @@ proptest! {
             machine.check();
         }
         machine.command(2, 0);
-        (0..30).for_each(|_| machine.advance(false, false));
+        (0..40).for_each(|_| machine.advance(false, false));
         prop_assert!(machine.group.is_stopped() && machine.up.is_empty(), "{:?}", machine.group);
     }
 }

@@ -606,19 +606,19 @@ fn under_the_quorum_protocol_a_missing_script_does_not_count_as_the_stop_of_what
         g.acquire(Permit::unchecked(), b, "test");
         g
     };
-    for (history, next) in [
-        (inherited, Some("web stop")),
-        (added, Some("web stop")),
-        (limping, Some("web stop")),
-        (never_started, None),
+    for (history, is_blocked) in [
+        (inherited, true),
+        (added, true),
+        (limping, true),
+        (never_started, false),
     ] {
         let mut b = scripts();
         b.needs_grants = true;
         let mut g = history(&mut b);
         g.release(&mut b, "test");
         let missing = (Exit::CannotRun("no script".into()), "");
-        assert_eq!(answer(&mut g, &mut b, missing, false).0.as_deref(), next);
-        assert_eq!(g.cannot_stop(), next.is_some());
+        assert_eq!(answer(&mut g, &mut b, missing, false).0, None);
+        assert_eq!((g.is_blocked(), g.is_stopped()), (is_blocked, !is_blocked));
     }
 }
 

@@ -1,0 +1,227 @@
+//! A group whose stop has failed. It keeps its claim, and retries that stop until it succeeds or
+//! [`crate::groups::ownership::failed_stops`] undoes it.
+
+use super::{Done, Group, State};
+use crate::groups::execution::clock::Clock;
+use crate::groups::execution::member::{Actual, Member, Script, Task};
+use crate::groups::execution::stopping::Stopping;
+use crate::groups::state::fitness::Fitness;
+use ha_base::ids::ResourceName;
+use ha_base::problem::IN_STATE;
+use ha_base::time::{Duration, Instant};
+use ha_conf::haresources::Role;
+
+/// The pause before a retry doubles from the first of these to the second.
+const FIRST_PAUSE: Duration = Duration::from_secs(2);
+const LONGEST_PAUSE: Duration = Duration::from_secs(8);
+/// After an undone stop, the group stays on this node for a time that doubles in the same way.
+const FIRST_STAY: Duration = Duration::from_secs(8);
+const LONGEST_STAY: Duration = Duration::from_secs(300);
+
+/// Why a group is being released.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Motive {
+    /// The clients are probably waiting.
+    Fault,
+    /// It was working here, and would only be better placed on another node.
+    Preference,
+    /// An administrator has asked for the move of a group that was working here.
+    Command,
+}
+
+/// What follows when the resource has stopped.
+#[derive(Debug)]
+enum Sequel {
+    Release(Option<String>),
+    Run,
+}
+
+#[derive(Debug)]
+pub struct Stuck {
+    pub resource: ResourceName,
+    pub why: String,
+    /// An attempt has just failed.
+    pub is_fresh: bool,
+    pub retry_at: Instant,
+    /// Another node claims the family too.
+    pub is_rivalled: bool,
+    /// The group's claim is not to displace another node's.
+    pub yields: bool,
+    /// The siblings that stay with the group, and its addresses, have been started again.
+    pub has_gathered: bool,
+    pub(super) stopping: Stopping,
+    pause: Duration,
+    sequel: Sequel,
+}
+
+impl Stuck {
+    /// Whether the group was being released although it had not failed.
+    pub fn was_working(&self) -> bool {
+        matches!(self.sequel, Sequel::Release(None))
+    }
+}
+
+/// The record of a failed stop after which the group was started again.
+#[derive(Debug)]
+pub struct Undone {
+    pub why: String,
+    pub at: Instant,
+    /// No automatic move of the family begins before this time.
+    pub stays_until: Instant,
+    /// The move is not repeated.
+    pub was_optional: bool,
+    stay: Duration,
+}
+
+impl Group {
+    pub fn stuck(&self) -> Option<&Stuck> {
+        match &self.state {
+            State::Blocked(stuck) => Some(stuck),
+            _ => None,
+        }
+    }
+
+    pub fn stuck_mut(&mut self) -> Option<&mut Stuck> {
+        match &mut self.state {
+            State::Blocked(stuck) => Some(stuck),
+            _ => None,
+        }
+    }
+
+    /// Call this before a release that the group may be able to do without.
+    pub fn plan_release(&mut self, motive: Motive) {
+        let is_working = self.is_wanted_here() && self.trouble.is_none() && self.carrier.fitness() == Fitness::Ready;
+        self.motive = if is_working { motive } else { Motive::Fault };
+        self.stop_times.has_hung &= motive != Motive::Command;
+    }
+
+    /// The resource whose stop has failed or is in progress.
+    pub fn stopping_member(&self) -> Option<&Member> {
+        match self.stuck() {
+            Some(stuck) => Some(&self.members.all()[self.members.position(&stuck.resource)?]),
+            None => self.current().filter(|member| member.script == Some(Script::Stop)),
+        }
+    }
+
+    /// Whether clients may still get answers from a service of the group.
+    pub fn may_answer(&self) -> bool {
+        let mut members = self.members.all().iter();
+        members.any(|member| member.role == Role::Service && member.has_run())
+    }
+
+    /// The stop of the member `at` has failed. Returns `None` if that was a retry.
+    pub(super) fn block(&mut self, now: Instant, at: usize, why: String, is_running: bool) -> Option<Done> {
+        let stopping = self.job.take()?.stopping;
+        self.members.block(at);
+        let member = self.members.at(at);
+        if is_running {
+            member.actual = Actual::Up;
+        } else if member.has_run() {
+            member.actual = Actual::Unknown;
+        }
+        let resource = member.spec.name.clone();
+        let sequel = match &mut self.state {
+            State::Blocked(stuck) => {
+                stuck.stopping = stopping;
+                stuck.pause = (stuck.pause * 2).min(LONGEST_PAUSE);
+                stuck.is_fresh = true;
+                stuck.retry_at = now + stuck.pause;
+                return None;
+            }
+            State::Releasing(failure) => Sequel::Release(failure.take()),
+            State::Stopped | State::Leftover | State::Acquiring | State::Running | State::Restarting => Sequel::Run,
+        };
+        log::error!(
+            target: IN_STATE, "CRIT: group {}: {why}; this node keeps the group so that no other node starts it",
+            self.key()
+        );
+        self.last = format!("blocked: {why}");
+        let stuck = Stuck {
+            resource,
+            why: why.clone(),
+            is_fresh: true,
+            retry_at: now + FIRST_PAUSE,
+            is_rivalled: false,
+            yields: false,
+            has_gathered: false,
+            stopping,
+            pause: FIRST_PAUSE,
+            sequel,
+        };
+        self.enter(now, State::Blocked(Box::new(stuck)));
+        Some(Done::Blocked { why })
+    }
+
+    pub fn restore_addresses(&mut self) {
+        self.members.restore_addresses();
+    }
+
+    /// Plans the next attempt if it is due.
+    pub fn retry_stop(&mut self, clock: &Clock) {
+        if let Some(stuck) = self.stuck()
+            && !self.has_work()
+            && clock.has_passed(stuck.retry_at)
+            && let Some(at) = self.members.position(&stuck.resource)
+        {
+            self.members.at(at).task = Some(Task::Stop);
+        }
+    }
+
+    /// Takes a resource for stopped that has never run.
+    pub fn forget_stuck_resource(&mut self) {
+        if let Some(stuck) = self.stuck()
+            && !self.is_in_script()
+            && let Some(at) = self.members.position(&stuck.resource)
+        {
+            log::warn!(
+                "group {}: {} has never run, and has been removed",
+                self.key(),
+                stuck.resource
+            );
+            self.members.at(at).actual = Actual::Down;
+        }
+    }
+
+    /// Continues what the failed stop has interrupted, once the resource is down.
+    pub fn unblock_if_stopped(&mut self, now: Instant) {
+        if self.is_in_script() || self.stopping_member().is_some_and(Member::may_be_up) {
+            return;
+        }
+        let State::Blocked(stuck) = &mut self.state else { return };
+        let sequel = std::mem::replace(&mut stuck.sequel, Sequel::Run);
+        self.last = format!("unblocked: {} has stopped", stuck.resource);
+        log::info!("group {}: {}", self.key(), self.last);
+        self.trouble = None;
+        self.members.cancel_tasks(|_| true);
+        match sequel {
+            Sequel::Release(failure) => self.stop_all(now, failure),
+            Sequel::Run if self.removed => self.stop_all(now, None),
+            Sequel::Run => {
+                self.members.drop_unlisted(&self.spec.resources);
+                self.start_all(now);
+            }
+        }
+    }
+
+    /// Starts again what has been stopped. Call this between the retries.
+    pub fn undo_stop(&mut self, now: Instant, was_optional: bool) {
+        let Some(stuck) = self.stuck() else { return };
+        let why = stuck.why.clone();
+        log::warn!("group {}: starting it again on this node, because {why}", self.key());
+        let earlier = self.undone.as_ref().filter(|_| !was_optional);
+        let stay = earlier.map_or(FIRST_STAY, |undone| (undone.stay * 2).min(LONGEST_STAY));
+        self.last = format!("kept: {why}");
+        self.undone = Some(Undone {
+            why,
+            at: now,
+            stays_until: now + stay,
+            was_optional,
+            stay,
+        });
+        self.members.cancel_tasks(|_| true);
+        self.place.claimed(Some(now));
+        self.place.asked_by = None;
+        self.trouble = None;
+        self.start_all(now);
+    }
+}
