@@ -19,7 +19,7 @@ use crate::transition::history::{Node, attributes_of};
 use crate::transition::operation::Operation;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
-use ha_base::quorum::Standing;
+use ha_base::quorum::{Standing, UNPLANNED_STOP};
 use ha_base::time::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -344,7 +344,36 @@ impl Controller {
         }
     }
 
-    pub(super) fn run_if_permitted(&mut self, operation: Operation) {
+    /// A stop that the clients are waiting for does not get a long timeout if a reset would end it sooner.
+    fn limit_urgent_stop(&self, operation: &mut Operation) -> Option<()> {
+        let protection = &self.quorum.protection;
+        let stop_within = Duration::from_millis(protection.standing()?.stop_within_ms);
+        let limit = UNPLANNED_STOP.max(stop_within);
+        if operation.name != "stop" || operation.timeout <= limit {
+            return None;
+        }
+        let survivors = protection.survivors()?;
+        let cib = self.membership.cib();
+        let mut input = unpack::unpack(cib, self.now.wall);
+        let state = history::read(cib, &mut input);
+        let me = input.node(self.me.as_str())?;
+        let mut running = state.on.keys().filter(|(_, node)| *node == me);
+        let place = running.find(|(r, _)| input.resources[*r].plain == plain(&operation.rsc))?;
+        if resets::is_urgent_stop(&input, &state, *place, survivors) {
+            log::info!(
+                "{}: its stop is unplanned, so this node is reset unless it succeeds within {} s",
+                operation.rsc,
+                limit.as_secs()
+            );
+            operation.timeout = limit;
+            let millis = limit.as_millis().to_string();
+            operation.params.insert("CRM_meta_timeout".to_owned(), millis);
+        }
+        Some(())
+    }
+
+    pub(super) fn run_if_permitted(&mut self, mut operation: Operation) {
+        self.limit_urgent_stop(&mut operation);
         // The DC has given up on any earlier order for the resource.
         if operation.name == "stop" || operation.name == "demote" {
             self.cancel_waiting(|earlier, _| earlier.rsc == operation.rsc);

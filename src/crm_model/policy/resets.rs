@@ -2,7 +2,8 @@
 //! waits for it, and only once until a cleanup. Otherwise the resource is blocked.
 
 use super::history::State;
-use super::input::{Input, NodeIndex, ResourceIndex, Verb};
+use super::input::{Input, NodeIndex, OnFail, ResourceIndex, Verb};
+use super::links::NO_LINK;
 use super::place::place_with;
 use super::plan::plan;
 use crate::cib::{Edit, Element};
@@ -40,6 +41,23 @@ pub(super) fn decide(input: &mut Input, state: State, read: impl Fn(&mut Input) 
         }
     }
     state
+}
+
+/// Whether a fault is the reason why the resource is being stopped on the node, and a reset would follow if that stop failed.
+pub fn is_urgent_stop(input: &Input, state: &State, (r, n): (ResourceIndex, NodeIndex), survivors: Survivors) -> bool {
+    let Some(primitive) = input.primitive(r) else {
+        return false;
+    };
+    let has_failed = |member: &ResourceIndex| state.on.get(&(*member, n)).is_some_and(|here| here.failed);
+    let has_lost_link = input.nodes[n].transient.get(NO_LINK).is_some_and(|ids| !ids.is_empty());
+    let mut stops = primitive.operations.iter().filter(|operation| operation.name == "stop");
+    let fences = input.settings.stonith && stops.all(|stop| matches!(stop.on_fail, None | Some(OnFail::Fence)));
+    if !fences || was_reset(input, r, n) || !(has_lost_link || input.primitives(input.top(r)).iter().any(has_failed)) {
+        return false;
+    }
+    let mut fenced = input.clone();
+    fenced.nodes[n].unclean = true;
+    could_run_elsewhere(&with_quorum(fenced, survivors), state, r, n)
 }
 
 /// The primitives that should stop on a node, but cannot. Those that would merely follow the stuck one do not count.
