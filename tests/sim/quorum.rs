@@ -140,6 +140,39 @@ fn an_owner_that_cannot_stop_is_reset_even_if_its_votes_return() {
     assert_eq!(sim.resets(), 1, "{}", sim.state());
 }
 
+/// The owner may notice the loss of the witness first, while its peer still reports that it reaches it.
+#[test]
+fn an_owner_that_has_just_lost_the_witness_is_not_reset_for_a_failed_stop() {
+    let mut judged = 0;
+    for ms in (5000..9000).step_by(70) {
+        let mut sim = settled(ms, config(2));
+        sim.refuse_to_stop("db");
+        sim.fault(Fault::Sick {
+            node: 0,
+            group: 0,
+            restarts: 0,
+        });
+        wait(&mut sim, Duration::from_millis(ms));
+        sim.fault(Fault::WitnessCut {
+            node: 0,
+            requests: true,
+            is_cut: true,
+        });
+        wait(&mut sim, T / 8);
+        sim.fault(Fault::WitnessOff);
+        let responds = |sim: &Sim| sim.status(0).quorum.and_then(|quorum| quorum.witness).unwrap().responds;
+        while responds(&sim) {
+            wait(&mut sim, Duration::from_millis(1));
+        }
+        if sim.status(0).quorum.unwrap().self_fencing.is_none() {
+            judged += 1;
+            wait(&mut sim, LONG);
+            assert_eq!(sim.resets(), 0, "{ms} ms{}", sim.state());
+        }
+    }
+    assert!(judged > 20, "{judged}");
+}
+
 #[test]
 fn the_daemon_resets_a_machine_whose_watchdog_never_fires() {
     let mut sim = settled(1, config(2));

@@ -397,8 +397,13 @@ impl Quorum {
 
     /// If the peer does not say so itself, it is assumed to reach the witness if this node does.
     fn peer_reaches_witness(&self, now: Instant) -> bool {
+        // When the witness fails, the peer may notice that up to half a lease later than this node.
+        let lease = self.settings().lease;
+        let noticed_by = self.witness.as_ref().map(|link| link.responds_until() + lease / 2);
         match self.peers.first().filter(|peer| peer.is_heard(now)) {
-            Some(peer) if peer.flags.reaches_witness => true,
+            Some(peer) if peer.flags.reaches_witness && noticed_by.is_some_and(|at| peer.heard_until > at + lease) => {
+                true
+            }
             Some(peer) if peer.flags.misses_witness => false,
             Some(_) | None => self.witness_responds(now),
         }
