@@ -126,6 +126,8 @@ class Faults:
     def move_with_a_long_checkpoint(self) -> None:
         boot_id = "cat /proc/sys/kernel/random/boot_id"
         before = self.guests.check(self.owner, boot_id)
+        # By default, Debian's script gives up on the checkpoint after 60 s.
+        self.guests.check(self.owner, """echo "pg_ctl_options = '-t 280'" | tee /etc/postgresql/*/main/pg_ctl.conf""")
         resume = "systemd-run --on-active=150 --timer-property=AccuracySec=1 /bin/kill -CONT $pid"
         self.guests.check(self.owner, f"pid=$(pgrep -f 'postgres.*[c]heckpointer') && kill -STOP $pid && {resume}")
         start = time.monotonic()

@@ -214,6 +214,12 @@ fn nothing_is_mounted_that_could_be_damaged_by_it() {
     assert!(script.runs(), "the service could not be started here again");
     c.shell(NODE, &format!("umount {elsewhere}")).good("umount");
     script.good("stop");
+    let shared =
+        format!("mount --bind {place} {place} && mount --make-shared {place} && mount --bind {place} {elsewhere}");
+    c.shell(NODE, &format!("mkdir {place}/db && {shared}")).good("mount");
+    let below = format!("{place}/db");
+    let propagated = Script::new(&c, &["Filesystem", &disk.device, &below, "ext4"]);
+    propagated.walk("a mount that propagates", || is_mounted(&c, &format!("{elsewhere}/db")));
 }
 
 #[test]
