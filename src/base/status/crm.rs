@@ -47,7 +47,7 @@ json_structs! {
         pub drbd: Option<String>,
         pub on: Vec<Place>,
         pub fail_counts: Vec<FailCount>,
-        /// The longest start or stop in its history.
+        /// The longest successful start or stop in its history.
         pub slowest_ms: u64,
         /// Why it is not running.
         pub why: Option<String>,

@@ -21,8 +21,8 @@ const CHECK_AFTER: Duration = Duration::from_secs(1);
 /// The maximum number of problems. A longer list would not be useful.
 const MOST: usize = 16;
 
-/// The version of the CIB, and the unreachable nodes.
-type Subject = (Version, Vec<String>);
+/// The version of the CIB, the unreachable nodes, and the urgent stops.
+type Subject = (Version, Vec<String>, Vec<Reported>);
 
 /// What was last reported to heartbeat, and when to evaluate again.
 #[derive(Debug, Default)]
@@ -81,7 +81,11 @@ impl ToldProblems {
         if self.host.as_mut().is_some_and(HostSettings::refresh) {
             self.seen = None;
         }
-        let subject = (controller.cib().version(), controller.unreachable());
+        let subject = (
+            controller.cib().version(),
+            controller.unreachable(),
+            controller.urgent_stops(),
+        );
         if controller.has_joined()
             && self.seen.as_ref() != Some(&subject)
             && self.next.as_ref().is_none_or(|(next, _)| *next != subject)
@@ -117,7 +121,7 @@ impl ToldProblems {
             true => {
                 let view = View::new(controller.cib(), ha_sys::wall());
                 let found = Resources {
-                    problems: self.problems(&view, &subject.1),
+                    problems: [self.problems(&view, &subject.1), subject.2.clone()].concat(),
                     summary: status::report::report(&view),
                 };
                 (self.seen, self.next, self.pause_until) = (Some(subject), None, rested(now));

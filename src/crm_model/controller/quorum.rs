@@ -20,7 +20,8 @@ use crate::transition::operation::Operation;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
 use ha_base::quorum::{Standing, UNPLANNED_STOP};
-use ha_base::time::{Duration, Instant};
+use ha_base::status::{ProblemKind, Reported};
+use ha_base::time::{Duration, Instant, Wall};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A grant takes one exchange of heartbeats, unless a node has been lost. The DC then plans again.
@@ -46,6 +47,8 @@ pub(super) struct Quorum {
     configured: Option<Configured>,
     /// The targets of the fencing actions that a device is working on, by transition and action.
     fencing: BTreeMap<(u64, usize), String>,
+    /// For each resource whose last stop was unplanned, when that was ordered, and its timeout.
+    urgent_stops: BTreeMap<String, (Wall, Duration)>,
 }
 
 #[derive(Debug)]
@@ -212,6 +215,21 @@ impl Controller {
         self.quorum.protection.unreachable()
     }
 
+    /// The stops in progress whose failure would reset this node.
+    pub fn urgent_stops(&self) -> Vec<Reported> {
+        let running = (self.quorum.urgent_stops.iter()).filter(|(rsc, _)| self.local.is_stopping(rsc));
+        let describe = |(rsc, (since, limit)): (&String, &(Wall, Duration))| Reported {
+            text: format!(
+                "resource {rsc} is being stopped after a fault; this node is reset if that fails, or takes more than {} s",
+                limit.as_secs()
+            ),
+            since: Some(since.0),
+            kind: ProblemKind::ServiceFailing,
+            ..Reported::default()
+        };
+        running.map(describe).collect()
+    }
+
     /// Runs the starts that have been granted, and tells heartbeat what may be running here and what is still waiting.
     pub(super) fn obtain_grant(&mut self) {
         if self.quorum.protection.permit() != Permit::Wait {
@@ -345,13 +363,14 @@ impl Controller {
     }
 
     /// A stop that the clients are waiting for does not get a long timeout if a reset would end it sooner.
-    fn limit_urgent_stop(&self, operation: &mut Operation) -> Option<()> {
-        let protection = &self.quorum.protection;
-        let stop_within = Duration::from_millis(protection.standing()?.stop_within_ms);
-        let limit = UNPLANNED_STOP.max(stop_within);
-        if operation.name != "stop" || operation.timeout <= limit {
+    fn limit_urgent_stop(&mut self, operation: &mut Operation) -> Option<()> {
+        if operation.name != "stop" {
             return None;
         }
+        self.quorum.urgent_stops.remove(&operation.rsc);
+        let protection = &self.quorum.protection;
+        let stop_within = Duration::from_millis(protection.standing()?.stop_within_ms);
+        let limit = UNPLANNED_STOP.max(stop_within).min(operation.timeout);
         let survivors = protection.survivors()?;
         let cib = self.membership.cib();
         let mut input = unpack::unpack(cib, self.now.wall);
@@ -360,11 +379,7 @@ impl Controller {
         let mut running = state.on.keys().filter(|(_, node)| *node == me);
         let place = running.find(|(r, _)| input.resources[*r].plain == plain(&operation.rsc))?;
         if resets::is_urgent_stop(&input, &state, *place, survivors) {
-            log::info!(
-                "{}: its stop is unplanned, so this node is reset unless it succeeds within {} s",
-                operation.rsc,
-                limit.as_secs()
-            );
+            (self.quorum.urgent_stops).insert(operation.rsc.clone(), (self.now.wall, limit));
             operation.timeout = limit;
             let millis = limit.as_millis().to_string();
             operation.params.insert("CRM_meta_timeout".to_owned(), millis);

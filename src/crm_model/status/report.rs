@@ -32,6 +32,7 @@ pub fn report(view: &View<'_>) -> Crm {
     }
     for history in view.cib.status().walk().filter(|e| e.name == "lrm_resource") {
         let changes = (history.children.iter()).filter(|e| matches!(e.get("operation"), Some("start" | "stop")));
+        let changes = changes.filter(|e| e.get("rc-code") == Some("0"));
         let slowest = changes.filter_map(|e| e.get("exec-time")?.parse().ok()).max();
         if let Some(&at) = index.get(plain(history.id())) {
             resources[at].slowest_ms = resources[at].slowest_ms.max(slowest.unwrap_or(0));
