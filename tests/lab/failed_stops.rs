@@ -43,14 +43,14 @@ enum Server {
 
 impl Cell {
     fn expected(self) -> Server {
-        let Self(stop, cause, protection, resource) = self;
+        let Self(stop, cause, protection, _) = self;
         match cause {
             Cause::Move | Cause::Failback => Server::Owner,
             _ if protection != Protection::None => Server::Peer,
             Cause::Repair => Server::Owner,
             _ if stop == Stop::FailsFor20s => Server::Peer,
-            Cause::Shutdown if resource == "db" => Server::Owner,
-            Cause::Shutdown | Cause::NetworkLoss => Server::None,
+            Cause::Shutdown => Server::Owner,
+            Cause::NetworkLoss => Server::None,
         }
     }
 }
@@ -205,7 +205,7 @@ fn the_service_returns_after_a_failed_stop() {
         Cell(Stop::Fails, Cause::Move, Protection::Witness, "disk"),
         Cell(Stop::Hangs, Cause::Failback, Protection::None, "db"),
         Cell(Stop::Fails, Cause::Repair, Protection::Device, "db"),
-        Cell(Stop::Fails, Cause::Shutdown, Protection::None, "db"),
+        Cell(Stop::Fails, Cause::Shutdown, Protection::None, "disk"),
         Cell(Stop::FailsFor20s, Cause::NetworkLoss, Protection::None, "disk"),
         Cell(Stop::Hangs, Cause::NetworkLoss, Protection::Witness, "disk"),
     ]);
@@ -237,6 +237,7 @@ fn the_service_returns_in_every_cell() {
 in_both_modes!(
     an_owner_without_the_witness_is_reset_for_a_failed_stop,
     an_owner_that_only_sends_on_the_clients_network_hands_over,
+    the_status_announces_the_reset_for_a_stop_that_hangs,
 );
 
 fn with_witness(test: &str, mode: Mode, media: &str, timers: &str) -> Option<(Cluster, Watcher)> {
@@ -304,6 +305,15 @@ fn an_owner_that_only_sends_on_the_clients_network_hands_over(mode: Mode) {
     assert!(!was_reset(&c, "a"));
 }
 
+fn the_status_announces_the_reset_for_a_stop_that_hangs(mode: Mode) {
+    let Some((c, _watcher)) = with_witness("stop-told", mode, "eth0 eth1", "") else {
+        return;
+    };
+    break_stop(&c, "a", "sleep 600");
+    cut_clients_network(&c);
+    wait_problem(&c, "a", "this node is reset i");
+}
+
 /// The timeout of the stop is 300 s, so the wait ends in time only if the node is reset before that.
 #[test]
 #[ignore = "long: waits for stops that hang"]
@@ -364,6 +374,7 @@ fn both_commands_name_the_reason_for_an_undone_move() {
         let said = c.shell(node, command);
         assert!(said.code == Some(1) && said.err.contains("it is busy"), "{said:?}");
         wait_problem(&c, "a", "group db stays on this node");
+        wait_problem(&c, "b", "group db stays on node a");
     }
     assert!(!was_reset(&c, "a"));
     witness::assert_turns(&c, &["a"]);

@@ -5,6 +5,7 @@ mod carrier;
 mod dependencies;
 mod drbd_fencing;
 mod edits;
+mod failed_stops;
 mod fitness;
 mod forgetting;
 mod gate;

@@ -179,7 +179,7 @@ fn line_of_task(task: &Task) -> Option<Line> {
                 let goal = match group.goal {
                     Goal::Run => "run".to_owned(),
                     Goal::Shrink { kept } => format!("keep {kept}"),
-                    Goal::Stop => "stop".to_owned(),
+                    Goal::Stop | Goal::Move { .. } => "stop".to_owned(),
                     Goal::Undecided => "undecided".to_owned(),
                 };
                 format!("[{}: {goal}]", list(&group.resources))

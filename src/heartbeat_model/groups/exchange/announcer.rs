@@ -2,7 +2,7 @@
 //!
 //! While a serial line is still sending the previous message, changes of the claims are collected for the next one.
 
-use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, UNHEARD, UNREADY};
+use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, RESETTING, UNHEARD, UNREADY};
 use super::{changes, holdings};
 use crate::groups::configuration::files::{DIGEST, Files, LAYOUT, LINES, MAX_MESSAGE};
 use crate::groups::ownership::by_name::GROUPS;
@@ -49,6 +49,7 @@ pub(crate) struct Announced {
 struct Summary {
     set: Set,
     is_stable: bool,
+    is_resetting: bool,
     leased_at: Option<String>,
     files_revision: u64,
     inspection: Arc<Inspection>,
@@ -171,6 +172,7 @@ impl Announcer<'_> {
         Summary {
             set: holdings::announced_set(self.cluster, self.moves),
             is_stable: holdings::is_stable(self.cluster, self.moves),
+            is_resetting: self.cluster.is_resetting,
             leased_at: self.leased_at.map(str::to_owned),
             files_revision: self.files.revision(),
             inspection: Arc::clone(&self.cluster.inspection),
@@ -264,6 +266,9 @@ impl Announcer<'_> {
         let strays = self.strays.field();
         if !strays.is_empty() {
             message.set(STRAYS, strays);
+        }
+        if cluster.is_resetting {
+            message.set(RESETTING, "1");
         }
         if let Some(macs) = self.leased_at {
             message.set(LEASED, macs);

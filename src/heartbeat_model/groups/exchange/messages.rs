@@ -37,6 +37,8 @@ pub const OF_NODES: [&str; 7] = [
 pub(crate) const HEARS: &str = "hb_hears";
 /// Extension field: the sender's MAC addresses, if all its virtual IPs have a lease.
 pub(crate) const LEASED: &str = "hb_leased";
+/// Extension field: the sender is about to reset itself.
+pub(crate) const RESETTING: &str = "hb_resetting";
 /// Extension field: the groups that the sender is not ready for. Its claims list them as failed.
 pub(crate) const UNREADY: &str = "hb_unready";
 /// Extension field: the nodes that are silent at the sender, if it uses fencing.
@@ -117,6 +119,7 @@ pub(crate) fn take_claims(
     peer.inspection = Inspection::read(message);
     peer.disks
         .read(message.get(DRBD).unwrap_or_default(), cluster.clock.now());
+    peer.is_resetting = message.get(RESETTING).is_some();
     peer.strays = ResourceId::read_all(message.get(STRAYS).unwrap_or_default());
     peer.marks = message.get(MARKS).map(str::to_owned);
     message.get(SETTINGS).unwrap_or_default().clone_into(&mut peer.settings);

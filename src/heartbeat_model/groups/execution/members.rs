@@ -243,6 +243,21 @@ impl Members {
         }
     }
 
+    pub fn remove_addresses(&mut self) {
+        for member in self.managed().filter(|member| is_address_script(&member.spec)) {
+            if member.fault.is_none() && member.script.is_none() && member.may_be_up() {
+                member.task = Some(Task::Stop);
+            }
+        }
+    }
+
+    pub fn check_one(&mut self, at: usize) {
+        let member = &mut self.all[at];
+        if member.is_in_service() {
+            member.task = Some(Task::Check(Cause::Reclaim));
+        }
+    }
+
     /// Plans the stop of the selected positions in [`Self::resources`] for a reload. The `listed` ones are started again.
     pub fn shrink(&mut self, listed: &[ResourceSpec], is_selected: impl Fn(usize) -> bool) {
         for (_, member) in self.managed().enumerate().filter(|(at, _)| is_selected(*at)) {

@@ -76,7 +76,7 @@ pub struct Stop<'a> {
     pub must_confirm: bool,
     pub has_reliable_status: bool,
     pub is_storage: bool,
-    /// The timeout of one attempt, which also limits their sum.
+    /// `resource_timeout`, which also limits the sum of the attempts.
     pub limit: Duration,
 }
 
@@ -101,6 +101,10 @@ impl Stopping {
     /// Whether the last stop has timed out or could not be run.
     pub fn is_hopeless(&self) -> bool {
         self.is_hopeless
+    }
+
+    pub fn failed_attempt(&self) -> Option<&str> {
+        Some(self.how.as_str()).filter(|how| !how.is_empty())
     }
 
     fn is_used_up(&self, stop: &Stop) -> bool {

@@ -5,7 +5,7 @@ use crate::groups::configuration::files::{self, Files};
 use crate::groups::selection::{needs, replication, siblings};
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::contact::Contact;
-use crate::groups::state::group::Group;
+use crate::groups::state::group::{Group, Rivalry};
 use crate::groups::state::hb3::{self, Ability, Event, Stance};
 use crate::groups::state::peer::{Claim, ClaimState, Hears, Peer};
 use crate::groups::state::{common_settings, families, peer_file, place};
@@ -39,7 +39,7 @@ fn reason(peer: &Peer, line: &Group) -> Option<Reason> {
     if !line.spec.has_service() {
         return None;
     }
-    if line.stuck().is_some_and(|stuck| !stuck.yields) || is_blocked_on(peer, line) {
+    if line.stuck().is_some_and(|stuck| stuck.rivalry == Rivalry::Keeps) || is_blocked_on(peer, line) {
         return Some(Reason::Blocked);
     }
     let mine = line.claim().filter(is_kept);

@@ -7,13 +7,14 @@
 //!
 //! The family stays with the stuck resource. A node that is shutting down hands over the lines that are not tied to it.
 
-use crate::groups::execution::member::Member;
+use crate::groups::execution::member::{Actual, Member};
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::protection::resets::{self, Resets};
 use crate::groups::selection::{needs, siblings};
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families;
-use crate::groups::state::group::{Group, Motive};
+use crate::groups::state::group::{Group, Motive, Provider, Rivalry};
+use crate::groups::state::peer::ClaimState;
 use ha_base::ids::ResourceName;
 use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
@@ -28,6 +29,7 @@ pub(crate) fn resolve(cluster: &mut Cluster, resets: &mut Resets, fencing: &Fenc
         limit_stop(cluster, i);
         let group = &mut cluster.groups[i];
         if !group.is_blocked() {
+            group.watch_undone_stop(&cluster.clock);
             continue;
         }
         let is_removed = |member: &Member| !group.listed_resources().contains(&member.spec);
@@ -36,10 +38,10 @@ pub(crate) fn resolve(cluster: &mut Cluster, resets: &mut Resets, fencing: &Fenc
         }
         group.unblock_if_stopped(cluster.clock.now());
         let group = &cluster.groups[i];
-        if group.motive != Motive::Fault && can_undo(cluster, group, permitted) {
-            undo(cluster, i);
-        } else if is_rivalled(cluster, group) || cluster.phase != Phase::Serving {
+        if is_rivalled(cluster, group) || cluster.phase != Phase::Serving {
             cluster.groups[i].motive = Motive::Fault;
+        } else if group.motive != Motive::Fault && may_serve(cluster, group, permitted) && can_undo(group) {
+            undo(cluster, i);
         }
     }
     resets.decide(cluster, fencing);
@@ -48,7 +50,8 @@ pub(crate) fn resolve(cluster: &mut Cluster, resets: &mut Resets, fencing: &Fenc
             let group = &cluster.groups[i];
             let is_doomed = resets.is_due() || resets.would_reset(cluster, fencing, group);
             note_rivals(cluster, i, is_doomed);
-            serve_and_retry(cluster, i, if is_doomed { &[] } else { permitted });
+            let may_serve = !is_doomed && may_serve(cluster, &cluster.groups[i], permitted);
+            serve_and_retry(cluster, i, may_serve);
         }
     }
     if cluster.phase == Phase::Stopping {
@@ -88,12 +91,23 @@ fn note_rivals(cluster: &mut Cluster, i: usize, is_doomed: bool) {
     let group = &cluster.groups[i];
     let is_rivalled = is_rivalled(cluster, group);
     let may_be_rivalled = is_rivalled || cluster.peers.values().any(|peer| !peer.has_reported && !peer.leaving);
-    let yields = may_be_rivalled && (is_doomed || has_lost_storage(cluster, group));
+    let is_served_elsewhere = cluster.peers.values().any(|peer| {
+        let claim = peer.claims.get(group.key()).filter(|_| peer.alive);
+        claim.is_some_and(|claim| matches!(claim.state, ClaimState::Starting | ClaimState::Running))
+    });
+    let rivalry = if has_lost_storage(cluster, group) && is_served_elsewhere && group.addresses_maybe_up().count() == 0
+    {
+        Rivalry::HasYielded
+    } else if may_be_rivalled && (is_doomed || has_lost_storage(cluster, group)) {
+        Rivalry::Yields
+    } else {
+        Rivalry::Keeps
+    };
     let group = &mut cluster.groups[i];
     group.place.contested &= is_rivalled;
     if let Some(stuck) = group.stuck_mut() {
         stuck.is_rivalled = is_rivalled;
-        stuck.yields = yields;
+        stuck.rivalry = rivalry;
     }
 }
 
@@ -101,12 +115,21 @@ fn may_serve(cluster: &Cluster, group: &Group, permitted: &[ResourceName]) -> bo
     permitted.contains(group.key()) && !is_rivalled(cluster, group)
 }
 
-fn can_undo(cluster: &Cluster, group: &Group, permitted: &[ResourceName]) -> bool {
-    group.is_blocked()
-        && !group.is_in_script()
-        && cluster.phase == Phase::Serving
-        && group.change().outgoing().next().is_none()
-        && may_serve(cluster, group, permitted)
+fn can_undo(group: &Group) -> bool {
+    group.is_blocked() && !group.is_in_script() && group.change().outgoing().next().is_none()
+}
+
+/// Whether a service that cannot be stopped has lost its storage, so that clients must not reach it.
+fn serves_without_storage(cluster: &Cluster, group: &Group) -> bool {
+    let Some(stuck) = group.stuck() else { return false };
+    let is_lost = |member: &Member| member.role == Role::Storage && member.actual == Actual::Down;
+    let earlier = group.members().all().iter();
+    let mut earlier = earlier.take_while(|member| member.spec.name != stuck.resource);
+    let has_failed = |provider: &Provider| {
+        let line = &cluster.groups[provider.line];
+        line.trouble.as_ref().is_some_and(|trouble| trouble.is_in_storage)
+    };
+    group.may_answer() && (stuck.has_bad_storage || earlier.any(is_lost) || group.providers.iter().any(has_failed))
 }
 
 /// Whether a service may be down that could run if the stuck resource stayed.
@@ -120,10 +143,11 @@ fn keeps_service_down(cluster: &Cluster, i: usize) -> bool {
     cluster.groups[i].members().all().iter().any(is_down) || cluster.groups.iter().any(depends_on_it)
 }
 
-fn serve_and_retry(cluster: &mut Cluster, i: usize, permitted: &[ResourceName]) {
+fn serve_and_retry(cluster: &mut Cluster, i: usize, may_serve: bool) {
     let group = &cluster.groups[i];
     let Some(stuck) = group.stuck() else { return };
-    let may_serve = may_serve(cluster, group, permitted);
+    let is_serving = cluster.phase == Phase::Serving;
+    let is_unsafe = serves_without_storage(cluster, group) || (stuck.is_rivalled && stuck.rivalry != Rivalry::Keeps);
     // A start that has failed is not repeated without a pause.
     let is_due = || {
         group
@@ -131,15 +155,22 @@ fn serve_and_retry(cluster: &mut Cluster, i: usize, permitted: &[ResourceName]) 
             .as_ref()
             .is_none_or(|undone| cluster.clock.has_passed(undone.stays_until))
     };
-    let is_useful = stuck.was_working() || (keeps_service_down(cluster, i) && !group.is_paused && is_due());
-    if is_useful && can_undo(cluster, group, permitted) {
+    let is_useful =
+        (stuck.was_working() && is_serving) || (keeps_service_down(cluster, i) && !group.is_paused && is_due());
+    if is_useful && may_serve && !is_unsafe && can_undo(group) {
         return undo(cluster, i);
     }
     if may_serve && !stuck.has_gathered {
-        gather(cluster, i);
+        keep_siblings(cluster, i);
+        if cluster.groups[i].may_answer() && !is_unsafe {
+            cluster.groups[i].restore_addresses();
+        }
     }
-    let is_left_alone = may_serve && cluster.phase == Phase::Serving && cluster.groups[i].is_paused;
     let group = &mut cluster.groups[i];
+    let is_left_alone = may_serve && is_serving && group.is_paused;
+    if is_unsafe {
+        group.remove_addresses();
+    }
     if let Some(stuck) = group.stuck_mut() {
         stuck.has_gathered = may_serve;
         stuck.is_fresh = false;
@@ -153,16 +184,8 @@ fn undo(cluster: &mut Cluster, i: usize) {
     keep_siblings(cluster, i);
     let group = &mut cluster.groups[i];
     group.place.contested = false;
-    group.undo_stop(cluster.clock.now(), group.motive != Motive::Fault);
+    group.undo_stop(cluster.clock.now(), cluster.phase != Phase::Serving);
     cluster.touch();
-}
-
-/// Brings back the siblings of a blocked group, and its addresses if they may lead to a service.
-fn gather(cluster: &mut Cluster, i: usize) {
-    keep_siblings(cluster, i);
-    if cluster.groups[i].may_answer() {
-        cluster.groups[i].restore_addresses();
-    }
 }
 
 /// The lines that a node does not hand over although it is shutting down. A line of addresses may lead to any sibling.
@@ -205,8 +228,8 @@ pub(crate) fn may_stay(cluster: &Cluster, line: &Group) -> bool {
 fn release_the_rest(cluster: &mut Cluster) {
     for i in 0..cluster.groups.len() {
         let line = &cluster.groups[i];
-        let is_blocked_sibling = |other: &Group| other.is_blocked() && other.position.family == line.position.family;
-        if line.takes_turns() && line.is_wanted_here() && !cluster.groups.iter().any(is_blocked_sibling) {
+        let may_have_stayed = line.takes_turns() || line.spec.has_service();
+        if may_have_stayed && line.is_wanted_here() && !siblings::is_stuck(cluster, line) {
             cluster.groups[i].release(&mut cluster.scripts, super::shutdown::WHY);
         }
     }
@@ -253,32 +276,47 @@ pub(crate) fn outlook(
         let hung_at = resets::hung_at(cluster, group).unwrap_or(timeout_at);
         (hung_at.min(timeout_at), "this node is reset")
     } else {
-        (timeout_at, "the script is terminated and retried")
+        (timeout_at, "the stop counts as failed")
     };
+    let how = group.failed_attempt().map(|how| format!(" (its stop {how})"));
+    let how = how.unwrap_or_default();
     Some(format!(
-        "{resource} has been stopping for {} s; {result} in {} s at the latest",
+        "{resource} has been stopping for {} s{how}; {result} in {} s at the latest",
         (now - since).as_secs(),
         seconds_until(now, at)
     ))
 }
 
-/// A warning for each group that is still here because its stop has failed.
+/// A warning for each group that is still on its node because its stop has failed.
 pub(crate) fn notices(cluster: &Cluster, now: Instant) -> impl Iterator<Item = Notice> {
-    cluster
-        .groups
-        .iter()
-        .filter(|group| group.is_wanted_here())
-        .filter_map(move |group| {
-            let undone = group.undone.as_ref()?;
-            let next = if undone.was_optional || !siblings::is_stuck(cluster, group) {
-                "fix the cause, then move it again or run hb_monitor --clear".to_owned()
-            } else {
-                format!("it can fail over again in {} s", seconds_until(now, undone.stays_until))
-            };
-            Some(Notice {
-                text: format!("group {} stays on this node: {}; {next}", group.key(), undone.why),
-                bad: false,
-                since_ms: Some(millis(now - undone.at)),
-            })
-        })
+    let notice = move |group| notice_here(cluster, group, now).or_else(|| notice_of_peer(cluster, group));
+    cluster.groups.iter().filter_map(notice)
+}
+
+fn notice_here(cluster: &Cluster, group: &Group, now: Instant) -> Option<Notice> {
+    let undone = group.undone.as_ref().filter(|_| group.is_wanted_here())?;
+    let pause = seconds_until(now, undone.stays_until);
+    let next = if undone.was_optional {
+        "fix the cause, then move it again or run hb_monitor --clear".to_owned()
+    } else if cluster.phase == Phase::Stopping {
+        format!("the shutdown continues in {pause} s")
+    } else if pause > 0 {
+        format!("it can fail over again in {pause} s, or after hb_monitor --clear")
+    } else {
+        "fix the cause, then run hb_monitor --clear".to_owned()
+    };
+    Some(Notice {
+        text: format!("group {} stays on this node: {}; {next}", group.key(), undone.why),
+        bad: false,
+        since_ms: Some(millis(now - undone.at)),
+    })
+}
+
+fn notice_of_peer(cluster: &Cluster, group: &Group) -> Option<Notice> {
+    let owner = cluster.peers.values().find(|peer| peer.runs(group))?;
+    let reason = owner.reason(group).filter(|reason| reason.was_kept == Some(true))?;
+    Some(Notice {
+        text: format!("group {} stays on node {}: {}", group.key(), owner.name, reason.why),
+        ..Notice::default()
+    })
 }

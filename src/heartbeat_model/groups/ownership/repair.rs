@@ -237,6 +237,14 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
         _ if cluster.phase != Phase::Serving || !group.is_idle() || moves.takes_away(key) => {
             log::debug!("repair of {key}: the group is already being moved or started");
         }
+        Subject::From(from)
+            if group
+                .resources()
+                .nth(from)
+                .is_some_and(|first| group.has_just_failed_to_stop(&first.name, &cluster.clock)) =>
+        {
+            report_trouble(cluster, i, message);
+        }
         // A restart would not bring a lost address back any sooner.
         Subject::From(from)
             if group
@@ -268,6 +276,9 @@ fn report_trouble(cluster: &mut Cluster, i: usize, message: &Message) -> String 
         group.failures.begin_trouble(cluster.clock.now());
     }
     if group.is_running() {
+        let is_failed_storage =
+            |resource: &ResourceSpec| resource.is_storage() && message.get(FROM) == Some(resource.name.as_str());
+        let is_in_storage = group.resources().any(is_failed_storage);
         Trouble::report(
             &mut group.trouble,
             cluster.clock.wall(),
@@ -276,6 +287,7 @@ fn report_trouble(cluster: &mut Cluster, i: usize, message: &Message) -> String 
         );
         if let Some(trouble) = &mut group.trouble {
             trouble.has_timed_out = message.get(TIMED_OUT).is_some();
+            trouble.is_in_storage = is_in_storage;
         }
     }
     why.to_owned()

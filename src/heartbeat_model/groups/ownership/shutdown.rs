@@ -39,6 +39,9 @@ impl Shutdown {
         moves.cancel_all(cluster, WHY);
         (cluster.phase, cluster.empty) = (Phase::Stopping, Set::NONE);
         strays.shut_down(cluster);
+        for group in cluster.groups.iter_mut().filter(|group| group.is_wanted_here()) {
+            group.forget_undone_stop();
+        }
         let held = cluster.groups.iter().filter(|g| !g.is_stopped());
         self.release = BatchedRelease::begin(cluster, held.map(|g| g.key().clone()).collect(), WHY.to_owned());
         Some(Say::Report(Some("shutdown")))

@@ -1,5 +1,5 @@
 //! When a node resets itself for a group that it cannot stop: only if the quorum protocol or a fencing device lets another
-//! node take the group over, and only once until an administrator clears that.
+//! node take the group over, and not again until the group has worked here or an administrator clears that.
 
 use crate::groups::configuration::files;
 use crate::groups::protection::fencing::Fencing;
@@ -8,8 +8,9 @@ use crate::groups::selection::replication::lag;
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families;
 use crate::groups::state::fitness::Fitness;
-use crate::groups::state::group::{Group, Motive, is_service};
+use crate::groups::state::group::{Group, Motive, Provider, is_service};
 use crate::groups::state::health::Trouble;
+use crate::groups::state::peer::Peer;
 use crate::groups::state::task::Task;
 use ha_base::ids::ResourceName;
 use ha_base::problem::IN_STATE;
@@ -19,7 +20,9 @@ use ha_base::time::{Duration, Instant};
 
 /// A service whose check has timed out has used up most of that time.
 const STOP_AFTER_TIMEOUT: Duration = Duration::from_secs(20);
-/// The time in which the master stores the culprits before a reset.
+/// A group that has worked here for this long is not in a cycle of resets.
+const WORKING_FOR: Duration = Duration::from_secs(60);
+/// The time before a reset in which the master stores the culprits, and the peers learn of it.
 const STORED_WITHIN: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
@@ -33,10 +36,25 @@ pub(crate) struct Resets {
 }
 
 fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
-    let is_able = |peer| cluster.is_informed_by(peer) && files::lists(cluster, peer, group);
+    let is_able = |peer: &Peer| {
+        let has_failed = |provider: &Provider| peer.failure(cluster.groups[provider.line].key()).is_some();
+        cluster.is_informed_by(peer) && files::lists(cluster, peer, group) && !group.providers.iter().any(has_failed)
+    };
     let has_target = || candidates::failover_target(cluster, group).is_some_and(is_able);
     let is_spare = cluster.standing.as_ref().is_none_or(|standing| !standing.is_essential);
-    !group.removed && !lag::needs_this_machine(cluster, group) && (cluster.has_rival() || (is_spare && has_target()))
+    let has_only_copy = |line: &Group| !line.is_stopped() && lag::needs_this_machine(cluster, line);
+    !group.removed && !cluster.groups.iter().any(has_only_copy) && (cluster.has_rival() || (is_spare && has_target()))
+}
+
+fn resetting_peers(cluster: &Cluster) -> impl Iterator<Item = &Peer> {
+    cluster.peers.values().filter(|peer| peer.alive && peer.is_resetting)
+}
+
+/// Whether the stop is for a change of another line, and its failure keeps nothing down.
+fn is_harmless(cluster: &Cluster, group: &Group) -> bool {
+    let family = families::family_of(cluster, group);
+    let is_well = |line: &Group| line.is_stopped() || line.is_meant_to_keep_running();
+    group.is_meant_to_keep_running() && families::members(cluster, &family).all(is_well)
 }
 
 /// A resource that has not run since it was configured is protecting no data, and would probably fail on a peer too. A reset is
@@ -56,10 +74,7 @@ fn troubles<'a>(cluster: &'a Cluster, family: &'a [usize]) -> impl Iterator<Item
 /// Whether an administrator has asked for the group's stop. A line may also be stopped for another that it depends on.
 fn is_planned(cluster: &Cluster, group: &Group) -> bool {
     let is_asked_for = |line: &Group| {
-        // Without `stop_within`, nothing says how long a healthy service may take to stop.
-        let is_failback = line.motive == Motive::Preference && cluster.standing.is_none();
-        !line.is_stopped()
-            && (line.motive == Motive::Command || is_failback || line.change().outgoing().next().is_some())
+        !line.is_stopped() && (line.motive == Motive::Command || line.change().outgoing().next().is_some())
     };
     let is_ordered = cluster.phase == Phase::Stopping
         || is_asked_for(group)
@@ -71,11 +86,14 @@ fn is_planned(cluster: &Cluster, group: &Group) -> bool {
 
 /// The time after which a stop counts as hung although its script is still running. A planned one has `resource_timeout`.
 pub(crate) fn short_limit(cluster: &Cluster, group: &Group) -> Option<Duration> {
-    if is_planned(cluster, group) && !group.stop_times.has_hung {
+    let family = families::family_of(cluster, group);
+    let has_timed_out = troubles(cluster, &family).any(|trouble| trouble.has_timed_out);
+    // Without `stop_within`, nothing says how long a healthy service may take to stop.
+    let may_be_slow = cluster.standing.is_none() && group.was_serving() && !has_timed_out;
+    if (is_planned(cluster, group) || may_be_slow) && !group.stop_times.has_hung {
         return None;
     }
-    let family = families::family_of(cluster, group);
-    let least = if troubles(cluster, &family).any(|trouble| trouble.has_timed_out) {
+    let least = if has_timed_out {
         STOP_AFTER_TIMEOUT
     } else {
         UNPLANNED_STOP
@@ -136,12 +154,16 @@ impl Resets {
     pub fn would_reset(&self, cluster: &Cluster, fencing: &Fencing, group: &Group) -> bool {
         let is_protected = match cluster.standing {
             Some(_) => cluster.stop_within().is_some(),
-            None => fencing.has_devices,
+            // Of two nodes that want to reset themselves, the first by name does.
+            None => fencing.has_devices && resetting_peers(cluster).all(|peer| peer.name > cluster.me),
         };
+        let is_left_alone = group.is_paused && cluster.phase == Phase::Serving;
         is_protected
             && group.motive == Motive::Fault
+            && !is_left_alone
+            && !is_harmless(cluster, group)
             && group.claim().is_some_and(|claim| claim.holds())
-            && !self.culprits.contains(group.key())
+            && (!self.culprits.contains(group.key()) || self.current.as_ref() == Some(group.key()))
             && !has_never_run(group)
             && could_run_elsewhere(cluster, group)
     }
@@ -152,12 +174,25 @@ impl Resets {
     }
 
     pub fn decide(&mut self, cluster: &mut Cluster, fencing: &Fencing) {
-        let is_over = |key: &mut ResourceName| cluster.group(key).is_none_or(|g| !g.may_be_running());
-        if let Some(key) = self.current.take_if(is_over) {
+        let has_recovered = |group: &Group| {
+            let is_working = group.is_running() && group.trouble.is_none() && group.undone.is_none();
+            let was_released = group.is_stopped() && !group.stop_times.last_release.is_zero();
+            was_released || (is_working && cluster.clock.has_passed(group.since + WORKING_FOR))
+        };
+        (self.culprits).retain(|key| !cluster.group(key).is_some_and(has_recovered));
+        let is_in_vain = |group: &Group| self.reset_at.is_some() && !self.would_reset(cluster, fencing, group);
+        let is_over = |key| (cluster.group(key)).is_none_or(|group| !group.may_be_running() || is_in_vain(group));
+        if self.current.as_ref().is_some_and(is_over)
+            && let Some(key) = self.current.take()
+        {
+            if self.reset_at.is_some() {
+                log::warn!("group {key}: the reset of this node is cancelled");
+            }
             self.clear(Some(key.as_str()));
-            self.reset_at = None;
+            (self.reset_at, cluster.is_resetting) = (None, false);
         }
-        if self.reset_at.take_if(|at| cluster.clock.has_passed(*at)).is_some() {
+        let is_due = |at: &mut Instant| cluster.clock.has_passed(*at) && resetting_peers(cluster).next().is_none();
+        if self.reset_at.take_if(is_due).is_some() {
             cluster.task(Task::Reset);
         }
         if self.current.is_some() || cluster.is_self_fencing() {
@@ -188,7 +223,7 @@ impl Resets {
                 target: IN_STATE, "CRIT: group {} cannot be stopped; resetting this node so that another can take over",
                 group.key()
             );
-            self.reset_at = Some(now + STORED_WITHIN);
+            (self.reset_at, cluster.is_resetting) = (Some(now + STORED_WITHIN), true);
             cluster.touch();
         }
     }
@@ -211,7 +246,7 @@ impl Resets {
         let is_past = |key: &&ResourceName| self.current.as_ref() != Some(key) && cluster.group(key).is_some();
         self.culprits.iter().filter(is_past).map(|key| Notice {
             text: format!(
-                "this node was reset because {key} could not be stopped, and is not reset for it again; fix the cause, then run hb_monitor --clear"
+                "this node was reset because {key} could not be stopped, and is not reset for it again until it has worked here; fix the cause, then run hb_monitor --clear"
             ),
             ..Notice::default()
         })

@@ -12,6 +12,8 @@ record! {
         /// Stopping the resources after the first `kept`, because of a reload.
         Shrink { kept: usize },
         Stop,
+        /// Stopping it for a move that is undone if that fails.
+        Move { is_commanded: bool },
         /// The group is a leftover.
         Undecided,
     }

@@ -77,6 +77,8 @@ pub(crate) struct Cluster {
     pub stored_pauses: Option<String>,
     /// [`crate::groups::ownership::maintenance::apply`] derives this from the marks.
     pub is_in_standby: bool,
+    /// This node is about to reset itself for a failed stop, without the quorum protocol.
+    pub is_resetting: bool,
     /// The number of split brains that this process has learnt of.
     pub split_brains: u64,
     pub settings: CommonSettings,
@@ -126,6 +128,7 @@ impl Cluster {
             marks: Replica::of(Marks::default()),
             stored_pauses: None,
             is_in_standby: false,
+            is_resetting: false,
             split_brains: 0,
             settings: CommonSettings::default(),
             inspection: Arc::default(),

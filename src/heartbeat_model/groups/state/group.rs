@@ -15,7 +15,7 @@ mod position;
 mod progress;
 mod providers;
 
-pub use self::blocked::{Motive, Stuck, Undone};
+pub use self::blocked::{Motive, Rivalry, Stuck, Undone};
 pub use self::position::Position;
 pub use self::progress::Circumstances;
 pub use self::providers::{Bond, Provider, find_dependencies};

@@ -28,6 +28,8 @@ json_structs! {
         pub why: String,
         /// When the group stopped working, if the sender still owns it.
         pub failing: Option<u64>,
+        /// The group is working, but a stop has failed and was undone.
+        pub was_kept: Option<bool>,
     }
 }
 
@@ -39,6 +41,8 @@ pub struct Trouble {
     pub awaits_check: bool,
     /// The last check got no answer at all.
     pub has_timed_out: bool,
+    /// It has found a storage resource failed.
+    pub is_in_storage: bool,
 }
 
 impl Trouble {
@@ -49,6 +53,7 @@ impl Trouble {
             since: old.as_ref().map_or(now, |old| old.since),
             why: why.to_owned(),
             has_timed_out: false,
+            is_in_storage: false,
             awaits_check: awaits_check || old.is_some_and(|old| old.awaits_check),
         });
     }
@@ -66,6 +71,7 @@ impl Reason {
             key: group.key().to_string(),
             why: secret::scrub(why).chars().take(LONGEST).collect(),
             failing,
+            was_kept: (failing.is_none() && group.undone.is_some()).then_some(true),
         })
     }
 }

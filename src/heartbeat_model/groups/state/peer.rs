@@ -149,6 +149,8 @@ pub struct Peer {
     pub incomplete: bool,
     /// The node is stopping, or has released everything.
     pub leaving: bool,
+    /// It is about to reset itself for a failed stop.
+    pub is_resetting: bool,
     /// The node has just joined, and the groups that prefer it should fail back (`auto_failback on`).
     pub failback_due: bool,
     pub newest: (Generation, Seq),
@@ -207,6 +209,7 @@ impl Peer {
             has_gap: false,
             incomplete: false,
             leaving: false,
+            is_resetting: false,
             failback_due: false,
             newest: (Generation(0), Seq(0)),
             newest_at: Instant::default(),
@@ -236,6 +239,7 @@ impl Peer {
         self.fitness = None;
         self.reasons.clear();
         self.strays.clear();
+        self.is_resetting = false;
         self.inspection = Inspection::default();
         self.claims_text = None;
     }

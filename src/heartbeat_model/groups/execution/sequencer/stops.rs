@@ -115,11 +115,12 @@ impl<'a> Sequencer<'a> {
 
     /// Takes the next step towards a state in which nothing is running that depends on the item.
     pub(super) fn stop_users(&mut self, id: usize, change: Change) -> Way {
-        let mut users = self.find_users(id, change);
-        // A service that has failed is repaired even if one of its users cannot be stopped.
+        let users = self.find_users(id, change);
+        // A service that has failed is repaired even if one of its users cannot be stopped. That user may need the others.
         let is_to_start = |twin: Held| twin.member.task.and_then(Task::cause).is_some();
-        if self.graph.items[id].role == Role::Service && self.twins(id).any(is_to_start) {
-            users.serving.retain(|user| !self.is_stuck(*user));
+        let is_repair = self.graph.items[id].role == Role::Service && self.twins(id).any(is_to_start);
+        if is_repair && users.serving.iter().any(|user| self.is_stuck(*user)) {
+            return Way::Clear;
         }
         let is_frozen = |user: &&Held| match change {
             Change::Release => self.lines[user.line].presence == Presence::Blocked,

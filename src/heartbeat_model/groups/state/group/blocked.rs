@@ -17,6 +17,12 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(8);
 /// After an undone stop, the group stays on this node for a time that doubles in the same way.
 const FIRST_STAY: Duration = Duration::from_secs(8);
 const LONGEST_STAY: Duration = Duration::from_secs(300);
+/// That limit is much longer if each attempt interrupts a line that is serving its clients.
+const LONGEST_STAY_IN_SERVICE: Duration = Duration::from_secs(24 * 3600);
+/// It is shorter while a shutdown is waiting.
+const LONGEST_STAY_IN_SHUTDOWN: Duration = Duration::from_secs(60);
+/// A resource may yet obey a stop that was undone, so it is checked at this interval.
+const CHECK_EVERY: Duration = Duration::from_secs(5);
 
 /// Why a group is being released.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,7 +39,19 @@ pub enum Motive {
 #[derive(Debug)]
 enum Sequel {
     Release(Option<String>),
-    Run,
+    /// The group was being started or repaired.
+    Start,
+    /// The group was working, and the stop was for a reload or for another line.
+    Continue,
+}
+
+/// What a blocked group's claim says to another node that has the group too.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Rivalry {
+    Keeps,
+    Yields,
+    /// Nothing is left here that serves, so the other node need not wait.
+    HasYielded,
 }
 
 #[derive(Debug)]
@@ -45,8 +63,9 @@ pub struct Stuck {
     pub retry_at: Instant,
     /// Another node claims the family too.
     pub is_rivalled: bool,
-    /// The group's claim is not to displace another node's.
-    pub yields: bool,
+    pub rivalry: Rivalry,
+    /// A check has found the group's own storage failed.
+    pub has_bad_storage: bool,
     /// The siblings that stay with the group, and its addresses, have been started again.
     pub has_gathered: bool,
     pub(super) stopping: Stopping,
@@ -71,6 +90,9 @@ pub struct Undone {
     /// The move is not repeated.
     pub was_optional: bool,
     stay: Duration,
+    /// The resource, if its `status` shows whether it is running.
+    watched: Option<ResourceName>,
+    check_at: Instant,
 }
 
 impl Group {
@@ -103,6 +125,23 @@ impl Group {
         }
     }
 
+    /// Whether the group is being released although it was working, and the clients can reach this node.
+    pub fn was_serving(&self) -> bool {
+        let was_working = match &self.state {
+            State::Blocked(stuck) => stuck.was_working(),
+            state => matches!(state, State::Releasing(None)) && self.trouble.is_none(),
+        };
+        was_working && self.carrier.fitness() == Fitness::Ready
+    }
+
+    /// Whether the group has been working, and is neither being repaired nor released.
+    pub fn is_meant_to_keep_running(&self) -> bool {
+        match &self.state {
+            State::Blocked(stuck) => matches!(stuck.sequel, Sequel::Continue),
+            state => matches!(state, State::Running) && self.trouble.is_none(),
+        }
+    }
+
     /// Whether clients may still get answers from a service of the group.
     pub fn may_answer(&self) -> bool {
         let mut members = self.members.all().iter();
@@ -112,6 +151,13 @@ impl Group {
     /// The stop of the member `at` has failed. Returns `None` if that was a retry.
     pub(super) fn block(&mut self, now: Instant, at: usize, why: String, is_running: bool) -> Option<Done> {
         let stopping = self.job.take()?.stopping;
+        if let Some(stuck) = self.stuck()
+            && stuck.resource != self.members.all()[at].spec.name
+        {
+            log::warn!("group {}: {why}", self.key());
+            self.members.block(at);
+            return None;
+        }
         self.members.block(at);
         let member = self.members.at(at);
         if is_running {
@@ -120,6 +166,10 @@ impl Group {
             member.actual = Actual::Unknown;
         }
         let resource = member.spec.name.clone();
+        // A resource whose `status` hangs too is not going to serve here.
+        if self.stop_times.has_hung && !is_running {
+            self.motive = Motive::Fault;
+        }
         let sequel = match &mut self.state {
             State::Blocked(stuck) => {
                 stuck.stopping = stopping;
@@ -129,7 +179,8 @@ impl Group {
                 return None;
             }
             State::Releasing(failure) => Sequel::Release(failure.take()),
-            State::Stopped | State::Leftover | State::Acquiring | State::Running | State::Restarting => Sequel::Run,
+            State::Running if self.trouble.is_none() => Sequel::Continue,
+            State::Stopped | State::Leftover | State::Acquiring | State::Running | State::Restarting => Sequel::Start,
         };
         log::error!(
             target: IN_STATE, "CRIT: group {}: {why}; this node keeps the group so that no other node starts it",
@@ -142,7 +193,8 @@ impl Group {
             is_fresh: true,
             retry_at: now + FIRST_PAUSE,
             is_rivalled: false,
-            yields: false,
+            rivalry: Rivalry::Keeps,
+            has_bad_storage: self.trouble.as_ref().is_some_and(|trouble| trouble.is_in_storage),
             has_gathered: false,
             stopping,
             pause: FIRST_PAUSE,
@@ -154,6 +206,10 @@ impl Group {
 
     pub fn restore_addresses(&mut self) {
         self.members.restore_addresses();
+    }
+
+    pub fn remove_addresses(&mut self) {
+        self.members.remove_addresses();
     }
 
     /// Plans the next attempt if it is due.
@@ -188,15 +244,15 @@ impl Group {
             return;
         }
         let State::Blocked(stuck) = &mut self.state else { return };
-        let sequel = std::mem::replace(&mut stuck.sequel, Sequel::Run);
+        let sequel = std::mem::replace(&mut stuck.sequel, Sequel::Start);
         self.last = format!("unblocked: {} has stopped", stuck.resource);
         log::info!("group {}: {}", self.key(), self.last);
         self.trouble = None;
         self.members.cancel_tasks(|_| true);
         match sequel {
             Sequel::Release(failure) => self.stop_all(now, failure),
-            Sequel::Run if self.removed => self.stop_all(now, None),
-            Sequel::Run => {
+            Sequel::Start | Sequel::Continue if self.removed => self.stop_all(now, None),
+            Sequel::Start | Sequel::Continue => {
                 self.members.drop_unlisted(&self.spec.resources);
                 self.start_all(now);
             }
@@ -204,12 +260,25 @@ impl Group {
     }
 
     /// Starts again what has been stopped. Call this between the retries.
-    pub fn undo_stop(&mut self, now: Instant, was_optional: bool) {
+    pub fn undo_stop(&mut self, now: Instant, is_leaving: bool) {
         let Some(stuck) = self.stuck() else { return };
         let why = stuck.why.clone();
+        let is_watched = |member: &&Member| member.role == Role::Service && member.actual == Actual::Up;
+        let watched = self
+            .stopping_member()
+            .filter(is_watched)
+            .map(|member| member.spec.name.clone());
+        let was_optional = self.motive != Motive::Fault;
+        let longest = if is_leaving {
+            LONGEST_STAY_IN_SHUTDOWN
+        } else if self.was_serving() {
+            LONGEST_STAY_IN_SERVICE
+        } else {
+            LONGEST_STAY
+        };
         log::warn!("group {}: starting it again on this node, because {why}", self.key());
         let earlier = self.undone.as_ref().filter(|_| !was_optional);
-        let stay = earlier.map_or(FIRST_STAY, |undone| (undone.stay * 2).min(LONGEST_STAY));
+        let stay = earlier.map_or(FIRST_STAY, |undone| (undone.stay * 2).min(longest));
         self.last = format!("kept: {why}");
         self.undone = Some(Undone {
             why,
@@ -217,11 +286,38 @@ impl Group {
             stays_until: now + stay,
             was_optional,
             stay,
+            watched,
+            check_at: now + CHECK_EVERY,
         });
         self.members.cancel_tasks(|_| true);
         self.place.claimed(Some(now));
         self.place.asked_by = None;
         self.trouble = None;
         self.start_all(now);
+    }
+
+    /// Whether a restart from this resource would only repeat a stop that has just failed.
+    pub fn has_just_failed_to_stop(&self, resource: &ResourceName, clock: &Clock) -> bool {
+        let undone = self.undone.as_ref().filter(|undone| !undone.was_optional);
+        undone.is_some_and(|undone| undone.watched.as_ref() == Some(resource) && !clock.has_passed(undone.stays_until))
+    }
+
+    /// The next stop is judged as if it were the first.
+    pub fn forget_undone_stop(&mut self) {
+        self.undone = None;
+        self.stop_times.has_hung = false;
+    }
+
+    /// Plans the check of a service whose stop was undone, if it is due. The service is started if it has stopped after all.
+    pub fn watch_undone_stop(&mut self, clock: &Clock) {
+        if self.is_idle()
+            && !self.is_paused
+            && let Some(undone) = &mut self.undone
+            && clock.has_passed(undone.check_at)
+            && let Some(at) = undone.watched.as_ref().and_then(|name| self.members.position(name))
+        {
+            undone.check_at = clock.now() + CHECK_EVERY;
+            self.members.check_one(at);
+        }
     }
 }

@@ -63,6 +63,7 @@ impl Group {
         }
         // What has failed is tried again.
         self.change_failure = None;
+        self.stop_times.has_hung &= !(self.edited && self.is_wanted_here());
         self.spec = spec;
     }
 

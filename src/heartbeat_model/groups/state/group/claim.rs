@@ -1,6 +1,6 @@
 //! The state of a group as the other nodes and the status tools see it.
 
-use super::{AddressLease, Group, State};
+use super::{AddressLease, Group, Rivalry, State};
 use crate::groups::execution::member::{Cause, Task};
 use crate::groups::state::peer::{Claim, ClaimState};
 use ha_base::time::{Instant, Wall};
@@ -19,8 +19,11 @@ impl Group {
             State::Acquiring | State::Restarting => ClaimState::Starting,
             State::Running if self.wait.is_some() || self.members.has_task(is_interruption) => ClaimState::Starting,
             State::Running => ClaimState::Running,
-            State::Blocked(stuck) if stuck.yields => ClaimState::Stopping,
-            State::Blocked(_) => ClaimState::Blocked,
+            State::Blocked(stuck) => match stuck.rivalry {
+                Rivalry::Keeps => ClaimState::Blocked,
+                Rivalry::Yields => ClaimState::Stopping,
+                Rivalry::HasYielded => ClaimState::Failed,
+            },
             // This claim keeps other nodes from starting the group, and never displaces an owner.
             State::Leftover => ClaimState::Stopping,
             State::Stopped => match (&self.place.moving, self.failures.current(), &self.unready) {
@@ -86,6 +89,11 @@ impl Group {
 
     pub fn cannot_stop(&self) -> bool {
         self.is_blocked() || self.job.as_ref().is_some_and(|job| job.stopping.is_hopeless())
+    }
+
+    /// How the last attempt of the stop in progress has failed.
+    pub fn failed_attempt(&self) -> Option<&str> {
+        self.job.as_ref()?.stopping.failed_attempt()
     }
 
     /// Why the current script is being retried, or else the last event for the group on this node.

@@ -1,6 +1,6 @@
 //! A group as the next core or daemon inherits it. See [`crate::groups::ownership::inheritance`].
 
-use super::{Group, ScriptQueue, State};
+use super::{Group, Motive, ScriptQueue, State};
 use crate::groups::execution::member::{Cause, Task};
 use crate::groups::execution::members::Members;
 use crate::groups::state::bequest::{self, FailedGroup, HeldGroup};
@@ -39,6 +39,14 @@ impl Group {
             bequest::Goal::Shrink { .. } | bequest::Goal::Stop => {
                 self.release(scripts, "it was being released before heartbeat restarted")
             }
+            bequest::Goal::Move { is_commanded } => {
+                self.release(scripts, "it was being moved before heartbeat restarted");
+                self.motive = if is_commanded {
+                    Motive::Command
+                } else {
+                    Motive::Preference
+                };
+            }
             bequest::Goal::Undecided => {}
         }
     }
@@ -51,6 +59,9 @@ impl Group {
         let is_for_reload = |task| matches!(task, Task::Stop | Task::Restart(Cause::Replacement));
         let goal = match &self.state {
             State::Leftover => bequest::Goal::Undecided,
+            State::Releasing(_) if self.motive != Motive::Fault => bequest::Goal::Move {
+                is_commanded: self.motive == Motive::Command,
+            },
             _ if !self.is_wanted_here() => bequest::Goal::Stop,
             State::Running if self.members.has_task(is_for_reload) => {
                 let lists = self.members.by_fate();

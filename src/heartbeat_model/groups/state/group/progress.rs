@@ -107,7 +107,9 @@ impl Group {
         };
         let mut job = Job::new(scripts.order_within(&member.spec, verb, self.stop_times.limit));
         match &mut self.state {
-            State::Blocked(stuck) if script == Script::Stop => job.stopping = std::mem::take(&mut stuck.stopping),
+            State::Blocked(stuck) if script == Script::Stop && stuck.resource == member.spec.name => {
+                job.stopping = std::mem::take(&mut stuck.stopping)
+            }
             _ if script == Script::Stop => self.stop_times.stopping_since = scripts.now.mono,
             _ => {}
         }
@@ -446,8 +448,7 @@ impl Group {
         self.enter(now.mono, State::Stopped);
         self.members = Members::down(&self.spec.resources);
         self.awaited_grant = None;
-        self.undone = None;
-        self.stop_times.has_hung = false;
+        self.forget_undone_stop();
         let Some(why) = failure else {
             self.failures.released(now);
             return Done::Released;

@@ -41,7 +41,7 @@ impl Machine {
                 group.run_due_check(permit, scripts);
             }
             7 => group.redefine(line(choice)),
-            8 if group.is_blocked() && !group.is_in_script() => group.undo_stop(scripts.now.mono, choice < 128),
+            8 if group.is_blocked() && !group.is_in_script() => group.undo_stop(scripts.now.mono, false),
             8 => group.retry_now(scripts.now.mono),
             _ if !can_change => {}
             _ if group.change().outgoing().next().is_some() => group.stop_outgoing(scripts),
