@@ -274,7 +274,8 @@ pub(crate) fn outlook(
         (timeout_at, "the move is undone")
     } else if resets.would_reset(cluster, fencing, group) {
         let hung_at = resets::hung_at(cluster, group).unwrap_or(timeout_at);
-        (hung_at.min(timeout_at), "this node is reset")
+        let self_fencing = cluster.stop_within().unwrap_or_default();
+        (hung_at.min(timeout_at) + self_fencing, "this node is reset")
     } else {
         (timeout_at, "the stop counts as failed")
     };
@@ -296,7 +297,9 @@ pub(crate) fn notices(cluster: &Cluster, now: Instant) -> impl Iterator<Item = N
 fn notice_here(cluster: &Cluster, group: &Group, now: Instant) -> Option<Notice> {
     let undone = group.undone.as_ref().filter(|_| group.is_wanted_here())?;
     let pause = seconds_until(now, undone.stays_until);
-    let next = if undone.was_optional {
+    let next = if undone.was_optional && group.stop_times.has_hung {
+        "fix the cause, or raise stop_within and resource_timeout if it is only slow, then move it again".to_owned()
+    } else if undone.was_optional {
         "fix the cause, then move it again or run hb_monitor --clear".to_owned()
     } else if cluster.phase == Phase::Stopping {
         format!("the shutdown continues in {pause} s")
