@@ -145,6 +145,9 @@ pub(crate) fn take_claims(
         Some(names) if !names.split(' ').any(|n| n == me) => Hears::OthersOnly,
         Some(_) | None => Hears::Us,
     };
+    if peer.hears == Hears::NoNode {
+        peer.void_own_reservations();
+    }
     peer.leased_at = message
         .get(LEASED)
         .unwrap_or("")

@@ -23,7 +23,7 @@ use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::{self, Ability};
 use crate::groups::state::obstacle::Obstacle;
-use crate::groups::state::peer::{Claim, ClaimState};
+use crate::groups::state::peer::{Claim, ClaimState, Peer};
 use crate::groups::state::task::Task;
 use ha_base::ids::{JobId, NodeName};
 use ha_base::msg::{Message, fields};
@@ -405,7 +405,9 @@ impl Fencing {
         if cluster.standing.as_ref().is_some_and(|standing| !standing.is_ready()) {
             return Some(Obstacle::Quorum);
         }
-        match cluster.peers.values().find(|p| p.alive && p.may_fence_us) {
+        // With the quorum protocol, a device is not used against a node that has its lease.
+        let may_fence_us = |peer: &&Peer| peer.alive && peer.may_fence_us && !self.is_self_fencing;
+        match cluster.peers.values().find(may_fence_us) {
             Some(peer) => Some(Obstacle::NotHeardBy(peer.name.clone())),
             None => self.unfenced().cloned().map(Obstacle::Unfenced),
         }

@@ -244,6 +244,15 @@ impl Peer {
         self.claims_text = None;
     }
 
+    /// An isolated node reserves for itself what it has released. While it receives nothing, it is not ready for those groups.
+    pub fn void_own_reservations(&mut self) {
+        for (key, claim) in self.claims.iter_mut().filter(|(_, claim)| claim.is_for(&self.name)) {
+            claim.state = ClaimState::Failed;
+            self.unready.insert(key.clone());
+            self.claims_text = None;
+        }
+    }
+
     pub fn holds(&self, key: &ResourceName) -> bool {
         self.claims.get(key).is_some_and(Claim::holds)
     }
