@@ -208,10 +208,15 @@ fn nothing_is_mounted_that_could_be_damaged_by_it() {
         .good("blockdev");
     script.walk("ext4 again", || is_mounted(&c, &place));
     script.good("start");
-    c.shell(NODE, &format!("mount --bind {place} {elsewhere}"))
-        .good("mount");
+    let nested = format!("{place}/nested");
+    let mounts = format!("mount --bind {place} {elsewhere} && mkdir {nested} && mount -t tmpfs nested {nested}");
+    c.shell(NODE, &mounts).good("mount");
     script.refuses("stop", &format!("is also mounted at {elsewhere}"));
     assert!(script.runs(), "the service could not be started here again");
+    assert!(
+        is_mounted(&c, &nested),
+        "the service would run without a part of its data"
+    );
     c.shell(NODE, &format!("umount {elsewhere}")).good("umount");
     script.good("stop");
     let shared =
