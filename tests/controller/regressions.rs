@@ -514,3 +514,15 @@ fn a_resource_that_is_stopping_when_the_protocol_comes_into_force_is_held() {
         assert!(!result.is_err_and(|violation| violation.name().starts_with("RunsTwice")), "{seed}");
     }
 }
+
+#[test]
+fn no_second_master_is_promoted_beside_one_that_can_be_neither_demoted_nor_stopped() {
+    let site = Site::new(2)
+        .with_properties(&[("stonith-enabled", "false")])
+        .with_resources(&[("db", "restart", ""), ("web", "restart", "")])
+        .with_parts(&[Database]);
+    let steps = [
+        (0, AgentFails("demote", false)), (0, StopsHang("db", Some(Owner("db")), None)), (0, Reboot(Owner("db"))),
+    ];
+    assert_eq!(run(&site, 1, &steps), Ok(()));
+}
