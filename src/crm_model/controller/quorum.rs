@@ -373,12 +373,20 @@ impl Controller {
         let limit = UNPLANNED_STOP.max(stop_within).min(operation.timeout);
         let survivors = protection.survivors()?;
         let cib = self.membership.cib();
+        // Reading the whole CIB for every stop would slow down the shutdown of a large cluster.
+        let mut states = cib.status().children_named("node_state");
+        states.find(|state| state.get("uname") == Some(self.me.as_str()) && resets::shows_fault(state))?;
         let mut input = unpack::unpack(cib, self.now.wall);
         let state = history::read(cib, &mut input);
         let me = input.node(self.me.as_str())?;
         let mut running = state.on.keys().filter(|(_, node)| *node == me);
         let place = running.find(|(r, _)| input.resources[*r].plain == plain(&operation.rsc))?;
         if resets::is_urgent_stop(&input, &state, *place, survivors) {
+            log::info!(
+                "{}: its stop is unplanned, so this node is reset unless it succeeds within {} s",
+                operation.rsc,
+                limit.as_secs()
+            );
             (self.quorum.urgent_stops).insert(operation.rsc.clone(), (self.now.wall, limit));
             operation.timeout = limit;
             let millis = limit.as_millis().to_string();

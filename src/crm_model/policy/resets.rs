@@ -6,6 +6,7 @@ use super::input::{Input, NodeIndex, OnFail, ResourceIndex, Verb};
 use super::links::NO_LINK;
 use super::place::place_with;
 use super::plan::plan;
+use super::record::LAST_FAILURE;
 use crate::cib::{Edit, Element};
 use crate::protection::{SURVIVORS, Survivors};
 
@@ -41,6 +42,12 @@ pub(super) fn decide(input: &mut Input, state: State, read: impl Fn(&mut Input) 
         }
     }
     state
+}
+
+/// Whether a node's status has a failure or a lost link. Otherwise none of its stops is urgent.
+pub fn shows_fault(node_state: &Element) -> bool {
+    let is_fault = |e: &Element| e.id().ends_with(LAST_FAILURE) || e.get("name") == Some(NO_LINK);
+    node_state.walk().any(is_fault)
 }
 
 /// Whether a fault is the reason why the resource is being stopped on the node, and a reset would follow if that stop failed.
