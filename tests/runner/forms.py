@@ -236,9 +236,10 @@ def all_forms() -> list[Form]:
              + [database("mariadb"), database("nfs"), database("unprotected", evidence="rows are missing")],
              ("vm", "guests", "dist")),
         Form("failed-stops", "every kind of failed stop, and a busy mount under PostgreSQL in virtual machines",
-             [Test("lab", f"failed_stops::{test}", load=MAX_LOAD) for test in (
-                 "the_service_returns_in_every_cell", "an_unplanned_stop_that_hangs_ends_with_a_reset")]
-             + [database("named", "move_with_a_bind_mount", "move_with_a_long_checkpoint")], ("lab", "vm", "guests", "dist")),
+             [Test("lab", "failed_stops::the_service_returns_in_every_cell", load=MAX_LOAD),
+              Test("lab", "failed_stops::an_unplanned_stop_that_hangs_ends_with_a_reset", load=MAX_LOAD),
+              database("named", "move_with_a_bind_mount", "move_with_a_long_checkpoint")],
+             ("lab", "vm", "guests", "dist")),
         Form("shared-storage", "hb_storage(7) in virtual machines",
              [Job("vm", f"shared-storage {kind}", ("tests/guests/shared-storage", f"--{kind}"), timeout=5400,
                   evidence="never ran twice") for kind in ("ocfs2", "gfs2")], ("vm", "guests", "dist")),
