@@ -4,6 +4,9 @@
 use crate::generator::Schedule;
 use crate::model::Sim;
 use ha_base::time::{Duration, Instant};
+use ha_conf::Repair;
+use ha_heartbeat_model::Event;
+use ha_heartbeat_model::groups::repair;
 
 const NO_NODE: [usize; 0] = [];
 
@@ -45,6 +48,72 @@ fn a_service_that_obeys_an_undone_stop_later_is_started_again() {
 }
 
 #[test]
+fn a_necessary_release_continues_when_the_service_obeys_its_stop_later() {
+    let site = "features SecondNetwork
+                line n1 10.0.0.1 db web
+                line n1 10.0.0.2
+                busy n1 db";
+    for cause in ["Stop", "Unplug"] {
+        for end in (52..100).step_by(4) {
+            let schedule = format!("{site}\nat 41s and on: {cause} node=n1\nat {end}s: Dies script=db");
+            assert_served_without_reset(&run(end + 12, &schedule), "db", 1);
+        }
+    }
+}
+
+#[test]
+fn a_check_that_hangs_after_an_undone_stop_does_not_prevent_a_repair() {
+    let sim = run(
+        150,
+        "features Quorum Monitors DefaultTimeout
+         line n1 10.0.0.1 db web
+         at 40s for 20s: Defect node=n1 script=db defect=StopFails is_present=true
+         at 41s: Standby node=n1 set=all
+         at 70s and on: Defect node=n1 script=db defect=Hangs is_present=true",
+    );
+    assert_eq!(sim.serving("db"), [1], "{}", sim.state());
+}
+
+#[test]
+fn a_shutdown_starts_nothing_if_no_node_is_going_to_serve() {
+    let sim = run(
+        90,
+        "line n1 10.0.0.1 Filesystem db
+         busy n1 Filesystem
+         at 40s and on: Stop node=n2
+         at 45s and on: Stop node=n1",
+    );
+    assert_eq!((sim.stops_of("db"), sim.serving("db")), (1, vec![]), "{}", sim.state());
+}
+
+#[test]
+fn a_line_that_is_spared_for_a_failed_sibling_still_moves_for_a_fault_of_its_own() {
+    let sim = run(
+        1630,
+        "features Monitors SecondNetwork
+         line n1 10.0.0.1 Filesystem db
+         line n1 10.0.0.2 web
+         at 40s for 1560s: Defect node=n1 script=Filesystem defect=StopFails is_present=true
+         at 40s and on: Defect node=n1 script=web defect=StartFails is_present=true
+         at 41s: Dies script=web
+         at 1601s and on: Unplug node=n1",
+    );
+    assert_served_without_reset(&sim, "db", 1);
+}
+
+#[test]
+fn a_stop_that_hangs_is_limited_if_ipfail_has_asked_for_the_move() {
+    let sim = run(
+        140,
+        "features Device DefaultTimeout SecondNetwork Ping Ipfail
+         line n1 10.0.0.1 db
+         at 40s and on: Defect node=n1 script=db defect=StopHangs is_present=true
+         at 41s and on: PingLoss node=n1 loss=100",
+    );
+    assert_eq!(sim.serving("db"), [1], "{}", sim.state());
+}
+
+#[test]
 fn a_node_serves_while_its_shutdown_waits_for_a_busy_mount() {
     let schedule = "line n1 10.0.0.1 Filesystem db
                     at 40s for 70s: Defect node=n1 script=Filesystem defect=StopFails is_present=true
@@ -63,6 +132,26 @@ fn the_clients_do_not_reach_a_stuck_service_that_has_lost_its_storage() {
          at 41s: Dies script=Filesystem",
     );
     assert_eq!(sim.serving("10.0.0.1"), NO_NODE, "{}", sim.state());
+}
+
+#[test]
+fn the_clients_reach_a_stuck_service_again_if_its_storage_is_still_there() {
+    let mut sim = run(41, "line n1 10.0.0.1 Filesystem db\nbusy n1 db");
+    let (key, storage) = ("10.0.0.1".parse().unwrap(), &sim.instances_of("Filesystem")[0]);
+    let message = repair::request(&key, storage, &Repair::default(), "it was slow");
+    sim.event(0, Event::Local { message });
+    sim.run_for(Duration::from_secs(30)).unwrap();
+    assert_served_without_reset(&sim, "10.0.0.1", 0);
+}
+
+#[test]
+fn a_node_that_has_yielded_is_no_rival_when_its_stop_succeeds() {
+    let schedule = "features SlowScripts
+                    line n1 10.0.0.1 disk LVM Filesystem db
+                    at 40s for 40s: Cut net=all from=n1 to=n2; Cut net=all from=n2 to=n1
+                    at 40s for 100s: Defect node=n2 script=LVM defect=StopFails is_present=true";
+    let starts = |until| run(until, &schedule).starts();
+    assert_eq!(starts(170), starts(139), "the owner has announced its address again");
 }
 
 #[test]

@@ -251,6 +251,14 @@ impl Members {
         }
     }
 
+    pub fn confirm_storage_before(&mut self, at: usize) {
+        for member in &mut self.all[..at] {
+            if member.role == Role::Storage && member.may_be_up() {
+                member.task = Some(Task::Check(Cause::Confirmation));
+            }
+        }
+    }
+
     pub fn check_one(&mut self, at: usize) {
         let member = &mut self.all[at];
         if member.is_in_service() {

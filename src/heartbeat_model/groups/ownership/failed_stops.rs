@@ -14,7 +14,7 @@ use crate::groups::selection::{needs, siblings};
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families;
 use crate::groups::state::group::{Group, Motive, Provider, Rivalry};
-use crate::groups::state::peer::ClaimState;
+use crate::groups::state::peer::{ClaimState, Peer};
 use ha_base::ids::ResourceName;
 use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
@@ -27,11 +27,12 @@ const SLOW_STOP: Duration = Duration::from_secs(5);
 pub(crate) fn resolve(cluster: &mut Cluster, resets: &mut Resets, fencing: &Fencing, permitted: &[ResourceName]) {
     for i in 0..cluster.groups.len() {
         limit_stop(cluster, i);
-        let group = &mut cluster.groups[i];
-        if !group.is_blocked() {
-            group.watch_undone_stop(&cluster.clock);
+        if !cluster.groups[i].is_blocked() {
+            follow_up(cluster, i);
             continue;
         }
+        let group = &mut cluster.groups[i];
+        group.recheck_storage();
         let is_removed = |member: &Member| !group.listed_resources().contains(&member.spec);
         if resets::has_never_run(group) && group.stopping_member().is_some_and(is_removed) {
             group.forget_stuck_resource();
@@ -40,7 +41,7 @@ pub(crate) fn resolve(cluster: &mut Cluster, resets: &mut Resets, fencing: &Fenc
         let group = &cluster.groups[i];
         if is_rivalled(cluster, group) || cluster.phase != Phase::Serving {
             cluster.groups[i].motive = Motive::Fault;
-        } else if group.motive != Motive::Fault && may_serve(cluster, group, permitted) && can_undo(group) {
+        } else if group.motive.is_optional() && may_serve(cluster, group, permitted) && can_undo(group) {
             undo(cluster, i);
         }
     }
@@ -59,6 +60,23 @@ pub(crate) fn resolve(cluster: &mut Cluster, resets: &mut Resets, fencing: &Fenc
     }
 }
 
+/// Deals with what a failed stop has left behind in a group that is no longer blocked.
+fn follow_up(cluster: &mut Cluster, i: usize) {
+    if cluster.groups[i].has_yielded {
+        cluster.groups[i].has_yielded = is_served_elsewhere(cluster, &cluster.groups[i]);
+    }
+    let group = &mut cluster.groups[i];
+    group.watch_undone_stop(&cluster.clock);
+    let Some(why) = group.resume_release(&cluster.clock) else {
+        return;
+    };
+    for &j in families::family_of(cluster, &cluster.groups[i]).iter() {
+        if cluster.groups[j].is_wanted_here() {
+            cluster.groups[j].release(&mut cluster.scripts, &why);
+        }
+    }
+}
+
 /// A script is terminated early only if it has hung before, or if that lets an unplanned move be undone.
 fn limit_stop(cluster: &mut Cluster, i: usize) {
     let group = &cluster.groups[i];
@@ -72,6 +90,13 @@ fn is_rivalled(cluster: &Cluster, group: &Group) -> bool {
     let is_on_peer = |line: &Group| cluster.peers.values().any(|peer| peer.alive && peer.holds(line.key()));
     let family = families::family_of(cluster, group);
     families::members(cluster, &family).any(|line| !line.is_stopped() && is_on_peer(line))
+}
+
+fn is_served_elsewhere(cluster: &Cluster, group: &Group) -> bool {
+    cluster.peers.values().any(|peer| {
+        let claim = peer.claims.get(group.key()).filter(|_| peer.alive);
+        claim.is_some_and(|claim| matches!(claim.state, ClaimState::Starting | ClaimState::Running))
+    })
 }
 
 /// Whether the stuck resource is only what lies beneath the family's file systems, which have all been unmounted.
@@ -91,12 +116,8 @@ fn note_rivals(cluster: &mut Cluster, i: usize, is_doomed: bool) {
     let group = &cluster.groups[i];
     let is_rivalled = is_rivalled(cluster, group);
     let may_be_rivalled = is_rivalled || cluster.peers.values().any(|peer| !peer.has_reported && !peer.leaving);
-    let is_served_elsewhere = cluster.peers.values().any(|peer| {
-        let claim = peer.claims.get(group.key()).filter(|_| peer.alive);
-        claim.is_some_and(|claim| matches!(claim.state, ClaimState::Starting | ClaimState::Running))
-    });
-    let rivalry = if has_lost_storage(cluster, group) && is_served_elsewhere && group.addresses_maybe_up().count() == 0
-    {
+    let serves_nothing = has_lost_storage(cluster, group) && group.addresses_maybe_up().count() == 0;
+    let rivalry = if serves_nothing && is_served_elsewhere(cluster, group) {
         Rivalry::HasYielded
     } else if may_be_rivalled && (is_doomed || has_lost_storage(cluster, group)) {
         Rivalry::Yields
@@ -112,7 +133,9 @@ fn note_rivals(cluster: &mut Cluster, i: usize, is_doomed: bool) {
 }
 
 fn may_serve(cluster: &Cluster, group: &Group, permitted: &[ResourceName]) -> bool {
-    permitted.contains(group.key()) && !is_rivalled(cluster, group)
+    // When the last node is shut down, the administrator wants the services to stop.
+    let is_wanted = cluster.phase == Phase::Serving || cluster.peers.values().any(Peer::can_serve);
+    is_wanted && permitted.contains(group.key()) && !is_rivalled(cluster, group)
 }
 
 fn can_undo(group: &Group) -> bool {
@@ -155,8 +178,11 @@ fn serve_and_retry(cluster: &mut Cluster, i: usize, may_serve: bool) {
             .as_ref()
             .is_none_or(|undone| cluster.clock.has_passed(undone.stays_until))
     };
-    let is_useful =
-        (stuck.was_working() && is_serving) || (keeps_service_down(cluster, i) && !group.is_paused && is_due());
+    // Undoing the stop would start such a service again, so a shutdown might never end.
+    let may_be_ending = |member: &Member| member.role == Role::Service && member.actual != Actual::Up;
+    let is_left_to_end = !is_serving && group.stopping_member().is_some_and(may_be_ending);
+    let is_useful = (stuck.was_working() && is_serving)
+        || (keeps_service_down(cluster, i) && !group.is_paused && !is_left_to_end && is_due());
     if is_useful && may_serve && !is_unsafe && can_undo(group) {
         return undo(cluster, i);
     }
@@ -270,7 +296,7 @@ pub(crate) fn outlook(
             .limit
             .unwrap_or(cluster.scripts.limit)
             .min(cluster.scripts.limit);
-    let (at, result) = if group.motive != Motive::Fault {
+    let (at, result) = if group.motive.is_optional() {
         (timeout_at, "the move is undone")
     } else if resets.would_reset(cluster, fencing, group) {
         let hung_at = resets::hung_at(cluster, group).unwrap_or(timeout_at);
@@ -296,7 +322,7 @@ pub(crate) fn notices(cluster: &Cluster, now: Instant) -> impl Iterator<Item = N
 
 fn notice_here(cluster: &Cluster, group: &Group, now: Instant) -> Option<Notice> {
     let undone = group.undone.as_ref().filter(|_| group.is_wanted_here())?;
-    let pause = seconds_until(now, undone.stays_until);
+    let pause = seconds_until(now, undone.spared_until);
     let next = if undone.was_optional && group.stop_times.has_hung {
         "fix the cause, or raise stop_within and resource_timeout if it is only slow, then move it again".to_owned()
     } else if undone.was_optional {

@@ -13,7 +13,7 @@ use crate::groups::state::cluster::Cluster;
 use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
 use crate::groups::state::fitness::Fitness;
-use crate::groups::state::group::Group;
+use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::peer::Peer;
 use crate::groups::state::place::{HEARD_WITHIN, NextOwner};
@@ -44,7 +44,12 @@ fn is_pinned(cluster: &Cluster, line: &Group, lines: &[&Group]) -> bool {
     let is_paused = |other: &&Group| other.is_paused && !(is_arriving && came_with_line(other));
     let family = families::family_of(cluster, line);
     let is_under_repair = families::members(cluster, &family).any(Group::is_kept_down);
-    line.place.is_new || is_under_repair || lines.iter().any(is_paused) || siblings::is_stuck(cluster, line)
+    let is_spared = |other: &&Group| {
+        let undone = other.undone.as_ref().filter(|_| other.key() != line.key());
+        undone.is_some_and(|undone| !cluster.clock.has_passed(undone.spared_until))
+    };
+    let is_stuck = siblings::is_stuck(cluster, line) || lines.iter().any(is_spared);
+    line.place.is_new || is_under_repair || lines.iter().any(is_paused) || is_stuck
 }
 
 /// The node that would get a line that does not work here.
@@ -135,6 +140,7 @@ fn move_family(cluster: &mut Cluster, failed: usize, lines: &[usize], to: NodeNa
     for i in lines {
         let line = &mut cluster.groups[*i];
         if !line.is_stopped() {
+            line.plan_release(Motive::Sibling);
             line.release(&mut cluster.scripts, &why);
             line.place.next_owner = Some(NextOwner::Peer(to.clone()));
         }

@@ -234,7 +234,7 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
             log::info!("repair of {key}: a group that depends on it is paused or blocked; request ignored");
             report_trouble(cluster, i, message);
         }
-        _ if cluster.phase != Phase::Serving || !group.is_idle() || moves.takes_away(key) => {
+        _ if cluster.phase != Phase::Serving || !group.can_be_repaired() || moves.takes_away(key) => {
             log::debug!("repair of {key}: the group is already being moved or started");
         }
         Subject::From(from)
@@ -315,7 +315,7 @@ fn restart_or_fail_over(
         cluster.groups[i].failures.restart(now, &rule)
     };
     let Err(restarted) = restart else {
-        return cluster.groups[i].restart(now, from, &why);
+        return cluster.groups[i].restart(&mut cluster.scripts, from, &why);
     };
     let tried = match restarted {
         0 => String::new(),
@@ -349,6 +349,7 @@ pub(crate) fn fail_over(cluster: &mut Cluster, moves: &mut Moves, i: usize, why:
     let must_be_asked = to.filter(|p| !p.can(Ability::ReadClaims)).map(|p| p.name.clone());
     let group = &mut cluster.groups[i];
     group.failures.set_unrepaired(None);
+    group.cancel_routine_check(&mut cluster.scripts);
     match must_be_asked {
         Some(to) => moves.give_failing(cluster, i, to, why),
         None => group.give_up(&mut cluster.scripts, why),

@@ -159,7 +159,7 @@ impl Resets {
         };
         let is_left_alone = group.is_paused && cluster.phase == Phase::Serving;
         is_protected
-            && group.motive == Motive::Fault
+            && !group.motive.is_optional()
             && !is_left_alone
             && !is_harmless(cluster, group)
             && group.claim().is_some_and(|claim| claim.holds())

@@ -30,7 +30,7 @@ use super::readiness::Unready;
 use crate::groups::execution::clock::Clock;
 use crate::groups::execution::job::Job;
 use crate::groups::execution::kinds::leased_address;
-use crate::groups::execution::member::Cause;
+use crate::groups::execution::member::{Cause, Member, Task};
 use crate::groups::execution::members::Members;
 use crate::groups::execution::scripts::ScriptQueue;
 use crate::groups::execution::sequencer::{Ordering, Wait};
@@ -128,6 +128,8 @@ pub struct Group {
     /// Why the group is being released.
     pub motive: Motive,
     pub undone: Option<Undone>,
+    /// It has yielded to another node while it was blocked, and is now completing its release.
+    pub has_yielded: bool,
     pub place: Placement,
     pub failures: Failures,
     /// When the current claim was made. `place::keeper` compares it.
@@ -174,6 +176,7 @@ impl Group {
             stop_times: stop_times::StopTimes::default(),
             motive: Motive::Fault,
             undone: None,
+            has_yielded: false,
             place: Placement {
                 unserved: Some(now),
                 next_owner: Some(NextOwner::WithSiblings),
@@ -326,10 +329,29 @@ impl Group {
         self.enter(now, State::Releasing(failure));
     }
 
-    /// Restarts the resources of an idle group, beginning at position `from`. The resources before it keep running.
-    pub fn restart(&mut self, now: Instant, from: usize, why: &str) {
-        if self.is_idle() {
-            self.begin_restart(now, from, why);
+    /// Whether the group is idle, or is only waiting for a routine `status`, which may hang.
+    pub fn can_be_repaired(&self) -> bool {
+        let is_routine = |member: &Member| member.task == Some(Task::Check(Cause::Reclaim));
+        let has_other_work = self.members.has_task(|task| task.cause() != Some(Cause::Reclaim));
+        self.is_idle()
+            || (matches!(self.state, State::Running) && self.current().is_some_and(is_routine) && !has_other_work)
+    }
+
+    /// Terminates that `status`.
+    pub fn cancel_routine_check(&mut self, scripts: &mut ScriptQueue) {
+        if self.can_be_repaired()
+            && let Some(at) = self.members.current()
+        {
+            self.members.at(at).task = None;
+            self.abort_start(scripts);
+        }
+    }
+
+    /// Restarts the resources beginning at position `from`. The resources before it keep running.
+    pub fn restart(&mut self, scripts: &mut ScriptQueue, from: usize, why: &str) {
+        if self.can_be_repaired() {
+            self.cancel_routine_check(scripts);
+            self.begin_restart(scripts.now.mono, from, why);
         }
     }
 

@@ -3,7 +3,7 @@
 
 use super::{Done, Group, State};
 use crate::groups::execution::clock::Clock;
-use crate::groups::execution::member::{Actual, Member, Script, Task};
+use crate::groups::execution::member::{Actual, Fault, Member, Script, Task};
 use crate::groups::execution::stopping::Stopping;
 use crate::groups::state::fitness::Fitness;
 use ha_base::ids::ResourceName;
@@ -17,22 +17,33 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(8);
 /// After an undone stop, the group stays on this node for a time that doubles in the same way.
 const FIRST_STAY: Duration = Duration::from_secs(8);
 const LONGEST_STAY: Duration = Duration::from_secs(300);
-/// That limit is much longer if each attempt interrupts a line that is serving its clients.
+/// That limit is much longer for the failover of a sibling, because each attempt interrupts a line that is serving.
 const LONGEST_STAY_IN_SERVICE: Duration = Duration::from_secs(24 * 3600);
 /// It is shorter while a shutdown is waiting.
 const LONGEST_STAY_IN_SHUTDOWN: Duration = Duration::from_secs(60);
 /// A resource may yet obey a stop that was undone, so it is checked at this interval.
 const CHECK_EVERY: Duration = Duration::from_secs(5);
+/// If it ends later than this, that is no longer a result of the stop.
+const LATEST_STOP: Duration = Duration::from_secs(300);
 
 /// Why a group is being released.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Motive {
     /// The clients are probably waiting.
     Fault,
+    /// It was working here, but a sibling has failed.
+    Sibling,
     /// It was working here, and would only be better placed on another node.
     Preference,
     /// An administrator has asked for the move of a group that was working here.
     Command,
+}
+
+impl Motive {
+    /// Whether the family can do without the move.
+    pub fn is_optional(self) -> bool {
+        matches!(self, Self::Preference | Self::Command)
+    }
 }
 
 /// What follows when the resource has stopped.
@@ -64,7 +75,7 @@ pub struct Stuck {
     /// Another node claims the family too.
     pub is_rivalled: bool,
     pub rivalry: Rivalry,
-    /// A check has found the group's own storage failed.
+    /// A check has found the group's own storage failed, and no `status` has found it running since.
     pub has_bad_storage: bool,
     /// The siblings that stay with the group, and its addresses, have been started again.
     pub has_gathered: bool,
@@ -87,12 +98,16 @@ pub struct Undone {
     pub at: Instant,
     /// No automatic move of the family begins before this time.
     pub stays_until: Instant,
+    /// The line is not interrupted for the failover of a sibling before this time.
+    pub spared_until: Instant,
     /// The move is not repeated.
     pub was_optional: bool,
     stay: Duration,
     /// The resource, if its `status` shows whether it is running.
     watched: Option<ResourceName>,
     check_at: Instant,
+    /// A necessary release, which continues if that resource stops after all.
+    sequel: Option<Sequel>,
 }
 
 impl Group {
@@ -127,11 +142,7 @@ impl Group {
 
     /// Whether the group is being released although it was working, and the clients can reach this node.
     pub fn was_serving(&self) -> bool {
-        let was_working = match &self.state {
-            State::Blocked(stuck) => stuck.was_working(),
-            state => matches!(state, State::Releasing(None)) && self.trouble.is_none(),
-        };
-        was_working && self.carrier.fitness() == Fitness::Ready
+        self.motive != Motive::Fault && self.carrier.fitness() == Fitness::Ready
     }
 
     /// Whether the group has been working, and is neither being repaired nor released.
@@ -223,6 +234,25 @@ impl Group {
         }
     }
 
+    /// Checks storage that has failed after each attempt, until all of it has been found running.
+    pub fn recheck_storage(&mut self) {
+        let may_answer = self.may_answer();
+        let State::Blocked(stuck) = &mut self.state else { return };
+        if !stuck.has_bad_storage || !may_answer {
+            return;
+        }
+        let is_in_use = |member: &&Member| member.role == Role::Storage && member.may_be_up();
+        let mut storage = self.members.all().iter().filter(is_in_use);
+        if storage.all(|member| member.seen_at() > Some(self.since)) {
+            stuck.has_bad_storage = false;
+            stuck.has_gathered = false;
+        } else if stuck.is_fresh
+            && let Some(at) = self.members.position(&stuck.resource)
+        {
+            self.members.confirm_storage_before(at);
+        }
+    }
+
     /// Takes a resource for stopped that has never run.
     pub fn forget_stuck_resource(&mut self) {
         if let Some(stuck) = self.stuck()
@@ -245,12 +275,16 @@ impl Group {
         }
         let State::Blocked(stuck) = &mut self.state else { return };
         let sequel = std::mem::replace(&mut stuck.sequel, Sequel::Start);
+        let has_yielded = stuck.rivalry == Rivalry::HasYielded;
         self.last = format!("unblocked: {} has stopped", stuck.resource);
         log::info!("group {}: {}", self.key(), self.last);
         self.trouble = None;
         self.members.cancel_tasks(|_| true);
         match sequel {
-            Sequel::Release(failure) => self.stop_all(now, failure),
+            Sequel::Release(failure) => {
+                self.stop_all(now, failure);
+                self.has_yielded = has_yielded;
+            }
             Sequel::Start | Sequel::Continue if self.removed => self.stop_all(now, None),
             Sequel::Start | Sequel::Continue => {
                 self.members.drop_unlisted(&self.spec.resources);
@@ -261,14 +295,15 @@ impl Group {
 
     /// Starts again what has been stopped. Call this between the retries.
     pub fn undo_stop(&mut self, now: Instant, is_leaving: bool) {
-        let Some(stuck) = self.stuck() else { return };
+        let Some(stuck) = self.stuck_mut() else { return };
         let why = stuck.why.clone();
+        let sequel = std::mem::replace(&mut stuck.sequel, Sequel::Start);
         let is_watched = |member: &&Member| member.role == Role::Service && member.actual == Actual::Up;
         let watched = self
             .stopping_member()
             .filter(is_watched)
             .map(|member| member.spec.name.clone());
-        let was_optional = self.motive != Motive::Fault;
+        let was_optional = self.motive.is_optional();
         let longest = if is_leaving {
             LONGEST_STAY_IN_SHUTDOWN
         } else if self.was_serving() {
@@ -283,11 +318,13 @@ impl Group {
         self.undone = Some(Undone {
             why,
             at: now,
-            stays_until: now + stay,
+            stays_until: now + stay.min(LONGEST_STAY),
+            spared_until: now + stay,
             was_optional,
             stay,
             watched,
             check_at: now + CHECK_EVERY,
+            sequel: Some(sequel).filter(|sequel| !was_optional && matches!(sequel, Sequel::Release(_))),
         });
         self.members.cancel_tasks(|_| true);
         self.place.claimed(Some(now));
@@ -308,16 +345,49 @@ impl Group {
         self.stop_times.has_hung = false;
     }
 
-    /// Plans the check of a service whose stop was undone, if it is due. The service is started if it has stopped after all.
+    /// Plans the check of a service whose stop was undone, if it is due. Unless a release is waiting for it, the service is
+    /// started if it has stopped after all.
     pub fn watch_undone_stop(&mut self, clock: &Clock) {
-        if self.is_idle()
-            && !self.is_paused
-            && let Some(undone) = &mut self.undone
-            && clock.has_passed(undone.check_at)
+        let may_check = self.is_idle() && !self.is_paused;
+        let Some(undone) = &mut self.undone else { return };
+        if !may_check {
+            undone.check_at = clock.now() + CHECK_EVERY;
+        } else if clock.has_passed(undone.check_at)
             && let Some(at) = undone.watched.as_ref().and_then(|name| self.members.position(name))
         {
             undone.check_at = clock.now() + CHECK_EVERY;
             self.members.check_one(at);
         }
+    }
+
+    /// Whether a necessary release has been undone only because this resource did not stop.
+    pub(super) fn is_release_waiting_for(&self, resource: &ResourceName) -> bool {
+        let undone = self
+            .undone
+            .as_ref()
+            .filter(|_| self.is_wanted_here() && !self.is_paused);
+        undone.is_some_and(|undone| undone.sequel.is_some() && undone.watched.as_ref() == Some(resource))
+    }
+
+    /// Continues that release if the resource has stopped. Returns the reason for the siblings to follow.
+    pub fn resume_release(&mut self, clock: &Clock) -> Option<String> {
+        let is_awaited = |member: &&Member| self.is_release_waiting_for(&member.spec.name);
+        let awaited = self.members.all().iter().find(is_awaited);
+        let stopped = awaited.filter(|member| member.fault == Some(Fault::LeftDown));
+        let why = stopped.map(|member| format!("{} has stopped after all", member.spec.name));
+        let undone = self.undone.as_mut()?;
+        let sequel = undone
+            .sequel
+            .take_if(|_| why.is_some() || clock.has_passed(undone.at + LATEST_STOP));
+        let (Some(why), Some(Sequel::Release(failure))) = (why, sequel) else {
+            return None;
+        };
+        (undone.stays_until, undone.spared_until) = (clock.now(), clock.now());
+        log::info!("group {}: releasing it ({why})", self.key());
+        self.last = format!("released: {why}");
+        let has_failed = failure.is_some();
+        self.stop_all(clock.now(), failure);
+        // The siblings of a line that has failed follow it only to a better node.
+        (!has_failed).then_some(why)
     }
 }

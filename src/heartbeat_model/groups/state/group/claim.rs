@@ -13,7 +13,7 @@ impl Group {
     /// The claim that we send to the peers.
     pub fn claim(&self) -> Option<Claim> {
         let state = match &self.state {
-            State::Releasing(_) if self.lease == AddressLease::Expired => ClaimState::Failed,
+            State::Releasing(_) if self.lease == AddressLease::Expired || self.has_yielded => ClaimState::Failed,
             State::Releasing(_) => ClaimState::Stopping,
             // While a part of the group is down, it must not move to another node.
             State::Acquiring | State::Restarting => ClaimState::Starting,

@@ -59,7 +59,7 @@ impl Group {
         let is_for_reload = |task| matches!(task, Task::Stop | Task::Restart(Cause::Replacement));
         let goal = match &self.state {
             State::Leftover => bequest::Goal::Undecided,
-            State::Releasing(_) if self.motive != Motive::Fault => bequest::Goal::Move {
+            State::Releasing(_) if self.motive.is_optional() => bequest::Goal::Move {
                 is_commanded: self.motive == Motive::Command,
             },
             _ if !self.is_wanted_here() => bequest::Goal::Stop,

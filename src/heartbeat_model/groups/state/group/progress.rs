@@ -250,6 +250,9 @@ impl Group {
             {
                 return starting::Verdict::Continue(Finding::Running);
             }
+            if finding == Finding::Lost && self.is_release_waiting_for(&member.spec.name) {
+                return starting::Verdict::Continue(Finding::LeftDown);
+            }
             if self.leaves_alone(cause, &member.spec) {
                 return starting::Verdict::Continue(match finding {
                     Finding::Running => Finding::Running,
@@ -477,6 +480,7 @@ impl Group {
             self.since = now;
         }
         self.wait = None;
+        self.has_yielded = false;
         self.state = state;
     }
 }

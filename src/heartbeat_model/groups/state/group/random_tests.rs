@@ -33,7 +33,7 @@ impl Machine {
         match kind {
             0 | 1 => group.acquire(permit, scripts, "test"),
             2 => group.release(scripts, "test"),
-            3 => group.restart(scripts.now.mono, usize::from(choice % 4), "test"),
+            3 => group.restart(scripts, usize::from(choice % 4), "test"),
             4 => group.reclaim(scripts),
             5 => group.restore(permit, scripts, "10.0.0.2"),
             6 => {

@@ -169,7 +169,7 @@ fn a_restart_in_place_leaves_earlier_resources_alone() {
     ];
     for (from, fails, want) in table {
         let (mut g, mut b) = running(&["ip", "web", "mail"]);
-        g.restart(b.now.mono, from, "test");
+        g.restart(&mut b, from, "test");
         assert_eq!(
             state(&g),
             Some(ClaimState::Starting),
@@ -188,20 +188,20 @@ fn a_restart_in_place_leaves_earlier_resources_alone() {
 #[test]
 fn a_failed_restart_releases_the_group_unless_there_is_no_failover_target() {
     let (mut g, mut b) = running(&["ip", "web", "mail"]);
-    g.restart(b.now.mono, 1, "test");
+    g.restart(&mut b, 1, "test");
     let (seen, done) = simulate(&mut g, &mut b, &["web start"]);
     assert_eq!(seen, ["mail stop", "web stop", "web start", "web stop", "ip stop"]);
     assert!(matches!(done, Some(Done::Failed { .. })), "{done:?}");
     assert_eq!(state(&g), Some(ClaimState::Failed));
 
     let (mut g, mut b) = running(&["ip", "web", "mail"]);
-    g.restart(b.now.mono, 1, "test");
+    g.restart(&mut b, 1, "test");
     let (seen, done) = simulate_alone(&mut g, &mut b, &["web start"], true);
     assert_eq!(seen, ["mail stop", "web stop", "web start"]);
     assert!(matches!(done, Some(Done::Limping { .. })), "{done:?}");
     assert_eq!(state(&g), Some(ClaimState::Running));
     // The next restart may succeed.
-    g.restart(b.now.mono, 1, "test");
+    g.restart(&mut b, 1, "test");
     let (seen, done) = simulate_alone(&mut g, &mut b, &[], true);
     assert_eq!(seen, ["mail stop", "web stop", "web start", "mail start"]);
     assert_eq!(done, Some(Done::Restarted));
@@ -228,7 +228,7 @@ fn a_release_in_the_middle_of_a_restart_stops_everything() {
         ),
     ] {
         let (mut g, mut b) = running(&["ip", "web", "mail"]);
-        g.restart(b.now.mono, 1, "test");
+        g.restart(&mut b, 1, "test");
         advance(&mut g, &mut b);
         let mut seen = Vec::new();
         for _ in 0..number {
@@ -597,7 +597,7 @@ fn under_the_quorum_protocol_a_missing_script_does_not_count_as_the_stop_of_what
     };
     let limping: History = |b| {
         let mut g = running(&["ip", "web"]).0;
-        g.restart(b.now.mono, 1, "test");
+        g.restart(b, 1, "test");
         simulate_alone(&mut g, b, &["web start"], true);
         g
     };
