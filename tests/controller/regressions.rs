@@ -1,5 +1,6 @@
 //! Rare races that random schedules have found. The seed determines only the delays of the network and the agents.
 
+use crate::cluster::Cluster;
 use crate::execution::single;
 use crate::judge::run;
 use crate::step::Step::*;
@@ -7,6 +8,7 @@ use crate::step::Who::*;
 use crate::site::Part::*;
 use crate::site::Setting::*;
 use crate::site::{AMPLE, Site};
+use crate::world::Role;
 
 #[test]
 fn the_history_of_a_lost_node_counts_although_stonith_is_disabled() {
@@ -525,4 +527,23 @@ fn no_second_master_is_promoted_beside_one_that_can_be_neither_demoted_nor_stopp
         (0, AgentFails("demote", false)), (0, StopsHang("db", Some(Owner("db")), None)), (0, Reboot(Owner("db"))),
     ];
     assert_eq!(run(&site, 1, &steps), Ok(()));
+}
+
+#[test]
+fn a_slave_that_cannot_be_stopped_prevents_no_promotion_although_it_has_once_failed_to_demote() {
+    let site = Site::new(3)
+        .with_properties(&[("stonith-enabled", "false")])
+        .with_resources(&[("db", "restart", ""), ("web", "restart", "")])
+        .with_parts(&[Database]);
+    let steps = [
+        AgentFails("demote", false), Standby(Node(0), true), Standby(Node(0), false), StopsHang("db", Some(Node(0)), None),
+        Standby(Node(0), true), Standby(Node(1), true),
+    ];
+    let mut cluster = Cluster::running(site, 1).unwrap();
+    assert_eq!(cluster.world.nodes_of("db", Role::Promoted), [0]);
+    for step in steps {
+        cluster.take(step);
+        cluster.settle().unwrap();
+    }
+    assert_eq!(cluster.world.nodes_of("db", Role::Promoted), [2]);
 }

@@ -58,7 +58,7 @@ pub(super) fn failed(placer: &Placer<'_>, instance: ResourceIndex, n: NodeIndex)
         .any(|r| placer.state.on.get(&(*r, n)).is_some_and(|h| h.failed))
 }
 
-pub(super) fn is_blocked(placer: &Placer<'_>, instance: ResourceIndex) -> bool {
+fn is_blocked(placer: &Placer<'_>, instance: ResourceIndex) -> bool {
     let state = placer.state;
     let at = |r: ResourceIndex| state.on.range((r, NodeIndex::MIN)..=(r, NodeIndex::MAX));
     let primitives = placer.input.primitives(instance);

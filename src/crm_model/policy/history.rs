@@ -82,6 +82,8 @@ pub struct OnNode {
     pub left_over: bool,
     /// Its promotion or master monitor failed, so it must be demoted and promoted again.
     pub again: bool,
+    /// Its demotion failed, and no later operation has succeeded.
+    pub may_be_master: bool,
     /// Its promotion failed, so another instance should become master.
     pub unfit: bool,
     /// The time of its last state change.

@@ -118,7 +118,7 @@ pub(super) fn promote(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Cl
         .any(|i| was(*i) == Role::Master && !is_weak(*i).1 && suits_dependents(*i));
     let yields = |i: ResourceIndex| {
         let is_challenger = has_master && was(i) != Role::Master && rank(i) != Some(Score::INFINITY);
-        is_challenger && place(placer, i).is_some_and(|n| has_failed(placer, i, n, "promote"))
+        is_challenger && place(placer, i).is_some_and(|n| has_failed_promotion(placer, i, n))
     };
     order.sort_by_key(|i| {
         (
@@ -157,10 +157,13 @@ pub(super) fn promote(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Cl
         .iter()
         .filter(|i| was(**i) == Role::Master && (pending(i) || stays(i)))
         .count();
-    // The failed stop has replaced the failed demotion in the history, so only the fail count shows what it may still be.
+    // One that could be neither demoted nor stopped prevents a promotion, but does not displace a working master.
     let may_be_master = |i: &&ResourceIndex| {
-        let is_stuck = |n| clones::is_blocked(placer, **i) && has_failed(placer, **i, n, "demote");
-        was(**i) != Role::Master && clones::current(placer, **i).is_some_and(is_stuck)
+        let is_stuck = |p: &ResourceIndex| {
+            let mut places = state.running_on(*p).into_iter().map(|n| &state.on[&(*p, n)]);
+            places.any(|here| here.blocked && here.may_be_master)
+        };
+        was(**i) != Role::Master && input.primitives(**i).iter().any(is_stuck)
     };
     let doubtful = clones.instances.iter().filter(may_be_master).count();
     for i in order {
@@ -191,10 +194,10 @@ pub(super) fn promote(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Cl
     }
 }
 
-fn has_failed(placer: &Placer<'_>, instance: ResourceIndex, n: NodeIndex, operation: &str) -> bool {
+fn has_failed_promotion(placer: &Placer<'_>, instance: ResourceIndex, n: NodeIndex) -> bool {
     let input = placer.input;
     input.primitives(instance).into_iter().any(|p| {
-        let count = format!("fail-count-{}#{operation}_0", input.resources[p].plain);
+        let count = format!("fail-count-{}#promote_0", input.resources[p].plain);
         input.nodes[n].transient.get(&count).is_some_and(|value| value != "0")
     })
 }

@@ -124,6 +124,7 @@ impl Replay<'_> {
     fn good(&mut self, e: &Entry) {
         let here = &mut self.here;
         here.known = true;
+        here.may_be_master = false;
         let clears = match &*e.operation {
             "monitor" => {
                 here.role = match e.found() {
@@ -227,6 +228,7 @@ impl Replay<'_> {
                 _ => None,
             });
             self.here.unfit |= e.operation == "promote";
+            self.here.may_be_master |= e.operation == "demote";
             if e.operation == "start" {
                 self.here.recurring.clear();
             }

@@ -87,7 +87,15 @@ pub fn over(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
         edits.push(delete(line_at(node, &record.rsc, &pending_id(record))));
     }
     let demotion = format!("{}_demote_0", record.rsc);
-    if record.interval.is_zero() && id != demotion && lines_of(cib, node, &record.rsc).any(|l| l.id() == demotion) {
+    let is_failed_demotion = |l: &&Element| l.get("operation") == Some("demote") && l.get("rc-code") != Some("0");
+    let has_failed_to_stop = record.operation == "stop" && record.is_failure();
+    let last = || lines_of(cib, node, &record.rsc).filter(|l| l.id() == id || l.id() == demotion);
+    if has_failed_to_stop && let Some(failed) = last().find(is_failed_demotion) {
+        // Only this entry shows that the instance may still be a master.
+        let mut kept = failed.clone();
+        kept.set("id", demotion);
+        edits.push(restored(node, record.resource().holding(kept)));
+    } else if record.interval.is_zero() && id != demotion && last().any(|l| l.id() == demotion) {
         edits.push(delete(line_at(node, &record.rsc, &demotion)));
     }
     if ends_monitors(&record.operation) {
