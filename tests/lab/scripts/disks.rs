@@ -225,6 +225,13 @@ fn nothing_is_mounted_that_could_be_damaged_by_it() {
     let below = format!("{place}/db");
     let propagated = Script::new(&c, &["Filesystem", &disk.device, &below, "ext4"]);
     propagated.walk("a mount that propagates", || is_mounted(&c, &format!("{elsewhere}/db")));
+    propagated.good("start");
+    c.shell(NODE, &format!("mkdir {place}/x && mount --bind {below} {place}/x"))
+        .good("mount");
+    propagated.refuses("stop", "is also mounted at");
+    assert!(propagated.runs(), "a bind mount beside it is no copy");
+    c.shell(NODE, &format!("umount {place}/x")).good("umount");
+    propagated.good("stop");
 }
 
 #[test]
