@@ -21,6 +21,8 @@ use std::net::IpAddr;
 const FRAMES: usize = 64;
 /// … is not read again for this long.
 const REST: Duration = Duration::from_millis(5);
+/// A socket's buffer holds fewer frames than this many reads.
+const BACKLOG_READS: usize = 64;
 /// The minimum interval between reports of claims to one address.
 const TELL_EVERY: Duration = Duration::from_millis(100);
 /// A host on the segment replies within a millisecond, but one probe may be lost.
@@ -59,6 +61,7 @@ pub(super) struct ArpListener {
     ports: Map<(u32, bool), Port>,
     questions: Vec<Question>,
     claims: Map<String, Claim>,
+    held: Set<String>,
 }
 
 impl ArpListener {
@@ -71,7 +74,7 @@ impl ArpListener {
             }
         }
         self.ports.retain(|place, _| wanted.contains_key(place));
-        self.claims.retain(|word, _| interfaces.held().any(|(w, ..)| w == word));
+        self.follow_held(interfaces);
         for (place, mut addresses) in wanted {
             sorted::sort(&mut addresses);
             addresses.dedup();
@@ -80,6 +83,22 @@ impl ArpListener {
                 self.ports.remove(&place);
             }
         }
+    }
+
+    /// The frames that are waiting when an address is added may be the previous owner's, so they are no claims to it.
+    fn follow_held(&mut self, interfaces: &Interfaces) {
+        let held = interfaces.held().map(|(word, ..)| word.to_owned()).collect();
+        let before = std::mem::replace(&mut self.held, held);
+        if self.held.iter().any(|word| !before.contains(word)) {
+            for i in 0..self.ports.len() {
+                for _ in 0..BACKLOG_READS {
+                    if self.listen(i, ha_sys::now(), interfaces) < FRAMES {
+                        break;
+                    }
+                }
+            }
+        }
+        (self.claims).retain(|word, _| before.contains(word) && self.held.contains(word));
     }
 
     fn listen_at(&mut self, place: (u32, bool), addresses: Vec<IpAddr>) -> io::Result<()> {
@@ -128,10 +147,10 @@ impl ArpListener {
         rests.chain(questions).chain(claims).min().unwrap_or(Instant::NEVER)
     }
 
-    /// Reads the frames of socket number `i`.
-    pub fn listen(&mut self, i: usize, now: Instant, interfaces: &Interfaces) {
+    /// Reads the frames of socket number `i`, and returns their number.
+    pub fn listen(&mut self, i: usize, now: Instant, interfaces: &Interfaces) -> usize {
         let Some((place, port)) = self.ports.iter_mut().nth(i) else {
-            return;
+            return 0;
         };
         let index = place.0;
         let mut sights = Vec::new();
@@ -142,13 +161,15 @@ impl ArpListener {
             }
             // An interface that goes down causes one error, but later frames still arrive.
             match port.socket.receive(Instant::default()) {
-                Ok(Some(frame)) => sights.extend(Sight::from_frame(&frame)),
+                Ok(Some(frame)) => sights.push(Sight::from_frame(&frame)),
                 Ok(None) | Err(_) => break,
             }
         }
-        for sight in sights {
+        let count = sights.len();
+        for sight in sights.into_iter().flatten() {
             self.heard(now, index, sight, interfaces);
         }
+        count
     }
 
     fn heard(&mut self, now: Instant, index: u32, sight: Sight, interfaces: &Interfaces) {
