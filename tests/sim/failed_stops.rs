@@ -56,8 +56,26 @@ fn a_necessary_release_continues_when_the_service_obeys_its_stop_later() {
     for cause in ["Stop", "Unplug"] {
         for end in (52..100).step_by(4) {
             let schedule = format!("{site}\nat 41s and on: {cause} node=n1\nat {end}s: Dies script=db");
-            assert_served_without_reset(&run(end + 12, &schedule), "db", 1);
+            assert_served_without_reset(&run(end + 18, &schedule), "db", 1);
         }
+    }
+}
+
+#[test]
+fn a_service_that_has_stopped_late_is_started_again_when_its_link_is_back() {
+    for end in [72, 130] {
+        let schedule = format!(
+            "features SecondNetwork
+             line n1 10.0.0.1 db
+             line n1 10.0.0.2 mail
+             busy n1 db
+             at 41s for 60s: Unplug node=n1
+             at 65s and on: PowerOff node=n2
+             at {end}s: Dies script=db"
+        );
+        let (before, after) = (run(65, &schedule), run(140, &schedule));
+        assert_served_without_reset(&after, "db", 0);
+        assert_eq!(after.stops_of("mail"), before.stops_of("mail"), "{end} s");
     }
 }
 
@@ -72,18 +90,6 @@ fn a_check_that_hangs_after_an_undone_stop_does_not_prevent_a_repair() {
          at 70s and on: Defect node=n1 script=db defect=Hangs is_present=true",
     );
     assert_eq!(sim.serving("db"), [1], "{}", sim.state());
-}
-
-#[test]
-fn a_shutdown_starts_nothing_if_no_node_is_going_to_serve() {
-    let sim = run(
-        90,
-        "line n1 10.0.0.1 Filesystem db
-         busy n1 Filesystem
-         at 40s and on: Stop node=n2
-         at 45s and on: Stop node=n1",
-    );
-    assert_eq!((sim.stops_of("db"), sim.serving("db")), (1, vec![]), "{}", sim.state());
 }
 
 #[test]

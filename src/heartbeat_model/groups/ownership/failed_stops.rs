@@ -14,7 +14,7 @@ use crate::groups::selection::{needs, siblings};
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families;
 use crate::groups::state::group::{Group, Motive, Provider, Rivalry};
-use crate::groups::state::peer::{ClaimState, Peer};
+use crate::groups::state::peer::ClaimState;
 use ha_base::ids::ResourceName;
 use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
@@ -28,7 +28,9 @@ pub(crate) fn resolve(cluster: &mut Cluster, resets: &mut Resets, fencing: &Fenc
     for i in 0..cluster.groups.len() {
         limit_stop(cluster, i);
         if !cluster.groups[i].is_blocked() {
-            follow_up(cluster, i);
+            let has_yielded = cluster.groups[i].has_yielded && is_served_elsewhere(cluster, &cluster.groups[i]);
+            cluster.groups[i].has_yielded = has_yielded;
+            cluster.groups[i].watch_undone_stop(&cluster.clock);
             continue;
         }
         let group = &mut cluster.groups[i];
@@ -57,23 +59,6 @@ pub(crate) fn resolve(cluster: &mut Cluster, resets: &mut Resets, fencing: &Fenc
     }
     if cluster.phase == Phase::Stopping {
         release_the_rest(cluster);
-    }
-}
-
-/// Deals with what a failed stop has left behind in a group that is no longer blocked.
-fn follow_up(cluster: &mut Cluster, i: usize) {
-    if cluster.groups[i].has_yielded {
-        cluster.groups[i].has_yielded = is_served_elsewhere(cluster, &cluster.groups[i]);
-    }
-    let group = &mut cluster.groups[i];
-    group.watch_undone_stop(&cluster.clock);
-    let Some(why) = group.resume_release(&cluster.clock) else {
-        return;
-    };
-    for &j in families::family_of(cluster, &cluster.groups[i]).iter() {
-        if cluster.groups[j].is_wanted_here() {
-            cluster.groups[j].release(&mut cluster.scripts, &why);
-        }
     }
 }
 
@@ -133,9 +118,7 @@ fn note_rivals(cluster: &mut Cluster, i: usize, is_doomed: bool) {
 }
 
 fn may_serve(cluster: &Cluster, group: &Group, permitted: &[ResourceName]) -> bool {
-    // When the last node is shut down, the administrator wants the services to stop.
-    let is_wanted = cluster.phase == Phase::Serving || cluster.peers.values().any(Peer::can_serve);
-    is_wanted && permitted.contains(group.key()) && !is_rivalled(cluster, group)
+    permitted.contains(group.key()) && !is_rivalled(cluster, group)
 }
 
 fn can_undo(group: &Group) -> bool {
@@ -244,7 +227,7 @@ pub(crate) fn may_stay(cluster: &Cluster, line: &Group) -> bool {
     let is_undecided = |other: &Group| {
         let is_open = other
             .stuck()
-            .is_some_and(|stuck| !stuck.has_gathered && !stuck.is_rivalled);
+            .is_some_and(|stuck| !stuck.has_gathered && (!stuck.is_rivalled || stuck.rivalry == Rivalry::Keeps));
         is_open && other.position.family == line.position.family
     };
     line.can_stay() && line.takes_turns() && cluster.groups.iter().any(is_undecided)

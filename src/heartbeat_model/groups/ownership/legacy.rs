@@ -22,7 +22,14 @@ fn request_of(group: &Group) -> GroupOrder {
 /// Called when this node becomes active.
 pub(crate) fn request_local_groups(cluster: &mut Cluster) {
     let (until, is_alone) = (cluster.clock.now() + ASK_FOR, !cluster.has_live_peer());
-    for group in (cluster.groups.iter_mut()).filter(|g| g.spec.node == cluster.me && !is_alone) {
+    for i in 0..cluster.groups.len() {
+        // After a reset for a failed stop, this node would refuse the family once it had been stopped.
+        let family = families::family_of(cluster, &cluster.groups[i]);
+        let has_failed = families::members(cluster, &family).any(Group::has_failed);
+        let group = &mut cluster.groups[i];
+        if group.spec.node != cluster.me || is_alone || has_failed {
+            continue;
+        }
         // A group that was resumed here may have been taken over meanwhile, so it is asked for as well.
         let until = (group.is_stopped() || group.is_leftover()).then_some(until);
         group.place.transit.await_reply(until);

@@ -3,7 +3,7 @@
 
 use super::{Done, Group, State};
 use crate::groups::execution::clock::Clock;
-use crate::groups::execution::member::{Actual, Fault, Member, Script, Task};
+use crate::groups::execution::member::{Actual, Member, Script, Task};
 use crate::groups::execution::stopping::Stopping;
 use crate::groups::state::fitness::Fitness;
 use ha_base::ids::ResourceName;
@@ -23,8 +23,6 @@ const LONGEST_STAY_IN_SERVICE: Duration = Duration::from_secs(24 * 3600);
 const LONGEST_STAY_IN_SHUTDOWN: Duration = Duration::from_secs(60);
 /// A resource may yet obey a stop that was undone, so it is checked at this interval.
 const CHECK_EVERY: Duration = Duration::from_secs(5);
-/// If it ends later than this, that is no longer a result of the stop.
-const LATEST_STOP: Duration = Duration::from_secs(300);
 
 /// Why a group is being released.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -106,8 +104,9 @@ pub struct Undone {
     /// The resource, if its `status` shows whether it is running.
     watched: Option<ResourceName>,
     check_at: Instant,
-    /// A necessary release, which continues if that resource stops after all.
-    sequel: Option<Sequel>,
+    /// It has stopped after all, and has been left down.
+    has_stopped: bool,
+    is_in_shutdown: bool,
 }
 
 impl Group {
@@ -295,9 +294,8 @@ impl Group {
 
     /// Starts again what has been stopped. Call this between the retries.
     pub fn undo_stop(&mut self, now: Instant, is_leaving: bool) {
-        let Some(stuck) = self.stuck_mut() else { return };
+        let Some(stuck) = self.stuck() else { return };
         let why = stuck.why.clone();
-        let sequel = std::mem::replace(&mut stuck.sequel, Sequel::Start);
         let is_watched = |member: &&Member| member.role == Role::Service && member.actual == Actual::Up;
         let watched = self
             .stopping_member()
@@ -324,7 +322,8 @@ impl Group {
             stay,
             watched,
             check_at: now + CHECK_EVERY,
-            sequel: Some(sequel).filter(|sequel| !was_optional && matches!(sequel, Sequel::Release(_))),
+            has_stopped: false,
+            is_in_shutdown: is_leaving,
         });
         self.members.cancel_tasks(|_| true);
         self.place.claimed(Some(now));
@@ -336,7 +335,8 @@ impl Group {
     /// Whether a restart from this resource would only repeat a stop that has just failed.
     pub fn has_just_failed_to_stop(&self, resource: &ResourceName, clock: &Clock) -> bool {
         let undone = self.undone.as_ref().filter(|undone| !undone.was_optional);
-        undone.is_some_and(|undone| undone.watched.as_ref() == Some(resource) && !clock.has_passed(undone.stays_until))
+        let is_waiting = |undone: &Undone| undone.has_stopped || !clock.has_passed(undone.stays_until);
+        undone.is_some_and(|undone| undone.watched.as_ref() == Some(resource) && is_waiting(undone))
     }
 
     /// The next stop is judged as if it were the first.
@@ -345,12 +345,22 @@ impl Group {
         self.stop_times.has_hung = false;
     }
 
-    /// Plans the check of a service whose stop was undone, if it is due. Unless a release is waiting for it, the service is
-    /// started if it has stopped after all.
+    /// Whether the group is of no use on this node, so that its release is going to be repeated.
+    fn has_to_leave(&self) -> bool {
+        self.undone.as_ref().is_some_and(|undone| undone.is_in_shutdown) || self.carrier.fitness() == Fitness::Dark
+    }
+
+    /// Plans the check of a service whose stop was undone, if it is due. If the service has stopped after all, it is
+    /// started again, unless the group has to leave.
     pub fn watch_undone_stop(&mut self, clock: &Clock) {
-        let may_check = self.is_idle() && !self.is_paused;
+        let (may_check, has_to_leave) = (self.is_idle() && !self.is_paused, self.has_to_leave());
         let Some(undone) = &mut self.undone else { return };
-        if !may_check {
+        if undone.has_stopped {
+            if !has_to_leave {
+                undone.has_stopped = false;
+                self.plan_full_check(clock.now());
+            }
+        } else if !may_check {
             undone.check_at = clock.now() + CHECK_EVERY;
         } else if clock.has_passed(undone.check_at)
             && let Some(at) = undone.watched.as_ref().and_then(|name| self.members.position(name))
@@ -360,34 +370,15 @@ impl Group {
         }
     }
 
-    /// Whether a necessary release has been undone only because this resource did not stop.
-    pub(super) fn is_release_waiting_for(&self, resource: &ResourceName) -> bool {
-        let undone = self
-            .undone
-            .as_ref()
-            .filter(|_| self.is_wanted_here() && !self.is_paused);
-        undone.is_some_and(|undone| undone.sequel.is_some() && undone.watched.as_ref() == Some(resource))
-    }
-
-    /// Continues that release if the resource has stopped. Returns the reason for the siblings to follow.
-    pub fn resume_release(&mut self, clock: &Clock) -> Option<String> {
-        let is_awaited = |member: &&Member| self.is_release_waiting_for(&member.spec.name);
-        let awaited = self.members.all().iter().find(is_awaited);
-        let stopped = awaited.filter(|member| member.fault == Some(Fault::LeftDown));
-        let why = stopped.map(|member| format!("{} has stopped after all", member.spec.name));
-        let undone = self.undone.as_mut()?;
-        let sequel = undone
-            .sequel
-            .take_if(|_| why.is_some() || clock.has_passed(undone.at + LATEST_STOP));
-        let (Some(why), Some(Sequel::Release(failure))) = (why, sequel) else {
-            return None;
+    /// A `status` has found this resource stopped. Returns true if that is what a release has been waiting for.
+    pub(super) fn accept_late_stop(&mut self, now: Instant, at: usize) -> bool {
+        let (has_to_leave, resource) = (self.has_to_leave(), &self.members.all()[at].spec.name);
+        let is_awaited = |undone: &&mut Undone| has_to_leave && undone.watched.as_ref() == Some(resource);
+        let Some(undone) = self.undone.as_mut().filter(is_awaited) else {
+            return false;
         };
-        (undone.stays_until, undone.spared_until) = (clock.now(), clock.now());
-        log::info!("group {}: releasing it ({why})", self.key());
-        self.last = format!("released: {why}");
-        let has_failed = failure.is_some();
-        self.stop_all(clock.now(), failure);
-        // The siblings of a line that has failed follow it only to a better node.
-        (!has_failed).then_some(why)
+        log::info!("group {}: {resource} has stopped after all", self.spec.key());
+        (undone.has_stopped, undone.stays_until) = (true, now);
+        true
     }
 }

@@ -250,9 +250,6 @@ impl Group {
             {
                 return starting::Verdict::Continue(Finding::Running);
             }
-            if finding == Finding::Lost && self.is_release_waiting_for(&member.spec.name) {
-                return starting::Verdict::Continue(Finding::LeftDown);
-            }
             if self.leaves_alone(cause, &member.spec) {
                 return starting::Verdict::Continue(match finding {
                     Finding::Running => Finding::Running,
@@ -282,8 +279,11 @@ impl Group {
         around: Circumstances,
     ) -> Option<Done> {
         self.members.at(at).note_complaint(verb, Complaint::of(outcome));
+        let mut verdict = self.judge_start(&self.members.all()[at], verb, outcome, around);
+        if verdict == starting::Verdict::Continue(Finding::Lost) && self.accept_late_stop(scripts.now.mono, at) {
+            verdict = starting::Verdict::Continue(Finding::LeftDown);
+        }
         let member = &self.members.all()[at];
-        let verdict = self.judge_start(member, verb, outcome, around);
         let cause = member.task.and_then(Task::cause);
         let resource = member.spec.clone();
         let key = self.spec.key().clone();
