@@ -256,10 +256,7 @@ impl Groups {
             Phase::Waiting => {
                 self.fencing.proceed(&mut self.cluster);
                 // An inherited group is claimed before this node is active.
-                if !cut_off::must_stay_withdrawn(&self.cluster, &self.contact) {
-                    conflicts::resolve(&mut self.cluster, &self.files, &self.contact);
-                    cut_off::serve_again(&mut self.cluster, &mut self.contact);
-                }
+                self.settle_claims();
             }
             Phase::Stopped => {}
             Phase::Serving if cut_off::must_stay_withdrawn(&self.cluster, &self.contact) => {}
@@ -277,6 +274,15 @@ impl Groups {
                 self.strays.poll(&mut self.cluster, &self.files);
             }
             Phase::Stopping | Phase::Leaving { .. } => {
+                // After a failed stop, this node may have to serve for a long time yet.
+                if self
+                    .cluster
+                    .groups
+                    .iter()
+                    .any(|group| group.is_blocked() || group.undone.is_some())
+                {
+                    self.settle_claims();
+                }
                 let say = self.shutdown.proceed(&mut self.cluster);
                 self.say(say);
             }
@@ -298,6 +304,14 @@ impl Groups {
             self.cables.are_unplugged(),
         );
         self.remember();
+    }
+
+    /// Gives up what another node keeps, and serves the rest again if this node has withdrawn.
+    fn settle_claims(&mut self) {
+        if !cut_off::must_stay_withdrawn(&self.cluster, &self.contact) {
+            conflicts::resolve(&mut self.cluster, &self.files, &self.contact);
+            cut_off::serve_again(&mut self.cluster, &mut self.contact);
+        }
     }
 
     fn follow_disks(&mut self) {
