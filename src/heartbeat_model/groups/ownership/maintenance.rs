@@ -242,7 +242,7 @@ pub(crate) fn apply(cluster: &mut Cluster) {
     for (i, group) in cluster.groups.iter_mut().enumerate() {
         let is_paused = is_on(&marks.paused, group.key().as_str());
         if cluster.is_in_standby != was_in_standby {
-            group.undone = None;
+            group.clear_undone_stop(cluster.clock.now());
         }
         let is_resumed = group.is_paused && !is_paused;
         // A node that has not seen the group running cannot be witnessing its failover.

@@ -99,7 +99,7 @@ pub(crate) fn clear(cluster: &mut Cluster, resets: &mut Resets, message: &Messag
                 cleared.push(group.key().clone());
             }
             if !is_retry {
-                group.undone = None;
+                group.clear_undone_stop(cluster.clock.now());
             }
             // If it is still failing, hb_monitor reports that with its next check.
             if group.is_running() {

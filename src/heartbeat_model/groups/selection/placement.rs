@@ -172,9 +172,16 @@ fn claims<'a>(cluster: &'a Cluster, line: &'a Group) -> impl Iterator<Item = (&'
 /// The node that holds the family, if there is one. Of several, that is the one with the first line of the highest [`Weight`].
 pub(crate) fn host(cluster: &Cluster, lines: &[&Group]) -> Option<Candidate> {
     // A node that is shutting down starts nothing more, however long a failed stop keeps it.
-    let is_stuck_leaver = |node: &NodeName| match cluster.peers.get(node) {
-        Some(peer) => peer.leaving && peer.claims.values().any(|claim| claim.state == ClaimState::Blocked),
-        None => false,
+    let is_stuck = |peer: &Peer| {
+        let mut claims = peer.claims.values();
+        claims.any(|claim| claim.state == ClaimState::Blocked)
+            || peer.reasons.iter().any(|why| why.was_kept == Some(true))
+    };
+    let is_stuck_leaver = |node: &NodeName| {
+        cluster
+            .peers
+            .get(node)
+            .is_some_and(|peer| peer.leaving && is_stuck(peer))
     };
     let mut host: Option<(Weight, &NodeName)> = None;
     for line in lines {

@@ -339,6 +339,13 @@ impl Group {
         undone.is_some_and(|undone| undone.watched.as_ref() == Some(resource) && is_waiting(undone))
     }
 
+    /// Ends the stay on an administrator's command. A service that was left down for the release is started again.
+    pub fn clear_undone_stop(&mut self, now: Instant) {
+        if self.undone.take().is_some_and(|undone| undone.has_stopped) {
+            self.plan_full_check(now);
+        }
+    }
+
     /// The next stop is judged as if it were the first.
     pub fn forget_undone_stop(&mut self) {
         self.undone = None;
