@@ -156,7 +156,7 @@ fn a_node_that_has_yielded_is_no_rival_when_its_stop_succeeds() {
                     line n1 10.0.0.1 disk LVM Filesystem db
                     at 40s for 40s: Cut net=all from=n1 to=n2; Cut net=all from=n2 to=n1
                     at 40s for 100s: Defect node=n2 script=LVM defect=StopFails is_present=true";
-    let starts = |until| run(until, &schedule).starts();
+    let starts = |until| run(until, schedule).starts();
     assert_eq!(starts(170), starts(139), "the owner has announced its address again");
 }
 
