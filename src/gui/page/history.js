@@ -93,7 +93,8 @@ function lanes(m) {
   const place = (time) => `${(Math.max(time - start, 0) / wide) * 100}%`;
   const lane = (s) => {
     const all = stays(m, s);
-    if (!m.crm) all.push(...gaps(all, m.now, wide / 100));
+    // The times are whole seconds, so even an immediate move may leave a gap of one.
+    if (!m.crm) all.push(...gaps(all, m.now, Math.max(wide / 100, 1)));
     // An owner whose service is not working counts as an outage.
     if (s.state === "failing" && s.since) all.push({ node: "no node", from: s.since, to: null });
     if (!all.length && s.state === "down") all.push({ node: "no node", from: s.since || start, to: null });
