@@ -215,9 +215,10 @@ fn keep_siblings(cluster: &mut Cluster, i: usize) {
     let why = format!("group {} cannot be stopped", blocked.key());
     let node = blocked.position.family.clone();
     let tied = (cluster.phase == Phase::Stopping).then(|| tied_lines(cluster, blocked));
-    for line in cluster.groups.iter_mut().filter(|line| line.position.family == node) {
-        if tied.as_ref().is_none_or(|tied| tied.contains(line.key())) {
-            line.cancel_release(cluster.clock.now(), &why);
+    let needed: Vec<usize> = blocked.providers.iter().map(|provider| provider.line).collect();
+    for (j, line) in cluster.groups.iter_mut().enumerate() {
+        if line.position.family == node && tied.as_ref().is_none_or(|tied| tied.contains(line.key())) {
+            line.cancel_release(cluster.clock.now(), &why, needed.contains(&j));
         }
     }
 }

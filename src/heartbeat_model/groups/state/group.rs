@@ -130,6 +130,8 @@ pub struct Group {
     pub undone: Option<Undone>,
     /// It has yielded to another node while it was blocked, and is now completing its release.
     pub has_yielded: bool,
+    /// It was claimed only to stop what may have been started manually, so the gate has not allowed its start.
+    is_only_cleaned: bool,
     pub place: Placement,
     pub failures: Failures,
     /// When the current claim was made. `place::keeper` compares it.
@@ -177,6 +179,7 @@ impl Group {
             motive: Motive::Fault,
             undone: None,
             has_yielded: false,
+            is_only_cleaned: false,
             place: Placement {
                 unserved: Some(now),
                 next_owner: Some(NextOwner::WithSiblings),
@@ -259,12 +262,17 @@ impl Group {
 
     /// Whether the group is being released, but could run here.
     pub fn can_stay(&self) -> bool {
-        matches!(self.state, State::Releasing(None)) && !self.removed && self.place.missing_line.is_none()
+        matches!(self.state, State::Releasing(None)) && self.could_run()
     }
 
-    /// Undoes a voluntary release.
-    pub fn cancel_release(&mut self, now: Instant, why: &str) {
-        if !self.can_stay() {
+    fn could_run(&self) -> bool {
+        !self.removed && !self.is_only_cleaned && self.place.missing_line.is_none()
+    }
+
+    /// Undoes a voluntary release. If the group `is_needed` by a line that cannot stop, its release cannot end, and is
+    /// undone even after a failure.
+    pub fn cancel_release(&mut self, now: Instant, why: &str, is_needed: bool) {
+        if !(self.can_stay() || (is_needed && self.is_giving_up() && self.could_run())) {
             return;
         }
         log::warn!("group {}: keeping it ({why})", self.key());

@@ -481,6 +481,9 @@ impl Group {
         }
         self.wait = None;
         self.has_yielded = false;
+        if self.is_stopped() || matches!(state, State::Acquiring) {
+            self.is_only_cleaned = matches!(state, State::Releasing(_));
+        }
         self.state = state;
     }
 }
