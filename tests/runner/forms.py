@@ -2,6 +2,7 @@
 
 import re
 import subprocess
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from jobs import ROOT, Job, spin_job
@@ -24,7 +25,7 @@ class Test:
 class Form:
     name: str
     description: str
-    pieces: list[Test] | list[Job]
+    pieces: Sequence[Test | Job]
     # Arguments for tests/runner/prepare, "tests" for the release build, or "dist" for that of init/build.sh.
     needs: tuple[str, ...] = ()
 
