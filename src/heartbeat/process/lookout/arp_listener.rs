@@ -21,7 +21,7 @@ use std::net::IpAddr;
 const FRAMES: usize = 64;
 /// … is not read again for this long.
 const REST: Duration = Duration::from_millis(5);
-/// A socket's buffer holds fewer frames than this many reads.
+/// The maximum number of reads that are used to empty a socket, so that a flood cannot keep the lookout busy.
 const BACKLOG_READS: usize = 64;
 /// The minimum interval between reports of claims to one address.
 const TELL_EVERY: Duration = Duration::from_millis(100);

@@ -78,10 +78,9 @@ fn is_rivalled(cluster: &Cluster, group: &Group) -> bool {
 }
 
 fn is_served_elsewhere(cluster: &Cluster, group: &Group) -> bool {
-    cluster.peers.values().any(|peer| {
-        let claim = peer.claims.get(group.key()).filter(|_| peer.alive);
-        claim.is_some_and(|claim| matches!(claim.state, ClaimState::Starting | ClaimState::Running))
-    })
+    let live_peers = cluster.peers.values().filter(|peer| peer.alive);
+    let mut claims = live_peers.filter_map(|peer| peer.claims.get(group.key()));
+    claims.any(|claim| matches!(claim.state, ClaimState::Starting | ClaimState::Running))
 }
 
 /// Whether the stuck resource is only what lies beneath the family's file systems, which have all been unmounted.

@@ -45,8 +45,8 @@ fn is_pinned(cluster: &Cluster, line: &Group, lines: &[&Group]) -> bool {
     let family = families::family_of(cluster, line);
     let is_under_repair = families::members(cluster, &family).any(Group::is_kept_down);
     let is_spared = |other: &&Group| {
-        let undone = other.undone.as_ref().filter(|_| other.key() != line.key());
-        undone.is_some_and(|undone| !cluster.clock.has_passed(undone.spared_until))
+        let undone = other.undone.as_ref();
+        other.key() != line.key() && undone.is_some_and(|undone| !cluster.clock.has_passed(undone.spared_until))
     };
     let is_stuck = siblings::is_stuck(cluster, line) || lines.iter().any(is_spared);
     line.place.is_new || is_under_repair || lines.iter().any(is_paused) || is_stuck

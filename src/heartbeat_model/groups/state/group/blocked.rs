@@ -360,7 +360,8 @@ impl Group {
     /// Plans the check of a service whose stop was undone, if it is due. If the service has stopped after all, it is
     /// started again, unless the group has to leave.
     pub fn watch_undone_stop(&mut self, clock: &Clock) {
-        let (may_check, has_to_leave) = (self.is_idle() && !self.is_paused, self.has_to_leave());
+        let may_check = self.is_idle() && !self.is_paused;
+        let has_to_leave = self.has_to_leave();
         let Some(undone) = &mut self.undone else { return };
         if undone.has_stopped {
             if !has_to_leave {
@@ -379,13 +380,15 @@ impl Group {
 
     /// A `status` has found this resource stopped. Returns true if that is what a release has been waiting for.
     pub(super) fn accept_late_stop(&mut self, now: Instant, at: usize) -> bool {
-        let (has_to_leave, resource) = (self.has_to_leave(), &self.members.all()[at].spec.name);
+        let has_to_leave = self.has_to_leave();
+        let resource = &self.members.all()[at].spec.name;
         let is_awaited = |undone: &&mut Undone| has_to_leave && undone.watched.as_ref() == Some(resource);
         let Some(undone) = self.undone.as_mut().filter(is_awaited) else {
             return false;
         };
         log::info!("group {}: {resource} has stopped after all", self.spec.key());
-        (undone.has_stopped, undone.stays_until) = (true, now);
+        undone.has_stopped = true;
+        undone.stays_until = now;
         true
     }
 }
