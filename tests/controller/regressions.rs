@@ -547,3 +547,18 @@ fn a_slave_that_cannot_be_stopped_prevents_no_promotion_although_it_has_once_fai
     }
     assert_eq!(cluster.world.nodes_of("db", Role::Promoted), [2]);
 }
+
+#[test]
+fn a_new_crmd_holds_a_deleted_resource_that_maintenance_mode_has_left_running() {
+    let site = Site::new(3)
+        .with_resources(&[("vm1", "restart", "")])
+        .with_preferences(&[("vm1", 2, 100)])
+        .protect(10, false);
+    let steps = [
+        (0, Isolate(Node(0))), (0, Rest), (0, Switch("maintenance-mode", true)), (0, Rest), (0, Delete("vm1")), (0, Rest),
+        (0, KillCrmd(Node(2), 50)), (0, Rest),
+    ];
+    for seed in 0..20 {
+        assert_eq!(run(&site, seed, &steps), Ok(()), "seed {seed}");
+    }
+}

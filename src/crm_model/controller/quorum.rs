@@ -6,6 +6,7 @@ use super::local_executor::Out;
 use super::messages;
 use super::shutdown::Shutdown;
 use super::{Action, Controller};
+use crate::cib::Version;
 use crate::fencing::machine::{self as fencing, Requester};
 use crate::fencing::{Order, edits};
 use crate::membership::{Event, View};
@@ -53,8 +54,11 @@ pub(super) struct Quorum {
 
 #[derive(Debug)]
 struct Configured {
+    /// The version of the CIB that this was read from.
+    version: Version,
     /// The primitives other than fencing devices, and whether each is managed on this node.
     services: BTreeMap<String, bool>,
+    devices: BTreeSet<String>,
     migratable: BTreeSet<String>,
     is_in_maintenance: bool,
     is_standby: bool,
@@ -64,6 +68,12 @@ struct Configured {
 impl Quorum {
     pub fn configuration_changed(&mut self) {
         self.configured = None;
+    }
+
+    /// A deleted resource is known only from its history, which may reach the CIB later than the configuration.
+    fn is_outdated(&self, configured: &Configured, current: Version) -> bool {
+        let is_known = |id: &str| configured.services.contains_key(id) || configured.devices.contains(id);
+        configured.version != current && !self.active.union(&self.incoming).all(|id| is_known(plain(id)))
     }
 }
 
@@ -93,16 +103,16 @@ impl Controller {
         let is_in_maintenance = input.settings.maintenance || me.is_some_and(|node| node.maintenance);
         let mut services = BTreeMap::new();
         let mut migratable = BTreeSet::new();
-        let mut has_device = false;
+        let mut devices = BTreeSet::new();
         for index in input.resources.indices() {
             let Some(primitive) = input.primitive(index) else {
                 continue;
             };
+            let resource = &input.resources[index];
             if primitive.class == "stonith" {
-                has_device = true;
+                devices.insert(resource.plain.clone());
                 continue;
             }
-            let resource = &input.resources[index];
             let is_kept_orphan = resource.orphan && !input.settings.stop_orphans;
             let is_managed = resource.managed && !is_kept_orphan && !is_in_maintenance;
             services.insert(resource.plain.clone(), is_managed);
@@ -111,11 +121,13 @@ impl Controller {
             }
         }
         Configured {
+            version: cib.version(),
+            has_device: input.settings.stonith && !devices.is_empty(),
             services,
+            devices,
             migratable,
             is_in_maintenance,
             is_standby: me.is_some_and(|node| node.standby),
-            has_device: input.settings.stonith && has_device,
         }
     }
 
@@ -281,12 +293,12 @@ impl Controller {
     }
 
     fn report_holdings(&mut self) {
-        let configured = match self.quorum.configured.take() {
-            Some(configured) => configured,
-            None => self.follow_configuration(),
-        };
         self.note_active();
         self.note_incoming();
+        let configured = match self.quorum.configured.take() {
+            Some(configured) if !self.quorum.is_outdated(&configured, self.cib().version()) => configured,
+            Some(_) | None => self.follow_configuration(),
+        };
         let activity = self.local_activity(&configured);
         let is_eager = !configured.is_standby && self.shutdown == Shutdown::No;
         let has_claims = !self.quorum.waiting.is_empty();
