@@ -231,7 +231,22 @@ fn nothing_is_mounted_that_could_be_damaged_by_it() {
     propagated.refuses("stop", "is also mounted at");
     assert!(propagated.runs(), "a bind mount beside it is no copy");
     c.shell(NODE, &format!("umount {place}/x")).good("umount");
+    let jail = format!("{elsewhere}-jail");
+    let regroup = format!("mount --make-rprivate {jail} && mount --make-rshared {jail}");
+    c.shell(
+        NODE,
+        &format!("mkdir {jail} && mount --rbind {place} {jail} && {regroup}"),
+    )
+    .good("mount");
+    propagated.refuses("stop", "is also mounted at");
+    assert!(propagated.runs(), "no unmount is propagated to another peer group");
+    c.shell(NODE, &format!("umount -R {jail}")).good("umount");
     propagated.good("stop");
+    let export = format!("mount --bind {below} {jail} && mount --make-slave {jail}");
+    c.shell(NODE, &export).good("mount");
+    propagated.walk("a mount point that is bound elsewhere", || {
+        c.shell(NODE, &format!("test -d {jail}/lost+found")).code == Some(0)
+    });
 }
 
 #[test]
