@@ -530,6 +530,25 @@ fn no_second_master_is_promoted_beside_one_that_can_be_neither_demoted_nor_stopp
 }
 
 #[test]
+fn no_second_master_is_promoted_when_the_failed_demotion_expires_before_the_failed_stop() {
+    let site = Site::new(2)
+        .with_properties(&[("stonith-enabled", "false"), ("cluster-recheck-interval", "1s")])
+        .with_resources(&[("db", "restart", "failure-timeout=30s"), ("web", "restart", "")])
+        .with_parts(&[Database]);
+    for seed in 0..10 {
+        let mut cluster = Cluster::running(site.clone(), seed).unwrap();
+        let master = cluster.world.nodes_of("db", Role::Promoted)[0];
+        for step in [AgentFails("demote", false), StopsFail("db", Some(Node(master)), None), Standby(Node(master), true)] {
+            cluster.take(step);
+        }
+        cluster.run_until(200_000, |_| false);
+        assert_eq!(cluster.world.violation, None, "seed {seed}");
+        // The next demotion succeeds, so the other node can be promoted safely.
+        assert_eq!(cluster.world.nodes_of("db", Role::Promoted), [1 - master], "seed {seed}");
+    }
+}
+
+#[test]
 fn a_slave_that_cannot_be_stopped_prevents_no_promotion_although_it_has_once_failed_to_demote() {
     let site = Site::new(3)
         .with_properties(&[("stonith-enabled", "false")])

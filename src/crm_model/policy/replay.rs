@@ -200,6 +200,8 @@ impl Replay<'_> {
                 // The monitor's current result may be unknown, so restart the monitor.
                 self.here.changed_monitors.insert((e.operation.clone(), e.interval));
             }
+            // The stop that followed may have failed too, and expires later.
+            self.here.may_be_master |= e.operation == "demote";
             return;
         }
         self.here.known = true;
