@@ -62,6 +62,26 @@ fn a_necessary_release_continues_when_the_service_obeys_its_stop_later() {
 }
 
 #[test]
+fn the_status_says_whether_a_service_that_has_stopped_late_is_down() {
+    let schedule = "line n1 10.9.0.1 db
+                    busy n1 db
+                    at 41s for 100s: SideLink node=n1 is_dark=true
+                    at 55s and on: PowerOff node=n2
+                    at 72s: Dies script=db";
+    for (second, is_down) in [(120, true), (200, false)] {
+        let sim = run(second, schedule);
+        let status = sim.state();
+        assert_eq!(sim.serving("db").is_empty(), is_down, "{status}");
+        assert_eq!(
+            status.contains("db has stopped late, and stays down"),
+            is_down,
+            "{status}"
+        );
+        assert!(!status.contains("still running"), "{status}");
+    }
+}
+
+#[test]
 fn a_service_that_has_stopped_late_is_started_again_when_its_link_is_back() {
     for end in [72, 130] {
         let schedule = format!(

@@ -13,7 +13,7 @@ use super::moves::Moves;
 use crate::groups::addresses::losses::Losses;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::protection::resets::Resets;
-use crate::groups::selection::needs;
+use crate::groups::selection::{needs, siblings};
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::failures::Failures;
 use crate::groups::state::group::Group;
@@ -216,6 +216,9 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
     };
     let group = &cluster.groups[i];
     let key = group.key();
+    // A failed stop can delay a shutdown indefinitely.
+    let is_staying =
+        cluster.phase == Phase::Serving || (cluster.phase == Phase::Stopping && siblings::is_stuck(cluster, group));
     match subject(group, message) {
         Subject::Unknown => {
             log::warn!("repair of {key}: the group was not started with that resource; request ignored")
@@ -234,7 +237,7 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
             log::info!("repair of {key}: a group that depends on it is paused or blocked; request ignored");
             report_trouble(cluster, i, message);
         }
-        _ if cluster.phase != Phase::Serving || !group.can_be_repaired() || moves.takes_away(key) => {
+        _ if !is_staying || !group.can_be_repaired() || moves.takes_away(key) => {
             log::debug!("repair of {key}: the group is already being moved or started");
         }
         Subject::From(from)

@@ -193,12 +193,19 @@ pub(crate) fn add_tied_lines(cluster: &Cluster, keys: &mut Vec<ResourceName>, na
     }
 }
 
-/// Whether another line needs something that group `i` has up, so that the group had better stay although it has failed.
+/// Whether another line needs something that group `i` has up, or prevents its release because it cannot be
+/// stopped. The group had then better stay although it has failed.
 pub(crate) fn is_needed(cluster: &Cluster, i: usize) -> bool {
     let group = &cluster.groups[i];
     let up = group.members().all().iter().filter(|member| member.is_settled());
     let mut users = users(cluster, group, up.map(|member| &member.spec));
-    users.any(|(line, member)| line.key() != group.key() && member.is_working()) || provides_storage(cluster, i)
+    let is_stuck_on_it = |line: &Group| {
+        let has_failed_to_stop = line.is_blocked() || (line.undone.is_some() && line.is_wanted_here());
+        has_failed_to_stop && line.providers.iter().any(|provider| provider.line == i)
+    };
+    users.any(|(line, member)| line.key() != group.key() && member.is_working())
+        || provides_storage(cluster, i)
+        || cluster.groups.iter().any(is_stuck_on_it)
 }
 
 /// A paused line that stays on this node, and that would be stopped with these lines.

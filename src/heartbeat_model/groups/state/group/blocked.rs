@@ -342,6 +342,7 @@ impl Group {
     /// Ends the stay on an administrator's command. A service that was left down for the release is started again.
     pub fn clear_undone_stop(&mut self, now: Instant) {
         if self.undone.take().is_some_and(|undone| undone.has_stopped) {
+            self.last = "kept: its failed stop was cleared".to_owned();
             self.plan_full_check(now);
         }
     }
@@ -352,7 +353,7 @@ impl Group {
         self.stop_times.has_hung = false;
     }
 
-    /// Whether the group is of no use on this node, so that its release is going to be repeated.
+    /// Whether the group is of no use on this node, so that its release is repeated once another node can take it.
     fn has_to_leave(&self) -> bool {
         self.undone.as_ref().is_some_and(|undone| undone.is_in_shutdown) || self.carrier.fitness() == Fitness::Dark
     }
@@ -366,6 +367,8 @@ impl Group {
         if undone.has_stopped {
             if !has_to_leave {
                 undone.has_stopped = false;
+                undone.why = "its last stop took effect only after it had failed".to_owned();
+                self.last = format!("kept: {}", undone.why);
                 self.plan_full_check(clock.now());
             }
         } else if !may_check {
@@ -387,6 +390,8 @@ impl Group {
             return false;
         };
         log::info!("group {}: {resource} has stopped after all", self.spec.key());
+        undone.why = format!("{resource} has stopped late, and stays down because the group has to leave");
+        self.last = format!("kept: {}", undone.why);
         undone.has_stopped = true;
         undone.stays_until = now;
         true

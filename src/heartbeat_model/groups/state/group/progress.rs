@@ -24,7 +24,7 @@ const CHECK_AGAIN: Duration = Duration::from_secs(30);
 pub struct Circumstances {
     /// The group is not to fail over.
     pub is_alone: bool,
-    /// Another line needs something that this group has up.
+    /// Another line needs something that this group has up, or prevents its release.
     pub is_needed: bool,
 }
 
