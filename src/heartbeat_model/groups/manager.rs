@@ -282,6 +282,7 @@ impl Groups {
                     .any(|group| group.is_blocked() || group.undone.is_some())
                 {
                     self.settle_claims();
+                    self.retry_in_place();
                 }
                 let say = self.shutdown.proceed(&mut self.cluster);
                 self.say(say);

@@ -117,10 +117,11 @@ impl Groups {
 
     /// Retries the failed starts of running groups, unless that would stop a service. A failover target ends the pause, and
     /// gets the group if this attempt fails or cannot be made.
-    fn retry_in_place(&mut self) {
+    pub(super) fn retry_in_place(&mut self) {
         for i in 0..self.cluster.groups.len() {
             let group = &self.cluster.groups[i];
-            if !group.has_failed_start() || group.is_paused || self.moves.takes_away(group.key()) {
+            let is_kept = || siblings::is_staying(&self.cluster, group) && !self.moves.takes_away(group.key());
+            if !group.has_failed_start() || group.is_paused || !is_kept() {
                 continue;
             }
             let may_retry = repair::retry_obstacle(&self.cluster, group).is_none();

@@ -14,7 +14,7 @@ use crate::groups::addresses::losses::Losses;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::protection::resets::Resets;
 use crate::groups::selection::{needs, siblings};
-use crate::groups::state::cluster::{Cluster, Phase};
+use crate::groups::state::cluster::Cluster;
 use crate::groups::state::failures::Failures;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
@@ -216,9 +216,6 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
     };
     let group = &cluster.groups[i];
     let key = group.key();
-    // A failed stop can delay a shutdown indefinitely.
-    let is_staying =
-        cluster.phase == Phase::Serving || (cluster.phase == Phase::Stopping && siblings::is_stuck(cluster, group));
     match subject(group, message) {
         Subject::Unknown => {
             log::warn!("repair of {key}: the group was not started with that resource; request ignored")
@@ -237,7 +234,7 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
             log::info!("repair of {key}: a group that depends on it is paused or blocked; request ignored");
             report_trouble(cluster, i, message);
         }
-        _ if !is_staying || !group.can_be_repaired() || moves.takes_away(key) => {
+        _ if !siblings::is_staying(cluster, group) || !group.can_be_repaired() || moves.takes_away(key) => {
             log::debug!("repair of {key}: the group is already being moved or started");
         }
         Subject::From(from)
@@ -260,15 +257,13 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
     }
 }
 
-/// Whether a restart from this position would stop a resource of a paused or blocked group. A blocked one is left running,
-/// unless it would lose its storage.
+/// Whether a restart from this position would stop a resource of a paused or blocked group.
 fn is_frozen(cluster: &Cluster, group: &Group, from: usize) -> bool {
     let restarted = || group.resources().skip(from);
     let is_sharing = |line: &&Group| restarted().any(|resource| line.uses(&resource.name));
     let sharing = cluster.groups.iter().filter(|line| line.is_frozen()).filter(is_sharing);
-    let has_storage = restarted().any(ResourceSpec::is_storage);
-    let mut dependents = needs::dependents(cluster, group, restarted());
-    dependents.any(|line| line.is_paused || (line.is_blocked() && has_storage)) || sharing.count() > 0
+    let mut interrupted = needs::interrupted_by_restart(cluster, group, from);
+    interrupted.any(|line| line.is_paused || line.is_blocked()) || sharing.count() > 0
 }
 
 /// Records that group `i` does not work, and returns the reason.
@@ -308,11 +303,7 @@ fn restart_or_fail_over(
     let group = &cluster.groups[i];
     // A restart that has not helped is not repeated at the expense of other lines.
     let is_retry = group.failures.has_futile_restart() || group.failed_resources().next().is_some();
-    let restart = if is_retry
-        && needs::dependents(cluster, group, group.resources().skip(from))
-            .next()
-            .is_some()
-    {
+    let restart = if is_retry && needs::interrupted_by_restart(cluster, group, from).next().is_some() {
         Err(0)
     } else {
         cluster.groups[i].failures.restart(now, &rule)

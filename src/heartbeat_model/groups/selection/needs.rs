@@ -272,6 +272,22 @@ pub(crate) fn dependents<'a, 'b>(
     serving.map(|(line, _)| line).filter(|line| line.key() != group.key())
 }
 
+/// A blocked line is left running when a resource that it depends on is restarted, unless it would lose its storage.
+fn is_left_running(line: &Group, restarts_storage: bool) -> bool {
+    line.is_blocked() && !line.is_paused && !restarts_storage
+}
+
+/// The other lines that a restart of the group from this position would have to stop.
+pub(crate) fn interrupted_by_restart<'a>(
+    cluster: &'a Cluster,
+    group: &'a Group,
+    from: usize,
+) -> impl Iterator<Item = &'a Group> {
+    let restarts_storage = group.resources().skip(from).any(ResourceSpec::is_storage);
+    dependents(cluster, group, group.resources().skip(from))
+        .filter(move |line| !is_left_running(line, restarts_storage))
+}
+
 /// A running service that an attempt to start these resources of the group would stop.
 pub(crate) fn disturbed_by_retry<'a, 'b>(
     cluster: &'a Cluster,
@@ -283,13 +299,15 @@ pub(crate) fn disturbed_by_retry<'a, 'b>(
         let mut others = cluster.groups.iter().filter(|line| line.key() != group.key());
         others.any(|line| line.uses(&resource.name))
     };
+    let down: Vec<&ResourceSpec> = resources.filter(|resource| !is_up(resource)).collect();
+    let restarts_storage = down.iter().any(|resource| resource.is_storage());
     let is_sibling = |line: &Group| families::members(cluster, &family).any(|sibling| sibling.key() == line.key());
     let is_disturbed = |(line, member): &(&Group, &Member)| {
         let is_running = member.is_working() || line.is_blocked() || line.is_kept_down();
         let is_for_other_family = |other: &Group| other.uses(&member.spec.name) && !is_sibling(other);
-        is_running && is_sibling(line) && !cluster.groups.iter().any(is_for_other_family)
+        let is_stopped_for_it = is_running && !is_left_running(line, restarts_storage);
+        is_stopped_for_it && is_sibling(line) && !cluster.groups.iter().any(is_for_other_family)
     };
-    let down = resources.filter(|resource| !is_up(resource));
-    let (_, member) = users(cluster, group, down).find(is_disturbed)?;
+    let (_, member) = users(cluster, group, down.into_iter()).find(is_disturbed)?;
     Some(&member.spec.name)
 }

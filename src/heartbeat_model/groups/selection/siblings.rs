@@ -9,7 +9,7 @@ use super::placement::Weight;
 use super::replication;
 use crate::groups::configuration::files::lacks_group;
 use crate::groups::execution::sequencer::Ordering;
-use crate::groups::state::cluster::Cluster;
+use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families::{Family, family_of, members};
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
@@ -31,6 +31,11 @@ pub(crate) fn is_stuck(cluster: &Cluster, group: &Group) -> bool {
     let is_sibling = |line: &Group| group.takes_turns() && line.spec.node == group.spec.node;
     let mut lines = cluster.groups.iter();
     stays(group) || (group.takes_turns() && lines.any(|line| is_sibling(line) && (line.is_blocked() || stays(line))))
+}
+
+/// Whether this node has to keep the group working. A failed stop can delay a shutdown indefinitely.
+pub(crate) fn is_staying(cluster: &Cluster, group: &Group) -> bool {
+    cluster.phase == Phase::Serving || (cluster.phase == Phase::Stopping && is_stuck(cluster, group))
 }
 
 /// Whether a live peer holds a line of the group's family, and this node keeps none.
