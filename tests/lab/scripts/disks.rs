@@ -219,6 +219,15 @@ fn nothing_is_mounted_that_could_be_damaged_by_it() {
     );
     c.shell(NODE, &format!("umount {elsewhere}")).good("umount");
     script.good("stop");
+}
+
+#[test]
+fn a_stop_accepts_exactly_those_copies_that_the_kernel_removes_with_the_mount() {
+    let Some(c) = bench("scripts-fs-copies") else { return };
+    let Some(disk) = Disk::ext4() else { return };
+    let place = place(&c);
+    let elsewhere = c.lab.files(NODE).state().join("elsewhere").display().to_string();
+    c.shell(NODE, &format!("mkdir -p {elsewhere} {place}")).good("mkdir");
     let shared =
         format!("mount --bind {place} {place} && mount --make-shared {place} && mount --bind {place} {elsewhere}");
     c.shell(NODE, &format!("mkdir {place}/db && {shared}")).good("mount");
@@ -241,7 +250,28 @@ fn nothing_is_mounted_that_could_be_damaged_by_it() {
     propagated.refuses("stop", "is also mounted at");
     assert!(propagated.runs(), "no unmount is propagated to another peer group");
     c.shell(NODE, &format!("umount -R {jail}")).good("umount");
-    propagated.good("stop");
+    let (copy, child) = (format!("{elsewhere}/db"), format!("{elsewhere}/db/lost+found"));
+    c.shell(
+        NODE,
+        &format!("mount --make-slave {copy} && mount -t tmpfs own {child}"),
+    )
+    .good("mount");
+    propagated.refuses("stop", "is also mounted at");
+    assert!(propagated.runs(), "a copy with a mount of its own would remain");
+    c.shell(
+        NODE,
+        &format!("umount {child} && mount -t tmpfs nested {below}/lost+found"),
+    )
+    .good("mount");
+    assert!(is_mounted(&c, &child), "the nested mount has a copy too");
+    let _user = c.spawn(NODE, &["sh", "-c", &format!("cd {copy}; exec sleep 1000")]);
+    c.wait("the copy is in use", || {
+        let is_used = format!("ls -l /proc/[0-9]*/cwd 2>/dev/null | grep -q -- '-> {copy}'");
+        c.shell(NODE, &is_used).code == Some(0)
+    });
+    let said = propagated.good("stop");
+    assert!(said.err.contains("SIGTERM to sleep 1000"), "{said:?}");
+    assert!(!is_mounted(&c, &copy));
     let export = format!("mount --bind {below} {jail} && mount --make-slave {jail}");
     c.shell(NODE, &export).good("mount");
     propagated.walk("a mount point that is bound elsewhere", || {
