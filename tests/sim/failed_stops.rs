@@ -62,6 +62,29 @@ fn a_necessary_release_continues_when_the_service_obeys_its_stop_later() {
 }
 
 #[test]
+fn a_node_that_is_unplugged_during_a_stuck_shutdown_leaves_its_services_to_the_peer() {
+    let failed_repair = "at 95s for 20s: Defect node=n1 script=db defect=StartFails is_present=true
+                         at 100s: Sick node=n1 group=0 restarts=1";
+    for earlier in ["", failed_repair] {
+        let schedule = format!(
+            "line n1 10.0.0.1 db
+             line n1 10.0.0.2 mail
+             busy n1 mail
+             at 41s and on: Stop node=n1
+             {earlier}
+             at 102s for 200s: Unplug node=n1"
+        );
+        // When the cable is back, the copy of mail that cannot be stopped gets its address again.
+        for (second, mail_node) in [(200, 1), (500, 0)] {
+            let sim = run(second, &schedule);
+            for (resource, node) in [("db", 1), ("10.0.0.1", 1), ("10.0.0.2", mail_node)] {
+                assert_eq!(sim.serving(resource), [node], "{resource} at {second} s: {schedule}");
+            }
+        }
+    }
+}
+
+#[test]
 fn the_status_says_whether_a_service_that_has_stopped_late_is_down() {
     let schedule = "line n1 10.9.0.1 db
                     busy n1 db

@@ -274,7 +274,6 @@ impl Groups {
                 self.strays.poll(&mut self.cluster, &self.files);
             }
             Phase::Stopping | Phase::Leaving { .. } => {
-                // After a failed stop, this node may have to serve for a long time yet.
                 if self
                     .cluster
                     .groups
@@ -282,7 +281,9 @@ impl Groups {
                     .any(|group| group.is_blocked() || group.undone.is_some())
                 {
                     self.settle_claims();
-                    self.retry_in_place();
+                    if self.contact.withdrawal().is_none() {
+                        self.retry_in_place();
+                    }
                 }
                 let say = self.shutdown.proceed(&mut self.cluster);
                 self.say(say);
