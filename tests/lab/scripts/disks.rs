@@ -264,13 +264,20 @@ fn a_stop_accepts_exactly_those_copies_that_the_kernel_removes_with_the_mount() 
     )
     .good("mount");
     assert!(is_mounted(&c, &child), "the nested mount has a copy too");
-    let _user = c.spawn(NODE, &["sh", "-c", &format!("cd {copy}; exec sleep 1000")]);
-    c.wait("the copy is in use", || {
-        let is_used = format!("ls -l /proc/[0-9]*/cwd 2>/dev/null | grep -q -- '-> {copy}'");
-        c.shell(NODE, &is_used).code == Some(0)
+    c.shell(NODE, &format!("mount -t tmpfs own {child}")).good("mount");
+    propagated.refuses("stop", "is also mounted at");
+    assert!(propagated.runs(), "a mount on top of the nested one would remain too");
+    c.shell(NODE, &format!("umount {child}")).good("umount");
+    let _user = c.spawn(NODE, &["sh", "-c", &format!("cd {child}; exec sleep 1000")]);
+    let own = format!("umount -R {copy} {below} && mount -t tmpfs own {copy} && cd {copy} && exec sleep 2000");
+    let _container = c.spawn(NODE, &["unshare", "--mount", "sh", "-c", &own]);
+    c.wait("two processes are at the path of the copy", || {
+        let count = format!("ls -l /proc/[0-9]*/cwd 2>/dev/null | grep -c -- '-> {copy}'");
+        c.shell(NODE, &count).out.trim() == "2"
     });
     let said = propagated.good("stop");
     assert!(said.err.contains("SIGTERM to sleep 1000"), "{said:?}");
+    assert!(!said.err.contains("sleep 2000"), "{said:?}");
     assert!(!is_mounted(&c, &copy));
     let export = format!("mount --bind {below} {jail} && mount --make-slave {jail}");
     c.shell(NODE, &export).good("mount");
