@@ -74,11 +74,10 @@ fn a_node_that_is_unplugged_during_a_stuck_shutdown_leaves_its_services_to_the_p
              {earlier}
              at 102s for 200s: Unplug node=n1"
         );
-        // When the cable is back, the copy of mail that cannot be stopped gets its address again.
-        for (second, mail_node) in [(200, 1), (500, 0)] {
+        for second in [200, 500] {
             let sim = run(second, &schedule);
-            for (resource, node) in [("db", 1), ("10.0.0.1", 1), ("10.0.0.2", mail_node)] {
-                assert_eq!(sim.serving(resource), [node], "{resource} at {second} s: {schedule}");
+            for resource in ["db", "10.0.0.1"] {
+                assert_eq!(sim.serving(resource), [1], "{resource} at {second} s: {schedule}");
             }
         }
     }

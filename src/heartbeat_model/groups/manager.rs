@@ -274,6 +274,7 @@ impl Groups {
                 self.strays.poll(&mut self.cluster, &self.files);
             }
             Phase::Stopping | Phase::Leaving { .. } => {
+                // After a failed stop, this node may have to serve for a long time yet.
                 if self
                     .cluster
                     .groups

@@ -11,7 +11,7 @@
 use super::fencing::Fencing;
 use super::lease::Leases;
 use crate::groups::state::cables::Cables;
-use crate::groups::state::cluster::Cluster;
+use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::contact::{Contact, CutOff, Isolation};
 use crate::groups::state::group::{ADDRESS_SCRIPTS, Group};
 use crate::groups::state::place::NextOwner;
@@ -88,8 +88,10 @@ impl IsolationPolicy {
     }
 
     pub fn release(&mut self, cluster: &mut Cluster, contact: &Contact, fencing: &Fencing) {
+        // After a failed stop, a node that is stopping may serve for a long time yet.
+        let may_serve = matches!(cluster.phase, Phase::Serving | Phase::Stopping);
         // With fencing, the other side resets this node before it starts anything.
-        if !cluster.phase.may_serve() || cluster.has_live_peer() || fencing.unheard(cluster).is_some() {
+        if !may_serve || cluster.has_live_peer() || fencing.unheard(cluster).is_some() {
             return;
         }
         let Some(cause) = self.proof(cluster) else { return };
@@ -138,7 +140,7 @@ pub(crate) fn withdraw_if_unplugged(
     fencing: &Fencing,
 ) {
     let holds = cluster.groups.iter().any(|g| g.addresses_up().next().is_some());
-    if cluster.phase.may_serve()
+    if cluster.phase == Phase::Serving
         && holds
         && is_unplugged(cluster, cables)
         && fencing.unheard(cluster).is_none()

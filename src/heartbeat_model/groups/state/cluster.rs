@@ -57,13 +57,6 @@ pub(crate) enum Phase {
     Stopped,
 }
 
-impl Phase {
-    /// After a failed stop, a node that is stopping may have to serve for a long time yet.
-    pub fn may_serve(self) -> bool {
-        matches!(self, Self::Serving | Self::Stopping)
-    }
-}
-
 #[derive(Debug)]
 pub(crate) struct Cluster {
     pub me: NodeName,

@@ -3,7 +3,7 @@
 
 use super::{Done, Group, State};
 use crate::groups::execution::clock::Clock;
-use crate::groups::execution::member::{Actual, Member, Script, Task};
+use crate::groups::execution::member::{Actual, Cause, Member, Script, Task};
 use crate::groups::execution::stopping::Stopping;
 use crate::groups::state::fitness::Fitness;
 use ha_base::ids::ResourceName;
@@ -168,6 +168,8 @@ impl Group {
             self.members.block(at);
             return None;
         }
+        let is_restoring = |member: &Member| member.task == Some(Task::Start(Cause::Reclaim));
+        let was_restoring = self.members.all().iter().any(is_restoring);
         self.members.block(at);
         let member = self.members.at(at);
         if is_running {
@@ -185,6 +187,7 @@ impl Group {
                 stuck.stopping = stopping;
                 stuck.pause = (stuck.pause * 2).min(LONGEST_PAUSE);
                 stuck.is_fresh = true;
+                stuck.has_gathered &= !was_restoring;
                 stuck.retry_at = now + stuck.pause;
                 return None;
             }
