@@ -152,6 +152,7 @@ pub(crate) fn release_stranded_lines(cluster: &mut Cluster) {
         {
             let why = format!("it needs group {key}");
             cluster.groups[i].release(&mut cluster.scripts, &why);
+            cluster.decline_handover(i);
         }
     }
 }

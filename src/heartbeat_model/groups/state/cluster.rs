@@ -317,6 +317,16 @@ impl Cluster {
         self.peers.values().find(gives).map(|p| &p.name)
     }
 
+    /// Forgets that a peer has released group `i` for this node, which would otherwise accept it again at once.
+    pub fn decline_handover(&mut self, i: usize) {
+        let key = self.groups[i].key();
+        for peer in self.peers.values_mut() {
+            if peer.claims.get(key).is_some_and(|claim| claim.is_for(&self.me)) {
+                peer.claims.remove(key);
+            }
+        }
+    }
+
     /// Asks these nodes to report their groups again, and waits until they do.
     pub fn ask_again(&mut self, whom: impl Fn(&Peer) -> bool) {
         let now = self.clock.now();

@@ -380,6 +380,8 @@ impl Group {
             && let Some(at) = undone.watched.as_ref().and_then(|name| self.members.position(name))
         {
             undone.check_at = clock.now() + CHECK_EVERY;
+            // If the service has ended, it may have lost its storage.
+            self.members.doubted_at = clock.now();
             self.members.check_one(at);
         }
     }
