@@ -271,9 +271,14 @@ fn a_stop_accepts_exactly_those_copies_that_the_kernel_removes_with_the_mount() 
     let _user = c.spawn(NODE, &["sh", "-c", &format!("cd {child}; exec sleep 1000")]);
     let own = format!("umount -R {copy} {below} && mount -t tmpfs own {copy} && cd {copy} && exec sleep 2000");
     let _container = c.spawn(NODE, &["unshare", "--mount", "sh", "-c", &own]);
-    c.wait("two processes are at the path of the copy", || {
+    let jailed = format!("import os, time; os.chdir('{copy}'); os.chroot('{elsewhere}'); time.sleep(1000)");
+    let _jailed = c.spawn(
+        NODE,
+        &["unshare", "-m", "--propagation=slave", "python3", "-c", &jailed],
+    );
+    c.wait("three processes are at the path of the copy", || {
         let count = format!("ls -l /proc/[0-9]*/cwd 2>/dev/null | grep -c -- '-> {copy}'");
-        c.shell(NODE, &count).out.trim() == "2"
+        c.shell(NODE, &count).out.trim() == "3"
     });
     let said = propagated.good("stop");
     assert!(said.err.contains("SIGTERM to sleep 1000"), "{said:?}");
