@@ -235,38 +235,38 @@ fn a_stop_accepts_exactly_those_copies_that_the_kernel_removes_with_the_mount() 
     let propagated = Script::new(&c, &["Filesystem", &disk.device, &below, "ext4"]);
     propagated.walk("a mount that propagates", || is_mounted(&c, &format!("{elsewhere}/db")));
     propagated.good("start");
-    c.shell(NODE, &format!("mkdir {place}/x && mount --bind {below} {place}/x"))
-        .good("mount");
-    propagated.refuses("stop", "is also mounted at");
-    assert!(propagated.runs(), "a bind mount beside it is no copy");
+    let stop_is_refused_after = |mounts: &str, why: &str| {
+        c.shell(NODE, mounts).good("mount");
+        propagated.refuses("stop", "is also mounted at");
+        assert!(propagated.runs(), "{why}");
+    };
+    stop_is_refused_after(
+        &format!("mkdir {place}/x && mount --bind {below} {place}/x"),
+        "a bind mount beside it is no copy",
+    );
     c.shell(NODE, &format!("umount {place}/x")).good("umount");
     let jail = format!("{elsewhere}-jail");
     let regroup = format!("mount --make-rprivate {jail} && mount --make-rshared {jail}");
-    c.shell(
-        NODE,
+    stop_is_refused_after(
         &format!("mkdir {jail} && mount --rbind {place} {jail} && {regroup}"),
-    )
-    .good("mount");
-    propagated.refuses("stop", "is also mounted at");
-    assert!(propagated.runs(), "no unmount is propagated to another peer group");
+        "no unmount is propagated to another peer group",
+    );
     c.shell(NODE, &format!("umount -R {jail}")).good("umount");
     let (copy, child) = (format!("{elsewhere}/db"), format!("{elsewhere}/db/lost+found"));
-    c.shell(
-        NODE,
+    stop_is_refused_after(
         &format!("mount --make-slave {copy} && mount -t tmpfs own {child}"),
-    )
-    .good("mount");
-    propagated.refuses("stop", "is also mounted at");
-    assert!(propagated.runs(), "a copy with a mount of its own would remain");
+        "a copy with a mount of its own would remain",
+    );
     c.shell(
         NODE,
         &format!("umount {child} && mount -t tmpfs nested {below}/lost+found"),
     )
     .good("mount");
     assert!(is_mounted(&c, &child), "the nested mount has a copy too");
-    c.shell(NODE, &format!("mount -t tmpfs own {child}")).good("mount");
-    propagated.refuses("stop", "is also mounted at");
-    assert!(propagated.runs(), "a mount on top of the nested one would remain too");
+    stop_is_refused_after(
+        &format!("mount -t tmpfs own {child}"),
+        "a mount on top of the nested one would remain too",
+    );
     c.shell(NODE, &format!("umount {child}")).good("umount");
     let _user = c.spawn(NODE, &["sh", "-c", &format!("cd {child}; exec sleep 1000")]);
     let own = format!("umount -R {copy} {below} && mount -t tmpfs own {copy} && cd {copy} && exec sleep 2000");
