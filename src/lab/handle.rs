@@ -173,12 +173,11 @@ impl Lab {
     pub fn script(&self, node: &str, file: &str, text: &str) -> io::Result<()> {
         use std::os::unix::fs::PermissionsExt;
         let path = self.files(node).root.join(file);
-        // Many scripts are links to the real binaries, which must not be overwritten.
-        if path.is_symlink() {
-            fs::remove_file(&path)?;
-        }
-        fs::write(&path, text)?;
-        fs::set_permissions(path, fs::Permissions::from_mode(0o755))
+        // The old script may be running, or may be a link to a real binary, so it is not overwritten in place.
+        let new = self.files(node).root.join(format!("{file}.new"));
+        fs::write(&new, text)?;
+        fs::set_permissions(&new, fs::Permissions::from_mode(0o755))?;
+        fs::rename(new, path)
     }
 
     /// Builds a command that runs `words` in a node, with the node's environment.
