@@ -96,8 +96,9 @@ class Haresources(RandomActions, Story):
         lines = [f"{pick(nodes)} {key}\n" for key in keys]
         text = "".join(lines)
         self.write(text, nodes)
-        until(self.places, lambda: all({k: len(on) for k, on in self.lab.owners(n).items()} == dict.fromkeys(keys, 1) and
-                                       not self.problems(n) for n in nodes))
+        until(lambda: f"{text}{[(n, self.lab.owners(n), self.problems(n)) for n in nodes]}",
+              lambda: all({k: len(on) for k, on in self.lab.owners(n).items()} == dict.fromkeys(keys, 1) and
+                          not self.problems(n) for n in nodes))
         new = f"{pick(nodes)} s10\n{pick(nodes)} {keys[0]}\n" + "".join(lines[2:])
         return text, [{"do": "configure", "key": "haresources", "was": text, "text": new},
                       *({"do": verb, "resource": pick(keys)} for verb in ["give", "give", "take", "give-all", "take-all"])]
