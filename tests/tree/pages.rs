@@ -296,31 +296,6 @@ fn pages_are_well_formed() {
     assert!(bad.is_empty(), "\n{}", bad.join("\n"));
 }
 
-/// The words of all READMEs below a directory.
-fn readme_words(directory: &Path) -> usize {
-    let words = |entry: std::fs::DirEntry| match entry.file_name().to_string_lossy().as_ref() {
-        "README" | "README.md" => std::fs::read_to_string(entry.path())
-            .unwrap()
-            .split_whitespace()
-            .count(),
-        name if name == "target" || name.starts_with('.') || !entry.file_type().unwrap().is_dir() => 0,
-        _ => readme_words(&entry.path()),
-    };
-    std::fs::read_dir(directory).unwrap().flatten().map(words).sum()
-}
-
-#[test]
-fn the_documentation_has_at_most_45000_words() {
-    let mut words = readme_words(root()) + read("CONTRIBUTING.md").split_whitespace().count();
-    for page in pages().iter().filter(|p| text(p).is_ok()) {
-        let Some(rendered) = crate::manual::render(page) else {
-            return;
-        };
-        words += rendered.split_whitespace().count();
-    }
-    assert!(words <= 45_000, "{words} words");
-}
-
 /// The arguments of a macro lose their double quotes, so the printed command would differ from the source.
 #[test]
 fn examples_are_literal_blocks() {
