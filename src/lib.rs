@@ -16,9 +16,11 @@
 //! | `address::spec` | yes | the syntax of an address in haresources |
 //! | `scripts` | no | running resource scripts, OCF agents and fence devices |
 //! | `scripts::agent` | yes | agent names: class, provider and type |
+//! | `scripts::facts` | yes | what the supplied scripts report besides their result |
 //! | `scripts::fence::contract` | yes | what a fence device is told, and which nodes it controls |
 //! | `scripts::job` | yes | commands for scripts and fence devices, and their results |
 //! | `scripts::status` | yes | exit statuses of scripts and agents |
+//! | `scripts::unit::activity` | yes | whether a systemd unit has crashed, or is being worked on |
 //! | `scripts::unit::family` | yes | whether a systemd unit and its parts are running |
 //! | `scripts::unit::state` | yes | the output of `systemctl show` |
 //! | `checks` | no | health checks for hb_monitor and hb_vrrp |

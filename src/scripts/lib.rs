@@ -12,6 +12,7 @@
 //! * [`ocf`]: OCF agents as resource scripts; [`unit`]: systemd units as resources;
 //! * [`job`]: requests and results; [`agent`]: agent names;
 //! * [`status`]: interprets the output and exit status of `status`;
+//! * [`facts`]: what the supplied scripts report besides; [`exits`]: the processes that they name;
 //! * [`time_limit`]: enforces timeouts with SIGTERM and SIGKILL, and finally abandons the process.
 //!
 //! May use `sys`. Used by the master and by the commands. No call blocks on a script, no script runs indefinitely, and
@@ -21,6 +22,8 @@
 
 pub mod agent;
 pub mod environment;
+pub mod exits;
+pub mod facts;
 pub mod fence;
 pub mod find;
 pub mod job;

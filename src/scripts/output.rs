@@ -155,7 +155,7 @@ impl Output {
         let line = std::mem::take(&mut self.line);
         let text = self.clean(&String::from_utf8_lossy(&line));
         let text = text.trim_end();
-        if text.is_empty() {
+        if text.is_empty() || crate::facts::is_fact(text) {
             return;
         }
         if now - self.second >= Duration::from_secs(1) {

@@ -357,12 +357,13 @@ impl Jobs {
         }
     }
 
-    /// Sends SIGTERM to a running program, as its timeout would.
-    pub fn terminate(&mut self, now: Instant, job: JobId) {
+    /// Sends SIGTERM to a running program, as its timeout would. Returns false if there is none.
+    pub fn terminate(&mut self, now: Instant, job: JobId) -> bool {
         self.pending.retain(|p| p.job != job);
         for running in self.running.iter_mut().filter(|j| j.job == job) {
             running.limit = TimeLimit::end(now, &running.child, TERM_TO_KILL);
         }
+        self.running.iter().any(|j| j.job == job)
     }
 
     /// The descriptors to poll.

@@ -14,6 +14,8 @@ use ha_crm_model::agents::protocol::Fencing;
 use ha_crm_model::agents::status::{self, OperationKind};
 use ha_crm_model::agents::{LrmOrder, MetaData, Status, environment, metadata};
 use ha_scripts::agent::{Agent, Class};
+use ha_scripts::exits::Exits;
+use ha_scripts::facts::{self, Fact};
 use ha_scripts::job::{Exit, Outcome};
 use ha_scripts::left::{Left, Notes};
 use ha_scripts::runner::{Jobs, Program, Task};
@@ -50,6 +52,8 @@ pub enum Over {
     },
     /// An agent that the previous lrmd started for this resource.
     Left(String),
+    /// A process of this resource has ended.
+    Exited(String),
 }
 
 /// Identifies the agent's file (inode, mtime, size). If the file changes, its meta-data is queried again.
@@ -84,6 +88,8 @@ pub struct Calls {
     misspelt: BTreeSet<String>,
     upgrades: Upgrades,
     addresses: Addresses,
+    /// The processes of the units that have passed their monitor.
+    exits: Exits<String>,
     /// Finished operations that are waiting for their agent's meta-data.
     late: Vec<(JobId, LrmOrder, Ended)>,
     devices: Devices,
@@ -105,6 +111,7 @@ impl Calls {
             misspelt: BTreeSet::new(),
             upgrades: Upgrades::default(),
             addresses: Addresses::default(),
+            exits: Exits::default(),
             late: Vec::new(),
             devices: Devices::new(env),
             left: Vec::new(),
@@ -290,6 +297,7 @@ impl Calls {
         all.extend(self.queries.fds());
         all.extend(self.devices.fds());
         all.extend(self.left.iter().map(Left::fd));
+        all.extend(self.exits.wants().iter().map(|want| want.fd));
         all
     }
 
@@ -327,6 +335,7 @@ impl Calls {
         for (job, order, ended) in std::mem::take(&mut self.late) {
             self.report_described(job, order, ended);
         }
+        self.over.extend(self.exits.take_ended().into_iter().map(Over::Exited));
         self.addresses.announce_again(now);
         for over in self.devices.tick(now) {
             self.over.push(match over {
@@ -348,6 +357,9 @@ impl Calls {
     fn operated(&mut self, job: JobId, order: LrmOrder, outcome: Outcome) {
         if order.op == "stop" {
             ha_address::renewal_lock::wait_for_renewal();
+        }
+        if let (Class::Systemd, Some(Fact::Unit(unit))) = (order.agent.class, facts::find(&outcome.output)) {
+            self.exits.watch(&order.rsc, &unit.processes);
         }
         let has_timed_out = outcome.exit == Exit::TimedOut;
         let mut ended = told(&order, outcome);

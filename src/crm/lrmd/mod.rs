@@ -155,6 +155,7 @@ impl Lrmd {
             match over {
                 Over::Ended(job, ended) => self.event(Event::Ended { job, ended }, None),
                 Over::Left(rsc) => self.event(Event::LeftOver { rsc }, None),
+                Over::Exited(rsc) => self.event(Event::Exited { rsc }, None),
                 Over::Fenced { client, id, result } => self.reply(client, &Report::Fenced { id, result }),
                 Over::Meta { client, id, result } => self.reply(
                     client,

@@ -31,10 +31,16 @@ fn positional(order: &LrmOrder) -> impl Iterator<Item = &str> {
     all.into_iter().map(|(_, value)| value)
 }
 
-/// Additional environment variables: all parameters for an OCF agent, none for other classes.
+/// Additional environment variables: all parameters for an OCF agent, and the interval for a systemd unit.
 pub fn variables(order: &LrmOrder, node: &str) -> Vec<(String, String)> {
     match order.agent.class {
         Class::Ocf => {}
+        Class::Systemd if !order.interval.is_zero() => {
+            return vec![(
+                format!("OCF_RESKEY_{META}interval"),
+                order.interval.as_millis().to_string(),
+            )];
+        }
         Class::Lsb | Class::Service | Class::Heartbeat | Class::Stonith | Class::Systemd => return Vec::new(),
     }
     let mut env = of_agent(&order.agent, &order.rsc);

@@ -47,6 +47,10 @@ pub enum Event {
         rsc: String,
         reason: String,
     },
+    /// A process of the resource has ended, so its monitor is due.
+    Exited {
+        rsc: String,
+    },
     /// The job started by [`Action::Run`] has finished.
     Ended {
         job: JobId,
@@ -118,6 +122,7 @@ impl Executor {
         let affected = match &event {
             Event::Order(LrmOrder { rsc, .. }) | Event::Cancel { rsc, .. } | Event::Forget { rsc } => Some(rsc.clone()),
             Event::Left { rsc } | Event::LeftOver { rsc } | Event::Fail { rsc, .. } => Some(rsc.clone()),
+            Event::Exited { rsc } => Some(rsc.clone()),
             Event::Ended { job, .. } => self.jobs.get(job).cloned(),
             Event::Timer | Event::Stop => None,
         };
@@ -129,6 +134,11 @@ impl Executor {
                 self.calls += 1;
                 if let Some(resource) = self.resources.get_mut(&rsc) {
                     resource.fail(now, self.calls, reason, &mut out);
+                }
+            }
+            Event::Exited { rsc } => {
+                if let Some(resource) = self.resources.get_mut(&rsc) {
+                    resource.monitor_now(now.mono);
                 }
             }
             Event::Ended { job, ended } => self.ended(now, job, ended, &mut out),

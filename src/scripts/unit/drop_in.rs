@@ -3,6 +3,8 @@
 use super::family::{Family, HEARTBEAT};
 use super::state::Unit;
 use super::systemctl::Systemd;
+use ha_base::time::Duration;
+use ha_sys::patience::Patience;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -11,6 +13,10 @@ use std::path::{Path, PathBuf};
 const WHILE_RUNNING: &str = "zz-heartbeat.conf";
 /// The same file, for a unit that version 0.3.0 has started.
 const OLD_NAME: &str = "50-heartbeat.conf";
+/// The environment variable that marks the process of [`give_back_later`].
+pub const DEFERRED: &str = "HA_UNIT_DEFERRED";
+/// A repair starts its unit within this time after the stop.
+const RESTARTED_WITHIN: Duration = Duration::from_secs(3);
 
 /// At shutdown, systemd stops all units in parallel, so a service could stop while its virtual IP is still up. The units
 /// therefore wait for heartbeat. The named unit is also not restarted, because heartbeat decides where it runs.
@@ -28,7 +34,11 @@ pub fn take_charge(systemd: Systemd, family: &Family) -> Result<(), String> {
         if unit.id == named.id && unit.id.ends_with(".service") {
             text += "\n[Service]\nRestart=no\n";
         }
-        has_changed |= write(unit, WHILE_RUNNING, &text)?;
+        has_changed |= write(&unit.id, WHILE_RUNNING, &text)?;
+    }
+    // Without a reference, systemd unloads a unit that has exited cleanly, and forgets whether it had stopped it.
+    if !is_late(named, &later) && !named.refuses_manual_stop {
+        has_changed |= write(HEARTBEAT, &reference(named), &format!("[Unit]\nAfter={}\n", named.id))?;
     }
     match has_changed {
         true => systemd.reload_in_background().map_err(|e| e.to_string()),
@@ -39,15 +49,52 @@ pub fn take_charge(systemd: Systemd, family: &Family) -> Result<(), String> {
 /// Undoes [`take_charge`]. Otherwise, an init script that stops the unit while heartbeat is stopping would wait forever.
 pub fn give_back(systemd: Systemd, family: &Family) -> Result<(), String> {
     let mut has_changed = false;
-    for unit in family.services() {
-        for name in [WHILE_RUNNING, OLD_NAME] {
-            has_changed |= fs::remove_file(directory(unit).join(name)).is_ok();
-        }
+    for file in files(family) {
+        has_changed |= fs::remove_file(file).is_ok();
     }
     if has_changed {
         systemd.reload_in_background().map_err(|e| e.to_string())?;
     }
     Ok(())
+}
+
+/// The same for a unit that has crashed. It is probably about to be restarted, which would have to wait for the reload.
+pub fn give_back_later(family: &Family) -> Result<(), String> {
+    if !files(family).any(|file| file.exists()) {
+        return Ok(());
+    }
+    ha_sys::process::in_background([family.named().id.clone().into()], DEFERRED).map_err(|e| e.to_string())
+}
+
+/// The process of [`give_back_later`].
+pub fn give_back_unless_restarted(name: &str) -> Result<(), String> {
+    std::thread::sleep(RESTARTED_WITHIN);
+    let systemd = Systemd {
+        patience: Patience::default(),
+    };
+    let family = systemd.family(name)?;
+    if !family.named().is_down() {
+        return Ok(());
+    }
+    give_back(systemd, &family)?;
+    // A start may have found the files just before they were removed.
+    let family = systemd.family(name)?;
+    match family.named().is_down() {
+        true => Ok(()),
+        false => take_charge(systemd, &family),
+    }
+}
+
+/// The name of the drop-in by which heartbeat's unit refers to another.
+fn reference(unit: &Unit) -> String {
+    format!("zz-{}.conf", unit.id)
+}
+
+/// The files that [`take_charge`] may have written.
+fn files(family: &Family) -> impl Iterator<Item = PathBuf> {
+    let of_unit = |unit: &Unit| [WHILE_RUNNING, OLD_NAME].map(|name| directory(&unit.id).join(name));
+    let of_heartbeat = directory(HEARTBEAT).join(reference(family.named()));
+    family.services().flat_map(of_unit).chain([of_heartbeat])
 }
 
 /// Whether ordering the unit before heartbeat would close a cycle, which systemd would break by deleting some job.
@@ -70,7 +117,7 @@ pub fn remember_triggers(systemd: Systemd, family: &Family) -> Result<(), String
     for Unit { id, .. } in family.triggers().filter(|trigger| !trigger.is_inactive()) {
         if !named.pulls_in.contains(id) && *id != named.id {
             has_changed |= write(
-                named,
+                &named.id,
                 &format!("50-heartbeat-{id}.conf"),
                 &format!("[Unit]\nWants={id}\n"),
             )?;
@@ -82,12 +129,12 @@ pub fn remember_triggers(systemd: Systemd, family: &Family) -> Result<(), String
     }
 }
 
-fn directory(unit: &Unit) -> PathBuf {
-    Path::new("/run/systemd/system").join(format!("{}.d", unit.id))
+fn directory(unit: &str) -> PathBuf {
+    Path::new("/run/systemd/system").join(format!("{unit}.d"))
 }
 
 /// Returns whether the file has changed.
-fn write(unit: &Unit, name: &str, text: &str) -> Result<bool, String> {
+fn write(unit: &str, name: &str, text: &str) -> Result<bool, String> {
     let directory = directory(unit);
     let file = directory.join(name);
     if fs::read_to_string(&file).is_ok_and(|old| old == text) {

@@ -96,7 +96,8 @@ impl Family {
     fn health_of_parts(&self) -> Health {
         let (named, essential) = (self.named(), self.essential());
         let parts = &essential[1..];
-        let is_hollow = !named.has_main_process && parts.iter().all(|p| p.is_inactive() && p.triggered_by.is_empty());
+        let is_hollow =
+            named.main_process.is_none() && parts.iter().all(|p| p.is_inactive() && p.triggered_by.is_empty());
         let is_lost = |part: &&&Unit| match is_hollow {
             true => part.exited > named.entered || part.active == Active::Failed,
             false => part.exited > named.entered && !part.has_finished,
@@ -223,12 +224,12 @@ pub fn pids(unit: &Unit) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::super::state::Kind;
     use super::*;
 
     /// Each member is a name and words that describe it. The first has the others as parts that start with it.
-    fn family(text: &str) -> Family {
+    pub fn family(text: &str) -> Family {
         let mut members: Vec<Unit> = text.split(", ").map(member).collect();
         let parts: Vec<String> = members[1..].iter().map(|m| m.id.clone()).collect();
         (members[0].pulls_in, members[0].parts) = (parts.clone(), parts);
@@ -244,13 +245,16 @@ mod tests {
                 ("stopping", _) => unit.active = Active::Stopping,
                 ("failed", result) => (unit.active, unit.result) = (Active::Failed, result.to_owned()),
                 ("job", _) => unit.has_job = true,
-                ("main", _) => unit.has_main_process = true,
+                ("main", _) => unit.main_process = Some(5),
                 ("spares", _) => unit.spares_processes = true,
                 ("forking", _) => unit.kind = Kind::Forking,
                 ("left", _) => unit.left_over = vec![7],
                 ("was", pid) => unit.last_main_process = pid.parse().unwrap(),
                 ("finished", _) => unit.has_finished = true,
                 ("exited", at) => unit.exited = at.parse().unwrap(),
+                ("entered", at) => unit.entered = at.parse().unwrap(),
+                ("died", at) => unit.main_exited = at.parse().unwrap(),
+                ("restarts", count) => unit.restarts = count.parse().unwrap(),
                 ("after", other) => unit.after.push(other.to_owned()),
                 ("triggers", other) => unit.triggers.push(other.to_owned()),
                 (name, _) => unit.id = name.to_owned(),

@@ -2,6 +2,7 @@
 //!
 //! The result of a command is never taken as proof. Each action queues its jobs, and then observes the units.
 
+mod activity;
 mod alias;
 mod drop_in;
 mod family;
@@ -10,11 +11,13 @@ pub mod preflight;
 mod state;
 mod systemctl;
 
+use crate::exits::has_exited;
+use crate::ocf::INTERVAL;
 use crate::status::{BROKEN, FAILED, NOT_INSTALLED, NOT_RUNNING, OK, UNKNOWN};
 use family::{Family, Health, describe, load_fault};
 use ha_base::time::Duration;
 use ha_sys::patience::Patience;
-use state::{Active, Kind};
+use state::{Active, Kind, Unit};
 use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -41,6 +44,8 @@ const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 const START_REQUESTS: u32 = 3;
 /// How long a service that does not report its readiness must stay active for its start to succeed, as in Pacemaker.
 const PROBATION: Duration = Duration::from_secs(2);
+/// How long a recurring check waits for a unit that has been stopped to be started again, unless its interval is shorter.
+const LONGEST_GAP: Duration = Duration::from_secs(10);
 const QUEUE_START: [&str; 2] = ["start", "--no-block"];
 const QUEUE_STOP: [&str; 2] = ["stop", "--no-block"];
 /// Runs a job that would otherwise wait for heartbeat's stop.
@@ -57,6 +62,9 @@ fn failed(why: String) -> Failure {
 pub fn main(args: &[String]) -> u8 {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let (code, text) = match words[..] {
+        [name] if std::env::var_os(drop_in::DEFERRED).is_some() => {
+            return u8::from(drop_in::give_back_unless_restarted(name).is_err());
+        }
         ["-h"] => (OK, USAGE.trim_end().to_owned()),
         // The lrmd of version 0.2.0 asks this, and it keeps running after an upgrade.
         ["is-active", ..] => failed(Command::new(systemctl::program()).args(args).exec().to_string()),
@@ -95,7 +103,10 @@ fn act(verb: &str, word: &str) -> Result<(), Failure> {
         ("stop", Ok(name)) => stop(systemd, &name),
         ("restart", Ok(name)) => stop(systemd, &name).and_then(|()| start(systemd, &name)),
         ("reload", Ok(name)) => systemd.wait_for("reload", &name).map_err(failed),
-        (_, Ok(name)) => status(systemd, &name),
+        (_, Ok(name)) => match check_interval() {
+            Some(interval) => check(systemd, &name, interval),
+            None => status(systemd, &name),
+        },
         // Such a unit cannot be running.
         ("stop", Err(why)) => Err((OK, format!("{why}; nothing to stop"))),
         ("status", Err(why)) => Err((NOT_RUNNING, format!("{STOPPED}: {why}"))),
@@ -134,11 +145,51 @@ fn status(systemd: Systemd, name: &str) -> Result<(), Failure> {
         Health::Changing(why) => Err(why),
         health => Ok(health),
     };
-    // A health check runs this all the time, and each further unit in a query costs CPU time.
-    let health = systemd.family(name).and_then(|family| match family.health() {
-        Health::Changing(_) => watch(systemd, name, settled),
-        health => Ok(health),
-    });
+    result_of(watch(systemd, name, settled))
+}
+
+/// Both managers pass this to a recurring check.
+fn check_interval() -> Option<Duration> {
+    let millis = std::env::var(INTERVAL).ok()?.parse().ok()?;
+    (millis > 0).then(|| Duration::from_millis(millis))
+}
+
+/// The `status` of a recurring check, which runs as soon as a process has ended. It reports a crash immediately, but lets
+/// others finish their work.
+fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure> {
+    let began = ha_sys::now();
+    let until = began
+        + interval
+            .min(LONGEST_GAP)
+            .min((systemd.patience.deadline() - began) * 2 / 3);
+    loop {
+        let family = systemd.family(name).map_err(|why| (UNKNOWN, why))?;
+        if let Some(Unit { id, restarts, .. }) = family.crash_loop() {
+            return Err((
+                BROKEN,
+                format!("{id} has exited again after {restarts} restarts by systemd; see journalctl -u {id}"),
+            ));
+        }
+        let is_outdated = family.main_processes().any(has_exited);
+        let now = ha_sys::now();
+        if now < until && (is_outdated || family.may_be_passing()) {
+            std::thread::sleep(((now - began) / 8).min(LONGEST_PAUSE));
+            continue;
+        }
+        let health = family.health();
+        if !matches!(health, Health::Running | Health::Changing(_)) {
+            return result_of(Ok(health));
+        }
+        let mut fact = family.fact();
+        if is_outdated {
+            fact.processes.clear();
+        }
+        warn(&fact.to_string());
+        return Ok(());
+    }
+}
+
+fn result_of(health: Result<Health, String>) -> Result<(), Failure> {
     match health {
         Ok(Health::Running) => Ok(()),
         Ok(Health::Stopped) => Err((NOT_RUNNING, STOPPED.to_owned())),
@@ -219,19 +270,26 @@ fn queue_start(systemd: Systemd, family: &Family) -> Result<(), String> {
 
 fn stop(systemd: Systemd, name: &str) -> Result<(), Failure> {
     let mut signalled = Vec::new();
+    let mut was_running = false;
     let finished = |family: &Family, is_blocked| {
         let Some(running) = family.members.iter().find(|unit| !unit.is_down()) else {
             for unit in family.members.iter().filter(|unit| !unit.left_over.is_empty()) {
                 let (id, pids) = (&unit.id, family::pids(unit));
                 warn(&format!("{id} has left processes because of its KillMode (PID {pids})"));
             }
-            if let Err(why) = drop_in::give_back(systemd, family) {
+            let given_back = match was_running || is_blocked {
+                true => drop_in::give_back(systemd, family),
+                false => drop_in::give_back_later(family),
+            };
+            if let Err(why) = given_back {
                 warn(&format!(
                     "{name} keeps heartbeat's settings until systemd is reloaded: {why}"
                 ));
             }
             return Ok(());
         };
+        // A unit that only groups its parts remains active when they crash.
+        was_running |= family.health() == Health::Running;
         let queued = systemd.tell(&QUEUE_STOP, &family.unstopped());
         if let Err(why) = drop_in::remember_triggers(systemd, family) {
             warn(&format!("the next start may not restore the triggers of {name}: {why}"));

@@ -1,7 +1,7 @@
 //! What systemd reports about one unit, and the parser for `systemctl show`.
 
 pub const PROPERTIES: &str = "Id,LoadState,ActiveState,Result,Job,Type,RemainAfterExit,MainPID,KillMode,ControlGroup,\
-    ExecMainPID,ExecMainCode,RefuseManualStop,\
+    ExecMainPID,ExecMainCode,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic,NRestarts,RefuseManualStop,\
     UnitFileState,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,Wants,Requires,BindsTo,Upholds,\
     ConsistsOf,BoundBy,RequiredBy,RequisiteOf,PropagatesStopTo,Triggers,TriggeredBy,Before,After,\
     WantedBy,UpheldBy,SourcePath";
@@ -50,7 +50,7 @@ pub struct Unit {
     /// The file from which a generator has made it, or nothing.
     pub source: String,
     pub kind: Kind,
-    pub has_main_process: bool,
+    pub main_process: Option<u32>,
     /// The most recent main process, even if systemd has given up on it.
     pub last_main_process: u32,
     /// Its main process has exited successfully, rather than being killed.
@@ -64,6 +64,11 @@ pub struct Unit {
     /// When it last became active, and when it last ceased to be, in microseconds since the boot.
     pub entered: u64,
     pub exited: u64,
+    /// The same for its most recent main process.
+    pub main_started: u64,
+    pub main_exited: u64,
+    /// How often its `Restart=` has taken effect since it was last started.
+    pub restarts: u64,
     /// The units that start with it.
     pub pulls_in: Vec<String>,
     /// The units that it starts with.
@@ -167,7 +172,7 @@ fn unit(block: &str) -> Option<Unit> {
             "forking" => Kind::Forking,
             _ => Kind::Other,
         },
-        has_main_process: number("MainPID") != 0,
+        main_process: text("MainPID").parse().ok().filter(|pid| *pid != 0),
         last_main_process: text("ExecMainPID").parse().unwrap_or(0),
         // This is CLD_EXITED.
         has_finished: text("ExecMainCode") == "1" && text("Result") == "success",
@@ -177,6 +182,9 @@ fn unit(block: &str) -> Option<Unit> {
         left_over: Vec::new(),
         entered: number("ActiveEnterTimestampMonotonic"),
         exited: number("ActiveExitTimestampMonotonic"),
+        main_started: number("ExecMainStartTimestampMonotonic"),
+        main_exited: number("ExecMainExitTimestampMonotonic"),
+        restarts: number("NRestarts"),
         pulls_in: names(&["Wants", "Requires", "BindsTo", "Upholds"]),
         parts: names(&["ConsistsOf", "BoundBy"]),
         dependents: names(&["RequiredBy", "RequisiteOf", "PropagatesStopTo"]),

@@ -103,7 +103,9 @@ impl Fifos {
     }
 
     fn close(&mut self, now: Instant, open: Open) {
-        open.reader.into_iter().for_each(|job| self.readers.terminate(now, job));
+        if let Some(job) = open.reader {
+            self.readers.terminate(now, job);
+        }
         if open.is_ours && open.exists() {
             let _ = fs::remove_file(&open.outlet.fifo.path);
         }

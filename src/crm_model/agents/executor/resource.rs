@@ -215,6 +215,13 @@ impl Resource {
         }
     }
 
+    /// Makes the most frequent monitor due. A second one would count the same failure again.
+    pub(super) fn monitor_now(&mut self, now: Instant) {
+        if let Some(again) = self.recurring.iter_mut().min_by_key(|again| again.call.order.interval) {
+            again.call.due = again.call.due.min(now);
+        }
+    }
+
     pub(super) fn keep(&mut self, finished: &Finished) {
         // A notification about another instance does not reflect the state of this one.
         if finished.op == "notify" || finished.op == RESTORE || self.forgotten {
