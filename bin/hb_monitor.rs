@@ -31,6 +31,9 @@ Options:
 ";
 
 fn main() -> ExitCode {
+    if let Some(status) = monitor::write_if_asked() {
+        return status.into();
+    }
     let args = ha::cli::classic::arguments(USAGE, WRONG_ARGUMENTS);
     let words: Vec<&str> = args.iter().map(String::as_str).filter(|word| *word != "--").collect();
     match words[..] {

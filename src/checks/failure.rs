@@ -14,6 +14,8 @@ pub enum Failure {
     Signal(i32),
     /// A resource script did not report its service as running. This is its last line of output.
     NotRunning(String),
+    /// The same for one that could not find out.
+    Unknown(String),
     CannotRun(String),
     /// The script of the previous check could not be killed.
     StillRunning,
@@ -62,8 +64,10 @@ impl fmt::Display for Failure {
             Self::Exit { code, output } if output.is_empty() => write!(f, "exit code {code}"),
             Self::Exit { code, output } => write!(f, "exit code {code}: {output}"),
             Self::Signal(number) => write!(f, "killed by signal {number}"),
-            Self::NotRunning(output) if output.is_empty() => f.write_str("it does not report that it is running"),
-            Self::NotRunning(output) => write!(f, "\"{output}\""),
+            Self::NotRunning(output) | Self::Unknown(output) if output.is_empty() => {
+                f.write_str("it does not report that it is running")
+            }
+            Self::NotRunning(output) | Self::Unknown(output) => write!(f, "\"{output}\""),
             Self::CannotRun(why) | Self::Connection(why) => f.write_str(why),
             Self::StillRunning => f.write_str("the script of the previous check is still running"),
             Self::Closed => f.write_str("the connection was closed without an answer"),

@@ -10,6 +10,7 @@ use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 use ha_conf::{CheckKind, CheckSpec};
 use ha_scripts::environment::of_client;
+use ha_scripts::facts::{self, Fact};
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 use ha_scripts::ocf;
 use ha_scripts::runner::{Jobs, Program};
@@ -53,6 +54,10 @@ pub struct Probes {
     over: Vec<Seen>,
     /// Check and run: this machine had no process, memory or descriptor to look with, which says nothing of the service.
     skipped: Vec<(usize, u64)>,
+    /// What the scripts of the latest results have reported besides.
+    facts: Vec<(usize, u64, Fact)>,
+    /// The checks whose script has been cancelled, each with the time by which it should have ended.
+    cancelled: Map<usize, Instant>,
     /// The checks whose last `status` gave no answer, each with the end of its second timeout.
     unanswered: Map<usize, Instant>,
     /// Resource scripts, by the titles of their runs, and whether `status` has ever said that the service runs. Those that
@@ -76,6 +81,8 @@ impl Probes {
             late: Vec::new(),
             over: Vec::new(),
             skipped: Vec::new(),
+            facts: Vec::new(),
+            cancelled: Map::new(),
             unanswered: Map::new(),
             speak: Map::new(),
         }
@@ -93,7 +100,9 @@ impl Probes {
     /// Like `begin`, for a check that is not from monitors(5).
     pub fn start(&mut self, now: Instant, check: usize, run: u64, kind: &CheckKind, timeout: Duration) {
         let has_time = self.unanswered.get(&check).is_some_and(|until| now < *until);
+        let is_ending = self.cancelled.get(&check).is_some_and(|until| now < *until);
         let progress = match kind {
+            _ if self.hangs(check) && is_ending => return self.skipped.push((check, run)),
             CheckKind::Status(_) if self.hangs(check) && has_time => return self.skipped.push((check, run)),
             CheckKind::Status(_) | CheckKind::Script { .. } if self.hangs(check) => Err(Failure::StillRunning),
             CheckKind::Status(resource) => {
@@ -143,13 +152,15 @@ impl Probes {
         self.late.iter().any(|(c, _)| *c == check) || self.jobs.stuck() >= MOST_STUCK
     }
 
-    pub fn drop_one(&mut self, check: usize) {
+    /// The check gets no result. Its script is terminated, so that it does not keep the next run from starting.
+    pub fn cancel(&mut self, now: Instant, check: usize) {
         self.over.retain(|(c, _, _)| *c != check);
         self.unanswered.remove(&check);
         while let Some(at) = self.now.iter().position(|p| p.check == check) {
             let probe = self.now.remove(at);
-            if matches!(probe.progress, Progress::Script { .. }) {
+            if matches!(probe.progress, Progress::Script { .. }) && self.jobs.terminate(now, JobId(probe.run)) {
                 self.late.push((probe.check, probe.run));
+                self.cancelled.insert(check, now + probe.timeout);
             }
         }
     }
@@ -159,6 +170,8 @@ impl Probes {
         (self.now, self.late, self.over) = (Vec::new(), Vec::new(), Vec::new());
         self.skipped.clear();
         self.unanswered.clear();
+        self.facts.clear();
+        self.cancelled.clear();
     }
 
     pub fn wants(&self) -> Vec<Want<'_>> {
@@ -181,6 +194,11 @@ impl Probes {
     /// Looks that could not be made.
     pub fn take_skipped(&mut self) -> Vec<(usize, u64)> {
         std::mem::take(&mut self.skipped)
+    }
+
+    /// The facts that belong to the results of the last `tick`.
+    pub fn take_facts(&mut self) -> Vec<(usize, u64, Fact)> {
+        std::mem::take(&mut self.facts)
     }
 
     /// Whether the script cannot be asked: nothing can be told from its answer, and never could.
@@ -228,6 +246,9 @@ impl Probes {
                 let probe = self.now.remove(at);
                 let by_words = matches!(probe.progress, Progress::Script { by_words: true });
                 let silent = by_words && self.is_mute(&ended.title, &ended.outcome);
+                if let Some(fact) = facts::find(&ended.outcome.output).filter(|_| by_words) {
+                    self.facts.push((probe.check, run, fact));
+                }
                 let is_repeated = self.repeats(now, &probe, is_unanswered(&ended.outcome));
                 match verdict(&ended.outcome, by_words) {
                     _ if is_repeated => self.skipped.push((probe.check, run)),
@@ -292,6 +313,9 @@ fn verdict(outcome: &Outcome, by_words: bool) -> Verdict {
         .trim();
     match &outcome.exit {
         Exit::Code(_) if by_words && says_running(&outcome.exit, &outcome.output) => Ok(()),
+        Exit::Code(code) if by_words && says_unknown(*code, &outcome.output) => {
+            Err(Failure::Unknown(secret::scrub(last)))
+        }
         Exit::Code(_) if by_words => Err(Failure::NotRunning(secret::scrub(last))),
         Exit::Code(0) => Ok(()),
         Exit::Code(code) => Err(Failure::Exit {

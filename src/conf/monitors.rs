@@ -7,7 +7,7 @@ mod network;
 
 use super::network_check::{NetworkCheck, Protocol};
 use super::{Complaints, Haresources, Parsed, ResourceSpec, lines};
-use ha_base::ids::ResourceName;
+use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted::Map;
 use ha_base::time::{Duration, parse_time};
 use std::fmt;
@@ -95,6 +95,8 @@ pub struct CheckSpec {
     pub rise: u32,
     /// The first resource to restart. All later resources in the group are also restarted.
     pub from: ResourceName,
+    /// The exit status with which a script says that the service is not ready yet, but needs no repair.
+    pub starting: Option<i32>,
     pub line: usize,
 }
 
@@ -102,12 +104,22 @@ impl CheckSpec {
     pub fn is_status(&self) -> bool {
         matches!(self.kind, CheckKind::Status(_))
     }
+
+    /// The resource, if this is its `status` and it has that script.
+    pub fn status_of(&self, script: &str) -> Option<&ResourceSpec> {
+        match &self.kind {
+            CheckKind::Status(resource) if resource.script == script => Some(resource),
+            CheckKind::Status(_) | CheckKind::Script { .. } | CheckKind::Network(_) => None,
+        }
+    }
 }
 
 /// The checks of one group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupMonitor {
     pub key: ResourceName,
+    /// The preferred node, which the lines of a family share.
+    pub node: NodeName,
     pub repair: Repair,
     pub checks: Vec<CheckSpec>,
     /// Checks that run on standby nodes, to determine whether they could run the group.
@@ -178,6 +190,7 @@ struct Timing {
     pause: Duration,
     fall: u32,
     rise: u32,
+    starting: Option<i32>,
     place: CheckedOn,
 }
 
@@ -192,7 +205,8 @@ enum CheckedOn {
 impl Line {
     fn of(number: usize, group: &str, kind: &str, rest: &[&str]) -> Result<Self, Vec<String>> {
         let known: Vec<&str> = match (kind, network::options(kind)) {
-            ("status" | "script", _) => OF_CHECKS.to_vec(),
+            ("status", _) => OF_CHECKS.to_vec(),
+            ("script", _) => [&OF_CHECKS[..], &["starting"]].concat(),
             ("repair", _) => OF_REPAIR.to_vec(),
             (_, Some(more)) => [&OF_CHECKS[..], more].concat(),
             (_, None) => {
@@ -298,6 +312,16 @@ fn count(options: &Map<String, String>, name: &str, default: u32, least: u32) ->
     }
 }
 
+fn exit_status(word: &str) -> Result<i32, String> {
+    match word.parse::<u8>() {
+        Ok(status @ 1..) => Ok(status.into()),
+        Ok(0) | Err(_) => Err(format!(
+            "starting={}: expected an exit status from 1 to 255",
+            word.escape_debug()
+        )),
+    }
+}
+
 fn timing(kind: &str, options: &Map<String, String>) -> Result<Timing, String> {
     // Scripts get a longer default timeout than network checks.
     let patience = match kind {
@@ -311,6 +335,7 @@ fn timing(kind: &str, options: &Map<String, String>) -> Result<Timing, String> {
         pause: time(options, "pause", Duration::from_secs(1), Duration::ZERO)?,
         fall: count(options, "fall", 1, 1)?,
         rise: count(options, "rise", 1, 1)?,
+        starting: options.get("starting").map(|word| exit_status(word)).transpose()?,
         place: match options.get("on").map(String::as_str) {
             None | Some("owner") => CheckedOn::Owner,
             Some("standby") => CheckedOn::Standby,
@@ -371,6 +396,7 @@ fn joined(read: &[Line], haresources: &Haresources, bad: &mut Complaints) -> Mon
     for group in &haresources.groups {
         let mut monitor = GroupMonitor {
             key: group.key().clone(),
+            node: group.node.clone(),
             repair: Repair::default(),
             checks: Vec::new(),
             standby: Vec::new(),
@@ -465,6 +491,7 @@ fn checks(
         fall: timing.fall,
         rise: timing.rise,
         from: from.name.clone(),
+        starting: timing.starting,
         line: line.number,
     };
     let last = &resources[resources.len() - 1];

@@ -1,168 +1,42 @@
-//! The decisions of hb_monitor. Each check runs periodically while its group is running here, and is idle otherwise.
+//! The decisions of hb_monitor. Each check runs periodically while its group is running here, and is idle otherwise. The
+//! check of a systemd unit also runs when one of its processes ends.
 //!
-//! A failed attempt is repeated `retries` times, and the check fails if all attempts fail. After `fall` failed checks
+//! A failed run counts only if nothing explains it: a restart of a unit by somebody else, a delay of a [disk](disks), or
+//! the [load]. It is repeated `retries` times, and the check fails if all attempts fail. After `fall` failed checks
 //! the resource has failed, and `rise` consecutive passes reset that count. A repair is then requested, and again after
 //! each further failed check. The daemon decides when to repair.
 
+mod check;
+pub mod disks;
+pub mod load;
+mod protocol;
 pub mod trials;
 
-use crate::groups::health::HEALTHY;
-use crate::groups::{readiness, repair};
-use ha_base::ids::ResourceName;
-use ha_base::msg::Message;
+pub use protocol::{Action, Event, Failure};
+
+use crate::groups::health::Symptom;
+use check::{Check, Suspicion};
+use disks::Disk;
+use ha_base::ids::{NodeName, ResourceName};
 use ha_base::problem::EVENT;
 use ha_base::sorted;
-use ha_base::status::Reported;
+use ha_base::status::{ProblemKind, Reported};
 use ha_base::time::{Duration, Instant};
 use ha_conf::monitors::{CheckSpec, Monitors, Repair};
+use ha_scripts::facts::Fact;
+use load::{Load, Slowdown};
 use trials::Trials;
 
 /// After a repair request, the group's other checks send none for this long. They may have seen the same fault before
 /// the daemon has reported the repair.
 const ASKED_FOR: Duration = Duration::from_secs(1);
-/// The delay after a check that could not be run.
-const SKIPPED_AGAIN: Duration = Duration::from_secs(1);
 /// How many `status` checks run at the same time. Each needs a process and two file descriptors.
 const MOST_STATUS_RUNS: usize = 128;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Event {
-    /// Whether the whole group is running here, with nothing being started or stopped.
-    Group {
-        key: ResourceName,
-        runs: bool,
-    },
-    /// No check of the group runs until the next [`Event::Group`].
-    Paused {
-        key: ResourceName,
-    },
-    /// A run has finished, with the reason if the service does not work.
-    Ended {
-        check: usize,
-        run: u64,
-        result: Result<(), String>,
-    },
-    /// A run has failed because the service or its script did not answer.
-    TimedOut {
-        check: usize,
-        run: u64,
-        why: String,
-    },
-    /// The run failed for lack of processes, memory or file descriptors.
-    Skipped {
-        check: usize,
-        run: u64,
-    },
-    Timer,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Action {
-    /// Begin a run. It completes with an `Event::Ended` that carries both numbers.
-    Begin { check: usize, run: u64 },
-    /// Cancel a run.
-    Drop { check: usize },
-    Repair {
-        key: ResourceName,
-        /// This resource and those after it.
-        from: ResourceName,
-        rule: Repair,
-        why: String,
-        /// The check has passed at some time.
-        has_passed: bool,
-        has_timed_out: bool,
-    },
-    /// Every check that had failed has passed again.
-    Healthy { key: ResourceName },
-    /// Whether this node, which does not have the group, could serve it, with the reason if not. The verdict is valid
-    /// for the given time.
-    Ready {
-        key: ResourceName,
-        why: Option<(String, Duration)>,
-    },
-}
-
-impl Action {
-    /// The message to the daemon, unless the action concerns a run.
-    pub fn message(&self) -> Option<Message> {
-        match self {
-            Self::Begin { .. } | Self::Drop { .. } => None,
-            Self::Repair {
-                key,
-                from,
-                rule,
-                why,
-                has_passed,
-                has_timed_out,
-            } => {
-                let mut request = repair::request(key, from, rule, why);
-                if *has_passed {
-                    request.set(repair::PASSED, "1");
-                }
-                if *has_timed_out {
-                    request.set(repair::TIMED_OUT, "1");
-                }
-                Some(request)
-            }
-            Self::Healthy { key } => Some(Message::new(HEALTHY).with(repair::GROUP, key.as_str())),
-            Self::Ready { key, why } => {
-                let why = why.as_ref().map(|(why, holds)| (why.as_str(), *holds));
-                Some(readiness::message(key, why))
-            }
-        }
-    }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum State {
-    /// The group is not running here.
-    Resting,
-    Waiting {
-        until: Instant,
-        /// When the check began, if this is the delay before another attempt.
-        began: Option<Instant>,
-        tries: u32,
-    },
-    Running {
-        run: u64,
-        began: Instant,
-        tries: u32,
-    },
-}
-
-impl State {
-    fn due(self) -> Instant {
-        match self {
-            Self::Waiting { until, .. } => until,
-            Self::Resting | Self::Running { .. } => Instant::NEVER,
-        }
-    }
-}
-
-#[derive(Clone, Debug)]
-struct Check {
-    /// See [`trials::id`].
-    id: String,
-    group: usize,
-    /// The check runs while the group is not running here.
-    standby: bool,
-    spec: CheckSpec,
-    state: State,
-    /// The count of failed checks, and of consecutive passes since.
-    bad: u32,
-    good: u32,
-    /// The failure has been reported.
-    told: bool,
-    /// It has led to a repair, and has not passed since. Unlike `told`, this survives a restart of the group.
-    is_failing: bool,
-    has_passed: bool,
-    /// Its last request was suppressed. The next is not, because the daemon may be ignoring the other check.
-    has_yielded: bool,
-}
 
 #[derive(Clone, Debug)]
 struct Group {
     key: ResourceName,
+    family: NodeName,
     rule: Repair,
     /// `None` until the daemon has reported it, and while the group is paused.
     runs: Option<bool>,
@@ -175,6 +49,8 @@ struct Group {
 pub struct Checks {
     groups: Vec<Group>,
     checks: Vec<Check>,
+    disks: Vec<Disk>,
+    load: Load,
     runs: u64,
     pub trials: Trials,
 }
@@ -183,53 +59,51 @@ impl Checks {
     /// The checks are idle until the running groups are reported. Run numbers continue after `runs`, so that results
     /// for a previous instance are not mistaken for this one's.
     pub fn new(monitors: &Monitors, runs: u64, trials: Trials) -> Self {
-        let checks = monitors.groups.iter().enumerate().flat_map(|(group, m)| {
-            let here = m.checks.iter().map(|spec| (false, spec));
-            let both = here.chain(m.standby.iter().map(|spec| (true, spec)));
-            both.map(move |(standby, spec)| Check {
-                id: trials::id(&m.key, spec),
-                group,
-                standby,
-                spec: spec.clone(),
-                state: State::Resting,
-                bad: 0,
-                good: 0,
-                told: false,
-                is_failing: false,
-                has_passed: false,
-                has_yielded: false,
-            })
+        let (mut checks, mut disks) = (Vec::new(), Vec::new());
+        for (group, monitor) in monitors.groups.iter().enumerate() {
+            for spec in &monitor.checks {
+                disks.extend(Disk::of(checks.len(), group, spec));
+                checks.push(Check::new(trials::id(&monitor.key, spec), group, false, spec));
+            }
+            for spec in &monitor.standby {
+                checks.push(Check::new(trials::id(&monitor.key, spec), group, true, spec));
+            }
+        }
+        let groups = monitors.groups.iter().map(|monitor| Group {
+            key: monitor.key.clone(),
+            family: monitor.node.clone(),
+            rule: monitor.repair.clone(),
+            runs: None,
+            asked: Instant::default(),
         });
         Self {
-            checks: checks.collect(),
-            groups: monitors
-                .groups
-                .iter()
-                .map(|m| Group {
-                    key: m.key.clone(),
-                    rule: m.repair.clone(),
-                    runs: None,
-                    asked: Instant::default(),
-                })
-                .collect(),
+            groups: groups.collect(),
+            checks,
+            disks,
+            load: Load::default(),
             runs,
             trials,
         }
     }
 
-    /// A check's target and timeout.
+    /// A check as it is configured.
     pub fn spec(&self, check: usize) -> &CheckSpec {
         &self.checks[check].spec
     }
 
-    /// The group that a check belongs to.
-    pub fn key(&self, check: usize) -> &ResourceName {
-        &self.groups[self.checks[check].group].key
+    /// The timeout of a check's next run.
+    pub fn timeout(&self, check: usize) -> Duration {
+        self.checks[check].timeout()
     }
 
     /// The number of runs so far.
     pub fn runs(&self) -> u64 {
         self.runs
+    }
+
+    /// Whether a check may be about to time out, so that [`Event::Load`] is needed.
+    pub fn is_checking(&self) -> bool {
+        self.checks.iter().any(Check::is_running)
     }
 
     /// Whether the check with this ID has passed on this node.
@@ -238,17 +112,33 @@ impl Checks {
     }
 
     pub fn problems(&self) -> Vec<Reported> {
-        self.trials.problems(|key| {
-            self.groups
-                .iter()
-                .any(|group| group.key == *key && group.runs == Some(true))
-        })
+        let runs = |group: &Group| group.runs == Some(true);
+        let mut all = Vec::new();
+        for problem in (self.disks.iter().filter(|disk| runs(&self.groups[disk.group]))).flat_map(Disk::problems) {
+            // Several lines may have the same file system.
+            if !all.contains(&problem) {
+                all.push(problem);
+            }
+        }
+        if let Some(check) = self.checks.iter().find(|check| check.extended_timeout.is_some()) {
+            all.push(Reported {
+                text: format!(
+                    "this node is overloaded, so the check {} has timed out; waiting longer before any repair",
+                    check.spec.kind
+                ),
+                kind: ProblemKind::Node,
+                ..Reported::default()
+            });
+        }
+        let is_checked_here = |key: &ResourceName| self.groups.iter().any(|group| group.key == *key && runs(group));
+        all.extend(self.trials.problems(is_checked_here));
+        all
     }
 
     fn status_runs(&self) -> usize {
-        self.checks
-            .iter()
-            .filter(|check| check.spec.is_status() && matches!(check.state, State::Running { .. }))
+        let checks = self.checks.iter();
+        checks
+            .filter(|check| check.spec.is_status() && check.is_running())
             .count()
     }
 
@@ -256,64 +146,64 @@ impl Checks {
     pub fn deadline(&self) -> Instant {
         let has_room = self.status_runs() < MOST_STATUS_RUNS;
         let startable = self.checks.iter().filter(|check| has_room || !check.spec.is_status());
-        startable.map(|check| check.state.due()).min().unwrap_or(Instant::NEVER)
+        let times = startable.map(Check::due).chain(self.disks.iter().map(Disk::due));
+        times.min().unwrap_or(Instant::NEVER)
     }
 
     pub fn handle(&mut self, now: Instant, event: Event) -> Vec<Action> {
-        match event {
-            Event::Group { key, runs } => self.group(now, &key, Some(runs)),
-            Event::Paused { key } => self.group(now, &key, None),
-            Event::Ended { check, run, result } => self.ended(now, check, run, result, false).into_iter().collect(),
-            Event::TimedOut { check, run, why } => self.ended(now, check, run, Err(why), true).into_iter().collect(),
-            Event::Skipped { check, run } => {
-                self.skipped(now, check, run);
-                Vec::new()
-            }
-            Event::Timer => self.timer(now),
-        }
-    }
-
-    fn group(&mut self, now: Instant, key: &ResourceName, runs: Option<bool>) -> Vec<Action> {
         let mut out = Vec::new();
-        let Some(at) = self.groups.iter().position(|g| g.key == *key) else {
-            return out;
-        };
-        let group = &mut self.groups[at];
-        if group.runs == runs {
-            return out;
-        }
-        group.runs = runs;
-        group.asked = Instant::default();
-        for (number, check) in self.checks.iter_mut().enumerate().filter(|(_, c)| c.group == at) {
-            if let State::Running { .. } = check.state {
-                out.push(Action::Drop { check: number });
+        match event {
+            Event::Group { key, runs } => self.group(now, &key, Some(runs), &mut out),
+            Event::Paused { key } => self.group(now, &key, None, &mut out),
+            Event::Found { check, run, .. } | Event::Ended { check, run, .. } | Event::Skipped { check, run }
+                if !self.checks.get(check).is_some_and(|check| check.is_in_run(run)) => {}
+            Event::Found { check, fact, .. } => self.found(now, check, fact, &mut out),
+            Event::Ended { check, result, .. } => match result {
+                Ok(()) => out.extend(self.passed(now, check)),
+                Err(failure) => self.suspect(now, check, failure),
+            },
+            Event::Skipped { check, .. } => {
+                log::warn!("check {} could not be run; retrying", self.checks[check].spec.kind);
+                self.checks[check].repeat_soon(now);
             }
-            // A standby's readiness is unknown until its first check passes.
-            (check.bad, check.good, check.told, check.has_yielded) = (0, 0, check.standby, false);
-            check.state = match runs == Some(!check.standby) {
-                true => State::Waiting {
-                    until: if check.standby { now } else { now + group.rule.grace },
-                    began: None,
-                    tries: 0,
-                },
-                false => State::Resting,
-            };
+            Event::Exited { check } => self.checks[check].run_now(now),
+            Event::Written { check, result } => {
+                out.extend(self.with_disk(now, check, |disk| disk.written(now, result)))
+            }
+            Event::Examined { check, view } => out.extend(self.with_disk(now, check, |disk| disk.examined(now, view))),
+            Event::Load(sample) => self.load.add(now, sample),
+            Event::Timer => self.timer(now, &mut out),
+        }
+        for number in 0..self.checks.len() {
+            out.extend(self.judge(now, number));
         }
         out
     }
 
-    fn timer(&mut self, now: Instant) -> Vec<Action> {
-        let mut out = Vec::new();
+    fn group(&mut self, now: Instant, key: &ResourceName, runs: Option<bool>, out: &mut Vec<Action>) {
+        let Some(at) = self.groups.iter().position(|g| g.key == *key && g.runs != runs) else {
+            return;
+        };
+        let group = &mut self.groups[at];
+        group.runs = runs;
+        group.asked = Instant::default();
+        for (number, check) in self.checks.iter_mut().enumerate().filter(|(_, c)| c.group == at) {
+            let grace = (runs == Some(!check.standby)).then_some(group.rule.grace);
+            out.extend(check.reset(now, number, grace));
+        }
+        for disk in self.disks.iter_mut().filter(|disk| disk.group == at) {
+            out.extend(disk.group_changed(now, runs));
+        }
+    }
+
+    fn timer(&mut self, now: Instant, out: &mut Vec<Action>) {
         let mut status_runs = self.status_runs();
         let mut due: Vec<usize> = (0..self.checks.len())
-            .filter(|i| now >= self.checks[*i].state.due())
+            .filter(|i| now >= self.checks[*i].due())
             .collect();
-        sorted::sort_by_key(&mut due, |i| (self.checks[*i].state.due(), *i));
+        sorted::sort_by_key(&mut due, |i| (self.checks[*i].due(), *i));
         for number in due {
             let check = &mut self.checks[number];
-            let State::Waiting { began, tries, .. } = check.state else {
-                continue;
-            };
             if check.spec.is_status() {
                 if status_runs == MOST_STATUS_RUNS {
                     continue;
@@ -321,150 +211,204 @@ impl Checks {
                 status_runs += 1;
             }
             self.runs += 1;
-            check.state = State::Running {
-                run: self.runs,
-                began: began.unwrap_or(now),
-                tries,
-            };
+            check.begin(now, self.runs);
             out.push(Action::Begin {
                 check: number,
                 run: self.runs,
             });
         }
-        out
+        out.extend(self.disks.iter_mut().filter_map(|disk| disk.timer(now)));
     }
 
-    /// Retries soon. A service is not repaired merely because it could not be checked.
-    fn skipped(&mut self, now: Instant, number: usize, ended: u64) {
-        let Some(check) = self.checks.get_mut(number) else {
-            return;
-        };
-        if let State::Running { run, began, tries } = check.state
-            && run == ended
-        {
-            log::warn!("check {} could not be run; retrying", check.spec.kind);
-            check.state = State::Waiting {
-                until: now + SKIPPED_AGAIN,
-                began: Some(began),
-                tries,
-            };
+    fn found(&mut self, now: Instant, number: usize, fact: Fact, out: &mut Vec<Action>) {
+        let of = self.checks[number].group;
+        match fact {
+            Fact::Unit(unit) if self.checks[number].is_of_unit() => {
+                if !self.checks[number].found(unit) {
+                    return;
+                }
+                // The other checks allow for this restart as they do for one of ours.
+                for (other, check) in self.checks.iter_mut().enumerate() {
+                    let group = &self.groups[check.group];
+                    let is_affected = !check.standby && !check.spec.is_status() && !check.is_resting();
+                    if is_affected && group.family == self.groups[of].family {
+                        out.extend(check.reset(now, other, Some(group.rule.grace)));
+                    }
+                }
+            }
+            Fact::Mount(mount) => {
+                if let Some(disk) = self.disks.iter_mut().find(|disk| disk.check == number)
+                    && let Some(is_full) = disk.found(now, mount)
+                {
+                    let resource = disk.resource.clone();
+                    out.push(Action::Room { resource, is_full });
+                }
+            }
+            Fact::Unit(_) => {}
         }
+    }
+
+    fn passed(&mut self, now: Instant, number: usize) -> Option<Action> {
+        let check = &mut self.checks[number];
+        let of = check.group;
+        if !check.standby {
+            self.trials.passed(&check.id);
+        }
+        if !check.passed(now) {
+            return None;
+        }
+        let was_told = std::mem::take(&mut check.told);
+        if check.standby {
+            return self.ready(of).filter(|_| was_told);
+        }
+        if was_told {
+            log::info!("group {}: {} is passing again", self.groups[of].key, check.spec.kind);
+        }
+        let was_failing = std::mem::take(&mut check.is_failing);
+        self.healthy(of).filter(|_| was_failing)
+    }
+
+    /// The message for a group that is running here, unless something is still failing.
+    fn healthy(&self, of: usize) -> Option<Action> {
+        let is_failing = self.checks.iter().any(|check| check.group == of && check.is_failing)
+            || self.disks.iter().any(|disk| disk.group == of && disk.is_failing);
+        let key = self.groups[of].key.clone();
+        (!is_failing).then_some(Action::Healthy { key })
+    }
+
+    /// The same for a group that is not running here.
+    fn ready(&self, of: usize) -> Option<Action> {
+        let is_failing = self.checks.iter().any(|c| c.standby && c.group == of && c.told)
+            || self
+                .disks
+                .iter()
+                .any(|disk| disk.group == of && disk.standby_fault().is_some());
+        let key = self.groups[of].key.clone();
+        (!is_failing).then_some(Action::Ready { key, why: None })
     }
 
     /// The verdict is repeated with each failed check, because the daemon assumes that the node is ready if it expires.
-    fn standby_ended(&mut self, number: usize, of: usize, result: Result<(), String>) -> Option<Action> {
-        let check = &mut self.checks[number];
-        let key = self.groups[of].key.clone();
-        match result {
-            Ok(()) => {
-                check.good = check.good.saturating_add(1);
-                if check.good < check.spec.rise || !std::mem::take(&mut check.told) {
-                    return None;
-                }
-                check.bad = 0;
-                let others = self.checks.iter().any(|c| c.standby && c.group == of && c.told);
-                (!others).then_some(Action::Ready { key, why: None })
+    fn unready(&self, number: usize, why: String) -> Action {
+        let Check { group, spec, .. } = &self.checks[number];
+        Action::Ready {
+            key: self.groups[*group].key.clone(),
+            why: Some((why, (spec.every + spec.timeout) * 2)),
+        }
+    }
+
+    /// Whether the unit of the second check may be why the first has failed.
+    fn may_depend_on_unit(&self, check: &Check, other: &Check) -> bool {
+        !check.standby && !check.spec.is_status() && other.is_of_unit() && self.is_in_family(check, other.group)
+    }
+
+    /// The same for a disk, which can only delay an answer.
+    fn may_depend_on_disk(&self, check: &Check, disk: &Disk) -> bool {
+        let is_silent = check.suspicion().is_some_and(|s| s.failure.symptom.is_silence());
+        is_silent && self.is_in_family(check, disk.group)
+    }
+
+    fn is_in_family(&self, check: &Check, group: usize) -> bool {
+        self.groups[check.group].family == self.groups[group].family
+    }
+
+    /// Checks everything that could explain a failed run.
+    fn suspect(&mut self, now: Instant, number: usize, failure: Failure) {
+        self.checks[number].suspect(now, failure);
+        for other in 0..self.checks.len() {
+            if self.may_depend_on_unit(&self.checks[number], &self.checks[other]) {
+                self.checks[other].run_now(now);
             }
-            Err(why) => {
-                check.good = 0;
-                check.bad = check.bad.saturating_add(1);
-                if check.bad < check.spec.fall {
-                    return None;
-                }
-                check.told = true;
-                let holds = (check.spec.every + check.spec.timeout) * 2;
-                let why = Some((format!("{}: {why}", check.spec.kind), holds));
-                Some(Action::Ready { key, why })
+        }
+        for disk in 0..self.disks.len() {
+            if self.may_depend_on_disk(&self.checks[number], &self.disks[disk]) {
+                self.disks[disk].write_now(now);
             }
         }
     }
 
-    fn ended(
+    /// The slowdown during a suspicious run. It is `None` until the results of [`Self::suspect`] are known.
+    fn slowdown(&self, now: Instant, check: &Check) -> Option<Slowdown> {
+        let Suspicion { began, took, .. } = *check.suspicion()?;
+        let mut units = self.checks.iter().filter(|other| self.may_depend_on_unit(check, other));
+        if units.any(|unit| unit.is_running() || unit.due() <= now) {
+            return None;
+        }
+        let mut slowdown = self.load.since(began, now);
+        for disk in self.disks.iter().filter(|disk| self.may_depend_on_disk(check, disk)) {
+            slowdown = slowdown.max(disk.slowdown(began + took)?);
+        }
+        Some(slowdown)
+    }
+
+    fn judge(&mut self, now: Instant, number: usize) -> Option<Action> {
+        let slowdown = self.slowdown(now, &self.checks[number])?;
+        let check = &mut self.checks[number];
+        let Failure { symptom, why } = check.judge(now, slowdown)?;
+        if symptom != Symptom::Starting && !check.standby && self.trials.is_open(&check.id) {
+            self.trials.failed(&check.id, &why);
+            return None;
+        }
+        let why = format!("{}: {why}", check.spec.kind);
+        let group = &self.groups[check.group];
+        if symptom != Symptom::Starting || check.standby {
+            let (failures, fall) = (check.count_failure(), check.spec.fall);
+            if failures < fall {
+                log::info!("group {}: {why} ({failures} of {fall})", group.key);
+                return None;
+            }
+            let was_told = std::mem::replace(&mut check.told, true);
+            if check.standby {
+                return Some(self.unready(number, why));
+            }
+            if !was_told {
+                log::warn!(target: EVENT, "group {}: {why}; requesting a repair", group.key);
+            }
+        }
+        check.is_failing = true;
+        check.has_yielded = now < group.asked && !check.has_yielded;
+        (!check.has_yielded).then(|| self.repair(now, number, Failure { symptom, why }))
+    }
+
+    fn repair(&mut self, now: Instant, number: usize, failure: Failure) -> Action {
+        let check = &self.checks[number];
+        let group = &mut self.groups[check.group];
+        if failure.symptom != Symptom::Starting {
+            group.asked = now + ASKED_FOR;
+        }
+        Action::Repair {
+            key: group.key.clone(),
+            from: check.spec.from.clone(),
+            rule: group.rule.clone(),
+            failure,
+            has_passed: check.has_passed,
+        }
+    }
+
+    /// Passes an event to the disk of a check, and tells the daemon what follows from it.
+    fn with_disk(
         &mut self,
         now: Instant,
         number: usize,
-        ended: u64,
-        result: Result<(), String>,
-        has_timed_out: bool,
+        event: impl FnOnce(&mut Disk) -> Option<Failure>,
     ) -> Option<Action> {
-        let check = self.checks.get_mut(number)?;
-        let State::Running { run, began, tries } = check.state else {
-            return None;
-        };
-        if run != ended {
-            return None;
-        }
-        if let (Err(why), true) = (&result, tries < check.spec.retries) {
-            log::debug!("check {}: {why}; trying again", check.spec.kind);
-            check.state = State::Waiting {
-                until: now + check.spec.pause,
-                began: Some(began),
-                tries: tries + 1,
-            };
-            return None;
-        }
-        // A check that outlasts its interval starts again immediately.
-        check.state = State::Waiting {
-            until: (began + check.spec.every).max(now),
-            began: None,
-            tries: 0,
-        };
-        let group = &mut self.groups[check.group];
-        if check.standby {
-            let of = check.group;
-            return self.standby_ended(number, of, result);
-        }
-        match result {
-            Ok(()) => {
-                check.good = check.good.saturating_add(1);
-                check.has_passed = true;
-                self.trials.passed(&check.id);
-                if check.good >= check.spec.rise && check.bad > 0 {
-                    check.bad = 0;
-                    if std::mem::take(&mut check.told) {
-                        log::info!("group {}: {} is passing again", group.key, check.spec.kind);
-                    }
-                }
-                if check.good < check.spec.rise || !std::mem::take(&mut check.is_failing) {
-                    return None;
-                }
-                let (key, of) = (group.key.clone(), check.group);
-                let others = self.checks.iter().any(|c| c.group == of && c.is_failing);
-                (!others).then_some(Action::Healthy { key })
+        let disk = self.disks.iter_mut().find(|disk| disk.check == number)?;
+        let (of, was_failing, was_unready) = (disk.group, disk.is_failing, disk.standby_fault().is_some());
+        if let Some(failure) = event(disk) {
+            if !was_failing {
+                log::warn!(target: EVENT, "group {}: {}; requesting a repair", self.groups[of].key, failure.why);
             }
-            Err(why) if self.trials.is_open(&check.id) => {
-                self.trials.failed(&check.id, &why);
-                None
-            }
-            Err(why) => {
-                check.good = 0;
-                check.bad = check.bad.saturating_add(1);
-                let why = format!("{}: {why}", check.spec.kind);
-                if check.bad < check.spec.fall {
-                    log::info!("group {}: {why} ({} of {})", group.key, check.bad, check.spec.fall);
-                    return None;
-                }
-                check.is_failing = true;
-                if !std::mem::replace(&mut check.told, true) {
-                    log::warn!(target: EVENT, "group {}: {why}; requesting a repair", group.key);
-                }
-                check.has_yielded = now < group.asked && !check.has_yielded;
-                if check.has_yielded {
-                    return None;
-                }
-                group.asked = now + ASKED_FOR;
-                Some(Action::Repair {
-                    key: group.key.clone(),
-                    from: check.spec.from.clone(),
-                    rule: group.rule.clone(),
-                    why,
-                    has_passed: check.has_passed,
-                    has_timed_out,
-                })
-            }
+            return Some(self.repair(now, number, failure));
+        }
+        match disk.standby_fault() {
+            Some(why) => Some(self.unready(number, why)),
+            None if was_unready => self.ready(of),
+            None if was_failing && !disk.is_failing => self.healthy(of),
+            None => None,
         }
     }
 }
 
+#[cfg(test)]
+mod explanations;
 #[cfg(test)]
 mod tests;

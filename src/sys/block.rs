@@ -3,7 +3,7 @@
 use nix::fcntl::OFlag;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Seek, SeekFrom};
-use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{FileExt, FileTypeExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// Offsets and lengths must be multiples of this.
@@ -35,6 +35,14 @@ impl Device {
         let number = self.0.metadata()?.rdev();
         Ok(format!("/sys/dev/block/{}:{}", libc::major(number), libc::minor(number)).into())
     }
+}
+
+/// The major and minor number, if the path leads to a block device.
+pub fn numbers(path: &Path) -> Option<(u32, u32)> {
+    let about = std::fs::metadata(path)
+        .ok()
+        .filter(|about| about.file_type().is_block_device())?;
+    Some((libc::major(about.rdev()), libc::minor(about.rdev())))
 }
 
 fn open_with(path: &Path, flag: OFlag) -> io::Result<File> {

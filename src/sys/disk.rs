@@ -1,10 +1,10 @@
-//! Checking free disk space and correcting file ownership.
+//! Checking free disk space, testing writes, and correcting file ownership.
 
 use crate::files::wide;
 use nix::fcntl::OFlag;
 use nix::sys::statvfs::{FsFlags, statvfs};
 use std::fs::{self, OpenOptions};
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt, chown, fchown};
 use std::path::Path;
@@ -26,6 +26,42 @@ pub fn room(path: &Path) -> io::Result<Room> {
         size: bytes(about.blocks()),
         read_only: about.flags().contains(FsFlags::ST_RDONLY),
     })
+}
+
+/// Creates a file without a name in the directory, and waits until a block of it is on the disk. Where such files are not
+/// supported, it is called `name` for a moment.
+pub fn write_durably(directory: &Path, name: &str) -> io::Result<()> {
+    let mut options = OpenOptions::new();
+    options.write(true).mode(0o600);
+    let mut file = match options.clone().custom_flags(libc::O_TMPFILE).open(directory) {
+        Err(e) if e.raw_os_error() == Some(libc::EOPNOTSUPP) => {
+            let path = directory.join(name);
+            // An earlier attempt may have been killed.
+            let _ = fs::remove_file(&path);
+            let file = options.create_new(true).open(&path)?;
+            fs::remove_file(&path)?;
+            file
+        }
+        other => other?,
+    };
+    // Some file systems store nothing for a block of zeros.
+    file.write_all(&[b'x'; 4096])?;
+    file.sync_all()
+}
+
+/// Whether the error of [`write_durably`] is a fault of the file system or its disk.
+pub fn is_write_fault(error: &io::Error) -> bool {
+    const FAULTS: [i32; 8] = [
+        libc::EROFS,
+        libc::EIO,
+        libc::ESTALE,
+        libc::EUCLEAN,
+        libc::EBADMSG,
+        libc::ENOTCONN,
+        libc::ENXIO,
+        libc::ENODEV,
+    ];
+    error.raw_os_error().is_some_and(|number| FAULTS.contains(&number))
 }
 
 /// Changes the owner of a file if `fits` accepts its first bytes, and returns whether the owner changed. Symbolic links

@@ -8,6 +8,7 @@
 
 mod address;
 mod availability;
+mod bad_disks;
 mod bad_input;
 mod by_hand;
 mod carrier;

@@ -296,7 +296,8 @@ json_structs! {
         pub node: String,
         pub time: u64,
         pub why: Option<String>,
-        /// The node has not tried the group, because a standby check fails or its interface is down.
+        /// The node has not tried the group, because a standby check fails or its interface is down. In
+        /// [`Group::trouble`], the service is still starting.
         pub unready: bool,
     }
 

@@ -17,6 +17,7 @@ fn spec(kind: CheckKind, timeout: u64) -> CheckSpec {
         fall: 1,
         rise: 1,
         from: "nginx".parse().unwrap(),
+        starting: None,
         line: 1,
     }
 }
@@ -114,11 +115,8 @@ fn a_status_without_an_answer_fails_only_the_second_time() {
 
     for (script, failure) in [
         ("killed", Failure::Signal(9)),
-        ("unknown", Failure::NotRunning("systemctl show timed out".to_owned())),
-        (
-            "unreachable",
-            Failure::NotRunning("Failed to connect to bus".to_owned()),
-        ),
+        ("unknown", Failure::Unknown("systemctl show timed out".to_owned())),
+        ("unreachable", Failure::Unknown("Failed to connect to bus".to_owned())),
     ] {
         probes.begin(ha_sys::now(), 0, 1, &status(script));
         while probes.take_skipped().is_empty() {
@@ -127,7 +125,7 @@ fn a_status_without_an_answer_fails_only_the_second_time() {
         }
         probes.begin(ha_sys::now(), 0, 2, &status(script));
         assert_eq!(run_check(&mut probes), [(0, 2, Err(failure))]);
-        probes.drop_one(0);
+        probes.cancel(ha_sys::now(), 0);
     }
 
     // The process outlives its timeout, as if it were waiting for a disk.
@@ -230,7 +228,7 @@ fn a_dropped_check_reports_no_result() {
     let mut probes = Probes::default();
     let now = ha_sys::now();
     probes.begin(now, 0, 1, &sh("exit 1", 10_000));
-    probes.drop_one(0);
+    probes.cancel(ha_sys::now(), 0);
     assert_eq!(probes.late, [(0, 1)]);
     probes.begin(now, 1, 2, &sh("sleep 0.2", 10_000));
     assert_eq!(run_check(&mut probes), [(1, 2, Ok(()))]);

@@ -1,19 +1,23 @@
-//! The hb_monitor program, which connects [`Checks`] to the client API, the `monitors` file and the probes. `clear` is
-//! the command `hb_monitor --clear`.
+//! The hb_monitor program, which connects [`Checks`] to the client API, the `monitors` file and the `work` on this
+//! machine. `clear` is the command `hb_monitor --clear`.
 //!
 //! It runs the checks and requests repairs. The daemon counts the repairs, so hb_monitor may die at any time without
 //! losing state.
 
 mod clear;
+mod counters;
 mod trials;
+mod work;
+mod writers;
 
 pub use clear::{Cleared, clear};
+pub use writers::write_if_asked;
 
 use crate::built_in;
 use crate::check;
 use crate::checks::{Action, Checks, Event};
 use crate::groups::common_settings::{MONITORS, REVISION};
-use crate::groups::health::HEALTHY;
+use crate::groups::health::{HEALTHY, Symptom};
 use crate::groups::marks::MARKS;
 use crate::groups::messages::CLAIMS;
 use crate::groups::peer::{ClaimState, read_claims};
@@ -28,8 +32,6 @@ use ha_base::problem::Condition;
 use ha_base::status::GroupState;
 use ha_base::time::{Duration, Instant};
 use ha_base::{paths, secret};
-use ha_checks::failure::Failure;
-use ha_checks::probes::Probes;
 use ha_conf::{CheckKind, Monitors};
 use ha_ipc::client::{Client, ClientError, Filter};
 use ha_ipc::relay;
@@ -39,6 +41,7 @@ use ha_sys::poll::{Want, wait};
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 use trials::Published;
+use work::Work;
 
 /// Its client name.
 pub const NAME: &str = "hb_monitor";
@@ -53,7 +56,7 @@ struct Monitor {
     client: Client,
     checks: Checks,
     published: Published,
-    probes: Probes,
+    work: Work,
     postponed: Postponed,
     /// The groups that are running here according to the daemon's last report, and the text of that report.
     runs: BTreeMap<ResourceName, bool>,
@@ -75,7 +78,7 @@ pub fn run() -> Result<(), ClientError> {
         client,
         checks: Checks::new(&Default::default(), 0, Default::default()),
         published: Published::read(),
-        probes: Probes::default(),
+        work: Work::default(),
         postponed: Postponed::default(),
         runs: BTreeMap::new(),
         claims: String::new(),
@@ -90,11 +93,11 @@ pub fn run() -> Result<(), ClientError> {
     loop {
         program.turn()?;
         let mut wants = vec![Want::read(interrupt.fd()), Want::read(program.client.fd())];
-        wants.extend(program.probes.wants());
+        wants.extend(program.work.wants());
         let deadline = program
             .checks
             .deadline()
-            .min(program.probes.deadline())
+            .min(program.work.deadline(&program.checks))
             .min(program.inspect);
         let ready = wait(&wants, deadline).map_err(|e| ClientError::Os("events".into(), e))?;
         if ready[0].read {
@@ -113,30 +116,15 @@ impl Monitor {
             }
         }
         let now = ha_sys::now();
-        let results = self.probes.tick(now);
-        // The result of an edited script must neither cause a repair nor end the trial of the previous version. Reading
-        // the files discards it.
+        let mut events = self.work.events(now, &self.checks);
+        // The result of an edited script must neither cause a repair nor end the trial of the previous version.
         let has_trials = !self.checks.trials.record().on_trial.is_empty();
-        if results.iter().any(|(.., result)| has_trials || result.is_err()) {
-            self.read_changed_files(now)?;
+        let has_effect = |event: &Event| matches!(event, Event::Ended { result, .. } if has_trials || result.is_err());
+        if events.iter().any(has_effect) && self.read_changed_files(now)? {
+            events.clear();
         }
-        for (check, run, result) in results {
-            let event = match result {
-                Err(failure @ (Failure::Timeout(_) | Failure::StillRunning)) => Event::TimedOut {
-                    check,
-                    run,
-                    why: failure.to_string(),
-                },
-                other => Event::Ended {
-                    check,
-                    run,
-                    result: other.map_err(|failure| failure.to_string()),
-                },
-            };
+        for event in events {
             self.event(now, event)?;
-        }
-        for (check, run) in self.probes.take_skipped() {
-            self.event(now, Event::Skipped { check, run })?;
         }
         if now >= self.checks.deadline() {
             self.event(now, Event::Timer)?;
@@ -162,18 +150,19 @@ impl Monitor {
         Ok(())
     }
 
-    fn read_changed_files(&mut self, now: Instant) -> Result<(), ClientError> {
+    /// Returns true if the checks have been replaced.
+    fn read_changed_files(&mut self, now: Instant) -> Result<bool, ClientError> {
         let files = fingerprint();
         if files == self.files {
-            return Ok(());
+            return Ok(false);
         }
         self.files = files;
         log::info!("monitors has changed, or haresources has been reloaded; reading both");
         self.read_files(now)
     }
 
-    /// Files with errors are ignored.
-    fn read_files(&mut self, now: Instant) -> Result<(), ClientError> {
+    /// Returns false if the files have errors, and are therefore ignored.
+    fn read_files(&mut self, now: Instant) -> Result<bool, ClientError> {
         Condition::InvalidChecks.clear("");
         Condition::UselessCheck.clear("");
         let (monitors, complaints) = check::monitors::load(&check::edits::haresources_in_effect());
@@ -182,7 +171,7 @@ impl Monitor {
         }
         let Some(monitors) = monitors else {
             log::error!(target: &Condition::InvalidChecks.raise(""), "keeping the previous checks; fix the errors that heartbeat -t reports");
-            return Ok(());
+            return Ok(false);
         };
         let number: usize = monitors.groups.iter().map(|g| g.checks.len() + g.standby.len()).sum();
         match number {
@@ -196,7 +185,7 @@ impl Monitor {
                 ha_base::text::count(monitors.groups.len(), "group")
             ),
         }
-        self.probes.drop_all();
+        self.work.drop_all();
         self.postponed = Postponed::default();
         let digest = check::monitors::revision();
         // The new checks report any failure that persists.
@@ -212,7 +201,8 @@ impl Monitor {
         }
         // When ha_propagate sees the digest, it expects the trials to be in the status.
         self.published.update(&mut self.client, &self.checks)?;
-        self.client.send_to_cluster(&loaded)
+        self.client.send_to_cluster(&loaded)?;
+        Ok(true)
     }
 
     fn message(&mut self, message: &Message) -> Result<(), ClientError> {
@@ -270,29 +260,20 @@ impl Monitor {
             self.postponed.end(key.as_str());
         }
         // After a timeout, the package manager may be hanging for the same reason.
-        if let Action::Repair {
-            key,
-            why,
-            has_timed_out: false,
-            ..
-        } = action
+        if let Action::Repair { key, failure, .. } = action
+            && matches!(failure.symptom, Symptom::Failure | Symptom::Unknown)
             && let Some(delay) = self.postponed.postpone(now, key.as_str(), packages::busy_manager())
         {
             message.set(POSTPONED, "1");
-            message.set(fields::INFO, format!("{why}; {delay}"));
+            message.set(fields::INFO, format!("{}; {delay}", failure.why));
         }
         Some(message)
     }
 
     fn event(&mut self, now: Instant, event: Event) -> Result<(), ClientError> {
         for action in self.checks.handle(now, event) {
-            match action {
-                Action::Begin { check, run } => {
-                    let spec = self.checks.spec(check);
-                    self.probes.begin(now, check, run, spec);
-                }
-                Action::Drop { check } => self.probes.drop_one(check),
-                Action::Ready { .. } | Action::Healthy { .. } | Action::Repair { .. } => {}
+            if let Some(result) = self.work.perform(now, &self.checks, &action) {
+                self.event(now, result)?;
             }
             if let Some(message) = self.message_for(now, &action) {
                 // Log the cause before its effects.

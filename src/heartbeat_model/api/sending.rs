@@ -3,7 +3,7 @@
 use super::Context;
 use super::{Answer, Clients};
 use crate::groups::health;
-use crate::groups::{readiness, repair};
+use crate::groups::{full_disks, readiness, repair};
 use ha_base::ids::ClientId;
 use ha_base::msg::request::{self, Kind, field};
 use ha_base::msg::{Message, fields};
@@ -85,7 +85,15 @@ impl Clients {
         match judge(message, trusted, context) {
             Ok(Way::ClientEventQueue) => {
                 // The other type is requested repeatedly.
-                if ![repair::REPAIR, readiness::READY, health::HEALTHY, SPLIT_BRAIN].contains(&kind) {
+                if ![
+                    repair::REPAIR,
+                    readiness::READY,
+                    health::HEALTHY,
+                    full_disks::ROOM,
+                    SPLIT_BRAIN,
+                ]
+                .contains(&kind)
+                {
                     log::info!("client {name} requested {kind}");
                 }
                 vec![Answer::Order {
@@ -137,7 +145,7 @@ fn judge(message: &Message, trusted: bool, context: &Context<'_>) -> Result<Way,
     // The requests from ipfail, hb_monitor and crmd to the resource manager, and the counterpart of the first.
     let order = match kind {
         "ask_resources" => message.get(fields::INFO) == Some("me"),
-        "hb_takeover" | repair::REPAIR | readiness::READY | health::HEALTHY | SPLIT_BRAIN => true,
+        "hb_takeover" | repair::REPAIR | readiness::READY | health::HEALTHY | full_disks::ROOM | SPLIT_BRAIN => true,
         _ => false,
     };
     if order {

@@ -1,3 +1,4 @@
+use super::check::SKIPPED_AGAIN;
 use super::*;
 use ha_conf::{haresources, monitors};
 use proptest::prelude::*;
@@ -10,13 +11,22 @@ fn checks(lines: &str) -> Checks {
 }
 
 fn parse(lines: &str) -> Monitors {
-    let groups = haresources::parse(Path::new("haresources"), "a 10.0.0.1 nginx\na 10.0.0.2 mysql\n", &[]);
+    let groups = haresources::parse(
+        Path::new("haresources"),
+        "a 10.0.0.1 systemd::nginx\na 10.0.0.2 mysql\n",
+        &[],
+    );
     let parsed = monitors::parse(Path::new("monitors"), lines, groups.value.as_ref());
     parsed.value.expect("good lines")
 }
 
 fn at(ms: u64) -> Instant {
     Instant::from_millis(ms)
+}
+
+fn failed(why: &str) -> Result<(), Failure> {
+    let (symptom, why) = (Symptom::Failure, why.to_owned());
+    Err(Failure { symptom, why })
 }
 
 fn group(runs: bool) -> Event {
@@ -46,7 +56,7 @@ fn simulate(line: &str, runs: &str) -> (Vec<u64>, Vec<u64>) {
         };
         assert_eq!(checks.handle(now, Event::Timer), [], "once");
         began.push(now.as_millis() - 1000);
-        let result = if result == '+' { Ok(()) } else { Err("no".to_owned()) };
+        let result = if result == '+' { Ok(()) } else { failed("no") };
         let mut actions = checks.handle(now, Event::Ended { check, run, result });
         actions.retain(|a| !matches!(a, Action::Healthy { .. }));
         repairs.extend(actions.iter().map(|_| now.as_millis() - 1000));
@@ -82,7 +92,7 @@ fn a_repair_says_what_where_and_by_which_rule() {
         checks("10.0.0.1 http every=2s from=10.0.0.1 http://10.0.0.1/ok\n10.0.0.1 repair restarts=1 grace=0\n");
     checks.handle(at(0), group(true));
     checks.handle(at(0), Event::Timer);
-    let result = Err("status 500".to_owned());
+    let result = failed("status 500");
     let actions = checks.handle(
         at(9),
         Event::Ended {
@@ -93,14 +103,18 @@ fn a_repair_says_what_where_and_by_which_rule() {
     );
     let [
         Action::Repair {
-            key, from, rule, why, ..
+            key,
+            from,
+            rule,
+            failure,
+            ..
         },
     ] = actions.as_slice()
     else {
         panic!("{actions:?}")
     };
     assert_eq!((key.as_str(), from.as_str(), rule.restarts), (KEY, KEY, 1));
-    assert_eq!(why, "http://10.0.0.1:80/ok: status 500");
+    assert_eq!(failure.why, "http://10.0.0.1:80/ok: status 500");
     assert_eq!(checks.deadline(), at(2000), "the interval counts from the begin");
 }
 
@@ -117,7 +131,7 @@ fn a_group_that_leaves_cancels_its_running_checks() {
     let late = |run| Event::Ended {
         check: 0,
         run,
-        result: Err("late".to_owned()),
+        result: failed("late"),
     };
     assert_eq!(checks.handle(at(7), late(1)), [], "of the time before");
     assert_eq!(checks.handle(at(7), late(2)).len(), 1);
@@ -132,7 +146,7 @@ fn two_checks_that_detect_the_same_failure_request_one_repair() {
     let bad = |check, run| Event::Ended {
         check,
         run,
-        result: Err("no".to_owned()),
+        result: failed("no"),
     };
     assert_eq!(checks.handle(at(1), bad(0, 1)).len(), 1);
     assert_eq!(checks.handle(at(2), bad(1, 2)), []);
@@ -156,10 +170,10 @@ proptest! {
                 1 | 2 => Event::Timer,
                 _ => match running.pop() {
                     Some((check, run)) => {
-                        let result = if flag { Ok(()) } else { Err("no".to_owned()) };
+                        let result = if flag { Ok(()) } else { failed("no") };
                         Event::Ended { check, run, result }
                     }
-                    None => Event::Ended { check: 0, run: 0, result: Err("no run".to_owned()) },
+                    None => Event::Ended { check: 0, run: 0, result: failed("no run") },
                 },
             };
             for action in checks.handle(at(now), event) {
@@ -171,7 +185,7 @@ proptest! {
                     }
                     Action::Drop { check } => running.retain(|(c, _)| *c != check),
                     Action::Repair { .. } | Action::Healthy { .. } => prop_assert!(runs),
-                    Action::Ready { .. } => prop_assert!(false, "no check is for a standby"),
+                    other => prop_assert!(false, "there is no standby check or disk: {other:?}"),
                 }
             }
             prop_assert!(!runs || !running.is_empty() || checks.deadline() < Instant::NEVER);
@@ -196,7 +210,7 @@ fn a_check_that_could_not_run_says_nothing_about_the_service() {
     let [Action::Begin { check, run }] = checks.handle(now, Event::Timer)[..] else {
         panic!("nothing begins");
     };
-    let result = Err("refused".to_owned());
+    let result = failed("refused");
     let actions = checks.handle(now, Event::Ended { check, run, result });
     assert!(matches!(actions[..], [Action::Repair { .. }]), "{actions:?}");
 }
@@ -228,11 +242,24 @@ fn a_check_that_is_new_to_a_running_group_repairs_nothing_until_it_has_passed() 
             let [Action::Begin { check, run }] = checks.handle(now, Event::Timer)[..] else {
                 panic!("{line}: nothing begins");
             };
-            let result = if result == '+' { Ok(()) } else { Err("no".to_owned()) };
+            let result = if result == '+' { Ok(()) } else { failed("no") };
             actions.extend(checks.handle(now, Event::Ended { check, run, result }));
         }
         assert_eq!(!actions.is_empty(), repairs, "{line}");
         assert_eq!(checks.problems().is_empty(), repairs, "{line}");
         record = checks.trials.record().clone();
+    }
+}
+
+#[test]
+fn a_unit_is_checked_at_once_but_fails_within_its_grace_only_after_it_has_passed() {
+    #[rustfmt::skip]
+    let table = [
+        // runs    began                      repairs
+        ("--",     vec![0, 5000],             vec![5000]),
+        ("+-",     vec![0, 1000],             vec![1000]),
+    ];
+    for (runs, began, repairs) in table {
+        assert_eq!(simulate("* status every=1s systemd", runs), (began, repairs), "{runs}");
     }
 }

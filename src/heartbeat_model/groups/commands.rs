@@ -5,7 +5,7 @@ use super::gate::{self, Intent};
 use super::manager::Groups;
 use super::ownership::by_name::{self, DRY, MOVE};
 use super::ownership::moves::{Progress, Request};
-use super::ownership::{maintenance, repair, split_brain};
+use super::ownership::{full_disks, maintenance, repair, split_brain};
 use super::selection::replication::lag;
 use super::selection::replication::survey::Deferred;
 use super::state::cluster::Cluster;
@@ -116,6 +116,7 @@ impl Groups {
                 let json = Json::parse(message.get(field::JSON)?).ok()?;
                 split_brain::record(cluster, vec![SplitBrain::from_json(&json)]);
             }
+            (full_disks::ROOM, ..) => full_disks::reported(cluster, &message),
             (readiness::READY, ..) => readiness::reported(cluster, &message),
             (health::HEALTHY, ..) => {
                 self.strays.set_checked(cluster, &message);

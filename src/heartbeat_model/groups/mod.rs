@@ -55,6 +55,7 @@ pub use addresses::tickle;
 pub use exchange::messages;
 pub use manager::Groups;
 pub use ownership::by_name;
+pub use ownership::full_disks;
 pub use ownership::inheritance;
 pub use ownership::maintenance;
 pub use ownership::repair;

@@ -138,10 +138,15 @@ fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
     let theirs = live().filter_map(|p| Some((&p.name, p.claims.get(group.key())?)));
     let claims = here.iter().map(|claim| (&cluster.me, claim)).chain(theirs);
     let owners: Vec<(&NodeName, &Claim)> = claims.filter(|(_, claim)| claim.holds()).collect();
-    let trouble_here = (group.trouble.as_ref()).map(|t| failure(&cluster.me, t.since.0, Some(&t.why), false));
+    let trouble_here = (group.trouble.as_ref()).map(|t| failure(&cluster.me, t.since.0, Some(&t.why), t.is_starting()));
     let trouble_there = live().filter(|p| p.holds(group.key())).find_map(|p| {
         let reason = p.reason(group)?;
-        Some(failure(&p.name, reason.failing?, Some(&reason.why), false))
+        Some(failure(
+            &p.name,
+            reason.failing?,
+            Some(&reason.why),
+            reason.is_starting == Some(true),
+        ))
     });
     status::Group {
         key: group.key().to_string(),

@@ -7,9 +7,10 @@ use super::gate::{self, Intent};
 use super::manager::Groups;
 use super::ownership::failed_stops;
 use super::ownership::failover;
+use super::ownership::full_disks;
 use super::selection::needs;
 use super::selection::replication::survey::Deferred;
-use super::state::group::{Circumstances, Group};
+use super::state::group::{Circumstances, Done, Group};
 use super::state::obstacle::{Obstacle, Probe};
 use ha_base::ids::{JobId, ResourceName};
 use ha_base::time::Now;
@@ -138,12 +139,20 @@ impl Groups {
         let has_failed = (is_start && outcome.exit != Exit::Code(0))
             || matches!(outcome.exit, Exit::CannotRun(_))
             || was_kept_from_running(outcome);
+        let failed_start = script.as_ref().filter(|_| is_start && has_failed);
+        let full_disk =
+            failed_start.and_then(|(resource, _)| full_disks::blamed(&self.cluster, group, resource).cloned());
+        let must_stay = full_disk.is_some();
         let circumstances = Circumstances {
-            is_alone: waits || (has_failed && failover::is_alone(&self.cluster, &self.fencing, group)),
-            is_needed: has_failed && needs::is_needed(&self.cluster, i),
+            is_alone: waits || must_stay || (has_failed && failover::is_alone(&self.cluster, &self.fencing, group)),
+            is_needed: must_stay || (has_failed && needs::is_needed(&self.cluster, i)),
         };
-        let done = self.cluster.groups[i].job_ended(&mut self.cluster.scripts, outcome, circumstances);
+        let mut done = self.cluster.groups[i].job_ended(&mut self.cluster.scripts, outcome, circumstances);
+        if let (Some(Done::Limping { why }), Some(disk)) = (&mut done, full_disk) {
+            *why = full_disks::explain(&disk, why);
+        }
         if let Some((resource, script)) = script {
+            full_disks::script_ended(&mut self.cluster, &resource, outcome);
             self.share_result(i, &resource, script);
         }
         if self.is_withdrawn() {

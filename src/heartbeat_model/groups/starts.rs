@@ -6,7 +6,7 @@ use super::manager::Groups;
 use super::ownership::failed_stops;
 use super::ownership::moves::Moves;
 use super::ownership::orphans::{LEFT_RUNNING, why_orphan};
-use super::ownership::{ended, failover, maintenance, reload, repair, reunion};
+use super::ownership::{ended, failover, full_disks, maintenance, reload, repair, reunion};
 use super::selection::{needs, placement, siblings};
 use super::state::cluster::Cluster;
 use super::state::contact::CutOff;
@@ -135,7 +135,8 @@ impl Groups {
                 }
                 continue;
             };
-            let has_target = !failover::is_alone(&self.cluster, &self.fencing, group);
+            let has_target = !failover::is_alone(&self.cluster, &self.fencing, group)
+                && full_disks::blamed(&self.cluster, group, failed).is_none();
             if is_due || (has_target && may_retry) {
                 self.cluster.groups[i].retry(self.cluster.clock.now());
             } else if has_target {

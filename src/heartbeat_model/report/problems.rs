@@ -188,7 +188,9 @@ fn owned(status: &Status, group: &Group, owner: &str, found: &mut Found) {
             since,
         ),
         _ if group.trouble.is_some() => {
-            let text = format!("resource {key} is NOT WORKING on {owner}{why}{remedy}");
+            let is_starting = group.trouble.as_ref().is_some_and(|trouble| trouble.unready);
+            let words = if is_starting { "NOT AVAILABLE" } else { "NOT WORKING" };
+            let text = format!("resource {key} is {words} on {owner}{why}{remedy}");
             found.bad(Kind::ServiceFailing, text, since);
         }
         GroupState::Running => {}

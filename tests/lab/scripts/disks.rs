@@ -3,7 +3,7 @@
 
 use super::{NODE, Script, bench};
 use crate::cluster::{Cluster, skipped};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -15,10 +15,10 @@ pub struct Disk {
 
 impl Disk {
     /// On a machine without loop devices, reports a skip and returns `None`.
-    fn new(megabytes: u64) -> Option<Self> {
+    fn new(directory: &Path, megabytes: u64) -> Option<Self> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let n = COUNT.fetch_add(1, Ordering::Relaxed);
-        let file = std::env::temp_dir().join(format!("ha-disk-{}-{n}", std::process::id()));
+        let file = directory.join(format!("ha-disk-{}-{n}", std::process::id()));
         let image = std::fs::File::create(&file).expect("a file");
         image.set_len(megabytes << 20).expect("its size");
         let output = Command::new("losetup")
@@ -37,7 +37,11 @@ impl Disk {
     }
 
     pub fn with(megabytes: u64, mkfs: &[&str]) -> Option<Self> {
-        let disk = Self::new(megabytes)?;
+        Self::in_directory(&std::env::temp_dir(), megabytes, mkfs)
+    }
+
+    pub fn in_directory(directory: &Path, megabytes: u64, mkfs: &[&str]) -> Option<Self> {
+        let disk = Self::new(directory, megabytes)?;
         let output = Command::new(mkfs[0]).args(&mkfs[1..]).arg(&disk.device).output();
         let output = output.unwrap_or_else(|e| panic!("{}: {e}", mkfs[0]));
         assert!(output.status.success(), "{output:?}");

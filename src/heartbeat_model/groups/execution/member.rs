@@ -118,6 +118,8 @@ pub struct Member {
     pub needs_probe: bool,
     /// Its stop has failed, and its line has not been started or stopped since.
     pub is_stuck: bool,
+    /// It is a file system that had no room left when it was last measured.
+    pub is_full: bool,
     /// When a script last found it running.
     pub seen_at: Instant,
 }
@@ -134,6 +136,7 @@ impl Member {
             is_added: true,
             needs_probe: false,
             is_stuck: false,
+            is_full: false,
             seen_at: Instant::default(),
         }
     }

@@ -8,17 +8,19 @@
 //! A resource whose start has failed in a running group is retried with a growing pause, unless that would stop a running
 //! service. One that a reload could not add never causes a failover.
 
-use super::failover;
 use super::moves::Moves;
+use super::{failover, full_disks};
 use crate::groups::addresses::losses::Losses;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::protection::resets::Resets;
+use crate::groups::selection::replication::lag;
 use crate::groups::selection::{needs, siblings};
 use crate::groups::state::cluster::Cluster;
+use crate::groups::state::disks::Lag;
 use crate::groups::state::failures::Failures;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
-use crate::groups::state::health::{CONFIRMS, Trouble};
+use crate::groups::state::health::{CONFIRMS, Symptom, Trouble};
 use crate::groups::state::obstacle::Obstacle;
 use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
@@ -40,7 +42,9 @@ const RETRY: &str = "hb_retry";
 pub const FROM: &str = "from";
 /// A field that says that the check has passed earlier, so it is not the test of a resource that has never run.
 pub const PASSED: &str = "passed";
-/// A field that says that the check has timed out.
+/// A field with the [`Symptom`].
+const SYMPTOM: &str = "symptom";
+/// Version 0.4.0 has this field instead, for a check that has timed out.
 pub const TIMED_OUT: &str = "timed_out";
 /// A field that says that the failure is only to be shown, for now.
 pub const POSTPONED: &str = "postponed";
@@ -66,6 +70,20 @@ pub fn request(key: &ResourceName, from: &ResourceName, rule: &Repair, why: &str
         Some(forget) => message.with(FORGET, millis(forget)),
         None => message,
     }
+}
+
+pub fn set_symptom(request: &mut Message, symptom: Symptom) {
+    request.set(SYMPTOM, symptom.as_str());
+    match symptom {
+        Symptom::Timeout => request.set(TIMED_OUT, "1"),
+        Symptom::Starting => request.set(POSTPONED, "1"),
+        _ => {}
+    }
+}
+
+fn symptom(message: &Message) -> Symptom {
+    let of_older_version = message.get(TIMED_OUT).map(|_| Symptom::Timeout);
+    (message.get(SYMPTOM).and_then(Symptom::parse).or(of_older_version)).unwrap_or(Symptom::Failure)
 }
 
 fn rule(message: &Message) -> Repair {
@@ -252,9 +270,39 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
                 .skip(from)
                 .filter_map(|r| r.args.first())
                 .any(|a| losses.is_missing(a)) => {}
+        Subject::From(_) if wants_other_disk(cluster, fencing, group, message) => {
+            let why = report_trouble(cluster, i, message);
+            cluster.groups[i].failures.expire_after(rule(message).forget);
+            fail_over(cluster, moves, i, why);
+        }
+        // A restart would hang, and end the reads that may still work.
+        Subject::From(_) if symptom(message) == Symptom::HungDisk => {
+            report_trouble(cluster, i, message);
+            failover::seek_target(cluster, i);
+        }
         Subject::From(from) => restart_or_fail_over(cluster, fencing, moves, (i, from), message),
         Subject::Addition => log::debug!("repair of {key}: the resource has yet to be added"),
     }
+}
+
+/// Whether the group's disk has failed, and a node with a current disk of its own can take over.
+fn wants_other_disk(cluster: &Cluster, fencing: &Fencing, group: &Group, message: &Message) -> bool {
+    let has_own_disk = |peer| lag::of_peer(cluster, peer, group) < Lag::Dependent;
+    matches!(symptom(message), Symptom::RefusedWrite | Symptom::HungDisk)
+        && !failover::is_alone(cluster, fencing, group)
+        && failover::target(cluster, group).is_none_or(has_own_disk)
+}
+
+/// The full file system that may be why the request was made.
+fn full_disk<'a>(cluster: &'a Cluster, group: &'a Group, message: &Message) -> Option<&'a ResourceSpec> {
+    let Subject::From(from) = subject(group, message) else {
+        return None;
+    };
+    let failed = group
+        .resources()
+        .nth(from)
+        .filter(|_| symptom(message) != Symptom::Starting)?;
+    full_disks::blamed(cluster, group, failed)
 }
 
 /// Whether a restart from this position would stop a resource of a paused or blocked group.
@@ -268,8 +316,12 @@ fn is_frozen(cluster: &Cluster, group: &Group, from: usize) -> bool {
 
 /// Records that group `i` does not work, and returns the reason.
 fn report_trouble(cluster: &mut Cluster, i: usize, message: &Message) -> String {
-    let group = &mut cluster.groups[i];
     let why = message.get(fields::INFO).unwrap_or("a check failed");
+    let why = match full_disk(cluster, &cluster.groups[i], message) {
+        Some(disk) => full_disks::explain(disk, why),
+        None => why.to_owned(),
+    };
+    let group = &mut cluster.groups[i];
     if group.trouble.is_none() {
         group.failures.begin_trouble(cluster.clock.now());
     }
@@ -280,15 +332,15 @@ fn report_trouble(cluster: &mut Cluster, i: usize, message: &Message) -> String 
         Trouble::report(
             &mut group.trouble,
             cluster.clock.wall(),
-            why,
+            &why,
             message.get(CONFIRMS).is_some(),
         );
         if let Some(trouble) = &mut group.trouble {
-            trouble.has_timed_out = message.get(TIMED_OUT).is_some();
+            trouble.symptom = symptom(message);
             trouble.is_in_storage = is_in_storage;
         }
     }
-    why.to_owned()
+    why
 }
 
 fn restart_or_fail_over(
@@ -316,7 +368,11 @@ fn restart_or_fail_over(
         1 => format!("; restarted in place once within {} s", rule.within.as_secs()),
         n => format!("; restarted in place {n} times within {} s", rule.within.as_secs()),
     };
-    if failover::is_alone(cluster, fencing, &cluster.groups[i]) {
+    if full_disk(cluster, &cluster.groups[i], message).is_some() {
+        return;
+    }
+    // No peer has a disk of its own, or the group would have failed over already.
+    if symptom(message) == Symptom::RefusedWrite || failover::is_alone(cluster, fencing, &cluster.groups[i]) {
         let group = &mut cluster.groups[i];
         if group.failures.set_unrepaired(Some(&why)) {
             let key = group.key().clone();

@@ -9,7 +9,7 @@ use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families;
 use crate::groups::state::fitness::Fitness;
 use crate::groups::state::group::{Group, Motive, Provider, is_service};
-use crate::groups::state::health::Trouble;
+use crate::groups::state::health::{Symptom, Trouble};
 use crate::groups::state::peer::Peer;
 use crate::groups::state::task::Task;
 use ha_base::ids::ResourceName;
@@ -20,6 +20,8 @@ use ha_base::time::{Duration, Instant};
 
 /// A service whose check has timed out has used up most of that time.
 const STOP_AFTER_TIMEOUT: Duration = Duration::from_secs(20);
+/// A stop has to write, so it cannot succeed while the disk is hung.
+const STOP_ON_HUNG_DISK: Duration = Duration::from_secs(1);
 /// A group that has worked here for this long is not in a cycle of resets.
 const WORKING_FOR: Duration = Duration::from_secs(60);
 /// The time before a reset in which the master stores the culprits, and the peers learn of it.
@@ -84,13 +86,15 @@ fn is_planned(cluster: &Cluster, group: &Group) -> bool {
     is_ordered && !group.stop_times.has_self_fenced && troubles(cluster, &family).next().is_none()
 }
 
-/// The time after which a stop counts as hung although its script is still running. A planned one has `resource_timeout`.
+/// The time after which a stop counts as hung although its script is still running. A planned one has `resource_timeout`,
+/// and so does one on an overloaded machine.
 pub(crate) fn short_limit(cluster: &Cluster, group: &Group) -> Option<Duration> {
     let family = families::family_of(cluster, group);
-    let has_timed_out = troubles(cluster, &family).any(|trouble| trouble.has_timed_out);
+    let has = |symptom| troubles(cluster, &family).any(|trouble| trouble.symptom == symptom);
+    let has_timed_out = has(Symptom::Timeout);
     // Without `stop_within`, nothing says how long a healthy service may take to stop.
     let may_be_slow = cluster.standing.is_none() && group.was_serving() && !has_timed_out;
-    if (is_planned(cluster, group) || may_be_slow) && !group.stop_times.has_hung {
+    if (is_planned(cluster, group) || may_be_slow || has(Symptom::Overload)) && !group.stop_times.has_hung {
         return None;
     }
     let least = if has_timed_out {
@@ -105,7 +109,12 @@ pub(crate) fn short_limit(cluster: &Cluster, group: &Group) -> Option<Duration> 
 /// When the stop in progress counts as hung.
 pub(crate) fn hung_at(cluster: &Cluster, group: &Group) -> Option<Instant> {
     group.stopping_member()?;
-    Some(group.stop_times.stopping_since + short_limit(cluster, group)?)
+    let family = families::family_of(cluster, group);
+    let limit = match troubles(cluster, &family).any(|trouble| trouble.symptom == Symptom::HungDisk) {
+        true => STOP_ON_HUNG_DISK,
+        false => short_limit(cluster, group)?,
+    };
+    Some(group.stop_times.stopping_since + limit)
 }
 
 /// Warns of the families whose last release was too slow for self-fencing. Their lines stop one after another.

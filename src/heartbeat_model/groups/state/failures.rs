@@ -266,6 +266,12 @@ impl Failures {
         Ok(())
     }
 
+    /// The cause of the restarts has been removed.
+    pub fn forget_restarts(&mut self, now: Instant) {
+        self.restarts.clear();
+        self.end_pause(now);
+    }
+
     /// Records why a repair request was not carried out, or that it was. Returns true if that has changed.
     pub fn set_unrepaired(&mut self, why: Option<&str>) -> bool {
         std::mem::replace(&mut self.unrepaired, why.map(str::to_owned)).as_deref() != why

@@ -8,7 +8,7 @@ use crate::transitions::Kind;
 use ha_base::json::{Json, Typed};
 use ha_base::msg::Message;
 use ha_base::time::Wall;
-use ha_base::{json_structs, secret};
+use ha_base::{json_structs, secret, words};
 
 /// A message from hb_monitor: the checks of `group`, or of all groups, are passing.
 pub const HEALTHY: &str = "hb_healthy";
@@ -28,8 +28,33 @@ json_structs! {
         pub why: String,
         /// When the group stopped working, if the sender still owns it.
         pub failing: Option<u64>,
+        /// It is not working because its service is not ready yet.
+        pub is_starting: Option<bool>,
         /// The group is working, but a stop has failed and was undone.
         pub was_kept: Option<bool>,
+    }
+}
+
+words! {
+    /// How a check has failed.
+    pub enum Symptom {
+        Failure = "failure",
+        /// Its script could not find out the state of the service.
+        Unknown = "unknown",
+        Timeout = "timeout",
+        /// It has had no answer on an overloaded machine, even with a longer timeout.
+        Overload = "overload",
+        /// The service is not ready, but needs no repair.
+        Starting = "starting",
+        RefusedWrite = "refused_write",
+        HungDisk = "hung_disk",
+    }
+}
+
+impl Symptom {
+    /// Whether a slow machine could be the cause.
+    pub fn is_silence(self) -> bool {
+        matches!(self, Self::Unknown | Self::Timeout)
     }
 }
 
@@ -39,20 +64,24 @@ pub struct Trouble {
     pub since: Wall,
     pub why: String,
     pub awaits_check: bool,
-    /// The last check got no answer at all.
-    pub has_timed_out: bool,
+    /// That of the last check.
+    pub symptom: Symptom,
     /// It has found a storage resource failed.
     pub is_in_storage: bool,
 }
 
 impl Trouble {
+    pub(crate) fn is_starting(&self) -> bool {
+        self.symptom == Symptom::Starting
+    }
+
     /// Records another report. The time remains that of the first.
     pub(crate) fn report(trouble: &mut Option<Self>, now: Wall, why: &str, awaits_check: bool) {
         let old = trouble.take();
         *trouble = Some(Self {
             since: old.as_ref().map_or(now, |old| old.since),
             why: why.to_owned(),
-            has_timed_out: false,
+            symptom: Symptom::Failure,
             is_in_storage: false,
             awaits_check: awaits_check || old.is_some_and(|old| old.awaits_check),
         });
@@ -71,6 +100,7 @@ impl Reason {
             key: group.key().to_string(),
             why: secret::scrub(why).chars().take(LONGEST).collect(),
             failing,
+            is_starting: group.trouble.as_ref().is_some_and(Trouble::is_starting).then_some(true),
             was_kept: (failing.is_none() && group.undone.is_some()).then_some(true),
         })
     }

@@ -11,7 +11,7 @@ use ha_base::time::{Duration, Instant};
 use ha_conf::{CheckKind, monitors};
 use ha_heartbeat_model::Event;
 use ha_heartbeat_model::checks::{self, Checks};
-use ha_heartbeat_model::groups::health::HEALTHY;
+use ha_heartbeat_model::groups::health::{HEALTHY, Symptom};
 use ha_heartbeat_model::groups::messages::CLAIMS;
 use ha_heartbeat_model::groups::peer::{ClaimState, read_claims};
 use ha_heartbeat_model::groups::strays::{CHECKED, checked_scripts};
@@ -84,8 +84,8 @@ impl Sim {
             Input::Message(IPFAIL, message) => self.with_ipfail(node, |ipfail, now| ipfail.message(now, &message)),
             Input::Message(_, message) => self.follow_claims(node, &message),
             Input::TimedOut { check, run } => {
-                let why = "it does not answer".to_owned();
-                self.tell_checks(node, checks::Event::TimedOut { check, run, why });
+                let result = Err(failure(Symptom::Timeout, "it does not answer"));
+                self.tell_checks(node, checks::Event::Ended { check, run, result });
             }
             Input::Timer => {
                 self.with_ipfail(node, Dialogue::timer);
@@ -195,10 +195,15 @@ impl Sim {
                 let result = if m.passes_check(&resource.name) {
                     Ok(())
                 } else {
-                    Err("stopped".to_owned())
+                    Err(failure(Symptom::Failure, "stopped"))
                 };
                 self.tell_checks(node, checks::Event::Ended { check, run, result });
             }
         }
     }
+}
+
+fn failure(symptom: Symptom, why: &str) -> checks::Failure {
+    let why = why.to_owned();
+    checks::Failure { symptom, why }
 }

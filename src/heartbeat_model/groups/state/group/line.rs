@@ -3,6 +3,7 @@
 use super::{Group, State};
 use crate::groups::execution::members::Members;
 use crate::groups::execution::sequencer::{Line, Presence};
+use ha_base::ids::ResourceName;
 use ha_conf::ResourceSpec;
 use ha_conf::haresources::Role;
 
@@ -54,6 +55,12 @@ impl Group {
     pub fn has_settled(&self, resource: &ResourceSpec) -> bool {
         let mut members = self.members.all().iter();
         members.any(|member| member.spec == *resource && member.seen_at().is_some() && member.is_settled())
+    }
+
+    pub fn note_room(&mut self, resource: &ResourceName, is_full: bool) {
+        if let Some(at) = self.members.position(resource) {
+            self.members.at(at).is_full = is_full;
+        }
     }
 
     pub fn drbd_resources(&self) -> impl Iterator<Item = &str> {

@@ -1,0 +1,346 @@
+//! The part of a `Filesystem` resource's `status` check that writes to it, and finds out why a write does not complete.
+//!
+//! A write has no timeout. The disk is hung only if it has requests to work on, and completes none of them.
+
+use super::load::Slowdown;
+use super::{Action, Failure};
+use crate::groups::health::Symptom;
+use ha_base::ids::ResourceName;
+use ha_base::status::{ProblemKind, Reported};
+use ha_base::time::{Duration, Instant};
+use ha_conf::CheckSpec;
+use ha_scripts::facts::{DeviceNumber, Mount, Room, Supply};
+
+/// A path failover or a controller reset may stall a healthy disk for 30 s.
+pub const LONGEST_STALL: Duration = Duration::from_secs(32);
+/// A write that takes this long is shown in the status, and so is a standby's disk that stalls this long.
+const SLOW: Duration = Duration::from_secs(8);
+/// The interval at which the disk is examined during a write.
+const LOOK_AGAIN: Duration = Duration::from_secs(1);
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Written {
+    Done,
+    NoSpace,
+    /// With the system's error message.
+    Refused(String),
+    /// The write could not be tried, or root may not write there.
+    Unknown,
+}
+
+/// The block device of a file system.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Device {
+    Mounted(DeviceNumber),
+    /// As written in haresources.
+    Path(String),
+}
+
+/// What the kernel shows about a device and those below it.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct View {
+    /// The device itself or, with DRBD, this node's own disk.
+    pub disk: Option<LocalDisk>,
+    pub is_mirrored: bool,
+    /// DRBD has requests that it has not completed.
+    pub is_mirror_busy: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LocalDisk {
+    pub name: String,
+    pub completed_writes: u64,
+    pub is_busy: bool,
+}
+
+/// Why a write has not completed yet.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum Delay {
+    /// The disk is working on requests.
+    #[default]
+    Disk,
+    Peer,
+    SuspendedMirror,
+    Unknown,
+}
+
+/// The observations of a disk.
+#[derive(Clone, Debug, Default)]
+struct Progress {
+    last: Option<(Instant, LocalDisk)>,
+    /// For how long it has been busy without completing a write.
+    stalled: Duration,
+    delay: Delay,
+}
+
+impl Progress {
+    /// A gap of more than twice the `interval` counts as that, because the whole machine may have been paused.
+    fn add(&mut self, now: Instant, view: View, interval: Duration) {
+        let before = self.last.take();
+        let both = before.as_ref().zip(view.disk.as_ref());
+        let has_progressed = both.is_some_and(|((_, old), new)| old.completed_writes != new.completed_writes);
+        let is_busy = view.disk.as_ref().is_some_and(|disk| disk.is_busy);
+        self.stalled = match &before {
+            Some((at, old)) if old.is_busy && is_busy && !has_progressed => {
+                self.stalled + (now - *at).min(interval * 2)
+            }
+            Some(_) | None => Duration::ZERO,
+        };
+        self.delay = match view {
+            _ if is_busy => Delay::Disk,
+            View {
+                is_mirror_busy: true, ..
+            } => Delay::Peer,
+            _ if has_progressed => Delay::Disk,
+            View { is_mirrored: true, .. } => Delay::SuspendedMirror,
+            View { .. } => Delay::Unknown,
+        };
+        self.last = view.disk.map(|disk| (now, disk));
+    }
+
+    /// Says that the disk has stalled, if it has for this long.
+    fn stall(&self, limit: Duration) -> Option<String> {
+        let (_, disk) = self.last.as_ref().filter(|_| self.stalled >= limit)?;
+        Some(format!("the disk {} has stopped completing writes", disk.name))
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum State {
+    /// The group is paused, or `status` has yet to find the file system mounted.
+    Resting,
+    Waiting,
+    Writing {
+        began: Instant,
+    },
+    /// The group is not running here, but DRBD may be writing to this node's disk.
+    Standby,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Disk {
+    /// The number of the `status` check, and that of its group.
+    pub check: usize,
+    pub group: usize,
+    pub resource: ResourceName,
+    device: String,
+    directory: String,
+    every: Duration,
+    longest_stall: Duration,
+    /// This many refused writes in a row are a failure.
+    most_refusals: u32,
+    state: State,
+    due: Instant,
+    mount: Option<Mount>,
+    progress: Progress,
+    /// How long the current write has been seen to take.
+    waited: Duration,
+    /// When the last write ended, and how long it took.
+    last_write: (Instant, Duration),
+    has_written: bool,
+    has_no_space: bool,
+    refusals: u32,
+    /// When a hang is reported again.
+    remind_at: Instant,
+    /// It has led to a repair, and no write has succeeded since.
+    pub is_failing: bool,
+    /// What the daemon has been told about its room, since the group last changed.
+    told_full: Option<bool>,
+}
+
+impl Disk {
+    pub fn of(check: usize, group: usize, spec: &CheckSpec) -> Option<Self> {
+        let resource = spec.status_of("Filesystem")?;
+        let [device, directory, ..] = resource.args.as_slice() else {
+            return None;
+        };
+        Some(Self {
+            check,
+            group,
+            resource: resource.name.clone(),
+            device: device.clone(),
+            directory: directory.clone(),
+            every: spec.every,
+            longest_stall: LONGEST_STALL.max(spec.timeout),
+            most_refusals: (spec.retries + 1) * spec.fall,
+            state: State::Resting,
+            due: Instant::NEVER,
+            mount: None,
+            progress: Progress::default(),
+            waited: Duration::ZERO,
+            last_write: Default::default(),
+            has_written: false,
+            has_no_space: false,
+            refusals: 0,
+            remind_at: Instant::default(),
+            is_failing: false,
+            told_full: None,
+        })
+    }
+
+    pub fn due(&self) -> Instant {
+        self.due
+    }
+
+    pub fn is_writing(&self) -> bool {
+        matches!(self.state, State::Writing { .. })
+    }
+
+    pub fn is_standby(&self) -> bool {
+        self.state == State::Standby
+    }
+
+    /// `runs` is `None` for a paused group.
+    pub fn group_changed(&mut self, now: Instant, runs: Option<bool>) -> Option<Action> {
+        let cancel = self.is_writing().then_some(Action::CancelWrite { check: self.check });
+        (self.state, self.due) = match runs {
+            Some(false) if self.device.starts_with('/') => (State::Standby, now),
+            Some(_) | None => (State::Resting, Instant::NEVER),
+        };
+        self.progress = Progress::default();
+        self.refusals = 0;
+        self.told_full = None;
+        cancel
+    }
+
+    /// `status` has found the file system mounted. Returns whether it is full, unless the daemon knows that.
+    pub fn found(&mut self, now: Instant, mount: Mount) -> Option<bool> {
+        self.mount = Some(mount);
+        if self.state == State::Resting {
+            (self.state, self.due) = (State::Waiting, now);
+        }
+        let is_full = mount.room?.is_full();
+        (self.told_full.replace(is_full) != Some(is_full)).then_some(is_full)
+    }
+
+    pub fn write_now(&mut self, now: Instant) {
+        if self.state == State::Waiting {
+            self.due = self.due.min(now);
+        }
+    }
+
+    /// The slowdown that the disk has caused for a check that timed out at this time. It is `None` until a write has shown it.
+    pub fn slowdown(&self, at: Instant) -> Option<Slowdown> {
+        let (ended, took) = self.last_write;
+        let is_unexplained = self.progress.delay == Delay::Unknown && self.waited >= self.longest_stall;
+        match self.state {
+            _ if ended >= at => Some(Slowdown::of_write(took)),
+            State::Writing { .. } if is_unexplained => Some(Slowdown::default()),
+            State::Waiting | State::Writing { .. } => None,
+            State::Resting | State::Standby => Some(Slowdown::default()),
+        }
+    }
+
+    pub fn timer(&mut self, now: Instant) -> Option<Action> {
+        if now < self.due {
+            return None;
+        }
+        let check = self.check;
+        let (device, interval) = match self.state {
+            State::Resting => return None,
+            State::Waiting => {
+                (self.state, self.due) = (State::Writing { began: now }, now + LOOK_AGAIN / 10);
+                (self.progress, self.waited) = Default::default();
+                let directory = self.directory.clone();
+                return Some(Action::Write { check, directory });
+            }
+            State::Writing { .. } => (Device::Mounted(self.mount?.device), LOOK_AGAIN),
+            State::Standby => (Device::Path(self.device.clone()), self.every),
+        };
+        self.due = now + interval;
+        Some(Action::Examine { check, device })
+    }
+
+    /// Returns the failure if the owner's disk is hung.
+    pub fn examined(&mut self, now: Instant, view: View) -> Option<Failure> {
+        let State::Writing { began } = self.state else {
+            // A disk that is not mirrored may be the owner's too.
+            let view = if view.is_mirrored { view } else { View::default() };
+            self.progress.add(now, view, self.every);
+            return None;
+        };
+        self.waited = now - began;
+        self.progress.add(now, view, LOOK_AGAIN);
+        let stall = self
+            .progress
+            .stall(self.longest_stall)
+            .filter(|_| now >= self.remind_at)?;
+        self.remind_at = now + self.every;
+        Some(self.failure(Symptom::HungDisk, &stall))
+    }
+
+    /// Why this node should not get the group.
+    pub fn standby_fault(&self) -> Option<String> {
+        self.progress.stall(SLOW).filter(|_| self.is_standby())
+    }
+
+    pub fn written(&mut self, now: Instant, result: Written) -> Option<Failure> {
+        let State::Writing { began } = self.state else {
+            return None;
+        };
+        (self.state, self.due) = (State::Waiting, (began + self.every).max(now));
+        self.last_write = (now, now - began);
+        self.has_no_space = result == Written::NoSpace;
+        // A file server may export a directory as read-only on purpose.
+        let is_writable = self.has_written || self.mount.is_some_and(|mount| mount.device.is_block_device());
+        match result {
+            Written::Refused(why) if is_writable => {
+                self.refusals = self.refusals.saturating_add(1);
+                let why = format!("a write was refused ({why}); see the kernel log");
+                return (self.refusals >= self.most_refusals).then(|| self.failure(Symptom::RefusedWrite, &why));
+            }
+            Written::Done => self.has_written = true,
+            Written::Refused(_) | Written::NoSpace | Written::Unknown => {}
+        }
+        self.refusals = 0;
+        self.is_failing = false;
+        None
+    }
+
+    fn failure(&mut self, symptom: Symptom, why: &str) -> Failure {
+        self.is_failing = true;
+        Failure {
+            symptom,
+            why: format!("{}: {why}", self.directory),
+        }
+    }
+
+    /// What is wrong with the file system of a running group, but needs no repair.
+    pub fn problems(&self) -> impl Iterator<Item = Reported> {
+        let all = [self.slowness(), self.shortage()].into_iter().flatten();
+        all.map(|(bad, text)| Reported {
+            text: format!("{} {text}", self.directory),
+            bad,
+            kind: ProblemKind::Disk,
+            ..Reported::default()
+        })
+    }
+
+    fn slowness(&self) -> Option<(bool, String)> {
+        if !self.is_writing() || self.waited < SLOW || self.is_failing {
+            return None;
+        }
+        let cause = match self.progress.delay {
+            Delay::Disk => return Some((false, "is slow to complete writes; check this node's disk".to_owned())),
+            Delay::Peer => "DRBD is waiting for the peer's disk or the replication link",
+            Delay::SuspendedMirror => "DRBD is suspended, or the file system is frozen",
+            Delay::Unknown => "the file system may be frozen, or its server may be unreachable",
+        };
+        let text = format!("is not completing writes: {cause}; a failover would not help");
+        Some((self.waited >= self.longest_stall, text))
+    }
+
+    fn shortage(&self) -> Option<(bool, String)> {
+        let room = self.mount?.room;
+        let is_full = self.has_no_space || room.is_some_and(Room::is_exhausted);
+        let share = |supply: Supply, what| format!(" ({} % of its {what} free)", supply.free * 100 / supply.total);
+        let detail = match room {
+            Some(room) if room.is_low_on_bytes() => share(room.bytes, "space is"),
+            Some(room) if room.is_low_on_inodes() => share(room.inodes, "inodes are"),
+            _ if is_full => String::new(),
+            _ => return None,
+        };
+        let state = if is_full { "full" } else { "almost full" };
+        Some((is_full, format!("is {state}{detail}; remove files, or enlarge it")))
+    }
+}

@@ -1,0 +1,142 @@
+//! The inputs and outputs of [`super::Checks`]. Checks are identified by their positions, and a disk by its `status` check.
+
+use super::disks::{Device, View, Written};
+use super::load::Sample;
+use crate::groups::health::{HEALTHY, Symptom};
+use crate::groups::{full_disks, readiness, repair};
+use ha_base::ids::ResourceName;
+use ha_base::msg::Message;
+use ha_base::time::Duration;
+use ha_conf::Repair;
+use ha_scripts::facts::Fact;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Failure {
+    pub symptom: Symptom,
+    pub why: String,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Event {
+    /// Whether the whole group is running here, with nothing being started or stopped.
+    Group {
+        key: ResourceName,
+        runs: bool,
+    },
+    /// No check of the group runs until the next [`Event::Group`].
+    Paused {
+        key: ResourceName,
+    },
+    /// This precedes the result of the run. The processes of a unit are being watched.
+    Found {
+        check: usize,
+        run: u64,
+        fact: Fact,
+    },
+    Ended {
+        check: usize,
+        run: u64,
+        result: Result<(), Failure>,
+    },
+    /// The run failed for lack of processes, memory or file descriptors.
+    Skipped {
+        check: usize,
+        run: u64,
+    },
+    /// A watched process has ended.
+    Exited {
+        check: usize,
+    },
+    Written {
+        check: usize,
+        result: Written,
+    },
+    Examined {
+        check: usize,
+        view: View,
+    },
+    Load(Sample),
+    Timer,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Action {
+    /// Begin a run. It completes with an `Event::Ended` that carries both numbers.
+    Begin {
+        check: usize,
+        run: u64,
+    },
+    /// Cancel a run.
+    Drop {
+        check: usize,
+    },
+    /// This completes with [`Event::Written`], however long that takes.
+    Write {
+        check: usize,
+        directory: String,
+    },
+    CancelWrite {
+        check: usize,
+    },
+    /// The answer is [`Event::Examined`].
+    Examine {
+        check: usize,
+        device: Device,
+    },
+    Repair {
+        key: ResourceName,
+        /// This resource and those after it.
+        from: ResourceName,
+        rule: Repair,
+        failure: Failure,
+        /// The check has passed at some time.
+        has_passed: bool,
+    },
+    /// Every check that had failed has passed again.
+    Healthy {
+        key: ResourceName,
+    },
+    Room {
+        resource: ResourceName,
+        is_full: bool,
+    },
+    /// Whether this node, which does not have the group, could serve it, with the reason if not. The verdict is valid
+    /// for the given time.
+    Ready {
+        key: ResourceName,
+        why: Option<(String, Duration)>,
+    },
+}
+
+impl Action {
+    /// The message, if the action is one for the daemon.
+    pub fn message(&self) -> Option<Message> {
+        match self {
+            Self::Begin { .. }
+            | Self::Drop { .. }
+            | Self::Write { .. }
+            | Self::CancelWrite { .. }
+            | Self::Examine { .. } => None,
+            Self::Repair {
+                key,
+                from,
+                rule,
+                failure,
+                has_passed,
+            } => {
+                let mut request = repair::request(key, from, rule, &failure.why);
+                if *has_passed {
+                    request.set(repair::PASSED, "1");
+                }
+                repair::set_symptom(&mut request, failure.symptom);
+                Some(request)
+            }
+            Self::Healthy { key } => Some(Message::new(HEALTHY).with(repair::GROUP, key.as_str())),
+            Self::Room { resource, is_full } => Some(full_disks::message(resource, *is_full)),
+            Self::Ready { key, why } => {
+                let why = why.as_ref().map(|(why, holds)| (why.as_str(), *holds));
+                Some(readiness::message(key, why))
+            }
+        }
+    }
+}
