@@ -121,6 +121,18 @@ json_structs! {
         pub enabled: Vec<String>,
         /// The resources that must be started before it.
         pub triggers: Vec<String>,
+        pub check: Option<Check>,
+    }
+
+    /// A command that finds out whether a database answers.
+    pub struct Check {
+        pub command: String,
+        /// Its exit status while the database is recovering.
+        pub starting: Option<u64>,
+        /// The start of the service includes the whole of a crash recovery.
+        pub recovers_in_start: bool,
+        /// Why it has failed, although the service is running.
+        pub fault: Option<String>,
     }
 }
 

@@ -5,6 +5,7 @@
 //! * `network`, `services`, `system`, `mirror`: what hb_setup needs to know and to change;
 //! * `progress`: the output during a long request.
 
+mod databases;
 mod mirror;
 mod network;
 mod progress;

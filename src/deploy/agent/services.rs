@@ -1,7 +1,7 @@
 //! This node's services, with systemd or with init scripts.
 
-use super::run;
 use super::system::has_systemd;
+use super::{databases, run};
 use crate::protocol::Service;
 use ha_base::paths;
 use ha_heartbeat::check::resources::start_fault;
@@ -55,6 +55,7 @@ fn of_unit(name: &str, together: &[&str]) -> Service {
             is_active: unit.is_active,
             enabled: resources(&unit.enabled),
             triggers: resources(&unit.triggers),
+            check: databases::check(&unit.name, unit.is_active),
         },
         Err(why) => Service {
             resource: format!("{UNIT}{name}"),
@@ -72,13 +73,15 @@ fn of_script(word: &str) -> Service {
         Err(why) => Some(why),
     };
     let is_enabled = is_started_at_boot(name);
+    let is_active = call(word, "status").is_ok_and(|output| shows_a_copy(&Exit::Code(0), &output));
     Service {
         resource: word.to_owned(),
         fault,
         is_enabled,
-        is_active: call(word, "status").is_ok_and(|output| shows_a_copy(&Exit::Code(0), &output)),
+        is_active,
         enabled: Vec::from_iter(is_enabled.then(|| name.to_owned())),
         triggers: Vec::new(),
+        check: databases::check(word, is_active),
     }
 }
 

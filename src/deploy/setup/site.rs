@@ -6,7 +6,7 @@ use super::timers::{self, Timers};
 use super::vip::Vip;
 use crate::files::is_script;
 use crate::mirror::definition::Definition;
-use crate::protocol::{Address, Facts, PORT, State, WATCHDOG};
+use crate::protocol::{Address, Check, Facts, PORT, State, WATCHDOG};
 use ha_address::place::same_network;
 use ha_base::time::Duration;
 use std::net::SocketAddr;
@@ -252,6 +252,12 @@ impl Site {
         all
     }
 
+    /// The databases, each with the check that the first node has found for it.
+    pub fn checks(&self) -> impl Iterator<Item = (&str, &Check)> {
+        let services = self.nodes[0].facts.services.iter();
+        services.filter_map(|service| Some((service.resource.as_str(), service.check.as_ref()?)))
+    }
+
     pub fn warnings(&self, protection: &Protection) -> Vec<String> {
         let dynamic = self.links.iter().flatten().filter(|a| a.is_dynamic);
         let mut all: Vec<_> = dynamic
@@ -274,6 +280,12 @@ impl Site {
                     "{name} differs between the nodes. Run ha_propagate afterwards, where it is correct."
                 ));
             }
+        }
+        for (resource, check) in self.checks() {
+            all.extend(check.fault.iter().map(|why| {
+                let name = services::title(resource);
+                format!("{name} does not answer its standard check ({why}). Add one that works; see monitors(5).")
+            }));
         }
         if self.mirror.is_none() {
             all.extend(services::storage_warning(&self.nodes[0].facts.services));

@@ -7,13 +7,38 @@ use crate::protocol::WATCHDOG;
 use ha_base::wire::witness::DEFAULT_PORT;
 
 const MONITORS: &str = "# Restart or move a service that fails; see monitors(5).\n* status\n";
+const RECOVERY_SECONDS: u32 = 3600;
 
 pub fn all(site: &Site, node: usize, protection: &Protection, checks: Option<&str>) -> [(&'static str, String); 3] {
     [
         ("ha.cf", ha_cf(site, node, protection)),
         ("haresources", haresources(site)),
-        ("monitors", checks.unwrap_or(MONITORS).to_owned()),
+        ("monitors", checks.map_or_else(|| monitors(site), str::to_owned)),
     ]
+}
+
+fn monitors(site: &Site) -> String {
+    let mut text = MONITORS.to_owned();
+    for (resource, check) in site.checks().filter(|(_, check)| check.fault.is_none()) {
+        let starting = check.starting.map(|status| format!(" starting={status}"));
+        let starting = starting.unwrap_or_default();
+        text += &format!("* script from={resource} retries=2{starting} {}\n", check.command);
+    }
+    text
+}
+
+/// A repetition keeps the setting of the existing file, or its absence.
+fn resource_timeout(site: &Site) -> String {
+    let is_new = site.nodes.iter().all(|node| timers::existing(node, "node").is_none());
+    let existing = site
+        .nodes
+        .iter()
+        .find_map(|node| timers::existing(node, "resource_timeout"));
+    let time = existing.or(is_new.then(|| RECOVERY_SECONDS.to_string()));
+    match time.filter(|_| site.checks().any(|(_, check)| check.recovers_in_start)) {
+        Some(time) => format!("# The start of the database includes its crash recovery.\nresource_timeout {time}\n"),
+        None => String::new(),
+    }
 }
 
 pub fn ha_cf(site: &Site, node: usize, protection: &Protection) -> String {
@@ -26,6 +51,7 @@ pub fn ha_cf(site: &Site, node: usize, protection: &Protection) -> String {
     text += &format!("keepalive {}\n", timers::word(timers.keepalive));
     text += &format!("deadtime {}\n", timers::word(timers.deadtime));
     text += "initdead 30\nauto_failback off\n";
+    text += &resource_timeout(site);
     text += &format!("respawn root {}\n", site.nodes[node].facts.monitor);
     text + &protection_lines(site, protection)
 }

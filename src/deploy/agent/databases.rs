@@ -1,0 +1,79 @@
+//! The checks with which the databases' own tools find out whether they answer.
+
+use crate::protocol::Check;
+use ha_base::time::Duration;
+use ha_scripts::environment::SAFE_PATH;
+use ha_scripts::job::Exit;
+use ha_scripts::runner::{Program, run_program};
+use std::path::Path;
+
+const TIMEOUT: Duration = Duration::from_secs(20);
+/// The exit status of pg_isready during a start, a crash recovery or a shutdown.
+const REJECTING: u64 = 1;
+
+fn installed<const N: usize>(paths: [String; N]) -> Option<String> {
+    paths.into_iter().find(|path| Path::new(path).is_file())
+}
+
+/// `version` is the rest of the service's name, such as `@15-main` on Debian or `-15` with the upstream RPMs.
+fn of_postgresql(version: &str) -> Option<Check> {
+    let tool = installed([
+        format!("/usr/pgsql{version}/bin/pg_isready"),
+        "/usr/bin/pg_isready".to_owned(),
+    ])?;
+    // PostgreSQL would log every attempt by root, and runuser would log every session.
+    let setpriv = installed(["/usr/bin/setpriv".to_owned()])?;
+    let mut command = format!("{setpriv} --reuid postgres --regid postgres --init-groups {tool} --timeout 0");
+    if let Some(instance) = version.strip_prefix('@') {
+        command += &format!(
+            " --cluster {}",
+            instance.split_once('-').map(|(a, b)| format!("{a}/{b}"))?
+        );
+    }
+    Some(Check {
+        command,
+        starting: Some(REJECTING),
+        ..Check::default()
+    })
+}
+
+fn of_mariadb() -> Option<Check> {
+    let tool = installed(["mariadb-admin", "mysqladmin"].map(|name| format!("/usr/bin/{name}")))?;
+    Some(Check {
+        command: format!("{tool} ping"),
+        recovers_in_start: true,
+        ..Check::default()
+    })
+}
+
+/// `service` is the name of a unit or a script. If it is running, the check is tried.
+pub fn check(service: &str, is_running: bool) -> Option<Check> {
+    let name = service.strip_suffix(".service").unwrap_or(service);
+    let mut check = match name.strip_prefix("postgresql") {
+        Some(version) if is_version(version) => of_postgresql(version)?,
+        _ if ["mariadb", "mysql", "mysqld"].contains(&name) => of_mariadb()?,
+        _ => return None,
+    };
+    if is_running {
+        check.fault = fault(&check);
+    }
+    Some(check)
+}
+
+fn is_version(suffix: &str) -> bool {
+    let number = suffix.strip_prefix(['@', '-']);
+    suffix.is_empty() || number.is_some_and(|number| number.starts_with(|c: char| c.is_ascii_digit()))
+}
+
+fn fault(check: &Check) -> Option<String> {
+    let mut words = check.command.split(' ');
+    let outcome = run_program(Program {
+        path: words.next()?.into(),
+        args: words.map(str::to_owned).collect(),
+        env: vec![("PATH".to_owned(), SAFE_PATH.to_owned())],
+        limit: TIMEOUT,
+        quiet: true,
+        ..Program::default()
+    });
+    (outcome.exit != Exit::Code(0)).then(|| outcome.last_words().unwrap_or("no answer").to_owned())
+}
