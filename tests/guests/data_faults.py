@@ -29,7 +29,7 @@ class Faults:
         time.sleep(self.random.uniform(0, 3))
         self.cluster.report(f"{name}; the owner is node{self.owner}")
         sessions = {guest: self.cluster.watch(guest, r"ack (\w+-\d+)-\d+;") for guest in (self.owner, CLIENT)}
-        fault = (KINDS | FAILED_STOPS)[name]
+        fault = (KINDS | NAMED)[name]
         fault(self)
         self.cluster.await_recovery()
         if fault in HARMLESS:
@@ -176,6 +176,78 @@ class Faults:
     def disk_of_standby_fails(self) -> None:
         self.disk_fails(self.standby)
 
+    @contextmanager
+    def throttling(self, node: int, bytes_per_second: int = 1) -> Iterator[None]:
+        self.guests.machine("throttle", node, bytes_per_second).check_returncode()
+        yield
+        self.guests.machine("throttle", node, 0).check_returncode()
+
+    def expect_status(self, node: int, words: str) -> None:
+        start = time.monotonic()
+        wait_for(f'"{words}"', lambda: words in self.guests.run(node, "cl_status status", 60).stdout, pause=1)
+        self.cluster.report(f'  node{node} reports "{words}" after {time.monotonic() - start:.0f} s')
+
+    def clear_failures(self) -> None:
+        for node in NODES:
+            wait_for(f"heartbeat on node{node}", lambda: self.guests.run(node, "hb_monitor --clear").returncode == 0)
+
+    def disk_of_owner_hangs(self) -> None:
+        with self.throttling(self.owner):
+            self.expect_status(self.standby, "has stopped completing writes")
+            self.expect_service_on(self.standby)
+        self.clear_failures()
+
+    def disk_of_owner_stalls(self) -> None:
+        with self.throttling(self.owner):
+            time.sleep(30)
+        self.expect_no_promotion(self.standby)
+
+    def disk_of_standby_hangs(self) -> None:
+        with self.throttling(self.standby):
+            self.expect_status(self.owner, "DRBD is waiting for the peer's disk")
+            self.expect_status(self.owner, "has stopped completing writes")
+            self.expect_service_on(self.owner)
+
+    def only_current_disk_hangs(self) -> None:
+        with self.blocking(DRBD_PORT):
+            self.cluster.await_drbd(self.owner, DISCONNECTED)
+            self.expect_service_on(self.owner)
+            with self.throttling(self.owner):
+                self.expect_status(self.standby, "has stopped completing writes")
+                self.expect_no_promotion(self.standby)
+            self.expect_service_on(self.owner)
+
+    def disk_is_full(self) -> None:
+        directory = self.cluster.server.directory
+        promotions = self.cluster.watch(self.standby, "ro:Primary")
+        fill = f"fallocate -l $(df -B 1 --output=avail {directory} | tail -n 1) {directory}/ballast"
+        switch = "runuser -u postgres -- psql -c 'insert into numbers select random()' -c 'select pg_switch_wal()' app"
+        self.guests.run(self.owner, f"{fill}; cd /; for _ in $(seq 9); do {switch} || break; done")
+        self.expect_status(self.standby, f"{directory} is full")
+        time.sleep(2 * LASTING)
+        self.guests.check(self.owner, f"cl_status status >&2; rm {directory}/ballast")
+        self.expect_service_on(self.owner)
+        expect(not promotions(), "the service has moved")
+
+    def writes_are_refused(self) -> None:
+        self.guests.check(self.owner, f"mount -o remount,abort {self.cluster.server.directory}")
+        self.expect_service_on(self.standby)
+        self.clear_failures()
+
+    def owner_is_overloaded(self) -> None:
+        file = f"{self.cluster.server.directory}/ballast$n"
+        work = f"dd if=/dev/zero of={file} bs=1M count=8 conv=fsync; dd if=/dev/zero of=/ballast$n bs=1M count=64 conv=fsync"
+        hogs = f"for n in 1 2 3 4; do (while :; do {work}; done) & done; for n in $(seq 16); do yes >/dev/null & done; wait"
+        # In a slice of their own, the processes could take only half of the CPU.
+        command = f"cat >/run/hogs <<'END'\n{hogs}\nEND\nsystemd-run --unit hogs -p CPUWeight=1000 bash /run/hogs"
+        with self.throttling(self.owner, 1 << 20):
+            self.guests.check(self.owner, command)
+            time.sleep(600)
+            self.guests.check(self.owner, f"cat /proc/loadavg; systemctl stop hogs; rm {file[:-2]}*")
+        log = self.guests.check(self.owner, "journalctl --no-pager -u heartbeat --since -15min")
+        self.cluster.report(f"  {log.count('is overloaded')} checks have timed out")
+        self.expect_service_on(self.owner)
+
     def owner_dies_after_a_cut(self) -> None:
         """Only an old disk remains."""
         with self.blocking(DRBD_PORT):
@@ -235,8 +307,19 @@ KINDS: dict[str, Callable[[Faults], None]] = {
     )
 }
 # These are for PostgreSQL, and are not part of the random schedules.
-FAILED_STOPS: dict[str, Callable[[Faults], None]] = {
-    fault.__name__: fault for fault in (Faults.move_with_a_bind_mount, Faults.move_with_a_long_checkpoint)
+NAMED: dict[str, Callable[[Faults], None]] = {
+    fault.__name__: fault
+    for fault in (
+        Faults.move_with_a_bind_mount,
+        Faults.move_with_a_long_checkpoint,
+        Faults.disk_of_owner_hangs,
+        Faults.disk_of_owner_stalls,
+        Faults.disk_of_standby_hangs,
+        Faults.only_current_disk_hangs,
+        Faults.disk_is_full,
+        Faults.writes_are_refused,
+        Faults.owner_is_overloaded,
+    )
 }
 # The service must keep running.
 HARMLESS = (
@@ -247,6 +330,10 @@ HARMLESS = (
     Faults.witness_is_lost,
     Faults.disk_of_standby_fails,
     Faults.target_dies_during_resynchronization,
+    Faults.disk_of_owner_stalls,
+    Faults.disk_of_standby_hangs,
+    Faults.only_current_disk_hangs,
+    Faults.owner_is_overloaded,
 )
 
 

@@ -118,7 +118,10 @@ def all_forms() -> list[Form]:
         "what_cannot_work_is_refused_with_its_cause",
         "every_node_shows_what_the_standby_lacks")]
     hosts += [f"notifications::{mode}_reports_faults_and_not_patching" for mode in ("haresources", "the_crm")]
-    units = ["managers::a_unit_that_cannot_be_started_does_not_fail_to_stop",
+    hosts += ["crashes::a_paused_service_stays_down_and_a_crash_loop_moves_it",
+              "crashes::postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_hangs"]
+    units = ["crashes::fifty_restarts_reloads_and_upgrades_cause_no_repair", "crashes::mariadb_is_checked_with_its_own_tool",
+             "managers::a_unit_that_cannot_be_started_does_not_fail_to_stop",
              "managers::a_client_cannot_start_a_released_service_through_its_socket",
              "managers::the_disk_stays_until_a_mariadb_that_systemd_cannot_stop_has_ended",
              "managers::nginx_keeps_running_while_systemd_executes_itself_again"]
@@ -193,8 +196,8 @@ def all_forms() -> list[Form]:
              [Test("lab", test) for test in migrations], ("lab",)),
         Form("hosts", "hb_setup, ha_propagate and hb_notify with systemd, OpenSSH, sudo and a mailer",
              [Test("units", test, load=0.6) for test in hosts], ("lab", "units", "hosts")),
-        Form("units", "broken units, sockets, MariaDB, and the re-execution of systemd",
-             [Test("units", test, load=1.0) for test in units], ("lab", "units", "mariadb")),
+        Form("units", "broken units, sockets, MariaDB, restarts by others, and the re-execution of systemd",
+             [Test("units", test, load=1.0) for test in units], ("lab", "units", "hosts", "mariadb")),
         Form("gui", "hb_gui with every agent, more random clusters and a week of moves",
              [Job("gui", file.stem, ("env", "HA_TEST_LONG=1", "tests/gui/run", "-p", file.name))
               for file in sorted(ROOT.glob("tests/gui/test_*.py"))], ("tests", "lab", "browser")),
@@ -241,6 +244,10 @@ def all_forms() -> list[Form]:
               Test("lab", "failed_stops::an_unplanned_stop_that_hangs_ends_with_a_reset", load=MAX_LOAD),
               database("named", "move_with_a_bind_mount", "move_with_a_long_checkpoint")],
              ("lab", "vm", "guests", "dist")),
+        Form("bad-disks", "hung, full and read-only disks, and an overload, under PostgreSQL in virtual machines",
+             [database("named", "disk_of_owner_hangs", "disk_of_owner_stalls", "disk_of_standby_hangs", "only_current_disk_hangs"),
+              database("named", "disk_is_full", "writes_are_refused", "owner_is_overloaded", "planned_move")],
+             ("vm", "guests", "dist")),
         Form("shared-storage", "hb_storage(7) in virtual machines",
              [Job("vm", f"shared-storage {kind}", ("tests/guests/shared-storage", f"--{kind}"), timeout=5400,
                   evidence="never ran twice") for kind in ("ocfs2", "gfs2")], ("vm", "guests", "dist")),

@@ -2,6 +2,7 @@
 
 mod actions;
 mod container;
+mod crashes;
 mod first_day;
 mod hosts;
 mod keepalived;

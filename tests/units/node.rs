@@ -30,6 +30,10 @@ impl Node {
     /// Starts heartbeat. `resource` is a class and a name, and `processes` matches the command lines of its processes.
     /// Operations time out after `timeout` seconds.
     pub fn manage(&self, resource: &str, processes: &str, timeout: u32) {
+        self.manage_checking(resource, processes, timeout, "300ms");
+    }
+
+    pub fn manage_checking(&self, resource: &str, processes: &str, timeout: u32, interval: &str) {
         let machine = &self.machine;
         let disk = format!(
             "#!/bin/sh\ncase $1 in\nstart) touch /run/disk ;;\nstatus) test -e /run/disk && echo running || exit 3 ;;\n\
@@ -53,7 +57,7 @@ impl Node {
         if self.manager == Manager::Haresources {
             machine.write(
                 "/etc/ha.d/monitors",
-                "* status every=300ms timeout=60s\n* repair grace=100ms\n",
+                &format!("* status every={interval} timeout=60s\n* repair grace=100ms\n"),
             );
         }
         machine.run("ip link add eth0 up type veth; ip link set veth0 up; ip address add 10.77.0.1/24 brd + dev eth0");
@@ -61,7 +65,7 @@ impl Node {
         if self.manager == Manager::Crm {
             let configuration = format!(
                 "property stonith-enabled=false\nprimitive disk lsb:disk\nprimitive svc {resource} \
-                 op monitor interval=300ms timeout=60s op start timeout=90s op stop timeout={timeout}s\ngroup g disk svc\n"
+                 op monitor interval={interval} timeout=60s op start timeout=90s op stop timeout={timeout}s\ngroup g disk svc\n"
             );
             machine.write("/run/crm.conf", &configuration);
             machine.until("crm_mon -1 | grep 'Online:.*n1'");
