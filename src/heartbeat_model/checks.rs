@@ -330,7 +330,7 @@ impl Checks {
     fn slowdown(&self, now: Instant, check: &Check) -> Option<Slowdown> {
         let Suspicion { began, took, .. } = *check.suspicion()?;
         let mut units = self.checks.iter().filter(|other| self.may_depend_on_unit(check, other));
-        if units.any(|unit| unit.is_running() || unit.due() <= now) {
+        if units.any(|unit| !unit.is_resting() && unit.answered_at < began + took) {
             return None;
         }
         let mut slowdown = self.load.since(began, now);
@@ -344,7 +344,7 @@ impl Checks {
         let slowdown = self.slowdown(now, &self.checks[number])?;
         let check = &mut self.checks[number];
         let Failure { symptom, why } = check.judge(now, slowdown)?;
-        if symptom != Symptom::Starting && !check.standby && self.trials.is_open(&check.id) {
+        if !check.standby && self.trials.is_open(&check.id) {
             self.trials.failed(&check.id, &why);
             return None;
         }

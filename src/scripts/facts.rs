@@ -35,6 +35,13 @@ pub struct Mount {
     pub room: Option<Room>,
 }
 
+impl Mount {
+    /// Whether a service may fail for lack of room, and would on any other node too. A tmpfs would be empty there.
+    pub fn is_full_disk(self) -> bool {
+        self.device.is_block_device() && self.room.is_some_and(Room::is_full)
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DeviceNumber {
     pub major: u32,
@@ -77,8 +84,7 @@ impl Room {
         self.inodes.is_below(10, u64::MAX)
     }
 
-    /// Whether a service may fail for lack of room.
-    pub fn is_full(self) -> bool {
+    fn is_full(self) -> bool {
         self.bytes.is_below(10, NEEDED_BYTES) || self.inodes.is_below(10, NEEDED_INODES)
     }
 

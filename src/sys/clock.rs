@@ -33,6 +33,11 @@ pub(super) fn since_boot() -> Duration {
     )
 }
 
+/// The clock of systemd's timestamps.
+pub fn monotonic() -> Duration {
+    Duration::from_nanos(nanos(ClockId::CLOCK_MONOTONIC) as u64)
+}
+
 fn nanos(clock: ClockId) -> i64 {
     let time = clock_gettime(clock).expect("these clocks have been available since Linux 2.6.39");
     Duration::from(time).as_nanos() as i64

@@ -187,13 +187,16 @@ class Faults:
         wait_for(f'"{words}"', lambda: words in self.guests.run(node, "cl_status status", 60).stdout, pause=1)
         self.cluster.report(f'  node{node} reports "{words}" after {time.monotonic() - start:.0f} s')
 
+    def expect_report_of_a_hang(self) -> None:
+        self.expect_status(self.standby, f"NOT WORKING on node{self.owner}: {self.cluster.server.directory}: the disk vdb")
+
     def clear_failures(self) -> None:
         for node in NODES:
             wait_for(f"heartbeat on node{node}", lambda: self.guests.run(node, "hb_monitor --clear").returncode == 0)
 
     def disk_of_owner_hangs(self) -> None:
         with self.throttling(self.owner):
-            self.expect_status(self.standby, "has stopped completing writes")
+            self.expect_report_of_a_hang()
             self.expect_service_on(self.standby)
         self.clear_failures()
 
@@ -205,7 +208,7 @@ class Faults:
     def disk_of_standby_hangs(self) -> None:
         with self.throttling(self.standby):
             self.expect_status(self.owner, "DRBD is waiting for the peer's disk")
-            self.expect_status(self.owner, "has stopped completing writes")
+            self.expect_status(self.owner, f"could not run on node{self.standby}: not ready: the disk vdb")
             self.expect_service_on(self.owner)
 
     def only_current_disk_hangs(self) -> None:
@@ -213,7 +216,7 @@ class Faults:
             self.cluster.await_drbd(self.owner, DISCONNECTED)
             self.expect_service_on(self.owner)
             with self.throttling(self.owner):
-                self.expect_status(self.standby, "has stopped completing writes")
+                self.expect_report_of_a_hang()
                 self.expect_no_promotion(self.standby)
             self.expect_service_on(self.owner)
 
@@ -223,9 +226,12 @@ class Faults:
         fill = f"fallocate -l $(df -B 1 --output=avail {directory} | tail -n 1) {directory}/ballast"
         switch = "runuser -u postgres -- psql -c 'insert into numbers select random()' -c 'select pg_switch_wal()' app"
         self.guests.run(self.owner, f"{fill}; cd /; for _ in $(seq 9); do {switch} || break; done")
+        self.expect_status(self.owner, f"{directory} is full")
+        # PostgreSQL may have recovered from its panic, but it cannot start without any space.
+        self.guests.run(self.owner, f"cd {directory}; cat /dev/zero >>ballast; kill -9 $(head -n 1 */main/postmaster.pid)")
         self.expect_status(self.standby, f"{directory} is full")
         time.sleep(2 * LASTING)
-        self.guests.check(self.owner, f"cl_status status >&2; rm {directory}/ballast")
+        self.guests.check(self.owner, f"rm {directory}/ballast")
         self.expect_service_on(self.owner)
         expect(not promotions(), "the service has moved")
 

@@ -4,6 +4,7 @@ use crate::model::{Config, Fault, Sim};
 use crate::quorum::{D, E, LONG, T, apply, config, cut, isolate, settled, wait};
 use ha_base::time::Duration;
 use ha_heartbeat_model::Event;
+use ha_heartbeat_model::groups::health::Symptom;
 use ha_heartbeat_model::groups::{Set, repair};
 
 const SLOW_STOP: Duration = Duration::from_secs(12);
@@ -167,16 +168,18 @@ fn a_stop_that_hangs_after_a_cancelled_reset_still_ends_with_a_takeover() {
 }
 
 #[test]
-fn the_stop_of_a_repair_gets_less_time_after_a_check_has_timed_out() {
+fn the_time_for_the_stop_of_a_repair_depends_on_the_symptom() {
     #[rustfmt::skip]
     let table = [
-        // has timed out, seconds to stop, seconds until the result; resets
-        (true,  15,  30, 0),
-        (true,  240, 30, 1),
-        (false, 50,  70, 0),
-        (false, 240, 70, 1),
+        // symptom          seconds to stop, seconds until the result; resets
+        (Symptom::Timeout,  15,  30,  0),
+        (Symptom::Timeout,  240, 30,  1),
+        (Symptom::Failure,  50,  70,  0),
+        (Symptom::Failure,  240, 70,  1),
+        (Symptom::Overload, 240, 260, 0),
+        (Symptom::HungDisk, 240, 11,  1),
     ];
-    for (has_timed_out, stop_time, within, resets) in table {
+    for (symptom, stop_time, within, resets) in table {
         let mut sim = settled(1, patient());
         sim.set_stop_time(0, Duration::from_secs(stop_time));
         let mut message = repair::request(
@@ -185,9 +188,7 @@ fn the_stop_of_a_repair_gets_less_time_after_a_check_has_timed_out() {
             &Default::default(),
             "test",
         );
-        if has_timed_out {
-            message.set(repair::TIMED_OUT, "1");
-        }
+        repair::set_symptom(&mut message, symptom);
         sim.event(0, Event::Local { message });
         wait(&mut sim, Duration::from_secs(within));
         assert_eq!((sim.owners(0).len(), sim.resets()), (1, resets), "{}", sim.state());

@@ -1,8 +1,9 @@
-//! Withholds the failure of a recurring monitor while the package manager is at work.
+//! Withholds the failure of a recurring monitor while the package manager is at work, and shows what repairs wait for.
 
 use ha_base::problem::Condition;
 use ha_crm_model::agents::executor::Ended;
 use ha_crm_model::agents::operation::LrmOrder;
+use ha_scripts::facts::{self, Fact};
 use ha_scripts::packages::{self, Postponed};
 use ha_scripts::status::{OK, PROMOTED};
 use std::collections::BTreeSet;
@@ -12,6 +13,8 @@ pub struct Upgrades {
     /// The resources whose last reported result is that of a successful recurring monitor.
     healthy: BTreeSet<String>,
     postponed: Postponed,
+    /// The units that systemd was stopping or starting for somebody else during their last monitor.
+    changing: BTreeSet<String>,
 }
 
 impl Upgrades {
@@ -34,7 +37,14 @@ impl Upgrades {
         } else {
             self.healthy.remove(rsc);
         }
-        if self.postponed.end(rsc) {
+        let was_waiting = self.postponed.end(rsc) | self.changing.remove(rsc);
+        if matches!(facts::find(&ended.output), Some(Fact::Unit(unit)) if unit.is_changing) {
+            self.changing.insert(rsc.clone());
+            log::error!(
+                target: &Condition::PostponedRepair.raise(rsc),
+                "resource {rsc} is NOT AVAILABLE: systemd is still stopping or starting it; waiting"
+            );
+        } else if was_waiting {
             Condition::PostponedRepair.clear(rsc);
         }
         false

@@ -33,6 +33,8 @@ fn of_postgresql(version: &str) -> Option<Check> {
     Some(Check {
         command,
         starting: Some(REJECTING),
+        // Only Debian's script stops waiting for the server.
+        recovers_in_start: !Path::new("/usr/bin/pg_ctlcluster").exists(),
         ..Check::default()
     })
 }

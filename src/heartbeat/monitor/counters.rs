@@ -111,18 +111,48 @@ fn mirrors(device: &Path) -> Vec<PathBuf> {
 
 fn state(device: &Path) -> Option<LocalDisk> {
     let counters = numbers(read(device.join("stat")).split_ascii_whitespace());
+    let [_, pending_writes] = numbers(read(device.join("inflight")).split_ascii_whitespace())[..] else {
+        return None;
+    };
     // The device mapper does not count the requests that it holds back.
     let is_suspended = read(device.join("dm/suspended")).trim() == "1";
     Some(LocalDisk {
         name: name(device),
         completed_writes: *counters.get(WRITES)?,
-        is_busy: *counters.get(IN_FLIGHT)? > 0 || is_suspended,
+        is_busy: pending_writes > 0 || is_suspended,
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_pending_writes_make_the_disk_below_drbd_busy() {
+        let top = std::env::temp_dir().join(format!("ha-counters-{}", std::process::id()));
+        let mirror = top.join("slaves/drbd0");
+        let disk = mirror.join("slaves/dm-1");
+        fs::create_dir_all(disk.join("dm")).unwrap();
+        for device in [&top, &mirror, &disk] {
+            fs::write(device.join("stat"), "1 2 3 4 5 6 7 8 9 10 11").unwrap();
+            fs::write(device.join("inflight"), "0 1").unwrap();
+        }
+        for (inflight, suspended, is_busy) in [("9 0", "0", false), ("0 1", "0", true), ("0 0", "1", true)] {
+            fs::write(disk.join("inflight"), inflight).unwrap();
+            fs::write(disk.join("dm/suspended"), suspended).unwrap();
+            let expected = View {
+                disk: Some(LocalDisk {
+                    name: "dm-1".to_owned(),
+                    completed_writes: 5,
+                    is_busy,
+                }),
+                is_mirrored: true,
+                is_mirror_busy: true,
+            };
+            assert_eq!(view_of(&top), expected, "{inflight}, {suspended}");
+        }
+        fs::remove_dir_all(top).unwrap();
+    }
 
     #[test]
     fn the_columns_are_those_of_the_kernel() {

@@ -52,6 +52,8 @@ pub(super) struct Check {
     pub spec: CheckSpec,
     state: State,
     round: Option<Round>,
+    /// When a run last had a result.
+    pub answered_at: Instant,
     /// The service may fail until this time, because it has just been started and has not passed since.
     grace_until: Instant,
     /// The timeout of the next run, if an overload has made the last one time out.
@@ -79,6 +81,7 @@ impl Check {
             spec: spec.clone(),
             state: State::Resting,
             round: None,
+            answered_at: Instant::default(),
             grace_until: Instant::default(),
             extended_timeout: None,
             unit: None,
@@ -176,7 +179,7 @@ impl Check {
         let is_watched = self.unit.as_ref().is_some_and(|unit| !unit.processes.is_empty());
         self.good = self.good.saturating_add(1);
         self.has_passed |= !self.standby;
-        self.grace_until = now;
+        (self.answered_at, self.grace_until) = (now, now);
         let has_risen = self.good >= self.spec.rise;
         let least = if is_watched && has_risen {
             WHILE_WATCHED
@@ -193,6 +196,7 @@ impl Check {
     pub fn suspect(&mut self, now: Instant, failure: Failure) {
         if let State::Running { began, .. } = self.state {
             let took = now - began;
+            self.answered_at = now;
             self.state = State::Suspicious(Suspicion { failure, began, took });
         }
     }
@@ -205,7 +209,8 @@ impl Check {
             took,
         } = self.suspicion()?.clone();
         let kind = &self.spec.kind;
-        if failure.symptom.is_silence() && slowdown.explains(took, self.spec.timeout) {
+        let waited = now - self.round.map_or(began, |round| round.began);
+        if failure.symptom.is_silence() && slowdown.explains(waited, self.spec.timeout) {
             log::info!(
                 "check {kind}: {}, but this node is overloaded; trying again",
                 failure.why
@@ -228,6 +233,7 @@ impl Check {
             if let Some(round) = self.round.as_mut().filter(|round| round.retries < self.spec.retries) {
                 log::debug!("check {kind}: {}; trying again", failure.why);
                 round.retries += 1;
+                self.extended_timeout = None;
                 self.state = State::Waiting {
                     until: now + self.spec.pause,
                 };

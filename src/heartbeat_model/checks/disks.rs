@@ -1,6 +1,6 @@
 //! The part of a `Filesystem` resource's `status` check that writes to it, and finds out why a write does not complete.
 //!
-//! A write has no timeout. The disk is hung only if it has requests to work on, and completes none of them.
+//! A write has no timeout. The disk is hung only if it has writes to work on, and completes none of them.
 
 use super::load::Slowdown;
 use super::{Action, Failure};
@@ -42,7 +42,7 @@ pub struct View {
     /// The device itself or, with DRBD, this node's own disk.
     pub disk: Option<LocalDisk>,
     pub is_mirrored: bool,
-    /// DRBD has requests that it has not completed.
+    /// DRBD has writes that it has not completed.
     pub is_mirror_busy: bool,
 }
 
@@ -50,6 +50,7 @@ pub struct View {
 pub struct LocalDisk {
     pub name: String,
     pub completed_writes: u64,
+    /// It has writes that it has not completed.
     pub is_busy: bool,
 }
 
@@ -209,7 +210,7 @@ impl Disk {
         if self.state == State::Resting {
             (self.state, self.due) = (State::Waiting, now);
         }
-        let is_full = mount.room?.is_full();
+        let is_full = mount.is_full_disk();
         (self.told_full.replace(is_full) != Some(is_full)).then_some(is_full)
     }
 
@@ -322,11 +323,11 @@ impl Disk {
         }
         let cause = match self.progress.delay {
             Delay::Disk => return Some((false, "is slow to complete writes; check this node's disk".to_owned())),
-            Delay::Peer => "DRBD is waiting for the peer's disk or the replication link",
+            Delay::Peer => "DRBD is waiting for the peer's disk or the replication link; check those",
             Delay::SuspendedMirror => "DRBD is suspended, or the file system is frozen",
-            Delay::Unknown => "the file system may be frozen, or its server may be unreachable",
+            Delay::Unknown => "the file system may be frozen, or its storage may be unreachable",
         };
-        let text = format!("is not completing writes: {cause}; a failover would not help");
+        let text = format!("is not completing writes: {cause}");
         Some((self.waited >= self.longest_stall, text))
     }
 

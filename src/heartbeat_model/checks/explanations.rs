@@ -137,7 +137,7 @@ fn only_a_failure_without_an_explanation_is_repaired() {
         (Fault { refuses: 9, is_unit_restarted: true, ..well },                Some((25, Symptom::Failure)),  ""),
         (Fault { delay: 999, ..well },                                         Some((25, Symptom::Timeout)),  ""),
         (Fault { delay: 60, runnable: 20, ..well },                            None,                          "warning: this node is overloaded"),
-        (Fault { delay: 999, runnable: 20, ..well },                           Some((340, Symptom::Overload)), "warning: this node is overloaded"),
+        (Fault { delay: 999, runnable: 20, ..well },                           Some((179, Symptom::Overload)), "warning: this node is overloaded"),
         (Fault { refuses: 3, runnable: 20, ..well },                           Some((20, Symptom::Failure)),  ""),
         (Fault { stall: 30, ..own_disk },                                      None,                          "warning: /data is slow"),
         (Fault { stall: 999, ..own_disk },                                     Some((58, Symptom::HungDisk)), "warning: /data is slow"),

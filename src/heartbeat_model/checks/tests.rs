@@ -263,3 +263,19 @@ fn a_unit_is_checked_at_once_but_fails_within_its_grace_only_after_it_has_passed
         assert_eq!(simulate("* status every=1s systemd", runs), (began, repairs), "{runs}");
     }
 }
+
+#[test]
+fn a_check_is_judged_although_a_unit_of_its_family_is_always_being_checked() {
+    let mut checks = checks("* status every=1s systemd\n10.0.0.2 tcp 80\n* repair grace=0\n");
+    let key = "10.0.0.2".parse().unwrap();
+    checks.handle(at(0), Event::Group { key, runs: true });
+    checks.handle(at(0), group(true));
+    checks.handle(at(0), Event::Timer);
+    let fails = |check, run| Event::Ended {
+        check,
+        run,
+        result: failed("no"),
+    };
+    assert_eq!(checks.handle(at(1), fails(1, 2)), []);
+    assert_eq!(checks.handle(at(2000), fails(0, 1)).len(), 2);
+}

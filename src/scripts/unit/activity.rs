@@ -41,11 +41,16 @@ impl Family {
         self.affected().find(|unit| unit.is_in_crash_loop())
     }
 
-    /// Whether the state may be a step in somebody's work, so that a repair would be premature.
-    pub fn may_be_passing(&self) -> bool {
+    /// Whether the state is known to have been the same since this time.
+    pub fn is_unchanged_since(&self, time: u64) -> bool {
+        self.affected().all(|unit| (1..time).contains(&unit.changed))
+    }
+
+    /// Whether the state may be a step in somebody's work, so that a repair would be premature. A stop before `recently` is not.
+    pub fn may_be_passing(&self, recently: u64) -> bool {
         let is_at_work = self.affected().any(|unit| unit.has_job || unit.is_in_transition());
         let was_stopped = self.health() != Health::Running && !self.affected().any(Unit::has_ended_by_itself);
-        is_at_work || was_stopped
+        is_at_work || (was_stopped && !self.is_unchanged_since(recently))
     }
 
     pub fn main_processes(&self) -> impl Iterator<Item = u32> {
@@ -93,6 +98,8 @@ mod tests {
             ("a entered=10 exited=20 died=21",                   true,  false,    0),
             ("a failed=exit-code entered=10 exited=20 died=21",  true,  false,    0),
             ("a died=9 entered=10 exited=20",                    true,  false,    0),
+            ("a entered=10 exited=20 died=21 changed=22",        false, false,    0),
+            ("a entered=10 exited=200 died=201 changed=202",     true,  false,    0),
             ("a",                                                true,  false,    0),
             ("a up, b entered=9 exited=20 died=21",              true,  false,    0),
             ("a stopping job",                                   true,  true,     0),
@@ -101,7 +108,7 @@ mod tests {
         for (text, waits, is_changing, processes) in table {
             let family = family(text);
             let fact = family.fact();
-            let found = (family.may_be_passing(), fact.is_changing, fact.processes.len());
+            let found = (family.may_be_passing(100), fact.is_changing, fact.processes.len());
             assert_eq!(found, (waits, is_changing, processes), "{text}");
         }
     }

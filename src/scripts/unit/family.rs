@@ -253,6 +253,7 @@ pub(super) mod tests {
                 ("finished", _) => unit.has_finished = true,
                 ("exited", at) => unit.exited = at.parse().unwrap(),
                 ("entered", at) => unit.entered = at.parse().unwrap(),
+                ("changed", at) => unit.changed = at.parse().unwrap(),
                 ("died", at) => unit.main_exited = at.parse().unwrap(),
                 ("restarts", count) => unit.restarts = count.parse().unwrap(),
                 ("after", other) => unit.after.push(other.to_owned()),

@@ -46,6 +46,8 @@ const START_REQUESTS: u32 = 3;
 const PROBATION: Duration = Duration::from_secs(2);
 /// How long a recurring check waits for a unit that has been stopped to be started again, unless its interval is shorter.
 const LONGEST_GAP: Duration = Duration::from_secs(10);
+/// It waits this long for a stop or a start by others, which may include a checkpoint or a crash recovery.
+const LONGEST_CHANGE: Duration = Duration::from_secs(3600);
 const QUEUE_START: [&str; 2] = ["start", "--no-block"];
 const QUEUE_STOP: [&str; 2] = ["stop", "--no-block"];
 /// Runs a job that would otherwise wait for heartbeat's stop.
@@ -158,10 +160,9 @@ fn check_interval() -> Option<Duration> {
 /// others finish their work.
 fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure> {
     let began = ha_sys::now();
-    let until = began
-        + interval
-            .min(LONGEST_GAP)
-            .min((systemd.patience.deadline() - began) * 2 / 3);
+    let gap = interval.min(LONGEST_GAP);
+    let until = began + gap.min((systemd.patience.deadline() - began) * 2 / 3);
+    let ago = |time| ha_sys::clock::monotonic().saturating_sub(time).as_micros() as u64;
     loop {
         let family = systemd.family(name).map_err(|why| (UNKNOWN, why))?;
         if let Some(Unit { id, restarts, .. }) = family.crash_loop() {
@@ -172,7 +173,7 @@ fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure
         }
         let is_outdated = family.main_processes().any(has_exited);
         let now = ha_sys::now();
-        if now < until && (is_outdated || family.may_be_passing()) {
+        if now < until && (is_outdated || family.may_be_passing(ago(gap))) {
             std::thread::sleep(((now - began) / 8).min(LONGEST_PAUSE));
             continue;
         }
@@ -181,6 +182,12 @@ fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure
             return result_of(Ok(health));
         }
         let mut fact = family.fact();
+        if fact.is_changing && family.is_unchanged_since(ago(LONGEST_CHANGE)) {
+            return Err((
+                BROKEN,
+                format!("{name} has been stopping or starting for an hour; see systemctl list-jobs"),
+            ));
+        }
         if is_outdated {
             fact.processes.clear();
         }

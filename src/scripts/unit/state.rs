@@ -2,6 +2,7 @@
 
 pub const PROPERTIES: &str = "Id,LoadState,ActiveState,Result,Job,Type,RemainAfterExit,MainPID,KillMode,ControlGroup,\
     ExecMainPID,ExecMainCode,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic,NRestarts,RefuseManualStop,\
+    StateChangeTimestampMonotonic,\
     UnitFileState,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,Wants,Requires,BindsTo,Upholds,\
     ConsistsOf,BoundBy,RequiredBy,RequisiteOf,PropagatesStopTo,Triggers,TriggeredBy,Before,After,\
     WantedBy,UpheldBy,SourcePath";
@@ -67,6 +68,8 @@ pub struct Unit {
     /// The same for its most recent main process.
     pub main_started: u64,
     pub main_exited: u64,
+    /// When its state last changed. It is 0 if systemd has unloaded it since.
+    pub changed: u64,
     /// How often its `Restart=` has taken effect since it was last started.
     pub restarts: u64,
     /// The units that start with it.
@@ -184,6 +187,7 @@ fn unit(block: &str) -> Option<Unit> {
         exited: number("ActiveExitTimestampMonotonic"),
         main_started: number("ExecMainStartTimestampMonotonic"),
         main_exited: number("ExecMainExitTimestampMonotonic"),
+        changed: number("StateChangeTimestampMonotonic"),
         restarts: number("NRestarts"),
         pulls_in: names(&["Wants", "Requires", "BindsTo", "Upholds"]),
         parts: names(&["ConsistsOf", "BoundBy"]),

@@ -9,7 +9,7 @@ use ha_base::ids::ResourceName;
 use ha_base::msg::Message;
 use ha_conf::ResourceSpec;
 use ha_conf::haresources::Role;
-use ha_scripts::facts::{self, Fact, Mount};
+use ha_scripts::facts::{self, Fact};
 use ha_scripts::job::Outcome;
 
 /// A message from hb_monitor: the file system of `resource` is full if the message has the field `full`.
@@ -29,8 +29,8 @@ pub(crate) fn reported(cluster: &mut Cluster, message: &Message) {
 }
 
 pub(crate) fn script_ended(cluster: &mut Cluster, resource: &ResourceSpec, outcome: &Outcome) {
-    if let Some(Fact::Mount(Mount { room: Some(room), .. })) = facts::find(&outcome.output) {
-        note(cluster, &resource.name, room.is_full());
+    if let Some(Fact::Mount(mount)) = facts::find(&outcome.output) {
+        note(cluster, &resource.name, mount.is_full_disk());
     }
 }
 

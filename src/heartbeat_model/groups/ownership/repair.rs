@@ -45,7 +45,7 @@ pub const PASSED: &str = "passed";
 /// A field with the [`Symptom`].
 const SYMPTOM: &str = "symptom";
 /// Version 0.4.0 has this field instead, for a check that has timed out.
-pub const TIMED_OUT: &str = "timed_out";
+const TIMED_OUT: &str = "timed_out";
 /// A field that says that the failure is only to be shown, for now.
 pub const POSTPONED: &str = "postponed";
 pub const RESTARTS: &str = "restarts";

@@ -69,8 +69,10 @@ pub(crate) fn has_never_run(group: &Group) -> bool {
     is_new && !member.has_run() && !group.stop_times.has_hung && group.carrier.fitness() == Fitness::Ready
 }
 
+/// A service that is still starting has not failed.
 fn troubles<'a>(cluster: &'a Cluster, family: &'a [usize]) -> impl Iterator<Item = &'a Trouble> {
-    families::members(cluster, family).filter_map(|line| line.trouble.as_ref())
+    let all = families::members(cluster, family).filter_map(|line| line.trouble.as_ref());
+    all.filter(|trouble| !trouble.is_starting())
 }
 
 /// Whether an administrator has asked for the group's stop. A line may also be stopped for another that it depends on.
