@@ -295,14 +295,15 @@ impl Daemon {
     /// Passes message layer events to the groups, clients and scripts.
     fn lift(&mut self, now: Now) {
         while let Some(up) = self.messaging.next_event() {
-            self.news += u64::from(self.repeats.is_news(&up));
+            let is_news = self.repeats.is_news(&up);
+            self.news += u64::from(is_news);
             self.note(now, &up);
             self.findings.note(&up);
             self.groups.up(now, &up);
             if let Some(message) = self.notices.of(&up, &self.messaging) {
                 self.out.push(Action::Notice { message });
             }
-            self.publish(now, up);
+            self.publish(now, up, is_news);
         }
     }
 
@@ -445,7 +446,12 @@ impl Daemon {
         {
             self.groups.follow_crm(&crm);
         }
-        if message.get(field::REQTYPE) == Some(request::SIGNON) && message.get(fields::FROM_ID) == Some("crmd") {
+        let reqtype = message.get(field::REQTYPE);
+        // A client that begins to receive events has not seen any claims.
+        if matches!(reqtype, Some(request::SIGNON | request::SETFILTER)) {
+            self.repeats.forget();
+        }
+        if reqtype == Some(request::SIGNON) && message.get(fields::FROM_ID) == Some("crmd") {
             self.send_standing(now);
         }
     }

@@ -76,8 +76,8 @@ impl Daemon {
         });
     }
 
-    /// Publishes a message layer event to the clients.
-    pub(super) fn publish(&mut self, now: Now, event: ClusterEvent) {
+    /// Publishes a message layer event to the clients. `is_news` is false for heartbeats and for repeated claims.
+    pub(super) fn publish(&mut self, now: Now, event: ClusterEvent, is_news: bool) {
         let event = match event {
             ClusterEvent::Message { from, message, .. } if message.kind() == request::QUERY_CSTATUS => {
                 // A flood of queries must not use up our sequence numbers. The requester gets no reply, and asks again.
@@ -105,15 +105,12 @@ impl Daemon {
                 message,
             } => match message.kind() {
                 request::CLSTAT => self.order.hold(from, generation, seq, message),
-                "status" => {
-                    let news = self.changed.remove(&from);
-                    let answers = match news {
-                        true => self.clients.publish(&message),
-                        false => self.clients.publish_as(Class::NoChange, &message),
-                    };
+                "status" if self.changed.remove(&from) => self.tell_clients(now, &message),
+                _ if is_news => self.tell_clients(now, &message),
+                _ => {
+                    let answers = self.clients.publish_as(Class::NoChange, &message);
                     self.answer(now, answers);
                 }
-                _ => self.tell_clients(now, &message),
             },
             ClusterEvent::Status {
                 node,

@@ -1,4 +1,4 @@
-//! Recognises the events that leave the status unchanged, so that an idle node does not render it.
+//! Recognises the events that leave the status unchanged, so that an idle node neither renders it nor wakes its clients.
 
 use crate::messaging::ClusterEvent;
 use ha_base::ids::NodeName;
@@ -16,7 +16,11 @@ impl Repeats {
             ClusterEvent::Message { from, message, .. } => match message.kind() {
                 "status" => false,
                 "resource" | "hb_claims" => !self.is_repeat(from, message),
-                _ => true,
+                _ => {
+                    // Other messages carry claims too, so the same ones may undo a change.
+                    self.0.retain(|(node, _)| node != from);
+                    true
+                }
             },
             ClusterEvent::Aside { .. } | ClusterEvent::Overdue { .. } => false,
             ClusterEvent::Status { .. }
@@ -27,10 +31,15 @@ impl Repeats {
             | ClusterEvent::Left { .. }
             | ClusterEvent::Woke { .. } => {
                 // The stored claims may have been discarded, so that the same ones are new again.
-                self.0.clear();
+                self.forget();
                 true
             }
         }
+    }
+
+    /// Makes the next claims of every node news.
+    pub fn forget(&mut self) {
+        self.0.clear();
     }
 
     fn is_repeat(&mut self, from: &NodeName, message: &Arc<Message>) -> bool {

@@ -38,12 +38,11 @@ fn events(actions: Vec<Action>) -> Vec<String> {
         .collect()
 }
 
-#[test]
-fn a_client_is_notified_when_a_ping_node_dies_and_when_it_returns() {
+fn start(cf: &str) -> (Daemon, Vec<Action>) {
     let me: NodeName = "a".parse().unwrap();
     let settings = Settings {
         quorum: Default::default(),
-        cf: ha_cf::parse(Path::new("ha.cf"), CF, &me).value.expect("a good file"),
+        cf: ha_cf::parse(Path::new("ha.cf"), cf, &me).value.expect("a good file"),
         me,
         uuid: [1; 16],
         generation: Generation(1),
@@ -56,21 +55,61 @@ fn a_client_is_notified_when_a_ping_node_dies_and_when_it_returns() {
         groups: Default::default(),
         remembered: Default::default(),
     };
-    let (mut daemon, actions) = Daemon::new(at(0), settings);
+    Daemon::new(at(0), settings)
+}
+
+fn subscribe(daemon: &mut Daemon, now: Now, client: ClientId, mask: &str) {
+    let who = Identity { uid: 0, gid: 0 };
+    for message in [request::of("signon"), request::of("setfilter").with("fmask", mask)] {
+        let message = message.with("from_id", format!("7{}", client.0));
+        let _ = daemon.handle(now, Event::Request { client, who, message });
+    }
+}
+
+#[test]
+fn repeated_claims_reach_only_new_clients_and_those_that_ask_for_heartbeats() {
+    let (mut daemon, _) =
+        start("keepalive 100ms\ndeadtime 500ms\ninitdead 1\nauto_failback on\nnode a b\nbcast eth0\n");
+    let mut ms = 0;
+    // Returns the recipients of the claims in the next 6 s.
+    let mut run = |daemon: &mut Daemon| {
+        let mut recipients = Vec::new();
+        for _ in 0..60 {
+            ms += 100;
+            for action in daemon.handle(at(ms), Event::Timer) {
+                if let Action::Reply { client, message } = action
+                    && message.kind() == "resource"
+                {
+                    recipients.push(client.0);
+                }
+            }
+        }
+        (at(ms), recipients)
+    };
+    run(&mut daemon);
+    let (now, _) = run(&mut daemon);
+    subscribe(&mut daemon, now, ClientId(1), "1");
+    assert_eq!(run(&mut daemon).1, [1]);
+    let (now, recipients) = run(&mut daemon);
+    assert!(recipients.is_empty(), "{recipients:?}");
+    // The client cannot be assumed to have the same claims after another message of that node.
+    let message = Message::new("other");
+    let _ = daemon.handle(now, Event::Local { message });
+    let (now, recipients) = run(&mut daemon);
+    assert_eq!(recipients, [1]);
+    subscribe(&mut daemon, now, ClientId(2), "3");
+    assert_eq!(run(&mut daemon).1, [1, 2, 2, 2]);
+}
+
+#[test]
+fn a_client_is_notified_when_a_ping_node_dies_and_when_it_returns() {
+    let (mut daemon, actions) = start(CF);
     let question = actions.iter().rev().find_map(|a| match a {
         Action::Send { medium: TARGET, bytes } => Some(bytes.to_vec()),
         _ => None,
     });
     let question = question.expect("it is asked");
-    let who = Identity { uid: 0, gid: 0 };
-    for (reqtype, mask) in [("signon", None), ("setfilter", Some("1"))] {
-        let mut message = request::of(reqtype).with("from_id", "70");
-        if let Some(mask) = mask {
-            message.set("fmask", mask);
-        }
-        let client = ClientId(1);
-        let _ = daemon.handle(at(0), Event::Request { client, who, message });
-    }
+    subscribe(&mut daemon, at(0), ClientId(1), "1");
     let answer = |bytes: &[u8]| Event::Received {
         medium: TARGET,
         bytes: bytes.to_vec(),

@@ -96,7 +96,7 @@ pub enum Answer {
 pub enum Class {
     /// Accepted, and not just a heartbeat.
     Keep = 1,
-    /// A heartbeat that reports no change.
+    /// A heartbeat or a repetition of claims that reports no change.
     NoChange = 2,
     /// A client's request.
     Request = 16,
@@ -320,8 +320,11 @@ impl Clients {
         // The client that requested this message is waiting for it, regardless of its filter.
         let asked_for = message.kind() == ha_base::msg::request::RESPOND_CSTATUS && to.is_some();
         // hb_standby and similar commands wait for a phase, and could not keep up with the messages about many groups.
-        let mut brief = message.clone();
-        OF_NODES.iter().for_each(|field| brief.remove(field));
+        let brief = || {
+            let mut brief = message.clone();
+            OF_NODES.iter().for_each(|field| brief.remove(field));
+            brief
+        };
         self.signed
             .iter()
             .filter(|(_, c)| c.filter & class as u64 != 0 || asked_for)
@@ -329,7 +332,7 @@ impl Clients {
             .map(|(&client, c)| Answer::Reply {
                 client,
                 message: match c.kind {
-                    Kind::Casual => brief.clone(),
+                    Kind::Casual => brief(),
                     Kind::Named => message.clone(),
                 },
             })
