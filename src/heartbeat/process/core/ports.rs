@@ -21,6 +21,8 @@ const LEARNING: u32 = 2;
 const FIRST_RETRY: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_secs(1);
 const SOON: u32 = 5;
+/// How long a destination is assumed to be another host. If it has become local, the only effect is a needless packet.
+const REMOTE_FOR: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 enum Slot {
@@ -247,7 +249,7 @@ impl Ports {
         if one_to_one(&own.spec.kind).is_some() && now >= own.is_own_until {
             // The kernel chooses a local address as its own source.
             own.is_own = udp::source_for(to).is_ok_and(|source| source == to.ip());
-            own.is_own_until = now + self.deadtime / 2;
+            own.is_own_until = now + if own.is_own { self.deadtime / 2 } else { REMOTE_FOR };
         }
         let own = &self.media[medium.0];
         let tests_interface = |other: &Medium| {
