@@ -178,7 +178,8 @@ fn postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_han
              systemctl daemon-reload; systemctl restart postgresql"
         ));
     }
-    owner.run(&format!("hb_setup n1 n2 --vip {VIP} --service postgresql --witness n3"));
+    let output = owner.run(&format!("hb_setup n1 n2 --vip {VIP} --service postgresql --witness n3"));
+    assert!(output.contains("ALL IS WELL"), "{output}");
     owner.run("grep pg_isready /etc/ha.d/monitors");
     hosts.until_all_is_well();
 

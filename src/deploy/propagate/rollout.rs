@@ -246,10 +246,9 @@ fn ask_outcome(target: &mut Target, are_checks_new: bool) -> Outcome {
 pub fn settle(targets: &mut [Target], guard: &Guard, patience: Duration) -> Outcome {
     let mut are_checks_new = false;
     for Target { session, .. } in targets.iter_mut() {
-        if let Some(status) = &session.before.status {
-            are_checks_new |=
-                !outcome::has_monitor(status) || session.state().is_ok_and(|now| now.checks != session.before.checks);
-        }
+        let Ok(now) = session.state() else { continue };
+        let had_monitor = session.before.status.as_ref().is_some_and(outcome::has_monitor);
+        are_checks_new |= now.status.is_some() && (!had_monitor || now.checks != session.before.checks);
     }
     let mut deadline = ha_sys::now() + patience;
     loop {
