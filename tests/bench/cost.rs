@@ -10,7 +10,7 @@ mod hosts;
 #[path = "../common/wait.rs"]
 mod wait;
 
-use container::{Build, Container};
+use container::Container;
 use hosts::{Hosts, VIP};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -80,16 +80,12 @@ impl Site {
 
     /// Gives the first node its own copy of the programs, so that it shares their memory with no other host.
     fn boot(title: &'static str, load: Load, unit: &'static str, programs: &Path) -> Self {
-        let build = |programs: PathBuf| Build {
-            programs,
-            ..Build::own()
-        };
         let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("cost/{} {title}", load as u8));
         let _ = fs::remove_dir_all(&copy);
         fs::create_dir_all(copy.parent().expect("a parent")).expect("a directory");
         let copied = Command::new("cp").arg("-a").args([programs, &copy]).status();
         assert!(copied.is_ok_and(|status| status.success()));
-        let hosts = Hosts::boot_with(&build(copy), &build(programs.to_owned())).expect("the containers boot");
+        let hosts = Hosts::boot_with(&copy, programs).expect("the containers boot");
         Self {
             title,
             load,

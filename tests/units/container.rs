@@ -14,20 +14,9 @@ const NEEDS: [&str; 3] = [
     "/usr/bin/pg_createcluster",
 ];
 
-/// A version of heartbeat that can be installed in a container.
-pub struct Build {
-    pub source: PathBuf,
-    pub programs: PathBuf,
-}
-
-impl Build {
-    /// The one that cargo has built for this test.
-    pub fn own() -> Self {
-        Self {
-            source: env!("CARGO_MANIFEST_DIR").into(),
-            programs: Path::new(env!("CARGO_BIN_EXE_heartbeat")).parent().unwrap().to_owned(),
-        }
-    }
+/// The programs that cargo has built for this test.
+pub fn own_programs() -> &'static Path {
+    Path::new(env!("CARGO_BIN_EXE_heartbeat")).parent().unwrap()
 }
 
 pub struct Container {
@@ -39,10 +28,10 @@ pub struct Container {
 
 impl Container {
     pub fn boot() -> Option<Self> {
-        Self::boot_with(&Build::own())
+        Self::boot_with(own_programs())
     }
 
-    pub fn boot_with(build: &Build) -> Option<Self> {
+    pub fn boot_with(programs: &Path) -> Option<Self> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let missing = NEEDS.into_iter().find(|program| !Path::new(program).exists());
         if let Some(what) = missing.or((!nix::unistd::geteuid().is_root()).then_some("root")) {
@@ -64,7 +53,7 @@ impl Container {
                 concat!(env!("CARGO_MANIFEST_DIR"), "/tests/units/boot"),
             ])
             .arg(directory.join("mounts"))
-            .args([&build.programs, &build.source])
+            .args([programs, Path::new(env!("CARGO_MANIFEST_DIR"))])
             .stdin(Stdio::null())
             .stdout(console.try_clone().unwrap())
             .stderr(console)

@@ -1,6 +1,6 @@
 //! Three containers on one network. The third is the switch, the witness and the client.
 
-use crate::container::{Build, Container};
+use crate::container::{Container, own_programs};
 use std::path::Path;
 use std::process::Command;
 
@@ -26,11 +26,11 @@ pub struct Hosts {
 
 impl Hosts {
     pub fn boot() -> Option<Self> {
-        Self::boot_with(&Build::own(), &Build::own())
+        Self::boot_with(own_programs(), own_programs())
     }
 
-    /// With one build for the first node, and one for the other hosts.
-    pub fn boot_with(first: &Build, others: &Build) -> Option<Self> {
+    /// With one directory of programs for the first node, and one for the other hosts.
+    pub fn boot_with(first: &Path, others: &Path) -> Option<Self> {
         if let Some(what) = NEEDS.into_iter().find(|path| !Path::new(path).exists()) {
             println!("SKIPPED: the tests with several hosts need {what}");
             return None;
