@@ -153,6 +153,8 @@ fn every_error_is_reported_with_its_line_and_the_expected_form() {
         ("10.0.0.1 http http://10.0.0.1/ä",           "%XX"),
         ("10.0.0.1 script",                           "absolute path"),
         ("10.0.0.1 script check.sh",                  "is not an absolute path"),
+        ("10.0.0.1 script starting=0 /bin/check",     "expected an exit status from 1 to 255"),
+        ("10.0.0.1 status starting=1",                "has no option starting"),
         ("10.0.0.1 status every=10day",               "every: "),
         ("10.0.0.1 status every=1ms",                 "every=1ms: expected a duration from 100ms"),
         ("10.0.0.1 status every=2 every=3",           "is given twice"),

@@ -195,7 +195,7 @@ impl Disk {
     pub fn group_changed(&mut self, now: Instant, runs: Option<bool>) -> Option<Action> {
         let cancel = self.is_writing().then_some(Action::CancelWrite { check: self.check });
         (self.state, self.due) = match runs {
-            Some(false) if self.device.starts_with('/') => (State::Standby, now),
+            Some(false) if self.device.starts_with("/dev/") => (State::Standby, now),
             Some(_) | None => (State::Resting, Instant::NEVER),
         };
         self.progress = Progress::default();
