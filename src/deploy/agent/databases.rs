@@ -41,8 +41,14 @@ fn of_postgresql(version: &str) -> Option<Check> {
 
 fn of_mariadb() -> Option<Check> {
     let tool = installed(["mariadb-admin", "mysqladmin"].map(|name| format!("/usr/bin/{name}")))?;
+    // MariaDB's client would take "Too many connections" for a failed TLS handshake, rather than for an answer.
+    let options = if tool.ends_with("mariadb-admin") {
+        " --skip-ssl"
+    } else {
+        ""
+    };
     Some(Check {
-        command: format!("{tool} ping"),
+        command: format!("{tool}{options} ping"),
         recovers_in_start: true,
         ..Check::default()
     })
