@@ -64,7 +64,11 @@ impl fmt::Display for CheckKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Status(resource) => write!(f, "status of {}", resource.name),
-            Self::Script { program, .. } => write!(f, "script {}", program.display()),
+            Self::Script { program, args } => match args.iter().find(|word| word.starts_with('/')) {
+                // That program only changes the user.
+                Some(tool) if program.ends_with("setpriv") => write!(f, "script {tool}"),
+                Some(_) | None => write!(f, "script {}", program.display()),
+            },
             Self::Network(NetworkCheck { address, protocol, .. }) => match protocol {
                 Protocol::Tcp => write!(f, "tcp {address}"),
                 Protocol::Http(page) if page.tls.is_some() => write!(f, "https://{address}{}", page.path),

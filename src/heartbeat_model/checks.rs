@@ -244,7 +244,7 @@ impl Checks {
                     out.push(Action::Room { resource, is_full });
                 }
             }
-            Fact::Unit(_) => {}
+            Fact::Unit(_) | Fact::Crash => {}
         }
     }
 
@@ -365,7 +365,7 @@ impl Checks {
             }
         }
         check.is_failing = true;
-        check.has_yielded = now < group.asked && !check.has_yielded;
+        check.has_yielded = now < group.asked && !check.has_yielded && symptom != Symptom::Crash;
         (!check.has_yielded).then(|| self.repair(now, number, Failure { symptom, why }))
     }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 const PREFIX: &str = "hb-fact:";
+pub const CRASH: &str = "hb-fact: crash";
 const MIB: u64 = 1 << 20;
 /// A database may fail with this much space left, because it allocates large files. PostgreSQL's are 16 MiB.
 const NEEDED_BYTES: u64 = 32 * MIB;
@@ -13,6 +14,8 @@ const AMPLE_BYTES: u64 = 100 << 30;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Fact {
     Unit(Unit),
+    /// A signal has killed the main process of a unit, which is nobody's way of stopping it.
+    Crash,
     Mount(Mount),
 }
 
@@ -116,6 +119,7 @@ pub fn find(output: &str) -> Option<Fact> {
             entered: entered.parse().ok()?,
             processes: processes.iter().map(|pid| pid.parse().ok()).collect::<Option<_>>()?,
         })),
+        ["crash"] => Some(Fact::Crash),
         ["mount", device, ref counts @ ..] => {
             let (major, minor) = device.split_once(':')?;
             Some(Fact::Mount(Mount {

@@ -15,6 +15,10 @@ const PACKAGE: &str = "mkdir -p /run/web/DEBIAN; cd /run/web/DEBIAN
     printf '#!/bin/sh\\nsystemctl stop nginx\\n' >prerm
     printf '#!/bin/sh\\nsleep 1; systemctl start nginx\\n' >postinst
     chmod 755 . prerm postinst; dpkg-deb -b /run/web /run/web.deb; dpkg -i /run/web.deb; systemctl stop nginx";
+const SLOW_PACKAGE: &str = "mkdir -p /run/slow/DEBIAN; cd /run/slow/DEBIAN
+    printf '%s\\n' 'Package: slow' 'Version: 1' 'Architecture: all' 'Maintainer: test' 'Description: test' >control
+    printf '#!/bin/sh\\ntouch /run/upgrading; while [ -e /run/upgrading ]; do sleep 0.1; done\\n' >postinst
+    chmod 755 . postinst; dpkg-deb -b /run/slow /run/slow.deb";
 const CHORES: [&str; 5] = [
     "systemctl restart nginx",
     "systemctl reload nginx",
@@ -62,10 +66,14 @@ fn a_crash_is_repaired_without_waiting_for_the_next_check() {
         let machine = &node.machine;
         node.manage_checking("systemd:nginx", "nginx: ", 90, "3600s");
         node.until_started();
-        for signal in ["KILL", "TERM"] {
-            crash(machine, MASTER, signal);
-            machine.until("curl -sf http://127.0.0.1/");
-        }
+        crash(machine, MASTER, "TERM");
+        // The upgrade of another package delays nothing.
+        machine.run(&format!("{SLOW_PACKAGE}; (dpkg -i /run/slow.deb >/dev/null 2>&1 &)"));
+        machine.until("test -e /run/upgrading");
+        crash(machine, MASTER, "KILL");
+        machine.until("curl -sf http://127.0.0.1/");
+        machine.run("rm /run/upgrading");
+        machine.until("! pgrep -x dpkg");
         node.until_watched(MASTER);
         assert_eq!(node.repairs(), 2, "{}", machine.logs());
         // Somebody may be about to start it again, but nobody does.
@@ -157,6 +165,8 @@ fn a_paused_service_stays_down_and_a_crash_loop_moves_it() {
     owner.until(&watches(MASTER));
     owner.run("hb_maintenance pause nginx; systemctl kill -s KILL nginx; sleep 3; ! systemctl is-active nginx");
     owner.run("hb_maintenance resume nginx");
+    owner.until(&watches(MASTER));
+    owner.run("hb_monitor --clear");
     for _ in 0..4 {
         crash(owner, MASTER, "KILL");
     }
@@ -188,11 +198,11 @@ fn postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_han
     owner.until("cl_status status | grep 'not ready yet'");
     let recovering = owner.pids("/usr/lib/postgresql/");
     owner.run("for _ in $(seq 45); do cl_status status | grep 'NOT AVAILABLE'; sleep 1; done; rm /run/slow");
-    owner.until("pg_isready && cl_status status | grep 'All .* running'");
+    owner.until("pg_isready && cl_status status | grep 'n1  *[0-9ms]*  *n1  *postgresql'");
     assert_eq!(owner.pids("/usr/lib/postgresql/"), recovering);
 
     owner.run(&format!("kill -STOP {recovering}"));
-    owner.until("grep 'setpriv.*no answer\\|setpriv.*still running' /var/log/ha-log");
+    owner.until("grep 'pg_isready: no answer' /var/log/ha-log");
 }
 
 #[test]
@@ -213,7 +223,39 @@ fn mariadb_is_checked_with_its_own_tool() {
     assert!(!owner.run(&setup).contains("update "));
     owner.until(&watches("/usr/sbin/mariadbd"));
     owner.run("systemctl restart mariadb; sleep 12; ! journalctl -u heartbeat | grep 'a repair'");
+    let before = owner.pids("/usr/sbin/mariadbd");
+    owner.run(
+        "mariadb -e 'set global max_connections=10'
+         for _ in $(seq 14); do mariadb -e 'select sleep(20)' >/dev/null 2>&1 & done
+         sleep 2; ! mariadb -e 'select 1' || exit; wait",
+    );
+    assert_eq!(owner.pids("/usr/sbin/mariadbd"), before, "{}", owner.logs());
     // The unit stays active, but no local client can connect.
     owner.run("rm /run/mysqld/mysqld.sock");
     owner.until("mariadb-admin ping");
+}
+
+/// An expected failure: a server that was started outside its unit is not noticed.
+#[test]
+#[ignore = "long: it only records a known fault"]
+fn a_server_that_was_started_outside_its_unit_outlives_its_group() {
+    let Some(machine) = Container::boot() else { return };
+    let manager = Manager::Haresources;
+    let node = Node { machine, manager };
+    let machine = &node.machine;
+    machine.run(NEW_CLUSTER);
+    node.manage("systemd:postgresql", "/usr/lib/postgresql/", 90);
+    node.until_watched("/usr/lib/postgresql/");
+    machine.run(
+        "hb_maintenance pause postgresql; cd /; systemctl stop postgresql 'postgresql@*'
+         runuser -u postgres -- pg_ctlcluster $(ls /etc/postgresql | tail -n 1) ha start
+         hb_maintenance resume postgresql",
+    );
+    node.stop();
+    machine.until("test -s /run/released");
+    assert_eq!(
+        machine.run("head -n 1 /run/released"),
+        "released from 1 processes",
+        "this has been fixed"
+    );
 }

@@ -24,11 +24,13 @@ impl Upgrades {
             return false;
         }
         let rsc = &order.rsc;
+        let fact = facts::find(&ended.output);
         let recurs = !order.interval.is_zero();
         if recurs && [OK, PROMOTED].contains(&ended.rc) {
             self.healthy.insert(rsc.clone());
         } else if recurs
             && !has_timed_out
+            && fact != Some(Fact::Crash)
             && self.healthy.contains(rsc)
             && let Some(delay) = self.postponed.postpone(ha_sys::now(), rsc, packages::busy_manager())
         {
@@ -38,7 +40,7 @@ impl Upgrades {
             self.healthy.remove(rsc);
         }
         let was_waiting = self.postponed.end(rsc) | self.changing.remove(rsc);
-        if matches!(facts::find(&ended.output), Some(Fact::Unit(unit)) if unit.is_changing) {
+        if matches!(fact, Some(Fact::Unit(unit)) if unit.is_changing) {
             self.changing.insert(rsc.clone());
             log::error!(
                 target: &Condition::PostponedRepair.raise(rsc),

@@ -78,8 +78,9 @@ impl Work {
             self.sample_at = now + SAMPLE_EVERY;
             events.push(Event::Load(counters::load()));
         }
-        let mut changing = Vec::new();
+        let (mut changing, mut crashed) = (Vec::new(), Vec::new());
         for (check, run, mut fact) in self.probes.take_facts() {
+            crashed.extend((fact == Fact::Crash).then_some(check));
             // A site's script may call the supplied ones, but may depend on more than they do.
             if let Fact::Unit(unit) = &mut fact
                 && checks.spec(check).status_of("systemd").is_some()
@@ -96,6 +97,10 @@ impl Work {
                 Ok(()) if changing.contains(&check) => Err(checks::Failure {
                     symptom: Symptom::Starting,
                     why: "systemd is still stopping or starting it; waiting".to_owned(),
+                }),
+                Err(failure) if crashed.contains(&check) => Err(checks::Failure {
+                    symptom: Symptom::Crash,
+                    why: failure.to_string(),
                 }),
                 other => other.map_err(|failure| classify(checks.spec(check), &failure)),
             };

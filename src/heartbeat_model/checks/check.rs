@@ -223,7 +223,7 @@ impl Check {
             failure.symptom = Symptom::Overload;
         }
         if failure.symptom != Symptom::Starting {
-            if began < self.grace_until {
+            if began < self.grace_until && failure.symptom != Symptom::Crash {
                 self.round = None;
                 self.state = State::Waiting {
                     until: self.grace_until,

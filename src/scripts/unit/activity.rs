@@ -41,6 +41,12 @@ impl Family {
         self.affected().find(|unit| unit.is_in_crash_loop())
     }
 
+    /// The unit that has failed because its main process was killed.
+    pub fn crashed(&self) -> Option<&Unit> {
+        let has_crashed = |unit: &&Unit| unit.active == Active::Failed && unit.was_killed && unit.has_ended_by_itself();
+        self.affected().find(has_crashed)
+    }
+
     /// Whether the state is known to have been the same since this time.
     pub fn is_unchanged_since(&self, time: u64) -> bool {
         self.affected().all(|unit| (1..time).contains(&unit.changed))

@@ -12,6 +12,7 @@ mod state;
 mod systemctl;
 
 use crate::exits::has_exited;
+use crate::facts;
 use crate::ocf::INTERVAL;
 use crate::status::{BROKEN, FAILED, NOT_INSTALLED, NOT_RUNNING, OK, UNKNOWN};
 use family::{Family, Health, describe, load_fault};
@@ -179,7 +180,14 @@ fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure
         }
         let health = family.health();
         if !matches!(health, Health::Running | Health::Changing(_)) {
-            return result_of(Ok(health));
+            let Some(unit) = family.crashed() else {
+                return result_of(Ok(health));
+            };
+            warn(facts::CRASH);
+            return Err((
+                if health == Health::Stopped { NOT_RUNNING } else { BROKEN },
+                describe(unit),
+            ));
         }
         let mut fact = family.fact();
         if fact.is_changing && family.is_unchanged_since(ago(LONGEST_CHANGE)) {

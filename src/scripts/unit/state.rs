@@ -56,6 +56,7 @@ pub struct Unit {
     pub last_main_process: u32,
     /// Its main process has exited successfully, rather than being killed.
     pub has_finished: bool,
+    pub was_killed: bool,
     pub refuses_manual_stop: bool,
     /// Its `KillMode=` leaves other processes running on purpose, such as cron's jobs.
     pub spares_processes: bool,
@@ -179,6 +180,8 @@ fn unit(block: &str) -> Option<Unit> {
         last_main_process: text("ExecMainPID").parse().unwrap_or(0),
         // This is CLD_EXITED.
         has_finished: text("ExecMainCode") == "1" && text("Result") == "success",
+        // These are CLD_KILLED and CLD_DUMPED.
+        was_killed: matches!(text("ExecMainCode"), "2" | "3"),
         refuses_manual_stop: text("RefuseManualStop") == "yes",
         spares_processes: matches!(text("KillMode"), "process" | "none"),
         control_group: text("ControlGroup").to_owned(),

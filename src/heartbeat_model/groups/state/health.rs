@@ -39,6 +39,8 @@ words! {
     /// How a check has failed.
     pub enum Symptom {
         Failure = "failure",
+        /// The process of a unit has been killed. That is no step of a start or of a package upgrade.
+        Crash = "crash",
         /// Its script could not find out the state of the service.
         Unknown = "unknown",
         Timeout = "timeout",
