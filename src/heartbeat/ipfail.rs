@@ -66,7 +66,7 @@ pub fn serve() -> Result<(), End> {
             inspect = now + CHECK_AGAIN;
         }
         let wants = [Want::read(interrupt.fd()), Want::read(client.fd())];
-        let ready = wait(&wants, dialogue.deadline().min(inspect))
+        let ready = wait(&wants, dialogue.deadline().min(inspect).min(client.deadline()))
             .map_err(|e| ClientError::Os("heartbeat events".into(), e))?;
         if ready[0].read {
             client.signoff()?;

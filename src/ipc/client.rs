@@ -373,6 +373,15 @@ impl Client {
         self.rsp.as_fd()
     }
 
+    /// For a caller that has not drained the events: a wait must not last while any are buffered.
+    pub fn deadline(&self) -> Instant {
+        if self.events.is_empty() {
+            Instant::NEVER
+        } else {
+            Instant::default()
+        }
+    }
+
     /// Sends a request and returns all messages of the reply (`ok/more` … `OK`). Events that arrive in the meantime are
     /// buffered.
     pub fn ask(&mut self, question: &Message) -> Result<Vec<Message>, ClientError> {

@@ -225,6 +225,7 @@ impl Crmd {
             .min(self.lrm.deadline())
             .min(self.problems.deadline());
         let deadline = deadline.min(self.links.deadline()).min(self.leases.deadline());
+        let deadline = self.client.iter().map(Client::deadline).fold(deadline, Ord::min);
         let mut wants = vec![Want::read(interrupt.fd()), Want::read(self.disk.fd())];
         wants.extend(self.client.iter().map(|c| Want::read(c.fd())));
         wants.extend(self.client.iter().filter_map(Client::behind));

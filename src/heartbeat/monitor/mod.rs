@@ -98,6 +98,7 @@ pub fn run() -> Result<(), ClientError> {
             .checks
             .deadline()
             .min(program.work.deadline(&program.checks))
+            .min(program.client.deadline())
             .min(program.inspect);
         let ready = wait(&wants, deadline).map_err(|e| ClientError::Os("events".into(), e))?;
         if ready[0].read {

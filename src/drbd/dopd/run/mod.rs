@@ -91,6 +91,7 @@ pub fn serve(drbdadm: Option<PathBuf>) -> Result<(), End> {
         wants.extend(program.drbdadm.fds().into_iter().map(Want::read));
         wants.extend(program.handlers.wants());
         let timers = [
+            program.client.deadline(),
             program.machine.deadline(),
             program.drbdadm.deadline(),
             program.handlers.deadline(),
