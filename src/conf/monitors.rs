@@ -66,7 +66,7 @@ impl fmt::Display for CheckKind {
             Self::Status(resource) => write!(f, "status of {}", resource.name),
             Self::Script { program, args } => match args.iter().find(|word| word.starts_with('/')) {
                 // That program only changes the user.
-                Some(tool) if program.ends_with("setpriv") => write!(f, "script {tool}"),
+                Some(tool) if program.ends_with("setpriv") && tool.contains("/bin/") => write!(f, "script {tool}"),
                 Some(_) | None => write!(f, "script {}", program.display()),
             },
             Self::Network(NetworkCheck { address, protocol, .. }) => match protocol {

@@ -345,7 +345,9 @@ impl Checks {
         let check = &mut self.checks[number];
         let Failure { symptom, why } = check.judge(now, slowdown)?;
         if !check.standby && self.trials.is_open(&check.id) {
-            self.trials.failed(&check.id, &why);
+            if symptom != Symptom::Starting || !check.may_be_warming_up(now) {
+                self.trials.failed(&check.id, &why);
+            }
             return None;
         }
         let why = format!("{}: {why}", check.spec.kind);

@@ -1,6 +1,6 @@
 //! Reads the kernel's counters of CPU and disk activity. None of these files waits for a disk.
 
-use crate::checks::disks::{Device, LocalDisk, View};
+use crate::checks::disks::{Device, LocalDisk, Requests, View};
 use crate::checks::load::{DiskCounters, Sample};
 use ha_base::sorted::Map;
 use std::fs;
@@ -77,17 +77,22 @@ fn view_of(device: &Path) -> View {
         false => mirrors.iter().flat_map(|mirror| lower_devices(mirror)).collect(),
     };
     let disks: Vec<LocalDisk> = disks.iter().filter_map(|disk| state(disk)).collect();
-    let shown = disks.iter().find(|disk| disk.is_busy).or(disks.first());
+    let shown = disks.iter().find(|disk| disk.writes.are_pending).or(disks.first());
+    let total = |kind: fn(&LocalDisk) -> Requests| Requests {
+        completed: disks.iter().map(|disk| kind(disk).completed).sum(),
+        are_pending: disks.iter().any(|disk| kind(disk).are_pending),
+    };
     View {
         disk: shown.map(|disk| LocalDisk {
-            completed_writes: disks.iter().map(|disk| disk.completed_writes).sum(),
-            ..disk.clone()
+            name: disk.name.clone(),
+            reads: total(|disk| disk.reads),
+            writes: total(|disk| disk.writes),
         }),
         is_mirrored: !mirrors.is_empty(),
         is_mirror_busy: mirrors
             .iter()
             .filter_map(|mirror| state(mirror))
-            .any(|mirror| mirror.is_busy),
+            .any(|mirror| mirror.writes.are_pending),
     }
 }
 
@@ -111,15 +116,21 @@ fn mirrors(device: &Path) -> Vec<PathBuf> {
 
 fn state(device: &Path) -> Option<LocalDisk> {
     let counters = numbers(read(device.join("stat")).split_ascii_whitespace());
-    let [_, pending_writes] = numbers(read(device.join("inflight")).split_ascii_whitespace())[..] else {
+    let [pending_reads, pending_writes] = numbers(read(device.join("inflight")).split_ascii_whitespace())[..] else {
         return None;
     };
     // The device mapper does not count the requests that it holds back.
     let is_suspended = read(device.join("dm/suspended")).trim() == "1";
     Some(LocalDisk {
         name: name(device),
-        completed_writes: *counters.get(WRITES)?,
-        is_busy: pending_writes > 0 || is_suspended,
+        reads: Requests {
+            completed: *counters.get(READS)?,
+            are_pending: pending_reads > 0,
+        },
+        writes: Requests {
+            completed: *counters.get(WRITES)?,
+            are_pending: pending_writes > 0 || is_suspended,
+        },
     })
 }
 
@@ -128,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_pending_writes_make_the_disk_below_drbd_busy() {
+    fn the_disk_below_drbd_is_found_with_its_pending_requests() {
         let top = std::env::temp_dir().join(format!("ha-counters-{}", std::process::id()));
         let mirror = top.join("slaves/drbd0");
         let disk = mirror.join("slaves/dm-1");
@@ -137,14 +148,20 @@ mod tests {
             fs::write(device.join("stat"), "1 2 3 4 5 6 7 8 9 10 11").unwrap();
             fs::write(device.join("inflight"), "0 1").unwrap();
         }
-        for (inflight, suspended, is_busy) in [("9 0", "0", false), ("0 1", "0", true), ("0 0", "1", true)] {
+        for (inflight, suspended, are_pending) in [("9 0", "0", false), ("0 1", "0", true), ("0 0", "1", true)] {
             fs::write(disk.join("inflight"), inflight).unwrap();
             fs::write(disk.join("dm/suspended"), suspended).unwrap();
             let expected = View {
                 disk: Some(LocalDisk {
                     name: "dm-1".to_owned(),
-                    completed_writes: 5,
-                    is_busy,
+                    reads: Requests {
+                        completed: 1,
+                        are_pending: inflight == "9 0",
+                    },
+                    writes: Requests {
+                        completed: 5,
+                        are_pending,
+                    },
                 }),
                 is_mirrored: true,
                 is_mirror_busy: true,

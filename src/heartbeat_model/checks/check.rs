@@ -12,11 +12,16 @@ pub(super) const SKIPPED_AGAIN: Duration = Duration::from_secs(1);
 /// The interval for a unit whose processes are watched, in case it fails in another way.
 const WHILE_WATCHED: Duration = Duration::from_secs(60);
 
+/// A new check that keeps saying that the service is starting is doubted this long after the grace period.
+const WARM_UP: Duration = Duration::from_secs(90);
+
 /// A check consists of several runs if it is retried.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Round {
     began: Instant,
     retries: u32,
+    /// The time of its runs that have not passed.
+    waited: Duration,
 }
 
 /// A run that has not passed.
@@ -147,7 +152,11 @@ impl Check {
     }
 
     pub fn begin(&mut self, now: Instant, run: u64) {
-        self.round.get_or_insert(Round { began: now, retries: 0 });
+        self.round.get_or_insert(Round {
+            began: now,
+            retries: 0,
+            waited: Duration::ZERO,
+        });
         self.state = State::Running { run, began: now };
     }
 
@@ -209,13 +218,14 @@ impl Check {
             took,
         } = self.suspicion()?.clone();
         let kind = &self.spec.kind;
-        let waited = now - self.round.map_or(began, |round| round.began);
-        if failure.symptom.is_silence() && slowdown.explains(waited, self.spec.timeout) {
+        let round = self.round.as_mut()?;
+        round.waited += took.max(SKIPPED_AGAIN);
+        if failure.symptom.is_silence() && slowdown.explains(round.waited, self.spec.timeout) {
             log::info!(
                 "check {kind}: {}, but this node is overloaded; trying again",
                 failure.why
             );
-            self.extended_timeout = Some(self.timeout().max(took * 2));
+            self.extended_timeout = self.extended_timeout.max(Some(self.spec.timeout.max(took * 2)));
             self.repeat_soon(now);
             return None;
         }
@@ -230,7 +240,7 @@ impl Check {
                 };
                 return None;
             }
-            if let Some(round) = self.round.as_mut().filter(|round| round.retries < self.spec.retries) {
+            if round.retries < self.spec.retries {
                 log::debug!("check {kind}: {}; trying again", failure.why);
                 round.retries += 1;
                 self.extended_timeout = None;
@@ -242,6 +252,10 @@ impl Check {
         }
         self.end_round(now, self.spec.every);
         Some(failure)
+    }
+
+    pub fn may_be_warming_up(&self, now: Instant) -> bool {
+        now < self.grace_until + WARM_UP
     }
 
     /// Counts a failed check, and returns how many there have been.

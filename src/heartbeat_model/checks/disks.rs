@@ -1,6 +1,6 @@
 //! The part of a `Filesystem` resource's `status` check that writes to it, and finds out why a write does not complete.
 //!
-//! A write has no timeout. The disk is hung only if it has writes to work on, and completes none of them.
+//! A write has no timeout. The disk is hung only if it has requests to work on, and completes none of them.
 
 use super::load::Slowdown;
 use super::{Action, Failure};
@@ -49,9 +49,20 @@ pub struct View {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LocalDisk {
     pub name: String,
-    pub completed_writes: u64,
-    /// It has writes that it has not completed.
-    pub is_busy: bool,
+    pub reads: Requests,
+    pub writes: Requests,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Requests {
+    pub completed: u64,
+    pub are_pending: bool,
+}
+
+impl Requests {
+    fn are_stuck_since(self, old: Self) -> bool {
+        old == self && self.are_pending
+    }
 }
 
 /// Why a write has not completed yet.
@@ -69,7 +80,7 @@ enum Delay {
 #[derive(Clone, Debug, Default)]
 struct Progress {
     last: Option<(Instant, LocalDisk)>,
-    /// For how long it has been busy without completing a write.
+    /// For how long it has had requests that do not complete.
     stalled: Duration,
     delay: Delay,
 }
@@ -79,14 +90,14 @@ impl Progress {
     fn add(&mut self, now: Instant, view: View, interval: Duration) {
         let before = self.last.take();
         let both = before.as_ref().zip(view.disk.as_ref());
-        let has_progressed = both.is_some_and(|((_, old), new)| old.completed_writes != new.completed_writes);
-        let is_busy = view.disk.as_ref().is_some_and(|disk| disk.is_busy);
-        self.stalled = match &before {
-            Some((at, old)) if old.is_busy && is_busy && !has_progressed => {
-                self.stalled + (now - *at).min(interval * 2)
-            }
-            Some(_) | None => Duration::ZERO,
-        };
+        let has_progressed = both.is_some_and(|((_, old), new)| old.writes.completed != new.writes.completed);
+        // Reads that keep completing say nothing about a write that is held above the disk.
+        let stuck_since = both.and_then(|((at, old), new)| {
+            let is_stuck = new.writes.are_stuck_since(old.writes) || new.reads.are_stuck_since(old.reads);
+            (is_stuck && !has_progressed).then_some(*at)
+        });
+        self.stalled = stuck_since.map_or(Duration::ZERO, |at| self.stalled + (now - at).min(interval * 2));
+        let is_busy = stuck_since.is_some() || view.disk.as_ref().is_some_and(|disk| disk.writes.are_pending);
         self.delay = match view {
             _ if is_busy => Delay::Disk,
             View {

@@ -1,6 +1,6 @@
 //! Tests of what keeps a failed run from causing a repair: restarts by others, disks and load.
 
-use super::disks::{LocalDisk, View, Written};
+use super::disks::{LocalDisk, Requests, View, Written};
 use super::load::Sample;
 use super::*;
 use ha_conf::{haresources, monitors};
@@ -14,6 +14,8 @@ struct Fault {
     stall: u64,
     is_own_disk_busy: bool,
     is_own_disk_progressing: bool,
+    /// The disk has pending reads, and completes this many a second.
+    reads: Option<u64>,
     is_mirror_busy: bool,
     runnable: u64,
     /// The service takes this many seconds to answer.
@@ -108,8 +110,14 @@ fn perform(checks: &Checks, fault: &Fault, second: u64, action: &Action) -> Vec<
             let view = View {
                 disk: Some(LocalDisk {
                     name: "sda".to_owned(),
-                    completed_writes: if fault.is_own_disk_progressing { second } else { 0 },
-                    is_busy: fault.is_own_disk_busy,
+                    reads: Requests {
+                        completed: second * fault.reads.unwrap_or(0),
+                        are_pending: fault.reads.is_some(),
+                    },
+                    writes: Requests {
+                        completed: if fault.is_own_disk_progressing { second } else { 0 },
+                        are_pending: fault.is_own_disk_busy,
+                    },
                 }),
                 is_mirrored: fault.is_mirror_busy,
                 is_mirror_busy: fault.is_mirror_busy,
@@ -143,6 +151,9 @@ fn only_a_failure_without_an_explanation_is_repaired() {
         (Fault { stall: 999, ..own_disk },                                     Some((58, Symptom::HungDisk)), "warning: /data is slow"),
         (Fault { stall: 999, is_own_disk_progressing: true, ..own_disk },      None,                          "warning: /data is slow"),
         (Fault { stall: 999, is_own_disk_busy: false, ..own_disk },            None,                          "bad: /data is not completing writes: DRBD is waiting for the peer"),
+        (Fault { stall: 999, reads: Some(9), is_mirror_busy: true, ..well },   None,                          "bad: /data is not completing writes: DRBD is waiting for the peer"),
+        (Fault { stall: 999, reads: Some(0), is_mirror_busy: true, ..well },   Some((58, Symptom::HungDisk)), "warning: /data is slow"),
+        (Fault { stall: 30, delay: 15, runnable: 4, ..own_disk },              None,                          "warning: /data is slow"),
         (Fault { stall: 30, ..well },                                          None,                          "warning: /data is not completing writes"),
         (Fault { stall: 999, ..well },                                         Some((57, Symptom::Timeout)),  "warning: /data is not completing writes"),
     ];

@@ -279,3 +279,18 @@ fn a_check_is_judged_although_a_unit_of_its_family_is_always_being_checked() {
     assert_eq!(checks.handle(at(1), fails(1, 2)), []);
     assert_eq!(checks.handle(at(2000), fails(0, 1)).len(), 2);
 }
+
+#[test]
+fn a_new_check_that_says_starting_is_rejected_only_after_a_while() {
+    let monitors = parse("10.0.0.1 script starting=1 /bin/ready\n");
+    let trials = Trials::new(trials::Record::default(), &monitors, "new".to_owned(), &[]);
+    let mut checks = Checks::new(&monitors, 0, trials);
+    checks.handle(at(0), group(true));
+    for (run, (ms, kind)) in (1..).zip([(0, ProblemKind::CheckPending), (100_000, ProblemKind::CheckRejected)]) {
+        checks.handle(at(ms), Event::Timer);
+        let (symptom, why) = (Symptom::Starting, String::new());
+        let result = Err(Failure { symptom, why });
+        assert_eq!(checks.handle(at(ms), Event::Ended { check: 0, run, result }), []);
+        assert_eq!(checks.problems()[0].kind, kind);
+    }
+}
