@@ -12,6 +12,8 @@ use std::process::{Command, Stdio};
 const FOREIGN: &[&str] = &[
     "ps.1",
     "curl.1",
+    "pg_isready.1",
+    "systemctl.1",
     "drbd.conf.5",
     "drbdadm.8",
     "ip.8",

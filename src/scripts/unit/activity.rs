@@ -85,7 +85,7 @@ impl Family {
 
 #[cfg(test)]
 mod tests {
-    use super::super::family::tests::family;
+    use super::*;
 
     #[test]
     fn only_a_crash_is_repaired_without_waiting() {
@@ -112,7 +112,7 @@ mod tests {
             ("a up, b starting exited=20",                       true,  true,     0),
         ];
         for (text, waits, is_changing, processes) in table {
-            let family = family(text);
+            let family = Family::sample(text);
             let fact = family.fact();
             let found = (family.may_be_passing(100), fact.is_changing, fact.processes.len());
             assert_eq!(found, (waits, is_changing, processes), "{text}");
@@ -129,7 +129,7 @@ mod tests {
             ("a stopping job restarts=3 died=20", false),
             ("a up restarts=3", false),
         ] {
-            assert_eq!(family(text).crash_loop().is_some(), is_loop, "{text}");
+            assert_eq!(Family::sample(text).crash_loop().is_some(), is_loop, "{text}");
         }
     }
 }

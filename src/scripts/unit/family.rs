@@ -224,12 +224,19 @@ pub fn pids(unit: &Unit) -> String {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+mod tests {
     use super::super::state::Kind;
     use super::*;
 
+    impl Family {
+        /// For the tests of other modules.
+        pub fn sample(text: &str) -> Self {
+            family(text)
+        }
+    }
+
     /// Each member is a name and words that describe it. The first has the others as parts that start with it.
-    pub fn family(text: &str) -> Family {
+    fn family(text: &str) -> Family {
         let mut members: Vec<Unit> = text.split(", ").map(member).collect();
         let parts: Vec<String> = members[1..].iter().map(|m| m.id.clone()).collect();
         (members[0].pulls_in, members[0].parts) = (parts.clone(), parts);
