@@ -202,7 +202,7 @@ fn postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_han
     assert_eq!(owner.pids("/usr/lib/postgresql/"), recovering);
 
     owner.run(&format!("kill -STOP {recovering}"));
-    owner.until("grep 'pg_isready: no answer' /var/log/ha-log");
+    owner.until("journalctl -u heartbeat | grep 'pg_isready: no answer.*requesting a repair'");
 }
 
 #[test]
