@@ -246,7 +246,7 @@ impl Probes {
                 let probe = self.now.remove(at);
                 let by_words = matches!(probe.progress, Progress::Script { by_words: true });
                 let silent = by_words && self.is_mute(&ended.title, &ended.outcome);
-                if let Some(fact) = facts::find(&ended.outcome.output).filter(|_| by_words) {
+                if by_words && let Some(fact) = facts::find(&ended.outcome.output) {
                     self.facts.push((probe.check, run, fact));
                 }
                 let is_repeated = self.repeats(now, &probe, is_unanswered(&ended.outcome));

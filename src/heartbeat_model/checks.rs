@@ -1,7 +1,7 @@
 //! The decisions of hb_monitor. Each check runs periodically while its group is running here, and is idle otherwise. The
 //! check of a systemd unit also runs when one of its processes ends.
 //!
-//! A failed run counts only if nothing explains it: a restart of a unit by somebody else, a delay of a [disk](disks), or
+//! A failed run counts only if nothing explains it: an external restart of a unit, a delay of a [disk](disks), or
 //! the [load]. It is repeated `retries` times, and the check fails if all attempts fail. After `fall` failed checks
 //! the resource has failed, and `rise` consecutive passes reset that count. A repair is then requested, and again after
 //! each further failed check. The daemon decides when to repair.
@@ -59,7 +59,8 @@ impl Checks {
     /// The checks are idle until the running groups are reported. Run numbers continue after `runs`, so that results
     /// for a previous instance are not mistaken for this one's.
     pub fn new(monitors: &Monitors, runs: u64, trials: Trials) -> Self {
-        let (mut checks, mut disks) = (Vec::new(), Vec::new());
+        let mut checks = Vec::new();
+        let mut disks = Vec::new();
         for (group, monitor) in monitors.groups.iter().enumerate() {
             for spec in &monitor.checks {
                 disks.extend(Disk::of(checks.len(), group, spec));

@@ -14,7 +14,7 @@ const AMPLE_BYTES: u64 = 100 << 30;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Fact {
     Unit(Unit),
-    /// A signal has killed the main process of a unit, which is nobody's way of stopping it.
+    /// A signal has killed the main process of a unit, so this was not a deliberate stop.
     Crash,
     Mount(Mount),
 }

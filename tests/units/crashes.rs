@@ -76,7 +76,7 @@ fn a_crash_is_repaired_without_waiting_for_the_next_check() {
         machine.until("! pgrep -x dpkg");
         node.until_watched(MASTER);
         assert_eq!(node.repairs(), 2, "{}", machine.logs());
-        // Somebody may be about to start it again, but nobody does.
+        // A manual stop that no start follows is repaired too.
         machine.run("systemctl stop nginx");
         machine.until("curl -sf http://127.0.0.1/");
     });

@@ -13,7 +13,7 @@ pub struct Upgrades {
     /// The resources whose last reported result is that of a successful recurring monitor.
     healthy: BTreeSet<String>,
     postponed: Postponed,
-    /// The units that systemd was stopping or starting for somebody else during their last monitor.
+    /// The units that systemd was stopping or starting for another program during their last monitor.
     changing: BTreeSet<String>,
 }
 

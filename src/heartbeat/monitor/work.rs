@@ -78,7 +78,8 @@ impl Work {
             self.sample_at = now + SAMPLE_EVERY;
             events.push(Event::Load(counters::load()));
         }
-        let (mut changing, mut crashed) = (Vec::new(), Vec::new());
+        let mut changing = Vec::new();
+        let mut crashed = Vec::new();
         for (check, run, mut fact) in self.probes.take_facts() {
             crashed.extend((fact == Fact::Crash).then_some(check));
             // A site's script may call the supplied ones, but may depend on more than they do.

@@ -52,7 +52,7 @@ impl Family {
         self.affected().all(|unit| (1..time).contains(&unit.changed))
     }
 
-    /// Whether the state may be a step in somebody's work, so that a repair would be premature. A stop before `recently` is not.
+    /// Whether the state may be part of an external restart, which a repair must not disturb. A stop before `recently` is not.
     pub fn may_be_passing(&self, recently: u64) -> bool {
         let is_at_work = self.affected().any(|unit| unit.has_job || unit.is_in_transition());
         let was_stopped = self.health() != Health::Running && !self.affected().any(Unit::has_ended_by_itself);

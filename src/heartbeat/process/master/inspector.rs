@@ -88,7 +88,7 @@ impl Inspector {
             let builder = Builder::new().name("inspector".to_owned()).stack_size(STACK);
             let previous = self.thread.take().and_then(|thread| thread.join().ok()?);
             let is_needed = std::mem::take(&mut self.is_needed);
-            let previous = previous.filter(|_| !is_needed);
+            let previous = if is_needed { None } else { previous };
             self.thread = builder.spawn(move || inspect(env, core, previous)).ok();
         }
     }
@@ -115,7 +115,8 @@ fn changes() -> Vec<Option<(i64, i64)>> {
 /// Without a result, the core keeps the previous one.
 fn inspect(env: Vec<(String, String)>, mut core: End, previous: Option<Clean>) -> Option<Clean> {
     process::normal_priority();
-    let (at, changes) = (ha_sys::now(), changes());
+    let at = ha_sys::now();
+    let changes = changes();
     if let Some(previous) = previous.filter(|old| old.changes == changes && at < old.at + WHILE_UNCHANGED) {
         return Some(previous);
     }
