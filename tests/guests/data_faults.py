@@ -2,17 +2,18 @@
 
 import random
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from typing import Callable, Iterator
 
-from guests import wait_for
-from mirrored import CLIENT, NODES, Cluster, expect
+from guests import TIMEOUT, wait_for
+from mirrored import CLIENT, IN_SYNC, NODES, Cluster, expect
 
 HEARTBEAT_PORT = 694
 DRBD_PORT = 7788
 # Longer than a takeover, so that one has time to go wrong.
 LASTING = 35
 DISCONNECTED = "cs:(?:WFConnection|StandAlone)"
+PUT_ASIDE = "hb_setup --put-aside"
 
 
 class Faults:
@@ -22,20 +23,38 @@ class Faults:
         self.random = random.Random(seed)
         self.owner = 1
         self.standby = 2
+        self.is_clustered = True
 
-    def inject(self, name: str) -> None:
+    def find_owner(self) -> None:
         self.owner = self.cluster.owner()
         self.standby = 3 - self.owner
+
+    def make_owner(self, node: int) -> None:
+        if self.owner != node:
+            self.inject("planned_move")
+            self.find_owner()
+
+    def inject(self, name: str) -> None:
+        self.find_owner()
         time.sleep(self.random.uniform(0, 3))
         self.cluster.report(f"{name}; the owner is node{self.owner}")
-        sessions = {guest: self.cluster.watch(guest, r"ack (\w+-\d+)-\d+;") for guest in (self.owner, CLIENT)}
-        fault = (KINDS | NAMED)[name]
-        fault(self)
-        self.cluster.await_recovery()
-        if fault in HARMLESS:
-            for guest, seen in sessions.items():
-                expect(len(set(seen())) == 1, f"the client on guest {guest} has lost its connection")
+        fault = getattr(type(self), name)
+        with self.keeping_connections() if fault in HARMLESS else nullcontext():
+            fault(self)
+            if self.is_clustered:
+                self.cluster.await_recovery()
         self.cluster.report(f"  recovered, with all {self.cluster.check_rows()} acknowledged rows")
+
+    @contextmanager
+    def keeping_connections(self) -> Iterator[None]:
+        clients = (self.owner, CLIENT) if self.cluster.server.is_here else (CLIENT,)
+        sessions = {guest: self.cluster.watch(guest, r"ack (\w+-\d+)-\d+;") for guest in clients}
+        for guest in sessions:
+            self.cluster.await_rows(guest)
+        yield
+        for guest, seen in sessions.items():
+            self.cluster.await_rows(guest)
+            expect(len(set(seen())) == 1, f"the client on guest {guest} has lost its connection")
 
     def expect_service_on(self, node: int) -> None:
         start = time.monotonic()
@@ -151,14 +170,30 @@ class Faults:
     def standby_reboots(self) -> None:
         self.reboot(self.standby)
 
+    @contextmanager
+    def without_local_client(self, node: int) -> Iterator[None]:
+        """It would commit its rows to any server on its node."""
+        self.guests.check(node, "systemctl stop observer@writer")
+        yield
+        self.guests.check(node, "systemctl start observer@writer")
+
+    @contextmanager
+    def with_originals(self) -> Iterator[None]:
+        """Copies the original database, which only node1 has, back beneath the mount point, and makes node1 the standby."""
+        self.make_owner(2)
+        directory = self.cluster.server.directory
+        self.guests.check(1, f"""set -e; if mountpoint -q {directory}; then exit 1; fi
+            find {directory} -mindepth 1 -delete; cp -a {directory}.original/. {directory}""")
+        yield
+        self.guests.check(1, PUT_ASIDE)
+
     def original_is_started_before_a_move(self) -> None:
-        """A package upgrade does this. Only node1 has the original database."""
-        if self.owner == 1:
-            self.inject("planned_move")
-        self.guests.check(1, "systemctl stop observer@writer; systemctl start --no-block postgresql")
-        self.guests.check(2, "hb_standby")
-        self.guests.check(1, "systemctl start observer@writer")
-        self.expect_service_on(1)
+        """A package upgrade does this."""
+        with self.with_originals():
+            with self.without_local_client(1):
+                self.guests.check(1, f"systemctl start --no-block {self.cluster.server.unit}")
+                self.guests.check(2, "hb_standby")
+            self.expect_service_on(1)
 
     def disk_fails(self, node: int) -> None:
         self.guests.machine("break-disk", node).check_returncode()
@@ -166,6 +201,9 @@ class Faults:
         self.cluster.await_rows()
         self.guests.shut_down(node)
         self.expect_service_on(3 - node)
+        self.replace_disk(node)
+
+    def replace_disk(self, node: int) -> None:
         self.cluster.blank_disk(node)
         self.guests.boot(node)
         self.cluster.run_setup(self.random.choice(NODES))
@@ -182,9 +220,9 @@ class Faults:
         yield
         self.guests.machine("throttle", node, 0).check_returncode()
 
-    def expect_status(self, node: int, words: str) -> None:
+    def expect_status(self, node: int, words: str, timeout: float = TIMEOUT) -> None:
         start = time.monotonic()
-        wait_for(f'"{words}"', lambda: words in self.guests.run(node, "cl_status status", 60).stdout, pause=1)
+        wait_for(f'"{words}"', lambda: words in self.guests.run(node, "cl_status status", 60).stdout, pause=1, timeout=timeout)
         self.cluster.report(f'  node{node} reports "{words}" after {time.monotonic() - start:.0f} s')
 
     def expect_report_of_a_hang(self) -> None:
@@ -220,9 +258,8 @@ class Faults:
                 self.expect_no_promotion(self.standby)
             self.expect_service_on(self.owner)
 
-    def disk_is_full(self) -> None:
+    def fill_disk(self) -> None:
         directory = self.cluster.server.directory
-        promotions = self.cluster.watch(self.standby, "ro:Primary")
         fill = f"fallocate -l $(df -B 1 --output=avail {directory} | tail -n 1) {directory}/ballast"
         switch = "runuser -u postgres -- psql -c 'insert into numbers select random()' -c 'select pg_switch_wal()' app"
         self.guests.run(self.owner, f"{fill}; cd /; for _ in $(seq 9); do {switch} || break; done")
@@ -230,6 +267,11 @@ class Faults:
         # PostgreSQL may have recovered from its panic, but it cannot start without any space.
         self.guests.run(self.owner, f"cd {directory}; cat /dev/zero >>ballast; kill -9 $(head -n 1 */main/postmaster.pid)")
         self.expect_status(self.standby, f"{directory} is full")
+
+    def disk_is_full(self) -> None:
+        directory = self.cluster.server.directory
+        promotions = self.cluster.watch(self.standby, "ro:Primary")
+        self.fill_disk()
         time.sleep(2 * LASTING)
         self.guests.check(self.owner, f"rm {directory}/ballast")
         self.expect_service_on(self.owner)
@@ -279,6 +321,18 @@ class Faults:
             self.cluster.report(f"  node{self.standby} has {self.cluster.await_drbd(self.standby, DISCONNECTED)}")
             self.expect_no_promotion(self.standby)
 
+    def disk_of_source_fails_after_resynchronization(self) -> None:
+        """In most runs, the owner's daemon never sees both disks up to date, because it checks them only every 2 seconds."""
+        self.begin_resynchronization()
+        self.cluster.await_drbd(self.owner, IN_SYNC)
+        self.guests.machine("break-disk", self.owner).check_returncode()
+        self.cluster.await_drbd(self.owner, "ds:Diskless/UpToDate")
+        time.sleep(10)
+        self.cluster.await_rows()
+        self.guests.switch_off(self.owner)
+        self.expect_service_on(self.standby)
+        self.replace_disk(self.owner)
+
     def target_dies_during_resynchronization(self) -> None:
         self.begin_resynchronization()
         self.standby_loses_power()
@@ -289,6 +343,7 @@ class Faults:
             self.expect_no_promotion(self.standby)
 
 
+# The random schedules consist of these. The other faults are for PostgreSQL, and run only when they are named.
 KINDS: dict[str, Callable[[Faults], None]] = {
     fault.__name__: fault
     for fault in (
@@ -310,21 +365,6 @@ KINDS: dict[str, Callable[[Faults], None]] = {
         Faults.source_dies_during_resynchronization,
         Faults.target_dies_during_resynchronization,
         Faults.source_is_isolated_during_resynchronization,
-    )
-}
-# These are for PostgreSQL, and are not part of the random schedules.
-NAMED: dict[str, Callable[[Faults], None]] = {
-    fault.__name__: fault
-    for fault in (
-        Faults.move_with_a_bind_mount,
-        Faults.move_with_a_long_checkpoint,
-        Faults.disk_of_owner_hangs,
-        Faults.disk_of_owner_stalls,
-        Faults.disk_of_standby_hangs,
-        Faults.only_current_disk_hangs,
-        Faults.disk_is_full,
-        Faults.writes_are_refused,
-        Faults.owner_is_overloaded,
     )
 }
 # The service must keep running.

@@ -8,7 +8,9 @@ from typing import Callable
 from data_faults import Faults, schedule
 from guests import POWER_FAILURE, Failure, wait_for
 from mirrored import NODES, Cluster, LostRows, expect
+from mistakes import Mistakes, install_old_release
 from page import GUESTS, parse
+from procedures import Procedures
 from repetition import Repetition
 from servers import MARIADB, NFS, POSTGRESQL
 
@@ -42,9 +44,37 @@ def set_up(cluster: Cluster) -> None:
 
 def inject(cluster: Cluster, names: list[str], seed: int = 0) -> None:
     set_up(cluster)
-    faults = Faults(cluster, seed)
+    faults = Mistakes(cluster, seed)
     for name in names:
         faults.inject(name)
+
+
+def inject_after_unusual_setup(cluster: Cluster, names: list[str]) -> None:
+    guests = cluster.guests
+    remaining = cluster.prepare_service()
+    helper = "/sys/module/drbd/parameters/usermode_helper"
+    guests.check(2, f"modprobe drbd && cat {helper} >helper && echo -n /bin/false >{helper}")
+    pid = "head -n 1 /var/lib/postgresql/15/main/postmaster.pid"
+    before = guests.check(1, pid), cluster.last_writes()
+    result = guests.run(1, cluster.setup.text)
+    expect(result.returncode != 0 and "fencing handler" in result.stdout, f"a broken handler was accepted: {result.stdout}")
+    expect((guests.check(1, pid), cluster.last_writes()) == before, "the database was restarted, or a disk was changed")
+    guests.check(2, f'echo -n "$(cat helper)" >{helper}')
+
+    device = guests.check(1, "find -L /dev/disk/by-path -samefile /dev/vdb -name '*:*' | sort | head -n 1").strip()
+    expect(device, "/dev/vdb has no name with colons")
+    cluster.report(f"the disk is {device}")
+    cluster.setup.text = cluster.setup.text.replace("/dev/vdb", device)
+    cluster.follow(remaining)
+    cluster.start_clients()
+    cluster.await_recovery()
+    for name in names or ["owner_loses_power"]:
+        Mistakes(cluster, 0).inject(name)
+
+
+def follow_procedures(cluster: Cluster, procedures: Procedures) -> None:
+    set_up(cluster)
+    procedures.run()
 
 
 def lose_rows(cluster: Cluster) -> None:
@@ -63,21 +93,32 @@ def lose_rows(cluster: Cluster) -> None:
 
 
 def main() -> int:
-    page, work, scenario, *arguments = sys.argv[1:]
+    manual, work, scenario, *arguments = sys.argv[1:]
     server = {"mariadb": MARIADB, "nfs": NFS}.get(scenario, POSTGRESQL)
-    cluster = Cluster(Path(work), server, parse(Path(page).read_text()))
+    cluster = Cluster(Path(work), server, parse(Path(manual, "hb_tutorial.7").read_text()))
+    procedures = Procedures(cluster, parse(Path(manual, "hb_database.7").read_text()), arguments)
     scenarios: dict[str, Callable[[], None]] = {
         "tutorial": lambda: follow_tutorial(cluster),
         "repetition": Repetition(cluster).run,
         "faults": lambda: inject(cluster, schedule(int(arguments[0]), int(arguments[1])), int(arguments[0])),
         "named": lambda: inject(cluster, arguments),
+        "unusual": lambda: inject_after_unusual_setup(cluster, arguments),
+        "procedures": lambda: follow_procedures(cluster, procedures),
+        "from-0.4.0": lambda: inject(cluster, ["old_site_is_upgraded", *arguments]),
         "unprotected": lambda: lose_rows(cluster),
-        "mariadb": lambda: inject(cluster, ORDINARY_FAULTS),
-        "nfs": lambda: inject(cluster, ORDINARY_FAULTS),
+        "mariadb": lambda: inject(cluster, arguments or ORDINARY_FAULTS),
+        "nfs": lambda: inject(cluster, arguments or ORDINARY_FAULTS),
     }
     if scenario not in scenarios:
         sys.exit(f"unknown scenario {scenario}")
+    for name in arguments if scenario != "faults" else []:
+        if not hasattr(Procedures if scenario == "procedures" else Mistakes, name):
+            sys.exit(f"unknown argument {name}")
     try:
+        if scenario == "procedures":
+            procedures.prepare_guests()
+        elif scenario == "from-0.4.0":
+            install_old_release(cluster)
         cluster.install()
         scenarios[scenario]()
     except Failure as failure:

@@ -21,8 +21,8 @@ class Failure(Exception):
     pass
 
 
-def wait_for(what: str, condition: Callable[[], bool], pause: float = 2) -> None:
-    deadline = time.monotonic() + TIMEOUT
+def wait_for(what: str, condition: Callable[[], bool], pause: float = 2, timeout: float = TIMEOUT) -> None:
+    deadline = time.monotonic() + timeout
     while not condition():
         if time.monotonic() > deadline:
             raise Failure(f"timed out waiting for {what}")

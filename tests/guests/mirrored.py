@@ -67,19 +67,28 @@ class Cluster:
         self.steps = [command for command in page if command.step.startswith(("1.", *server.steps))]
         self.setup = next(command for command in self.steps if command.text.startswith("hb_setup"))
         self.start = time.monotonic()
+        # A scenario's own installation commands, which follow those of the page.
+        self.additions: list[Command] = []
+        # The acknowledged rows that the restoration of a backup was meant to remove.
+        self.discarded: set[str] = set()
+        self.disk_bytes = DISK_BYTES
 
     def report(self, text: str) -> None:
         print(f"[{time.monotonic() - self.start:4.0f} s] {text}")
 
-    def blank_disk(self, node: int) -> None:
-        with open(self.guests.work / f"data{node}", "wb") as disk:
-            disk.truncate(DISK_BYTES)
+    def blank_disk(self, node: int, name: str = "data") -> None:
+        with open(self.guests.work / f"{name}{node}", "wb") as disk:
+            disk.truncate(self.disk_bytes)
+
+    def last_writes(self) -> list[int]:
+        return [(self.guests.work / f"data{node}").stat().st_mtime_ns for node in NODES]
 
     def install(self) -> None:
         """Runs the apt commands, and boots the guests."""
         work = self.guests.work
         apt = [command for command in self.steps if command.text.startswith("apt ")]
         apt.append(Command("", "client", f"apt install --no-install-recommends {self.server.client_package}"))
+        apt += self.additions
         last = Command("", "both", PREPARE_TREE)
         make_image(work / "third", "kernel", [*(command for command in apt if GUESTS[command.host] == [CLIENT]), last])
         (work / "disk").rename(work / "disk3")
@@ -139,8 +148,8 @@ class Cluster:
         state = self.await_drbd(1, r"ro:(?:Primary/Secondary|Secondary/Primary)")
         return 1 if "ro:Primary" in state else 2
 
-    def await_rows(self, number: int = CLIENT) -> None:
-        rows = self.watch(number, r"ack \S+;")
+    def await_rows(self, number: int = CLIENT, word: str = "ack") -> None:
+        rows = self.watch(number, rf"{word} \S+;")
         wait_for(f"rows from guest {number}", lambda: len(rows()) >= ROWS, pause=0.5)
 
     def await_service_on(self, node: int) -> None:
@@ -161,13 +170,16 @@ class Cluster:
         status = self.guests.run(node, "cl_status check; cl_status status", 60).stdout
         return status.startswith(("OK", "WARNING")) and "takeover after" in status
 
-    def check_rows(self) -> int:
-        """Returns the number of acknowledged rows."""
+    def acknowledged(self, word: str = "ack") -> set[str]:
         written = "".join(self.serial(number) for number in (*NODES, CLIENT))
         expect("client error;" not in written, "the client got an error")
         # An acknowledgement can be garbled on the serial port, but it is implied by the next one.
-        last_rows = dict(re.findall(r"ack (\w+-\d+)-(\d+);", written))
-        acknowledged = {f"{session}-{n}" for session, last in last_rows.items() for n in range(1, int(last) + 1)}
+        last_rows = dict(re.findall(rf"{word} (\w+-\d+)-(\d+);", written))
+        return {f"{session}-{n}" for session, last in last_rows.items() for n in range(1, int(last) + 1)}
+
+    def check_rows(self) -> int:
+        """Returns the number of acknowledged rows."""
+        acknowledged = self.acknowledged() - self.discarded
         missing = acknowledged - set(self.guests.check(CLIENT, self.server.read).split())
         if missing:
             raise LostRows(f"{len(missing)} of {len(acknowledged)} acknowledged rows are missing, such as {min(missing)}")

@@ -5,7 +5,7 @@ output, in which "..." matches any text. A command without sample output must su
 repeated until each sample line matches a line of its real output, but hb_setup has only one attempt. A backslash continues
 a line.
 
-The apt commands run in a chroot before the guests boot, because they would take many minutes under emulation.
+The tutorial's apt commands run in a chroot before the guests boot, because they would take many minutes under emulation.
 """
 
 import re
@@ -30,7 +30,7 @@ class Command:
 def parse(page: str) -> list[Command]:
     commands: list[Command] = []
     step, in_display, in_document = "", False, False
-    for line in page.replace("\\e", "\\").splitlines():
+    for line in page.replace("\\e", "\\").replace("\\&", "").splitlines():
         if line.startswith(".Ss "):
             step = line[4:]
         elif line.startswith(".Bd -literal") or line == ".Ed":

@@ -24,21 +24,22 @@ class Repetition:
         self.command = cluster.setup.text
         self.identity = ""
 
-    def last_writes(self) -> list[int]:
-        return [(self.guests.work / f"data{node}").stat().st_mtime_ns for node in NODES]
-
     def expect_failure(self, node: int, command: str, status: int, reason: str) -> None:
         result = self.guests.run(node, f"{command} --force --yes")
         expect(result.returncode == status and reason in result.stdout, f"{reason}: {result.returncode}: {result.stdout}")
         self.cluster.report(f"  status {status}: {reason}")
 
+    def expect_empty_mount_point(self, node: int) -> None:
+        files = self.guests.check(node, f"test -d {DIRECTORY}.original/15/main && ls -A {DIRECTORY}")
+        expect(not files, f"node{node} has files beneath the mount point: {files}")
+
     def refusals(self) -> None:
         self.expect_failure(1, self.command.replace(DIRECTORY, "/srv"), 1, f"keep their data in {DIRECTORY}/15/main")
         for prepare, undo, reason in OBSTACLES:
             self.guests.check(2, f"{prepare} && sync")
-            before = self.last_writes()
+            before = self.cluster.last_writes()
             self.expect_failure(1, self.command, 1, reason)
-            expect(self.last_writes() == before, "a disk was changed")
+            expect(self.cluster.last_writes() == before, "a disk was changed")
             self.guests.check(2, undo)
 
     def interrupt(self, line: str, delay: float) -> None:
@@ -69,7 +70,10 @@ class Repetition:
         guests.boot(1)
         guests.check(1, f"{SQL} 'table early'")
         self.interrupt("node1: update", 0)
-        self.cluster.report("using the original data after the copy")
+        self.cluster.report("putting the original data back after the copy, and using it")
+        for node in NODES:
+            self.expect_empty_mount_point(node)
+        guests.check(1, f"cp -a {DIRECTORY}.original/. {DIRECTORY}")
         guests.check(1, f"systemctl start postgresql && {SQL} 'insert into early values (3)'")
         self.expect_failure(2, self.command, 1, "has changed since the mirror was made")
         guests.check(1, "rm /var/lib/heartbeat/r0.original")
@@ -91,6 +95,7 @@ class Repetition:
             wait_for("the move", lambda: self.guests.run(3 - node, "hb_standby").returncode == 0)
             self.cluster.await_service_on(node)
         expect(self.file_system(node) == self.identity, "the file system was made again")
+        self.expect_empty_mount_point(3 - node)
         self.cluster.report(f"  node{node} has all {self.cluster.check_rows()} acknowledged rows")
 
     def repetitions(self) -> None:
@@ -109,7 +114,7 @@ class Repetition:
         self.cluster.report("repeating the command on a stopped cluster, with the other node first")
         for node in (2, 1):
             self.guests.check(node, "systemctl stop heartbeat && drbdadm down r0")
-        self.guests.check(2, f"cp -a {DIRECTORY}/15 {DIRECTORY}/restored")
+        self.guests.check(2, f"cp -a {DIRECTORY}.original/15 {DIRECTORY}/restored")
         self.expect_failure(1, self.command, 1, f"node2: {DIRECTORY} has changed")
         self.guests.check(2, "rm /var/lib/heartbeat/r0.original")
         self.guests.check(2, self.command.replace("node1 node2", "node2 node1") + " --force")

@@ -137,6 +137,8 @@ def all_forms() -> list[Form]:
     successions = [f"succession::killing_any_process_during_a_{case}" for case in (
         "start_starts_everything_once", "takeover_starts_everything_once", "stop_stops_everything_once",
         "standby_leaves_everything_on_one_node")]
+    stray_starts = ["failed_start_before_a_move", "failed_start_before_a_power_failure", "stray_start_alone",
+                    "stray_start_before_a_move", "stray_start_before_a_power_failure", "packages_are_reinstalled"]
     return [
         Form("schedules", "100,000 simulated fault schedules", schedules("sim", "judge::selected_seeds", 100_000, 1000)),
         Form("mutants", "deliberately broken daemons, which the simulators must detect",
@@ -250,6 +252,15 @@ def all_forms() -> list[Form]:
                        "only_current_disk_hangs"),
               database("named", "disk_is_full", "writes_are_refused", "owner_is_overloaded", "planned_move")],
              ("vm", "guests", "dist")),
+        Form("procedures", "hb_database(7) in virtual machines",
+             [database("procedures", "grow", "grow_when_full", "restore", "add_service"),
+              database("procedures", "upgrade", "add_service_on_standby")], ("vm", "guests", "dist")),
+        Form("second-copies", "stray starts and package installations on a database's standby in virtual machines",
+             [database("named", *stray_starts, "original_is_started_before_a_move", "setup_is_undone"),
+              database("mariadb", *stray_starts, "setup_is_undone"), database("from-0.4.0")], ("vm", "guests", "dist")),
+        Form("drift", "differing PostgreSQL settings, a broken fencing handler and a late disk failure in virtual machines",
+             [database("unusual", "access_rules_differ", "data_directory_differs", "data_directory_is_outside",
+                       "disk_of_source_fails_after_resynchronization")], ("vm", "guests", "dist")),
         Form("shared-storage", "hb_storage(7) in virtual machines",
              [Job("vm", f"shared-storage {kind}", ("tests/guests/shared-storage", f"--{kind}"), timeout=5400,
                   evidence="never ran twice") for kind in ("ocfs2", "gfs2")], ("vm", "guests", "dist")),
