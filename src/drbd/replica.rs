@@ -27,6 +27,7 @@ pub fn summarize(resource: &str, rows: &[Row]) -> Replica {
     }
     replica.primary = rows.iter().any(|row| row.role == Role::Primary);
     replica.alone = mirrors.iter().any(|row| is_alone(row));
+    replica.superseded = mirrors.iter().all(|row| is_superseded(row));
     replica.frozen = replica.primary && mirrors.iter().any(|row| row.suspended && !row.connection.is_up());
     replica.differs = mirrors.iter().any(|row| differs(row));
     replica.connection = worst.connection.to_string();
@@ -52,6 +53,12 @@ pub fn is_uncompared(rows: &[Row]) -> bool {
 fn is_alone(row: &Row) -> bool {
     let is_writing = row.role == Role::Primary && !row.connection.is_up() && !row.suspended;
     row.disk == Disk::UpToDate && (row.peer_disk <= Disk::Outdated || is_writing)
+}
+
+/// Without a primary, the peer's disk may be older than the one that has failed; see [`is_uncompared`].
+fn is_superseded(row: &Row) -> bool {
+    let has_primary = row.role == Role::Primary || row.peer_role == Role::Primary;
+    has_primary && row.connection.is_up() && row.disk == Disk::Diskless && row.peer_disk == Disk::UpToDate
 }
 
 /// Only a verification marks blocks as out of sync without changing the state of the connection.
@@ -133,6 +140,28 @@ mod tests {
                 }],
             );
             assert_eq!((replica.alone, replica.frozen), (alone, frozen), "{text} {role}");
+        }
+    }
+
+    #[test]
+    fn a_failed_disk_is_superseded_only_by_one_that_is_being_served() {
+        use Role::{Primary, Secondary};
+        #[rustfmt::skip]
+        let table = [
+            ("a Connected Diskless UpToDate",      Primary,   Secondary, true),
+            ("a Connected Diskless UpToDate",      Secondary, Primary,   true),
+            ("a Connected Diskless UpToDate",      Secondary, Secondary, false),
+            ("a Connected Diskless Inconsistent",  Primary,   Secondary, false),
+            ("a WFConnection Diskless DUnknown",   Primary,   Secondary, false),
+            ("a SyncTarget Inconsistent UpToDate", Primary,   Secondary, false),
+        ];
+        for (text, role, peer_role, expected) in table {
+            let row = Row {
+                role,
+                peer_role,
+                ..row(text)
+            };
+            assert_eq!(summarize("r0", &[row]).superseded, expected, "{text} {role}");
         }
     }
 

@@ -5,6 +5,9 @@ use crate::{json_structs, words};
 /// In place of a name, this stands for every resource in drbd.conf.
 pub const ALL: &str = "all";
 
+/// The temporary resource with which hb_setup tests the fence-peer handler. It has no data.
+pub const HANDLER_TEST: &str = "hb_setup_test";
+
 /// Whether this argument of drbddisk selects the resource.
 pub fn selects(name: &str, resource: &str) -> bool {
     name == ALL || name == resource
@@ -113,6 +116,8 @@ json_structs! {
         pub fencing_incomplete: bool,
         /// DRBD would acknowledge writes without its peer, and without calling a handler. Only the node itself has this.
         pub alone: bool,
+        /// Its disk has failed, and a primary is serving the data from the peer's disk. Only the node itself has this.
+        pub superseded: bool,
         /// It is primary, and its writes are suspended until the handler returns.
         pub frozen: bool,
         pub barred: Option<Bar>,

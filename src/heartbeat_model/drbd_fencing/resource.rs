@@ -76,7 +76,7 @@ impl Resource {
         };
         self.own = match self.own {
             // A failed disk still has its writes, and may come back.
-            Own::Alone { .. } | Own::Unknown if replica.is_diskless() => self.own,
+            Own::Alone { .. } | Own::Unknown if replica.is_diskless() && !replica.superseded => self.own,
             Own::Unknown if !is_connected && replica.disk == "Inconsistent" => self.own,
             Own::Alone { since } if !is_connected || at <= since => self.own,
             Own::Alone { .. } | Own::Mirrored { .. } | Own::Unknown if replica.alone => Own::Alone { since: at },
@@ -200,6 +200,27 @@ mod tests {
             };
             resource.follow(Instant::default(), &replica);
             assert_eq!(resource.stance(), expected, "{state} {disk}");
+        }
+    }
+
+    #[test]
+    fn a_disk_that_fails_after_a_resynchronization_does_not_bar_the_one_that_is_served() {
+        for (superseded, expected) in [(true, Stance::Primary), (false, Stance::Alone)] {
+            let mut resource = Resource::default();
+            let source = Replica {
+                primary: true,
+                alone: true,
+                ..Replica::new("r0", State::Source)
+            };
+            resource.follow(Instant::from_millis(1000), &source);
+            let failed = Replica {
+                primary: true,
+                disk: "Diskless".to_owned(),
+                superseded,
+                ..Replica::new("r0", State::Target)
+            };
+            resource.follow(Instant::from_millis(3000), &failed);
+            assert_eq!(resource.stance(), Some(expected));
         }
     }
 

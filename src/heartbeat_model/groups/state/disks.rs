@@ -21,7 +21,8 @@ pub struct History {
     pub lead: u64,
     /// At the last successful survey, it was primary for a group.
     pub was_in_use: Option<bool>,
-    pub was_in_sync: bool,
+    /// When a survey first found it in sync, if it still is.
+    pub in_sync_since: Option<Instant>,
     /// When a survey first found that it was no longer in sync.
     pub parted_at: Option<Instant>,
     /// When it last became [`Replica::suspect`].

@@ -100,7 +100,7 @@ fn follow(cluster: &mut Cluster, replica: &Replica) -> u64 {
     } else if history.lead == 0 && may_be_ahead && replica.is_up_to_date() {
         history.lead = next;
     }
-    if history.was_in_sync && !is_in_sync {
+    if history.in_sync_since.is_some() && !is_in_sync {
         history.parted_at = Some(cluster.clock.now());
     }
     if is_in_sync {
@@ -108,7 +108,7 @@ fn follow(cluster: &mut Cluster, replica: &Replica) -> u64 {
             .suspected_at
             .take_if(|at| cluster.clock.now() >= *at + NOTICED_WITHIN);
     }
-    history.was_in_sync = is_in_sync;
+    history.in_sync_since = is_in_sync.then(|| history.in_sync_since.unwrap_or(cluster.clock.now()));
     history.was_in_use = Some(is_in_use);
     history.lead
 }

@@ -101,16 +101,44 @@ pub(crate) fn is_pending(cluster: &Cluster, group: &Group) -> bool {
             .any(|peer| (has_pending(&peer.disks.replicas) && is_awaited(peer)) || is_bar_ending(cluster, peer, group))
 }
 
-/// The peer's next survey will show the connection that this node has seen.
+/// The peer's next survey should show the connection that this node has seen. Its surveys may hang, so the wait is limited.
 fn is_bar_ending(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
-    let is_in_sync = |theirs: &Replica| {
-        find(&cluster.disks.replicas, &theirs.resource).is_some_and(|ours| ours.state == State::InSync)
+    let is_newly_in_sync = |theirs: &Replica| {
+        let history = cluster.disks.histories.get(&theirs.resource);
+        let since = history.and_then(|history| history.in_sync_since);
+        since.is_some_and(|since| !cluster.clock.has_passed(since + NOTICED_WITHIN))
     };
-    peer.can_serve() && used_by(&peer.disks.replicas, group).any(|theirs| theirs.barred.is_some() && is_in_sync(theirs))
+    let mut barred = used_by(&peer.disks.replicas, group).filter(|theirs| theirs.barred.is_some());
+    peer.can_serve() && barred.any(is_newly_in_sync)
 }
 
 /// Whether the group's preferred node may have missed writes before its conflict with the peer. Both nodes get the same result.
 pub(crate) fn is_preferred_suspect(cluster: &Cluster, peer: &Peer, group: &Group) -> bool {
     let is_known_to_peer = used_by(&peer.disks.replicas, group).next().is_some();
     is_known_to_peer && used_by(on(cluster, &group.spec.node), group).any(|replica| replica.suspect)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::tests::fixtures::*;
+    use ha_base::status::drbd::Bar;
+
+    #[test]
+    fn a_peer_whose_survey_hangs_is_awaited_for_a_limited_time() {
+        let mut cluster = cluster("a drbddisk::r0 db\n");
+        cluster.groups[0].family_disks = vec!["r0".to_owned()].into();
+        let peer = cluster.peers.get_mut(&node("b")).unwrap();
+        peer.alive = true;
+        peer.active = true;
+        peer.disks.replicas = vec![Replica {
+            barred: Some(Bar::Unverified),
+            ..Replica::new("r0", State::Connecting)
+        }];
+        for (ms, is_awaited) in [(1_000, true), (30_000, true), (31_000, false)] {
+            cluster.set_time(at(ms));
+            leads::surveyed(&mut cluster, vec![Replica::new("r0", State::InSync)]);
+            assert_eq!(is_pending(&cluster, &cluster.groups[0]), is_awaited, "{ms}");
+        }
+    }
 }
