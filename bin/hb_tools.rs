@@ -14,6 +14,7 @@ commands! {
     ha_propagate "ha_propagate" "ha_propagate.rs",
     hb_addnode "hb_addnode" "hb_addnode.rs",
     hb_delnode "hb_delnode" "hb_delnode.rs",
+    hb_fuser "hb_fuser" "hb_fuser.rs",
     hb_keygen "hb_keygen" "hb_keygen.rs",
     hb_lab "hb_lab" "hb_lab.rs",
     hb_maintenance "hb_maintenance" "hb_maintenance.rs",

@@ -73,6 +73,14 @@ impl ResourceSpec {
         }
     }
 
+    /// The directory of a file system that the supplied script mounts.
+    pub fn mount_point(&self) -> Option<&str> {
+        match (self.script.as_str(), &self.args[..]) {
+            ("Filesystem", [_, directory, ..]) => Some(directory),
+            _ => None,
+        }
+    }
+
     /// What this acts on, without its options: an address, or else a script or an agent with its device or first argument.
     pub fn instance(&self) -> String {
         if let Some(ip) = self.address() {

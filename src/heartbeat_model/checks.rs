@@ -245,7 +245,7 @@ impl Checks {
                     out.push(Action::Room { resource, is_full });
                 }
             }
-            Fact::Unit(_) | Fact::Crash => {}
+            Fact::Unit(_) | Fact::Crash | Fact::Occupant(_) => {}
         }
     }
 

@@ -17,6 +17,14 @@ pub enum Fact {
     /// A signal has killed the main process of a unit, so this was not a deliberate stop.
     Crash,
     Mount(Mount),
+    /// A file system is not mounted, and this server is using the files beneath its mount point. A stop ends it.
+    Occupant(Process),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Process {
+    pub pid: u32,
+    pub name: String,
 }
 
 /// A systemd unit that has not failed.
@@ -120,6 +128,10 @@ pub fn find(output: &str) -> Option<Fact> {
             processes: processes.iter().map(|pid| pid.parse().ok()).collect::<Option<_>>()?,
         })),
         ["crash"] => Some(Fact::Crash),
+        ["occupant", pid, ref name @ ..] => Some(Fact::Occupant(Process {
+            pid: pid.parse().ok()?,
+            name: name.join(" "),
+        })),
         ["mount", device, ref counts @ ..] => {
             let (major, minor) = device.split_once(':')?;
             Some(Fact::Mount(Mount {
@@ -131,6 +143,13 @@ pub fn find(output: &str) -> Option<Fact> {
             }))
         }
         _ => None,
+    }
+}
+
+pub fn occupant(output: &str) -> Option<Process> {
+    match find(output)? {
+        Fact::Occupant(process) => Some(process),
+        Fact::Unit(_) | Fact::Crash | Fact::Mount(_) => None,
     }
 }
 

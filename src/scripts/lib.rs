@@ -8,6 +8,7 @@
 //! * [`output`]: logs a script's output and keeps its tail;
 //! * [`environment`]: the complete environment of scripts;
 //! * [`packages`]: repairs that wait for the package manager;
+//! * [`mount_point`]: the files that a mount hides, and their users;
 //! * [`rc`]: runs rc.d scripts, one at a time;
 //! * [`ocf`]: OCF agents as resource scripts; [`unit`]: systemd units as resources;
 //! * [`job`]: requests and results; [`agent`]: agent names;
@@ -28,6 +29,7 @@ pub mod fence;
 pub mod find;
 pub mod job;
 pub mod left;
+pub mod mount_point;
 pub mod ocf;
 pub mod output;
 pub mod packages;

@@ -4,9 +4,11 @@
 use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 use ha_sys::files;
+use md5::{Digest, Md5};
 use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 
 const LONGEST_WAIT: Duration = Duration::from_secs(10 * 60);
 const DPKG_LOCKS: [&str; 2] = ["/var/lib/dpkg/lock", "/var/lib/dpkg/lock-frontend"];
@@ -44,15 +46,45 @@ pub fn busy_manager() -> Option<&'static str> {
     }
 }
 
+/// Each line has a path and its MD5 sum.
+fn dpkg_conffiles() -> io::Result<Output> {
+    Command::new("dpkg-query")
+        .args(["-W", "-f", "${Conffiles}\\n"])
+        .output()
+}
+
+/// Those of these [`packaged`] files that differ from the package's version.
+pub fn edited(files: &[PathBuf]) -> Vec<&PathBuf> {
+    if files.is_empty() {
+        return Vec::new();
+    }
+    let text = |ended: Output| String::from_utf8_lossy(&ended.stdout).into_owned();
+    if let Ok(listing) = dpkg_conffiles().map(text) {
+        let line_for = |file: &PathBuf| {
+            let sum = Md5::digest(fs::read(file).unwrap_or_default());
+            let digits: String = sum.iter().map(|byte| format!("{byte:02x}")).collect();
+            format!(" {} {digits}", file.display())
+        };
+        return files.iter().filter(|file| !listing.contains(&line_for(file))).collect();
+    }
+    let mut rpm = Command::new("rpm");
+    let report = rpm.args(["-V", "--nodeps", "--noscripts", "-f"]).args(files).output();
+    let report = report.map(text).unwrap_or_default();
+    // The third character of a line is about the digest.
+    let changed = report.lines().filter(|line| line.get(2..3) == Some("5"));
+    let changed: Vec<&Path> = changed
+        .filter_map(|line| line.split(' ').next_back())
+        .map(Path::new)
+        .collect();
+    files.iter().filter(|file| changed.contains(&file.as_path())).collect()
+}
+
 /// Those of these files in /etc that belong to a package.
 pub fn packaged(files: &[PathBuf]) -> Vec<&PathBuf> {
     if !files.iter().any(|file| file.starts_with("/etc")) {
         return Vec::new();
     }
-    let of_dpkg = Command::new("dpkg-query")
-        .args(["-W", "-f", "${Conffiles}\\n"])
-        .output();
-    let listing = of_dpkg.or_else(|_| Command::new("rpm").arg("-qfl").args(files).output());
+    let listing = dpkg_conffiles().or_else(|_| Command::new("rpm").arg("-qfl").args(files).output());
     let listing = listing.map(|ended| ended.stdout).unwrap_or_default();
     let listing = String::from_utf8_lossy(&listing);
     let known: Vec<&Path> = listing

@@ -100,6 +100,27 @@ pub fn in_memory(name: &str, content: &[u8]) -> io::Result<std::os::fd::OwnedFd>
     Ok(file.into())
 }
 
+/// Reads a regular file of at most `longest` bytes, without following a symbolic link in its place.
+pub fn read_unlinked(path: &Path, longest: u64) -> io::Result<Vec<u8>> {
+    let flags = libc::O_NOFOLLOW | libc::O_NONBLOCK;
+    let file = File::options().read(true).custom_flags(flags).open(path)?;
+    let about = file.metadata()?;
+    if !about.is_file() || about.len() > longest {
+        return Err(io::Error::other(format!(
+            "not a regular file of at most {longest} bytes"
+        )));
+    }
+    let mut bytes = Vec::new();
+    file.take(longest).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// Opens a directory, without following a symbolic link in its place.
+pub fn open_directory(path: &Path) -> io::Result<File> {
+    let flags = libc::O_NOFOLLOW | libc::O_DIRECTORY;
+    File::options().read(true).custom_flags(flags).open(path)
+}
+
 /// Returns the path of an open file, or an empty path if it is unknown.
 pub fn path_of(fd: std::os::fd::BorrowedFd<'_>) -> PathBuf {
     use std::os::fd::AsRawFd;

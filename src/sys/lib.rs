@@ -4,14 +4,15 @@
 //! * communication: [`mailbox`] (threads), [`pair`], [`fifo`], [`local`], [`mark`], [`slate`], [`poll`];
 //! * networking: [`udp`], [`icmp`], [`raw_ip`], [`packet`], [`ethernet`], [`tcp`], [`netlink`], [`inet_diag`],
 //!   [`namespace`];
-//! * the system: [`mod@clock`], [`patience`], [`files`], [`disk`], [`block`], [`tty`], [`terminal`], [`watchdog`],
-//!   [`reboot`], [`systemd`].
+//! * the system: [`mod@clock`], [`patience`], [`files`], [`attributes`], [`disk`], [`block`], [`mounts`], [`tty`],
+//!   [`terminal`], [`watchdog`], [`reboot`], [`systemd`].
 //!
 //! The wrappers use `OwnedFd` and `BorrowedFd` rather than raw descriptors, and all descriptors are close-on-exec. This
 //! crate contains no policy.
 
 #![allow(unsafe_code)]
 
+pub mod attributes;
 pub mod block;
 pub mod child;
 pub mod clock;
@@ -27,6 +28,7 @@ pub mod ipvs;
 pub mod local;
 pub mod mailbox;
 pub mod mark;
+pub mod mounts;
 pub mod namespace;
 pub mod netlink;
 pub mod packet;

@@ -445,3 +445,48 @@ fn mounts_below_it_and_in_other_namespaces_go_with_it() {
     script.good("stop");
     assert_eq!(holders(), "0");
 }
+
+#[test]
+fn only_a_server_on_the_files_beneath_the_mount_point_is_stopped_before_the_mount() {
+    let Some(c) = bench("scripts-fs-beneath") else { return };
+    let Some(disk) = Disk::ext4() else { return };
+    let place = place(&c);
+    let script = Script::new(&c, &["Filesystem", &disk.device, &place, "ext4"]);
+    c.shell(NODE, &format!("mkdir -p {place}/db {place}.other /run/volume"))
+        .good("mkdir");
+    let listen = "python3 -c 'import socket, time; s = socket.create_server((\"\", 0)); open(\"/run/ready\", \"w\"); time.sleep(99)'";
+    let idle = "sh -c ': >/run/ready; exec sleep 99'";
+    let in_container = |mount: &str, directory: &str| {
+        format!("unshare -m sh -c '{mount} && cd {directory} && exec \"$@\"' - {listen}")
+    };
+    #[rustfmt::skip]
+    let table = [
+        (format!("env -C {place}/db {listen}"),                                  true),
+        (format!("{idle} 3>>{place}/db/log"),                                    true),
+        (format!("env --ignore-signal=TERM {idle} 3>>{place}/db/log"),           true),
+        (in_container(&format!("mount --bind {place}/db /run/volume"), "/run/volume"), true),
+        (in_container(&format!("mount -t tmpfs none {place}"), &place),          false),
+        (format!("env -C {place}.other {listen}"),                               false),
+        (format!("env -C {place}/db {idle} 3<{place}/db/log"),                   false),
+        (format!("script -qc \"{idle} 3>>{place}/db/swap\" /dev/null"),          false),
+    ];
+    for (command, is_server) in table {
+        let start = format!("rm -f /run/ready; setsid {command} >/dev/null 2>&1 </dev/null & echo $!");
+        let pid = c.shell(NODE, &start).good(&command).trim().to_owned();
+        c.wait(&command, || c.shell(NODE, "test -e /run/ready").code == Some(0));
+        let status = script.run("status");
+        assert_eq!(
+            status.err.contains("beneath the mount point"),
+            is_server,
+            "{command}: {status:?}"
+        );
+        script.good("start");
+        let is_alive = c
+            .shell(NODE, &format!("grep -q '^State:.[RS]' /proc/{pid}/status"))
+            .code
+            == Some(0);
+        assert_eq!(is_alive, !is_server, "{command}");
+        c.shell(NODE, &format!("kill -9 {pid}"));
+        script.good("stop");
+    }
+}

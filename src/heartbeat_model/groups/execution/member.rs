@@ -120,6 +120,8 @@ pub struct Member {
     pub is_stuck: bool,
     /// It is a file system that had no room left when it was last measured.
     pub is_full: bool,
+    /// It is a file system, and its last script has found a server on the files beneath the mount point.
+    pub is_occupied: bool,
     /// When a script last found it running.
     pub seen_at: Instant,
 }
@@ -137,6 +139,7 @@ impl Member {
             needs_probe: false,
             is_stuck: false,
             is_full: false,
+            is_occupied: false,
             seen_at: Instant::default(),
         }
     }
@@ -289,6 +292,7 @@ impl Member {
             Finding::Stopped => {
                 self.actual = Actual::Down;
                 self.is_stuck = false;
+                self.is_occupied = false;
                 // Otherwise a failure to add it would become a failure of its restart.
                 if self.is_added {
                     self.task = cause.map(Task::Start);

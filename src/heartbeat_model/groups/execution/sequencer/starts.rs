@@ -70,6 +70,9 @@ impl<'a> Sequencer<'a> {
                 Ordering::None | Ordering::WithAll => self.unsettled_storage(head.line),
             };
             way = storage.map_or(Way::Clear, |storage| self.stop_copies_without(storage));
+            if way == Way::Clear {
+                way = self.stop_occupants(head.line);
+            }
         }
         if way == Way::Clear {
             let action = match task {
@@ -148,5 +151,31 @@ impl<'a> Sequencer<'a> {
             (Some(Task::Start(_)), Some(id)) => self.stop_users(id, Change::Start),
             _ => Way::Clear,
         }
+    }
+
+    /// The same for a server that no script knows, beneath the mount point of a file system that the line's address leads to.
+    fn stop_occupants(&mut self, addressed: usize) -> Way {
+        let mut way = Way::Clear;
+        for (number, line) in self.lines.iter().enumerate() {
+            if line.presence != Presence::Acquiring || line.is_frozen || !self.are_siblings(addressed, number) {
+                continue;
+            }
+            let members = line.members.all();
+            if number != addressed && members.iter().any(|member| member.role == Role::Address) {
+                continue;
+            }
+            for at in (0..members.len()).filter(|at| members[*at].spec.mount_point().is_some()) {
+                let storage = self.held(number, at);
+                if storage.member.needs_probe {
+                    self.order(storage, Action::Probe);
+                } else if storage.member.is_occupied {
+                    self.order(storage, Action::Stop);
+                } else {
+                    continue;
+                }
+                way = Way::Soon;
+            }
+        }
+        way
     }
 }

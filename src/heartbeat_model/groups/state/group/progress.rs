@@ -13,6 +13,7 @@ use ha_base::problem::IN_STATE;
 use ha_base::time::{Duration, Instant, Now};
 use ha_conf::ResourceSpec;
 use ha_conf::haresources::Role;
+use ha_scripts::facts;
 use ha_scripts::job::{Exit, Outcome, Verb};
 use ha_scripts::status::{has_reliable_status, says_nothing, says_running};
 
@@ -186,6 +187,7 @@ impl Group {
             return self.end_job(scripts.now);
         };
         let member = self.members.at(at);
+        member.is_occupied = facts::occupant(&outcome.output).is_some();
         match member.script? {
             _ if !is_wanted => {
                 // It may have been a start.

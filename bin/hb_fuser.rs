@@ -1,0 +1,32 @@
+//! Lists the servers that use the files beneath a mount point, for the Filesystem script; hb_fuser(8).
+
+use clap::{Arg, Command, value_parser};
+use ha::scripts::mount_point::MountPoint;
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+pub fn main() -> ExitCode {
+    let command = Command::new("hb_fuser")
+        .about("List the servers that use the files beneath a mount point.")
+        .arg(
+            Arg::new("DIRECTORY")
+                .required(true)
+                .value_parser(value_parser!(PathBuf))
+                .help("Examine this mount point"),
+        );
+    let args = ha::cli::defined::matches(command, 2);
+    let directory = args.get_one::<PathBuf>("DIRECTORY").expect("a required argument");
+    match MountPoint::find(directory).and_then(|point| point.users()) {
+        Ok(users) => {
+            for server in users.iter().filter(|user| user.is_server()) {
+                let _ = writeln!(io::stdout(), "{} {}", server.pid, server.name());
+            }
+            ExitCode::SUCCESS
+        }
+        Err(e) => {
+            let _ = writeln!(io::stderr(), "hb_fuser: {}: {e}", directory.display());
+            ExitCode::FAILURE
+        }
+    }
+}
