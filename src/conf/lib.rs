@@ -1,6 +1,7 @@
 //! Configuration parsers. Each takes text, and returns a typed value and *all* diagnostics.
 //!
 //! * `ha_cf`, [`haresources`], [`authkeys`], [`monitors`]: one parser per file; `complaints`: shared parser code;
+//! * [`service_files`]: the services' files that the nodes compare; [`mirror`]: the DRBD resources of hb_setup;
 //! * [`network_check`]: the network checks that monitors and keepalived.conf can describe;
 //! * [`hostcache`], [`lives`]: stored information about other nodes;
 //! * [`call`], [`limits`]: `OCF::` arguments and agent timeouts; `metadata`: their reader of agent metadata;
@@ -23,9 +24,11 @@ pub mod lease;
 pub mod limits;
 pub mod lives;
 mod metadata;
+pub mod mirror;
 pub mod monitors;
 pub mod network_check;
 pub mod saved;
+pub mod service_files;
 pub mod witness_key;
 
 pub use access::{Accounts, ApiAuth};

@@ -4,6 +4,7 @@ use crate::groups::Task;
 use crate::groups::inspection::Inspection;
 use crate::groups::lease::{Found, Leased};
 use crate::groups::lookout::AddressEvent;
+use crate::groups::service_files;
 use crate::messaging::quorum::agreement::Agreement;
 use crate::messaging::quorum::{QuorumAction, WatchdogState};
 use crate::messaging::{Packet, Table};
@@ -87,6 +88,10 @@ pub enum Event {
     },
     Inspected {
         inspection: Inspection,
+    },
+    /// The digests of the services' configuration files.
+    ServiceFiles {
+        entries: Vec<service_files::Entry>,
     },
     /// The problems that are known only from the log.
     Logged {

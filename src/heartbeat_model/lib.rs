@@ -243,6 +243,7 @@ impl Daemon {
                 self.groups.set_edit(haresources);
             }
             Event::Inspected { inspection } => self.groups.set_inspection(inspection),
+            Event::ServiceFiles { entries } => self.groups.set_service_files(entries),
             Event::Logged { rows } => self.findings.logged = rows,
             Event::Scripts { types } => self.notices.listen_to(types),
             Event::Generation { generation } => self.messaging.set_generation(now, generation),
@@ -545,6 +546,7 @@ fn is_news(event: &Event) -> bool {
         | Event::FileFaults { .. }
         | Event::Edited { .. }
         | Event::Inspected { .. }
+        | Event::ServiceFiles { .. }
         | Event::Logged { .. }
         | Event::Scripts { .. }
         | Event::Generation { .. }

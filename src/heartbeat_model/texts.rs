@@ -26,6 +26,14 @@ impl Texts {
         Some(cf)
     }
 
+    /// The crm ignores haresources.
+    pub fn groups(&self, has_crm: bool) -> ha_conf::Haresources {
+        let text = if has_crm { "" } else { &self.haresources };
+        haresources::parse(Path::new("haresources"), text, &[])
+            .value
+            .unwrap_or_default()
+    }
+
     pub fn by_name(&self) -> [(&'static str, &String); 4] {
         [
             ("ha.cf", &self.ha_cf),

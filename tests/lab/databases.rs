@@ -2,6 +2,7 @@
 
 use crate::cluster::{Cluster, Setup, VIP, skipped};
 use crate::scripts::disks::Disk;
+use crate::witness::wait_problem;
 use ha::lab::{CLIENT, Inside};
 use std::path::Path;
 
@@ -220,4 +221,65 @@ fn every_row_survives_a_start_at_boot_moves_and_edits() {
     c.stop("web");
     c.start("web");
     site.add_row("hello", 4);
+}
+
+/// The script does not know this server, as a unit does not know one that pg_ctl has started.
+fn start_stray(c: &Cluster) {
+    let script = format!(
+        "cd /; sed -i 's|^runs() {{|& [ -e /run/known ] \\&\\&|; s|^start)|& touch /run/known;|' $HA_DIR/resource.d/database
+         rm -f /run/known
+         {AS_OWNER} {PROGRAMS}/pg_ctl -D /run/data/pg -l /dev/null -o \"-h 0.0.0.0 -k '' -c dynamic_shared_memory_type=mmap\" start"
+    );
+    c.shell("hello", &script).good("the stray start");
+}
+
+#[test]
+fn a_server_beneath_the_mount_point_is_reported_and_never_gets_a_client() {
+    // Delay gives the client time to reach a server that is still running when the address is added.
+    let files = [
+        "web VIP Delay::1::0 FS database\n",
+        "web VIP Delay::1::0 LVM FS database\n",
+        "web VIP Delay::1::0\nweb FS database\n",
+    ];
+    for (number, file) in files.into_iter().enumerate() {
+        let Some(site) = Site::new(&format!("occupant-{number}")) else {
+            return;
+        };
+        let c = &site.cluster;
+        c.recorder("LVM");
+        for node in NODES {
+            site.write(node, file);
+            c.start(node);
+        }
+        site.add_row("web", 1);
+        start_stray(c);
+        if number == 0 {
+            // The standby polls soon after its start.
+            c.stop("hello");
+            assert_eq!(site.query("hello", "select 1"), "");
+            start_stray(c);
+            c.start("hello");
+            wait_problem(c, "hello", ") is using /run/data on this node");
+            wait_problem(c, "web", "a server is using /run/data on hello");
+        }
+        let insert = format!(
+            "until [ -e /run/enough ]; do
+                 PGCONNECT_TIMEOUT=2 {PROGRAMS}/psql -qtA -h {VIP} -U postgres -c 'insert into rows values (7) returning n'
+             done >/run/committed 2>/dev/null"
+        );
+        let mut client = c.spawn(CLIENT, &["sh", "-c", &insert]);
+        c.run("hello", &["hb_takeover"]).good("hb_takeover");
+        c.shell(CLIENT, "touch /run/enough").good("touch");
+        client.wait().expect("the client ends");
+        let acknowledged = c.shell(CLIENT, "cat /run/committed").out.lines().count();
+        let stored: usize = site
+            .query("hello", "select count(*) from rows where n = 7")
+            .parse()
+            .unwrap();
+        assert!(
+            stored >= acknowledged,
+            "{file}: {stored} of {acknowledged} rows\n{}",
+            c.lab.logs()
+        );
+    }
 }

@@ -219,6 +219,12 @@ json_structs! {
         pub haresources_differ: Vec<String>,
         pub settings_differ: Vec<String>,
         pub scripts_differ: Vec<String>,
+        pub packaged_scripts_differ: Vec<String>,
+        pub service_files_differ: Vec<String>,
+        /// The data of a mirrored service that is not on its mirror.
+        pub unmirrored: Vec<String>,
+        /// The mount points of mirrors that have files beneath them.
+        pub hidden_files: Vec<String>,
         /// Why a failover to it would not work, according to its own checks.
         pub faults: Vec<String>,
         pub drbd: Vec<drbd::Replica>,

@@ -1,6 +1,6 @@
 //! The part of `heartbeat -t` that decides whether a failover to this node would work.
 
-use super::{Texts, machine, monitors, resources, site_scripts};
+use super::{Texts, machine, mirrors, monitors, packaged_scripts, resources, service_files, site_scripts};
 use crate::groups::inspection::{Inspection, Script};
 use ha_base::ids::NodeName;
 use ha_base::{paths, secret};
@@ -15,12 +15,33 @@ pub fn run(me: &NodeName, texts: &Texts) -> Inspection {
             inspection.faults.push(fault);
         }
     }
-    inspection.scripts = scripts();
+    let found = site_scripts::find();
+    inspection.scripts = scripts(&found);
+    inspection.edited = Some(
+        packaged_scripts::edited(&found)
+            .into_iter()
+            .map(edited_script)
+            .collect(),
+    );
+    let groups = texts.groups(texts.parse_ha_cf(me).is_some_and(|cf| cf.crm));
+    inspection.hidden = mirrors::with_hidden_files(&groups);
+    inspection.unmirrored = mirrors::unmirrored_data(&groups);
+    let errors = service_files::complaints(&groups)
+        .into_iter()
+        .filter(|c| c.severity == Severity::Error);
+    inspection.faults.extend(errors.map(|error| error.to_string()));
     inspection.shortened()
 }
 
-fn scripts() -> Vec<Script> {
-    let found = site_scripts::find();
+fn edited_script(name: String) -> Script {
+    Script {
+        digest: site_scripts::digest(&paths::config().join(&name)).unwrap_or_default(),
+        name,
+        is_used: false,
+    }
+}
+
+fn scripts(found: &site_scripts::Found) -> Vec<Script> {
     let read =
         |name| String::from_utf8_lossy(&std::fs::read(paths::config().join(name)).unwrap_or_default()).into_owned();
     let texts: Vec<(&String, String)> = found.own.iter().map(|name| (name, read(name))).collect();

@@ -5,6 +5,7 @@
 //!   `node`: this node's name; [`resources`]: whether they can start; [`drbd`]: whether their data is protected;
 //! * [`monitors`]: checks that file; [`hb3`]: differences from 3.0.6; [`keygen`]: key generation;
 //! * [`inspection`]: what a running node checks regularly; [`site_scripts`]: the scripts that all nodes should share;
+//! * [`packaged_scripts`], [`service_files`]: the other files that they compare; [`mirrors`]: data outside a mirror;
 //! * [`refusals`]: why a start or a reload was refused; [`edits`]: what a reload would change; [`pauses`]: whether it may.
 //!
 //! This module reads files and queries interfaces and users. It never resolves host names, because a reload runs inside
@@ -18,13 +19,16 @@ pub mod hb3;
 pub mod inspection;
 pub mod keygen;
 mod machine;
+pub mod mirrors;
 pub mod monitors;
 mod node;
+pub mod packaged_scripts;
 pub mod pauses;
 pub mod quorum;
 mod read;
 pub mod refusals;
 pub mod resources;
+pub mod service_files;
 pub mod site_scripts;
 
 pub use crate::texts::Texts;

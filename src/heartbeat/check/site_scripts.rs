@@ -23,18 +23,22 @@ const SUPPLIED: [(&str, &str); 3] = [
     ),
 ];
 /// The entries of /etc/ha.d that are not the site's scripts, whatever their mode.
-const RESERVED: &str =
-    "README authkeys conf ha.cf harc haresources logins monitors nodeinfo previous shellfuncs witness.d witness.key";
-const BACKUP_SUFFIXES: [&str; 9] = [
+const RESERVED: &str = "README authkeys conf ha.cf harc haresources logins monitors nodeinfo previous service-files shellfuncs \
+                        witness.d witness.key";
+const BACKUP_SUFFIXES: [&str; 13] = [
     "~",
     ".bak",
     ".dpkg-bak",
     ".dpkg-dist",
+    ".dpkg-new",
     ".dpkg-old",
+    ".dpkg-tmp",
     ".old",
     ".orig",
     ".rpmnew",
     ".rpmsave",
+    ".ucf-dist",
+    ".ucf-old",
 ];
 
 /// Paths relative to /etc/ha.d.
@@ -45,6 +49,12 @@ pub struct Found {
     pub too_large: Vec<String>,
     /// Symbolic links, the files of other packages, and files that are not scripts.
     pub foreign: Vec<String>,
+    /// Those of them that are scripts of other packages.
+    pub packaged: Vec<String>,
+}
+
+pub(super) fn is_backup(name: &str) -> bool {
+    BACKUP_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
 }
 
 /// Whether a script of the site can have this relative path.
@@ -55,7 +65,7 @@ pub fn is_valid_name(name: &str) -> bool {
         .any(|(directory, files)| first == *directory && files.split(' ').any(|f| f == rest));
     !is_supplied
         && !RESERVED.split(' ').any(|reserved| reserved == first)
-        && !BACKUP_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+        && !is_backup(name)
         && !name.contains(text::is_unsafe)
         && name.split('/').all(|part| !part.is_empty() && !part.starts_with('.'))
 }
@@ -73,7 +83,10 @@ pub fn find() -> Found {
     let mut size = 0;
     for (name, about) in entries {
         let path = root.join(&name);
-        if !scripts.contains(&path) || packaged.contains(&&path) {
+        if packaged.contains(&&path) {
+            found.packaged.push(name.clone());
+            found.foreign.push(name);
+        } else if !scripts.contains(&path) {
             found.foreign.push(name);
         } else if size + about.len() > MAX_SIZE {
             found.too_large.push(name);

@@ -5,6 +5,7 @@ use crate::ClientReport;
 use crate::groups::inspection::Inspection;
 use crate::groups::lease::{Found, Leased};
 use crate::groups::lookout::AddressEvent;
+use crate::groups::service_files;
 use crate::groups::task::Task;
 use crate::messaging::Table;
 use crate::messaging::quorum::WatchdogState;
@@ -41,6 +42,7 @@ record! {
         /// The configuration files that have been edited since they were loaded, and the text of a usable haresources.
         Edited { files: Vec<String>, haresources: Option<String> },
         Inspected { inspection: Inspection },
+        ServiceFiles { entries: Vec<service_files::Entry> },
         /// The problems that are known only from the log.
         Logged { rows: Vec<Row> },
         /// The message types that have a script in rc.d.

@@ -6,6 +6,7 @@
 //! * `orders`: resource scripts and addresses; `media`: sockets and serial lines; `quorum`: self-fencing
 //! * `watching`: the watchdog; `resets`: what the next boot learns about a reset
 //! * `run_files`: the lists in /run; `edit_watch`: files that were edited and not reloaded
+//! * `file_watch`: the configuration files of the services
 //! * `inspector`: whether a failover to this node would work; `drbd`: the state of the replication
 
 mod begin;
@@ -13,6 +14,7 @@ mod children;
 mod clients;
 mod drbd;
 mod edit_watch;
+mod file_watch;
 mod inspector;
 mod marks_file;
 mod media;
@@ -29,6 +31,7 @@ use self::begin::Beginning;
 use self::children::Children;
 use self::clients::ClientProcesses;
 use self::edit_watch::EditWatch;
+use self::file_watch::FileWatch;
 use self::inspector::Inspector;
 use self::orders::Orders;
 use self::quorum::QuorumFiles;
@@ -103,6 +106,7 @@ struct Master {
     /// When to check the disks.
     disks_at: Instant,
     edits: EditWatch,
+    service_files: FileWatch,
     inspector: Inspector,
     /// The descriptor on which the `heartbeat` command waits for our startup result.
     ready: Option<End>,
@@ -158,6 +162,14 @@ impl Master {
         }
         self.children.kill_the_hung();
         self.check_files();
+        let texts = &self.supervisor.checkpoint().configuration.texts;
+        if let Some(entries) = self.service_files.tick(texts, self.cf.crm) {
+            if !entries.is_empty() {
+                // The files may name another data directory.
+                self.inspector.run_soon();
+            }
+            self.children.tell_core(&ToCore::ServiceFiles { entries });
+        }
         self.inspector
             .tick(&self.cf, &self.supervisor.checkpoint().me, &self.children);
         Ok(())
@@ -171,6 +183,7 @@ impl Master {
             self.fences.deadline(),
             self.rc.deadline(),
             self.edits.deadline(),
+            self.service_files.deadline(),
             self.inspector.deadline(),
         ];
         deadlines.into_iter().fold(self.disks_at, Instant::min)
@@ -185,6 +198,7 @@ impl Master {
         let fds = fds.chain(self.rc.fds()).chain(self.fences.fds());
         wants.extend(fds.chain(log_problems::fd()).map(Want::read));
         wants.extend(self.edits.want());
+        wants.extend(self.service_files.want());
         wants
     }
 

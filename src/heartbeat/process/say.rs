@@ -30,6 +30,7 @@ fn for_core(said: &ToCore) -> Waits {
         ToCore::Logged { .. } => Waits::Newest("logged"),
         ToCore::Edited { .. } => Waits::Newest("edited"),
         ToCore::Inspected { .. } => Waits::Newest("inspected"),
+        ToCore::ServiceFiles { .. } => Waits::Newest("service files"),
         ToCore::Generation { .. } => Waits::Newest("generation"),
         ToCore::Reload { .. } => Waits::Newest("reload"),
         ToCore::Debug { .. } => Waits::Newest("debug"),

@@ -349,6 +349,9 @@ pub fn test_files(json: bool, hb3: bool, as_at_start: bool) -> ExitCode {
             loaded.complaints.extend(check::drbd::examine(cf, groups));
         }
         loaded.complaints.extend(bad_replacements(&loaded));
+        loaded
+            .complaints
+            .extend(loaded.haresources.iter().flat_map(check::service_files::complaints));
     }
     if hb3 {
         let files = check::Files::installed();

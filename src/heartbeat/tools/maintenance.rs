@@ -107,6 +107,13 @@ pub fn run(verb: Verb, object: Option<&str>, is_forced: bool) -> Outcome<Vec<Str
     if is_checked && let Progress::Impossible(why) = evacuation::progress(&before, &object, &keys) {
         return Err(format!("refused: {why}; fix that, or use --force").into());
     }
+    let mut drift = (before.members()).flat_map(|node| node.service_files_differ.iter().chain(&node.unmirrored));
+    if is_checked
+        && !keys.is_empty()
+        && let Some(why) = drift.next()
+    {
+        return Err(format!("refused: {why}; --force moves the services anyway").into());
+    }
     // A session through a virtual IP hangs up during the move, which must still be watched.
     let _hangups = (is_checked && !keys.is_empty())
         .then(Interrupts::of_interruption_or_hangup)

@@ -1,5 +1,6 @@
 //! Local requests to the resource manager from scripts, tools and clients, and the replies.
 
+use super::configuration::drift;
 use super::configuration::files::Files;
 use super::gate::{self, Intent};
 use super::manager::Groups;
@@ -142,13 +143,18 @@ impl Groups {
     }
 }
 
-/// Refuses a command that does not agree with an edit of haresources which has not been reloaded.
+/// Refuses a command that does not agree with an edit of haresources which has not been reloaded, or that would change the
+/// configuration of a service.
 fn unless_edited(cluster: &mut Cluster, files: &Files, request: Request, takes: bool) -> Option<Request> {
+    if !request.is_command || request.is_forced() {
+        return Some(request);
+    }
     let selects = |line: &Group| request.selects(&cluster.me, line);
-    let edit = files.edit().filter(|_| request.is_command && !request.is_forced());
-    let Some(why) = edit.and_then(|edit| edit.objection(cluster, selects, takes)) else {
+    let of_edit = files.edit().and_then(|edit| edit.objection(cluster, selects, takes));
+    let objection = of_edit.map(str::to_owned);
+    let Some(why) = objection.or_else(|| drift::objection_to_command(cluster, selects, takes)) else {
         return Some(request);
     };
-    request.report(cluster, Progress::Refused, why, None, None);
+    request.report(cluster, Progress::Refused, &why, None, None);
     None
 }

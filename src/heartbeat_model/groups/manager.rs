@@ -390,6 +390,11 @@ impl Groups {
         self.cluster.touch();
     }
 
+    pub fn set_service_files(&mut self, entries: Vec<super::service_files::Entry>) {
+        super::configuration::drift::take_own_files(&mut self.cluster, entries);
+        self.cluster.touch();
+    }
+
     /// Watches the DRBD resources that the crm is running.
     pub fn follow_crm(&mut self, crm: &Crm) {
         let running = crm.resources.iter().filter(|resource| !resource.on.is_empty());

@@ -74,6 +74,7 @@ pub use state::marks;
 pub use state::peer;
 pub use state::place;
 pub use state::readiness;
+pub use state::service_files;
 pub use state::set;
 pub use state::set::Set;
 pub use state::task;

@@ -67,10 +67,10 @@ pub fn node(groups: &Groups, name: &NodeName) -> status::Node {
     let (cluster, peer) = (&groups.cluster, groups.cluster.peers.get(name));
     let is_in_standby = peer.map_or(cluster.is_in_standby, |p| p.is_in_standby);
     let running = peer.filter(|p| p.alive && !p.leaving);
-    let faults = if *name == cluster.me {
-        cluster.inspection.faults.clone()
+    let inspection = if *name == cluster.me {
+        (*cluster.inspection).clone()
     } else {
-        running.map(|p| p.inspection.faults.clone()).unwrap_or_default()
+        running.map(|p| p.inspection.clone()).unwrap_or_default()
     };
     let has_report = *name == cluster.me || running.is_some();
     let replicas = if has_report {
@@ -83,7 +83,15 @@ pub fn node(groups: &Groups, name: &NodeName) -> status::Node {
         haresources_differ: peer.map(|p| p.differs.clone()).unwrap_or_default(),
         settings_differ: running.map(|p| cluster.settings.differences(p)).unwrap_or_default(),
         scripts_differ: running.map(|p| cluster.inspection.differences(p)).unwrap_or_default(),
-        faults,
+        packaged_scripts_differ: running
+            .map(|p| cluster.inspection.different_edits(p))
+            .unwrap_or_default(),
+        service_files_differ: running
+            .map(|p| super::configuration::drift::differences(cluster, p))
+            .unwrap_or_default(),
+        faults: inspection.faults,
+        unmirrored: inspection.unmirrored,
+        hidden_files: inspection.hidden,
         marks_differ: peer.is_some_and(|p| cluster.marks.differs_on(p)),
         standby: marks::since(&cluster.marks.get().standby, name.as_str()).filter(|_| is_in_standby),
         stopped: peer.and_then(|p| p.stopped_at).map(|at| at.0),

@@ -88,8 +88,16 @@ pub fn problems(status: &Status) -> Vec<Problem> {
             );
         }
     }
-    for difference in status.nodes.iter().flat_map(|node| &node.haresources_differ) {
-        found.warning(Kind::Configuration, difference.clone(), None);
+    status.members().for_each(|n| mirrors(n, &mut found));
+    for node in &status.nodes {
+        let lists = [
+            &node.haresources_differ,
+            &node.service_files_differ,
+            &node.packaged_scripts_differ,
+        ];
+        for difference in lists.into_iter().flatten() {
+            found.warning(Kind::Configuration, difference.clone(), None);
+        }
     }
     for difference in status
         .nodes
@@ -107,6 +115,20 @@ pub fn problems(status: &Status) -> Vec<Problem> {
     other_modes::vrrp(status, &mut found);
     sorted::sort_by_key(&mut found.0, |p| p.severity);
     found.0
+}
+
+fn mirrors(node: &Node, found: &mut Found) {
+    let name = &node.name;
+    for why in &node.unmirrored {
+        found.bad(Kind::Configuration, format!("node {name}: {why}"), None);
+    }
+    for directory in &node.hidden_files {
+        let text = format!(
+            "node {name} has files beneath the mount point {directory}, which are not mirrored, and which a stray start \
+             could serve; run hb_setup --put-aside on {name}"
+        );
+        found.warning(Kind::Configuration, text, None);
+    }
 }
 
 /// The problems, with texts that stay the same while they last. An outage is not resolved when its obstacle changes.

@@ -171,6 +171,7 @@ impl Hb3 {
             | Event::Scripts { .. }
             | Event::Edited { .. }
             | Event::Inspected { .. }
+            | Event::ServiceFiles { .. }
             | Event::Generation { .. }
             | Event::FromWitness { .. }
             | Event::Watchdog { .. }

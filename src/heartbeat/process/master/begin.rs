@@ -3,6 +3,7 @@
 use super::children::Children;
 use super::clients::ClientProcesses;
 use super::edit_watch::EditWatch;
+use super::file_watch::FileWatch;
 use super::inspector::Inspector;
 use super::orders::Orders;
 use super::quorum::QuorumFiles;
@@ -162,6 +163,7 @@ impl Beginning {
             sent_faults: Vec::new(),
             disks_at: ha_sys::now(),
             edits: EditWatch::new(),
+            service_files: FileWatch::new(),
             inspector: Inspector::new(),
             ready: None,
             done: false,

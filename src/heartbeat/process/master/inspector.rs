@@ -2,6 +2,7 @@
 //! may hang. It costs as much CPU time as a hundred heartbeats, so it is mostly skipped while its files are unchanged.
 
 use super::children::Children;
+use crate::check::mirrors;
 use crate::groups::inspection::Inspection;
 use crate::process::link::ToCore;
 use ha_base::ids::NodeName;
@@ -19,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::thread::{Builder, JoinHandle};
 
 const EVERY: Duration = Duration::from_secs(45);
-/// The interval while it finds no fault, and none of the [`DIRECTORIES`] changes.
+/// The interval while it finds no fault, the node has no mirror, and none of the [`DIRECTORIES`] changes.
 const WHILE_UNCHANGED: Duration = Duration::from_secs(600);
 /// Those of the units, devices and programs that it looks for. systemd replaces its generated units at each reload.
 const DIRECTORIES: [&str; 9] = [
@@ -131,7 +132,8 @@ fn inspect(env: Vec<(String, String)>, mut core: End, previous: Option<Clean>) -
         ..Program::default()
     });
     let inspection = Inspection::from_json(&Json::parse(&outcome.output).ok()?);
-    let is_clean = inspection.faults.is_empty();
+    // No change of a directory shows what has happened on a mirror, or beneath it.
+    let is_clean = inspection.faults.is_empty() && mirrors::mount_points().is_empty();
     core.send(ToCore::Inspected { inspection }.encode(), None);
     is_clean.then_some(Clean { at, changes })
 }

@@ -118,6 +118,7 @@ impl Master {
     /// Call this whenever a core has been given the configuration.
     pub(super) fn publish_files(&mut self) {
         self.edits.hurry();
+        self.service_files.report_again();
         self.inspector.run_soon();
         let texts = &self.supervisor.checkpoint().configuration.texts;
         self.run_files.write_loaded(texts, self.cf.crm);

@@ -2,8 +2,10 @@
 //!
 //! * `files`: the exchange of the files, and their conflicts; `additions`: stop before start
 //! * `edit`: a file that has not been reloaded; `storage`: what the owner has and our file lacks
+//! * `drift`: the same question for the services' own files
 
 pub mod additions;
+pub mod drift;
 pub mod edit;
 pub mod files;
 pub mod storage;

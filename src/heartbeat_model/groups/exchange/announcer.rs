@@ -7,7 +7,7 @@ use super::{changes, holdings};
 use crate::groups::configuration::files::{DIGEST, Files, LAYOUT, LINES, MAX_MESSAGE};
 use crate::groups::ownership::by_name::GROUPS;
 use crate::groups::ownership::moves::{Moves, WAIVES_STORAGE};
-use crate::groups::ownership::strays::{STRAYS, Strays};
+use crate::groups::ownership::strays::Strays;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::state::cluster::{Cluster, Phase, TELL_EVERY};
 use crate::groups::state::common_settings::SETTINGS;
@@ -18,6 +18,7 @@ use crate::groups::state::inspection::Inspection;
 use crate::groups::state::marks::MARKS;
 use crate::groups::state::peer::{Claim, write_claims};
 use crate::groups::state::say::{Say, TO, words};
+use crate::groups::state::service_files;
 use crate::groups::state::set::Set;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::json::Typed;
@@ -53,6 +54,7 @@ struct Summary {
     leased_at: Option<String>,
     files_revision: u64,
     inspection: Arc<Inspection>,
+    service_files: Arc<str>,
     disks: String,
     marks: String,
     fitness: String,
@@ -176,6 +178,7 @@ impl Announcer<'_> {
             leased_at: self.leased_at.map(str::to_owned),
             files_revision: self.files.revision(),
             inspection: Arc::clone(&self.cluster.inspection),
+            service_files: Arc::clone(&self.cluster.service_files_field),
             disks: disks::field(&self.cluster.disks.replicas),
             marks: self.cluster.marks.digests().to_owned(),
             fitness: fitness::write(self.cluster),
@@ -263,9 +266,8 @@ impl Announcer<'_> {
         if !cluster.disks.replicas.is_empty() {
             message.set(DRBD, disks::field(&cluster.disks.replicas));
         }
-        let strays = self.strays.field();
-        if !strays.is_empty() {
-            message.set(STRAYS, strays);
+        for (name, ids) in self.strays.fields() {
+            message.set(name, ids);
         }
         if cluster.is_resetting {
             message.set(RESETTING, "1");
@@ -300,7 +302,11 @@ impl Announcer<'_> {
                 message.set(REASONS, reasons);
             }
         }
-        for (name, value) in cluster.inspection.fields() {
+        let mut optional = cluster.inspection.fields();
+        if !cluster.service_files_field.is_empty() {
+            optional.push((service_files::FIELD, cluster.service_files_field.to_string()));
+        }
+        for (name, value) in optional {
             if text_size(&message) + value.len() <= MAX_MESSAGE {
                 message.set(name, value);
             }

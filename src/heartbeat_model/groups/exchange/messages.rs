@@ -1,9 +1,10 @@
 //! The reports of other resource managers. They are the messages of heartbeat 3.0.6, with our claims added.
 
 use super::changes;
+use crate::groups::configuration::drift;
 use crate::groups::configuration::files::{DIGEST, Files, LINES};
 use crate::groups::ownership::repair;
-use crate::groups::ownership::strays::STRAYS;
+use crate::groups::ownership::strays::{OCCUPIED, STRAYS};
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::common_settings::SETTINGS;
 use crate::groups::state::disks::DRBD;
@@ -109,6 +110,7 @@ pub(crate) fn take_claims(
         peer.claims_text = Some(claims.to_owned());
         note_claims(cluster, from, &before, &read);
     }
+    drift::take_peer_files(cluster, from, message);
     let Some(peer) = cluster.peers.get_mut(from) else {
         return false;
     };
@@ -121,6 +123,7 @@ pub(crate) fn take_claims(
         .read(message.get(DRBD).unwrap_or_default(), cluster.clock.now());
     peer.is_resetting = message.get(RESETTING).is_some();
     peer.strays = ResourceId::read_all(message.get(STRAYS).unwrap_or_default());
+    peer.occupied = ResourceId::read_all(message.get(OCCUPIED).unwrap_or_default());
     peer.marks = message.get(MARKS).map(str::to_owned);
     message.get(SETTINGS).unwrap_or_default().clone_into(&mut peer.settings);
     peer.newest = number;

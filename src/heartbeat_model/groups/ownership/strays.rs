@@ -1,5 +1,6 @@
 //! *Strays* are resources that are running here although this node does not hold their group, for example because they were
-//! also started at boot. Two copies of a database would write the same data.
+//! also started at boot. Two copies of a database would write the same data. A server that uses the files beneath the mount
+//! point of a file system, its *occupant*, counts as a stray of that resource.
 //!
 //! A standby polls the resources whose `status` is known to work, and tells its peers what it finds. Under the quorum
 //! protocol, the owner is certain, so it also stops them. A shutdown stops every resource, as in heartbeat 3.0.6.
@@ -13,6 +14,7 @@ use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families;
 use crate::groups::state::group::{Circumstances, Group, is_address_script, is_service};
 use crate::groups::state::layout::ResourceId;
+use crate::groups::state::peer::Peer;
 use crate::groups::state::say::words;
 use ha_base::ids::{JobId, NodeName, ResourceName};
 use ha_base::msg::Message;
@@ -22,11 +24,14 @@ use ha_base::status::{Notice, millis};
 use ha_base::time::{Duration, Instant};
 use ha_conf::monitors::Monitors;
 use ha_conf::{CheckKind, ResourceSpec};
+use ha_scripts::facts::{self, Process};
 use ha_scripts::job::{Exit, Outcome};
 use ha_scripts::status::{has_reliable_status, says_stopped, shows_a_copy};
 
 /// Extension field: the [`ResourceId`]s of the sender's strays.
 pub(crate) const STRAYS: &str = "hb_strays";
+/// Extension field: the same for its occupants.
+pub(crate) const OCCUPIED: &str = "hb_occupied";
 /// A field of hb_monitor's message about all groups; see [`checked_scripts`].
 pub const CHECKED: &str = "checked";
 /// The maximum number of strays that the peers are told about.
@@ -51,6 +56,13 @@ pub fn checked_scripts(monitors: &Monitors) -> String {
     ids.join(" ")
 }
 
+#[derive(Debug)]
+struct Found {
+    poll: Step,
+    since: Instant,
+    occupant: Option<Process>,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Strays {
     checked: Set<ResourceId>,
@@ -58,8 +70,7 @@ pub(crate) struct Strays {
     poll_at: Option<Instant>,
     /// The last of these is taken first.
     steps: Vec<Step>,
-    /// The poll that found each stray, and its time.
-    found: Map<ResourceId, (Step, Instant)>,
+    found: Map<ResourceId, Found>,
     is_shutting_down: bool,
 }
 
@@ -89,7 +100,7 @@ impl Strays {
     }
 
     pub fn poll(&mut self, cluster: &mut Cluster, files: &Files) {
-        self.found.retain(|_, (step, _)| is_foreign(cluster, step));
+        self.found.retain(|_, found| is_foreign(cluster, &found.poll));
         let is_idle = self.steps.is_empty() && cluster.scripts.stray_script.is_none();
         if is_idle && self.poll_at.is_some_and(|at| cluster.clock.has_passed(at)) {
             for group in &cluster.groups {
@@ -100,7 +111,7 @@ impl Strays {
                 }
             }
             self.found
-                .retain(|_, (old, _)| self.steps.iter().any(|step| step.resource == old.resource));
+                .retain(|_, old| self.steps.iter().any(|step| step.resource == old.poll.resource));
             self.poll_at = Some(cluster.clock.now() + POLL_EVERY);
         }
         self.run_next(cluster);
@@ -170,26 +181,35 @@ impl Strays {
 
     fn poll_ended(&mut self, cluster: &Cluster, step: Step, outcome: &Outcome) {
         let id = ResourceId::of(&step.resource);
-        if matches!(outcome.exit, Exit::Code(code) if says_stopped(code, &outcome.output)) {
+        let occupant = facts::occupant(&outcome.output);
+        let is_copy = occupant.is_some() || shows_a_copy(&outcome.exit, &outcome.output);
+        if !is_copy && matches!(outcome.exit, Exit::Code(code) if says_stopped(code, &outcome.output)) {
             self.found.remove(&id);
         }
-        if self.is_shutting_down || !shows_a_copy(&outcome.exit, &outcome.output) || !is_foreign(cluster, &step) {
+        if self.is_shutting_down || !is_copy || !is_foreign(cluster, &step) {
             return;
         }
         self.poll_within(cluster, POLL_AGAIN);
         let stops = stops_for(cluster, &step);
-        if !self.found.contains_key(&id) {
-            let finding = format!(
-                "group {}: {} is also running on this node",
-                step.group, step.resource.name
-            );
+        let known_since = self.found.get(&id).map(|found| found.since);
+        if known_since.is_none() {
+            let finding = match &occupant {
+                Some(process) => occupation(&step.resource, Some(process), "this node"),
+                None => format!("{} is also running on this node", step.resource.name),
+            };
+            let group = &step.group;
             if stops.is_empty() {
-                log::warn!("{finding}; stop it here, and {REMEDY}");
+                log::warn!("group {group}: {finding}; stop it here, and {REMEDY}");
             } else {
-                log::error!(target: EVENT, "{finding}; stopping it. Check its data, and {REMEDY}");
+                log::error!(target: EVENT, "group {group}: {finding}; stopping it. Check its data, and {REMEDY}");
             }
-            self.found.insert(id, (step, cluster.clock.now()));
         }
+        let found = Found {
+            poll: step,
+            since: known_since.unwrap_or(cluster.clock.now()),
+            occupant,
+        };
+        self.found.insert(id, found);
         self.steps.extend(stops);
     }
 
@@ -220,39 +240,50 @@ impl Strays {
             .retain(|step| step.action == Action::Poll || !keys.contains(&step.group));
     }
 
-    /// The value of [`STRAYS`].
-    pub fn field(&self) -> String {
-        let ids: Vec<String> = self
-            .found
-            .keys()
-            .take(MAX_REPORTED)
-            .map(ResourceId::to_string)
-            .collect();
-        words(ids.iter().map(String::as_str))
+    /// [`STRAYS`] and [`OCCUPIED`], unless they are empty.
+    pub fn fields(&self) -> Vec<(&'static str, String)> {
+        let mut fields = Vec::new();
+        for (name, is_occupied) in [(STRAYS, false), (OCCUPIED, true)] {
+            let selected = self
+                .found
+                .iter()
+                .filter(|(_, found)| found.occupant.is_some() == is_occupied);
+            let ids: Vec<String> = selected.take(MAX_REPORTED).map(|(id, _)| id.to_string()).collect();
+            if !ids.is_empty() {
+                fields.push((name, words(ids.iter().map(String::as_str))));
+            }
+        }
+        fields
     }
 
     pub fn notices(&self, cluster: &Cluster, now: Instant) -> Vec<Notice> {
         let mut notices = Vec::new();
-        for (step, since) in self.found.values() {
-            if let Some(group) = cluster.group(&step.group) {
-                let mut notice = notice(group, &step.resource, "this node", "here");
-                notice.since_ms = Some(millis(now - *since));
-                notices.push(notice);
-            }
+        for Found { poll, since, occupant } in self.found.values() {
+            let Some(group) = cluster.group(&poll.group) else {
+                continue;
+            };
+            let finding = match occupant {
+                Some(process) => occupation(&poll.resource, Some(process), "this node"),
+                None => duplication(group, &poll.resource, "this node"),
+            };
+            notices.push(notice(&finding, "here", Some(millis(now - *since))));
         }
+        let has_strays = |peer: &&Peer| !peer.strays.is_empty() || !peer.occupied.is_empty();
         for peer in cluster
             .peers
             .values()
-            .filter(|peer| peer.alive && !peer.leaving && !peer.strays.is_empty())
+            .filter(|p| p.alive && !p.leaving)
+            .filter(has_strays)
         {
+            let node = peer.name.as_str();
             for group in &cluster.groups {
-                for resource in group.resources().filter(|r| peer.strays.contains(&ResourceId::of(r))) {
-                    notices.push(notice(
-                        group,
-                        resource,
-                        peer.name.as_str(),
-                        &format!("on {}", peer.name),
-                    ));
+                for resource in group.resources() {
+                    let finding = match ResourceId::of(resource) {
+                        id if peer.strays.contains(&id) => duplication(group, resource, node),
+                        id if peer.occupied.contains(&id) => occupation(resource, None, node),
+                        _ => continue,
+                    };
+                    notices.push(notice(&finding, &format!("on {node}"), None));
                 }
             }
         }
@@ -260,15 +291,23 @@ impl Strays {
     }
 }
 
-fn notice(group: &Group, resource: &ResourceSpec, node: &str, place: &str) -> Notice {
+fn duplication(group: &Group, resource: &ResourceSpec, node: &str) -> String {
     let name = &resource.name;
     let owner = group.place.server.as_ref().map_or("another node", NodeName::as_str);
+    format!("{name} is running both on {node} and on {owner}, which has its group")
+}
+
+fn occupation(resource: &ResourceSpec, process: Option<&Process>, node: &str) -> String {
+    let server = process.map_or("a server".to_owned(), |p| format!("{} (pid {})", p.name, p.pid));
+    let directory = resource.mount_point().unwrap_or(resource.name.as_str());
+    format!("{server} is using {directory} on {node}, where that file system is not mounted")
+}
+
+fn notice(finding: &str, place: &str, since_ms: Option<u64>) -> Notice {
     Notice {
         bad: true,
-        text: format!(
-            "{name} is running both on {node} and on {owner}, which has its group; stop it {place}, and {REMEDY}"
-        ),
-        since_ms: None,
+        text: format!("{finding}; stop it {place}, and {REMEDY}"),
+        since_ms,
     }
 }
 

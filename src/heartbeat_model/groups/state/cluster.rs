@@ -10,6 +10,7 @@ use super::inspection::Inspection;
 use super::marks::{Marks, Replica};
 use super::pace::Pace;
 use super::peer::{ClaimState, Peer};
+use super::service_files;
 use super::set::Set;
 use super::task::Task;
 use crate::groups::execution::clock::Clock;
@@ -83,6 +84,9 @@ pub(crate) struct Cluster {
     pub split_brains: u64,
     pub settings: CommonSettings,
     pub inspection: Arc<Inspection>,
+    pub service_files: service_files::Tree,
+    /// The part of them that is sent with the claims.
+    pub service_files_field: Arc<str>,
     pub disks: Disks,
     /// All normal nodes in the order of ha.cf.
     pub order: Vec<NodeName>,
@@ -132,6 +136,8 @@ impl Cluster {
             split_brains: 0,
             settings: CommonSettings::default(),
             inspection: Arc::default(),
+            service_files: Default::default(),
+            service_files_field: Arc::default(),
             disks: Disks::default(),
             order: Vec::new(),
             peers: Map::new(),

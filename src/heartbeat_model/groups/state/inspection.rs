@@ -1,4 +1,4 @@
-//! What each node finds when it examines its own machine. The results are sent with the claims, and affect only the status.
+//! What each node finds when it examines its own machine. The results are sent with the claims, and are shown in the status.
 
 use super::peer::Peer;
 use ha_base::json::{Json, Typed};
@@ -9,6 +9,11 @@ use ha_base::{json_structs, record, text};
 const FAULTS: &str = "hb_faults";
 /// Extension field: `NAME=CONTENTS` for each script, both as digests, and with a `+` if it is used.
 const SCRIPTS: &str = "hb_scripts";
+/// Extension field: `NAME=DIGEST` for each of [`Inspection::edited`].
+const EDITED: &str = "hb_patched";
+/// Extension fields: [`Inspection::unmirrored`] and [`Inspection::hidden`] as JSON lists.
+const UNMIRRORED: &str = "hb_unmirrored";
+const HIDDEN: &str = "hb_hidden";
 /// These limits keep the claims short enough for a serial line.
 const MAX_FAULTS: usize = 3;
 const MAX_CHARACTERS: usize = 240;
@@ -19,6 +24,12 @@ json_structs! {
         /// Why a failover would not work, each with its remedy.
         pub faults: Vec<String>,
         pub scripts: Vec<Script>,
+        /// The scripts of packages that have been edited. Version 0.4.0 does not look for them.
+        pub edited: Option<Vec<Script>>,
+        /// The data of a mirrored service that is not on its mirror, each with its remedy.
+        pub unmirrored: Vec<String>,
+        /// The mount points of mirrors that have files beneath them.
+        pub hidden: Vec<String>,
     }
 
     pub struct Script {
@@ -31,57 +42,93 @@ json_structs! {
     }
 }
 
-record!(for struct Inspection { faults, scripts });
+record!(for struct Inspection { faults, scripts, edited, unmirrored, hidden });
 record!(for struct Script { name, digest, is_used });
+
+/// `name` gives the word for a script's name.
+fn write_scripts(scripts: &[Script], name: impl Fn(&str) -> String) -> String {
+    let word = |s: &Script| format!("{}={}{}", name(&s.name), s.digest, if s.is_used { "+" } else { "" });
+    scripts.iter().map(word).collect::<Vec<_>>().join(" ")
+}
+
+fn read_scripts(field: &str) -> Vec<Script> {
+    let pairs = field.split(' ').filter_map(|pair| pair.split_once('='));
+    let scripts = pairs.map(|(name, digest)| Script {
+        name: text::line(name).into_owned(),
+        digest: digest.trim_end_matches('+').to_owned(),
+        is_used: digest.ends_with('+'),
+    });
+    scripts.collect()
+}
 
 impl Inspection {
     #[must_use]
     pub fn shortened(mut self) -> Self {
-        self.scripts.truncate(MAX_SCRIPTS);
-        self.faults.truncate(MAX_FAULTS);
-        for fault in &mut self.faults {
-            *fault = text::line(fault).chars().take(MAX_CHARACTERS).collect();
+        for scripts in self.edited.iter_mut().chain([&mut self.scripts]) {
+            scripts.truncate(MAX_SCRIPTS);
+        }
+        for texts in [&mut self.faults, &mut self.unmirrored, &mut self.hidden] {
+            texts.truncate(MAX_FAULTS);
+            for text in texts {
+                *text = text::line(text).chars().take(MAX_CHARACTERS).collect();
+            }
         }
         self
     }
 
     pub(crate) fn fields(&self) -> Vec<(&'static str, String)> {
         let mut fields = Vec::new();
-        if !self.faults.is_empty() {
-            fields.push((FAULTS, self.faults.to_json().to_string()));
+        for (name, texts) in [
+            (FAULTS, &self.faults),
+            (UNMIRRORED, &self.unmirrored),
+            (HIDDEN, &self.hidden),
+        ] {
+            if !texts.is_empty() {
+                fields.push((name, texts.to_json().to_string()));
+            }
         }
         if !self.scripts.is_empty() {
-            let pairs = self.scripts.iter().map(|s| {
-                format!(
-                    "{}={}{}",
-                    text::digest(&s.name),
-                    s.digest,
-                    if s.is_used { "+" } else { "" }
-                )
-            });
-            fields.push((SCRIPTS, pairs.collect::<Vec<_>>().join(" ")));
+            fields.push((SCRIPTS, write_scripts(&self.scripts, text::digest)));
+        }
+        if let Some(scripts) = &self.edited {
+            fields.push((EDITED, write_scripts(scripts, str::to_owned)));
         }
         fields
     }
 
-    /// A peer's results, in which the scripts are named by digests.
+    /// A peer's results, in which the site's own scripts are named by digests.
     pub(crate) fn read(message: &Message) -> Self {
-        let faults = message.get(FAULTS).and_then(|text| Json::parse(text).ok());
-        let pairs = message
-            .get(SCRIPTS)
-            .unwrap_or_default()
-            .split(' ')
-            .filter_map(|pair| pair.split_once('='));
-        let scripts = pairs.map(|(name, digest)| Script {
-            name: name.to_owned(),
-            digest: digest.trim_end_matches('+').to_owned(),
-            is_used: digest.ends_with('+'),
-        });
+        let texts = |name| {
+            let json = message.get(name).and_then(|text| Json::parse(text).ok());
+            json.as_ref().map(Vec::from_json).unwrap_or_default()
+        };
         let inspection = Self {
-            faults: faults.as_ref().map(Vec::from_json).unwrap_or_default(),
-            scripts: scripts.collect(),
+            faults: texts(FAULTS),
+            scripts: read_scripts(message.get(SCRIPTS).unwrap_or_default()),
+            edited: message.get(EDITED).map(read_scripts),
+            unmirrored: texts(UNMIRRORED),
+            hidden: texts(HIDDEN),
         };
         inspection.shortened()
+    }
+
+    /// The scripts of packages may differ during an upgrade, so only edits count. Each text has its remedy.
+    pub(crate) fn different_edits(&self, peer: &Peer) -> Vec<String> {
+        let (Some(ours), Some(theirs)) = (&self.edited, &peer.inspection.edited) else {
+            return Vec::new();
+        };
+        let only_theirs = theirs
+            .iter()
+            .filter(|their| ours.iter().all(|our| our.name != their.name));
+        let differing = ours.iter().filter(|our| !theirs.contains(our)).chain(only_theirs);
+        let describe = |Script { name, .. }: &Script| {
+            format!(
+                "{name}: this packaged script has been edited, and differs on node {}; run ha_propagate {name} on the node \
+                 with the correct file",
+                peer.name
+            )
+        };
+        differing.map(describe).collect()
     }
 
     /// A script that only one node has is reported if another script uses it. If a configuration file does, that is a fault.

@@ -4,7 +4,8 @@
 //! * `group`: one group; `failures`, `place`, `links`, `health`, `readiness`: what else is known about it
 //! * `families`, `set`: how groups are combined; `obstacle`: why one may not start
 //! * `peer`: a peer's claims; `peer_file`, `layout`: its haresources; `hb3`: the adapter for heartbeat 3.0.6 peers
-//! * `fitness`, `disks`, `inspection`, `common_settings`: how the nodes compare; `marks`: what all nodes store
+//! * `fitness`, `disks`, `inspection`, `common_settings`, `service_files`: how the nodes compare
+//! * `marks`: what all nodes store
 //! * `cables`, `contact`: the interfaces of this node, and whether it is cut off
 //! * `bequest`: what the next core or daemon learns
 
@@ -31,5 +32,6 @@ pub mod peer_file;
 pub mod place;
 pub mod readiness;
 pub mod say;
+pub mod service_files;
 pub mod set;
 pub mod task;

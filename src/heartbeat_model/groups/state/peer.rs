@@ -6,6 +6,7 @@ use super::hb3::{Ability, Dialect};
 use super::inspection::Inspection;
 use super::layout::ResourceId;
 use super::peer_file::PeerFile;
+use super::service_files;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::sorted::{Map, Set};
 use ha_base::time::{Instant, Wall};
@@ -133,6 +134,7 @@ pub struct Peer {
     /// See [`super::common_settings`].
     pub settings: String,
     pub inspection: Inspection,
+    pub service_files: service_files::Tree,
     pub disks: PeerDisks,
     /// When it was last declared dead.
     pub died_at: Option<Wall>,
@@ -172,6 +174,7 @@ pub struct Peer {
     pub reasons: Vec<super::health::Reason>,
     /// See [`crate::groups::ownership::strays`].
     pub strays: Set<ResourceId>,
+    pub occupied: Set<ResourceId>,
     /// The text of `claims`, so that unchanged text is not parsed again.
     pub claims_text: Option<String>,
     /// No move is in progress on the node.
@@ -200,6 +203,7 @@ impl Peer {
             marks: None,
             settings: String::new(),
             inspection: Inspection::default(),
+            service_files: Default::default(),
             disks: PeerDisks::default(),
             died_at: None,
             stopped_at: None,
@@ -220,6 +224,7 @@ impl Peer {
             fitness: None,
             reasons: Vec::new(),
             strays: Set::new(),
+            occupied: Set::new(),
             claims_text: None,
             stable: false,
             digest: None,
@@ -239,8 +244,10 @@ impl Peer {
         self.fitness = None;
         self.reasons.clear();
         self.strays.clear();
+        self.occupied.clear();
         self.is_resetting = false;
         self.inspection = Inspection::default();
+        self.service_files = Default::default();
         self.claims_text = None;
     }
 

@@ -3,6 +3,7 @@
 
 use super::giving::is_blocked_for;
 use super::{Move, Request, refusal};
+use crate::groups::configuration::drift;
 use crate::groups::configuration::files::keeps_away;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::replication::lag;
@@ -48,7 +49,9 @@ pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
             !siblings::is_stuck(cluster, groups[0]) && !groups.iter().any(|g| g.is_paused || peer.failed(g.key()))
         });
         let must_wait = |groups: &mut Vec<&Group>| {
-            lag::of_peer(cluster, peer, groups[0]) != Lag::None || needs::paused_dependent(cluster, groups).is_some()
+            lag::of_peer(cluster, peer, groups[0]) != Lag::None
+                || needs::paused_dependent(cluster, groups).is_some()
+                || drift::objection(cluster, peer, groups).is_some()
         };
         let is_postponed = lists.extract_if(.., must_wait).count() > 0;
         let keys: Vec<_> = lists.iter().flatten().map(|g| g.key().clone()).collect();
@@ -99,7 +102,10 @@ pub fn to_this_node(cluster: &mut Cluster, fencing: &Fencing) -> Option<Request>
     lists.retain(|groups| is_at_rest(cluster, groups[0]) && !groups.iter().any(|g| g.place.sent_away));
     lists.retain(|groups| {
         let mut owners = cluster.peers.values().filter(|peer| peer.runs(groups[0]));
-        owners.all(|owner| lag::between(&owner.disks.replicas, &cluster.disks.replicas, groups[0]).0 == Lag::None)
+        owners.all(|owner| {
+            let (lag, _) = lag::between(&owner.disks.replicas, &cluster.disks.replicas, groups[0]);
+            lag == Lag::None && drift::objection(cluster, owner, groups).is_none()
+        })
     });
     lists.retain(|groups| groups.iter().any(|g| wants_failback(g)) && groups.iter().all(is_ready));
     let keys: Vec<_> = lists.iter().flatten().map(|g| g.key().clone()).collect();
