@@ -12,7 +12,7 @@ pub fn main() -> ExitCode {
             Arg::new("NAME")
                 .num_args(0..)
                 .value_parser(deploy::propagate::file_name)
-                .help("Copy only these files, such as haresources or resource.d/app"),
+                .help("Copy only these files, such as haresources, resource.d/app or /etc/postgresql"),
         )
         .arg(flag("dry-run", "Show the differences and the plan, but change nothing").short('n'))
         .arg(flag("yes", "Do not ask for confirmation").short('y'))

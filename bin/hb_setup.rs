@@ -55,8 +55,18 @@ pub fn main() -> ExitCode {
         .arg(flag("dry-run", "Show the files and the plan, but change nothing").short('n'))
         .arg(flag("yes", "Do not ask any questions").short('y'))
         .arg(flag("force", "Replace an existing configuration"))
-        .arg(flag("test", "Move the service to another node and back afterwards"));
+        .arg(flag("test", "Move the service to another node and back afterwards"))
+        .arg(
+            flag(
+                "put-aside",
+                "Move the files beneath this node's mirrors to DIRECTORY.original",
+            )
+            .exclusive(true),
+        );
     let args = ha::cli::defined::matches(command, 2);
+    if args.get_flag("put-aside") {
+        return deploy::finish("hb_setup", deploy::agent::put_aside());
+    }
     let all = |name| {
         args.get_many::<String>(name)
             .into_iter()

@@ -19,6 +19,7 @@
 //! | `scripts::facts` | yes | what the supplied scripts report besides their result |
 //! | `scripts::fence::contract` | yes | what a fence device is told, and which nodes it controls |
 //! | `scripts::job` | yes | commands for scripts and fence devices, and their results |
+//! | `scripts::mount_point::table` | yes | mount tables, and the paths under which they show a directory |
 //! | `scripts::status` | yes | exit statuses of scripts and agents |
 //! | `scripts::unit::activity` | yes | whether a systemd unit has crashed, or is being worked on |
 //! | `scripts::unit::family` | yes | whether a systemd unit and its parts are running |
@@ -38,10 +39,12 @@
 //! | `deploy::files` | yes | a node's configuration files, and their differences |
 //! | `deploy::logins` | yes | the ssh destinations of a node |
 //! | `deploy::mirror` | yes | what may be done with the disks for DRBD |
+//! | `deploy::tree` | yes | the files of its services, and their differences |
 //! | `deploy::protocol` | yes | the requests to a node's agent |
 //! | `deploy::propagate::hazards` | yes | changes that need several steps |
 //! | `deploy::propagate::outcome` | yes | whether a change has worked |
 //! | `deploy::setup::site` | yes | the links and faults of a new cluster |
+//! | `deploy::setup::neighbours` | yes | what it keeps of the other services |
 //! | `deploy::setup::services` | yes | its resources |
 //! | `deploy::setup::texts` | yes | its files |
 //! | `deploy::setup::vip` | yes | its virtual IPs |
@@ -94,6 +97,7 @@
 //! | Join and leave events that wait for a missing message | `heartbeat_model::api` | 500 | Events are delivered out of order. |
 //! | Recorded TCP connections per node | `heartbeat_model::groups` | 512 | The other connections get no tickle ACK. |
 //! | Commands that wait for the state of DRBD | `heartbeat_model::groups` | 64 | The last known state is used. |
+//! | Compared files of the services | `heartbeat::check` | 1000 | Further files are not compared, and `heartbeat -t` warns. |
 //! | Paused groups | `heartbeat_model::groups` | 64 | The pause is refused. |
 //! | Marks of ended standbys and of ended pauses | `heartbeat_model::groups` | 32 each | The oldest is removed. |
 //! | Split-brain records | `heartbeat_model::groups` | 16 | The oldest is removed. |

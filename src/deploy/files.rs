@@ -5,19 +5,20 @@ use ha_base::auth::Keyring;
 use ha_base::ids::NodeName;
 use ha_base::json::{Json, Typed, object};
 use ha_base::json_structs;
-use ha_conf::{HaCf, Haresources, authkeys, ha_cf, haresources, saved};
+use ha_conf::{HaCf, Haresources, authkeys, ha_cf, haresources, saved, service_files};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// The files that are removed if they are missing from a set. Its other files are `logins` and the site's scripts.
+/// The files that are removed if they are missing from a set. Its other files are the [`OPTIONAL`] ones and the site's scripts.
 pub const NAMES: [&str; 5] = ["ha.cf", "haresources", "monitors", "authkeys", "witness.key"];
+pub const OPTIONAL: [&str; 2] = [logins::NAME, service_files::NAME];
 
 pub fn is_key(name: &str) -> bool {
     matches!(name, "authkeys" | "witness.key")
 }
 
 pub fn is_script(name: &str) -> bool {
-    !NAMES.contains(&name) && name != logins::NAME
+    !NAMES.contains(&name) && !OPTIONAL.contains(&name)
 }
 
 /// The bytes are copied as they are, in any encoding.
@@ -125,17 +126,9 @@ impl Files {
         })
     }
 
-    /// The lines that `new` removes from a file, and then those that it adds.
+    /// How `new` changes a file, without any secrets.
     pub fn difference(&self, new: &Self, name: &str) -> String {
-        let (before, after) = (self.text(name), new.text(name));
-        let only_in = |sign: char, text: &str, other: &str| -> String {
-            let common: BTreeSet<&str> = other.lines().collect();
-            let lines = text.lines().filter(|line| !common.contains(line));
-            lines
-                .map(|line| format!("  {sign} {}\n", without_password(line)))
-                .collect()
-        };
-        match only_in('-', &before, &after) + &only_in('+', &after, &before) {
+        match changed_lines(&self.text(name), &new.text(name)) {
             _ if new.get(name).is_none() => "  (removed)\n".to_owned(),
             _ if is_key(name) => "  (keys are not shown)\n".to_owned(),
             _ if is_script(name) && self.get(name).is_none() => "  (new)\n".to_owned(),
@@ -147,6 +140,18 @@ impl Files {
             lines => lines,
         }
     }
+}
+
+/// The lines that have been removed, and then those that have been added.
+pub fn changed_lines(before: &str, after: &str) -> String {
+    let only_in = |sign: char, text: &str, other: &str| -> String {
+        let common: BTreeSet<&str> = other.lines().collect();
+        let lines = text.lines().filter(|line| !common.contains(line));
+        lines
+            .map(|line| format!("  {sign} {}\n", without_password(line)))
+            .collect()
+    };
+    only_in('-', before, after) + &only_in('+', after, before)
 }
 
 /// The parameters of a fence device have no names that would identify a password.

@@ -3,7 +3,7 @@
 //! * [`propagate`], [`setup`]: the two commands; `terminal`: their output and questions;
 //! * [`agent`]: what runs on each node; `protocol`: its requests; `session`: the connection to it;
 //! * `ssh`: becoming root on another host; `logins`: what to call a node there;
-//! * `files`: the configuration files as values; `mirror`: the rules for a disk on DRBD.
+//! * `files`: the configuration files as values; `tree`: those of the services; `mirror`: the rules for a disk on DRBD.
 
 #![forbid(unsafe_code)]
 
@@ -17,6 +17,7 @@ mod session;
 pub mod setup;
 mod ssh;
 mod terminal;
+mod tree;
 
 #[derive(Debug)]
 pub enum Failure {

@@ -24,6 +24,12 @@ words! {
         Apply = "apply",
         /// Returns to an earlier [`State`].
         Restore = "restore",
+        /// Returns the names that [`Verb::ReadTree`] should compare.
+        ListTrees = "list-trees",
+        /// Takes a path or the name of a packaged script, and returns a list of [`Item`](crate::tree::Item).
+        ReadTree = "read-tree",
+        /// Takes [`Changes`](crate::tree::Changes).
+        WriteTree = "write-tree",
         /// Takes [`Wishes`], and returns [`Facts`].
         Survey = "survey",
         /// Takes [`Wishes::services`], and returns [`Facts::services`].
@@ -40,10 +46,17 @@ words! {
         Stop = "stop",
         /// Starts heartbeat, now and at boot.
         Start = "start",
+        /// Takes the name of a group, or nothing for all groups, as does the next.
         Standby = "standby",
         Takeover = "takeover",
-        /// Takes an [`Order`](crate::mirror::facts::Order), as do the next four, and returns the facts for a mirror.
+        /// Takes an [`Order`](crate::mirror::facts::Order), as do the next seven, and returns the facts for a mirror.
         ExamineDisk = "examine-disk",
+        /// Fails if drbdadm rejects the order's resource file.
+        JudgeFile = "judge-file",
+        /// Fails if DRBD cannot run the fencing handler. Returns the reason if that could not be tested.
+        TestHandler = "test-handler",
+        /// Moves any files beneath the mount point, and returns the last directory to which some have been moved.
+        PutAside = "put-aside",
         PrepareDisk = "prepare-disk",
         RecordOriginal = "record-original",
         AwaitPeer = "await-peer",

@@ -73,6 +73,7 @@ mod restarts;
 mod restored;
 mod scripts;
 mod secrets;
+mod service_files;
 mod setup;
 mod shared_disk;
 mod short_leases;

@@ -185,6 +185,55 @@ fn a_disk_or_a_directory_with_other_data_is_refused() {
     }
 }
 
+/// The kernel has no DRBD here, so these are dry runs in which modinfo names a version. drbdadm is the real one.
+#[test]
+fn drbdadm_accepts_the_file_and_no_data_would_stay_behind() {
+    let Some(c) = fresh_hosts("drafts", &THREE) else { return };
+    let Some(disk) = Disk::with(128, &["true"]) else { return };
+    let name = "/run/pci-0000:00:10.0-scsi-0:0:1:0";
+    for node in TWO {
+        c.shell(
+            node,
+            &format!("ln -s {} {name} && mkdir -p /run/data/users /run/export", disk.device),
+        )
+        .good("the disk");
+    }
+    c.shell("node2", "hostname Node2").good("hostname");
+    let run = |version: &str| {
+        let script = format!(
+            r#"mkdir -p $home/bin; printf '#!/bin/sh\necho {version}\n' >$home/bin/modinfo; chmod +x $home/bin/modinfo
+            PATH=$home/bin:$PATH; echo "PATH=$PATH" >$home/.bashrc
+            {COMMAND} --witness node3 --disk {name} --mount /run/data --dry-run"#
+        );
+        admin(&c, "node1", &script)
+    };
+    for (version, section) in [
+        ("8.4.11", "on Node2 { address"),
+        ("9.2.8", "on Node2 { node-id 1; address"),
+    ] {
+        let plan = run(version).good(version);
+        assert!(plan.contains(section), "{plan}");
+    }
+    #[rustfmt::skip]
+    let table = [
+        ("mount --bind /run/data/users /run/export",    "umount /run/export",  "/run/export is mounted from /run/data"),
+        ("echo '/run/data/users /run/export none bind' >/run/fstab; mount --bind /run/fstab /etc/fstab",
+                                                        "umount /etc/fstab",   "/run/export is mounted from /run/data"),
+        ("ln -s /var/lib/dpkg /run/data/uploads",       "rm /run/data/uploads", "/run/data/uploads is a link to data"),
+        ("mount -t tmpfs none /etc/drbd.d; echo 'common { x' >/etc/drbd.d/global_common.conf",
+                                                        "umount /etc/drbd.d",  "drbdadm rejects"),
+        ("chattr +a /run/data/users",                   "chattr -a /run/data/users", "/run/data/users: the copy cannot keep"),
+    ];
+    for (fault, repair, reason) in table {
+        c.shell("node1", fault).good(fault);
+        assert_fails(run("8.4.11"), 1, &["nothing was changed", reason]);
+        c.shell("node1", repair).good(repair);
+    }
+    c.shell("node1", "ln -s /etc/passwd /dev/null /run/data")
+        .good("links to the system");
+    run("8.4.11").good("the last run");
+}
+
 #[test]
 fn the_checks_of_the_site_are_kept_and_given_to_a_new_node() {
     let Some(c) = fresh("checks") else { return };

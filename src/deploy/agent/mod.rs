@@ -1,7 +1,7 @@
 //! `ha_propagate --serve`, which carries out the requests on its standard input. It completes or undoes a request if the
 //! connection is lost, and only one agent runs on a node at a time.
 //!
-//! * `store`: the configuration files; `staging`: checking new ones;
+//! * `store`: the configuration files; `staging`: checking new ones; `tree`: the files of services and packages;
 //! * `network`, `services`, `system`, `mirror`: what hb_setup needs to know and to change;
 //! * `progress`: the output during a long request.
 
@@ -13,10 +13,12 @@ mod services;
 mod staging;
 mod store;
 mod system;
+mod tree;
 
 use crate::files::Files;
 use crate::mirror::facts::Order;
 use crate::protocol::{Address, Facts, PREFIX, State, Verb, Wishes};
+use crate::tree::Changes;
 use ha_base::json::{Json, Typed, object};
 use ha_base::paths;
 use ha_base::time::Duration;
@@ -35,6 +37,25 @@ const LOCK_FOR_RESTORE_WITHIN: Duration = Duration::from_secs(90);
 struct Agent {
     lock: Option<File>,
     listener: Option<Listener>,
+}
+
+/// `hb_setup --put-aside`. A mirror that is not in haresources may not have a complete copy yet.
+pub fn put_aside() -> Result<(), crate::Failure> {
+    let _lock = lock(LOCK_WITHIN)?;
+    let groups = store::groups();
+    let mirrors = ha_heartbeat::check::mirrors::in_use(&groups);
+    if mirrors.is_empty() {
+        return Err("haresources has no mirror that hb_setup has made".to_owned().into());
+    }
+    for mount in mirrors {
+        crate::terminal::say(&match mirror::put_aside(mount)? {
+            Some(aside) => {
+                format!("The files beneath {mount} are now in {aside}. The status is updated within a minute.")
+            }
+            None => format!("There are no files beneath {mount}."),
+        });
+    }
+    Ok(())
 }
 
 pub fn serve() {
@@ -67,6 +88,9 @@ impl Agent {
         match verb {
             Verb::State => return Ok(store::state()?.to_json()),
             Verb::Check => return staging::check(&Files::from_json(with)),
+            Verb::ListTrees => return Ok(tree::list().to_json()),
+            Verb::ReadTree => return Ok(tree::read(with.text())?.to_json()),
+            Verb::WriteTree => tree::write(&Changes::from_json(with))?,
             Verb::Survey => return Ok(self.survey(&Wishes::from_json(with))?.to_json()),
             Verb::Services => return Ok(services::survey(&Vec::from_json(with)).to_json()),
             Verb::Probe => return Ok(examine_network(with.text())?.1.to_json()),
@@ -74,6 +98,9 @@ impl Agent {
             Verb::ExamineDisk => return Ok(mirror::examine(&Order::from_json(with)).to_json()),
             Verb::LookUpOwners => return Ok(mirror::look_up(Vec::from_json(with)).to_json()),
             Verb::FillDisk => return Ok(Json::Number(mirror::fill(&Order::from_json(with))?.as_millis() as u64)),
+            Verb::TestHandler => return Ok(mirror::test_handler()?.to_json()),
+            Verb::PutAside => return Ok(mirror::put_originals_aside(&Order::from_json(with))?.to_json()),
+            Verb::JudgeFile => mirror::judge_file(&Order::from_json(with))?,
             Verb::PrepareDisk => mirror::prepare(&Order::from_json(with))?,
             Verb::RecordOriginal => mirror::record_original(&Order::from_json(with))?,
             Verb::AwaitPeer => mirror::await_peer(&Order::from_json(with))?,
@@ -84,8 +111,8 @@ impl Agent {
             Verb::Disable => services::disable(with.text())?,
             Verb::Stop => services::stop(with.text())?,
             Verb::Start => system::start_heartbeat()?,
-            Verb::Standby => drop(run(paths::command("hb_standby"), &[])?),
-            Verb::Takeover => drop(run(paths::command("hb_takeover"), &[])?),
+            Verb::Standby => move_groups("hb_standby", with.text())?,
+            Verb::Takeover => move_groups("hb_takeover", with.text())?,
         }
         Ok(Json::Null)
     }
@@ -107,6 +134,10 @@ impl Agent {
             mirrors: mirror::saved(),
         })
     }
+}
+
+fn move_groups(command: &str, group: &str) -> Result<(), String> {
+    run(paths::command(command), &[if group.is_empty() { "all" } else { group }]).map(drop)
 }
 
 fn examine_network(vip: &str) -> Result<(Vec<Address>, Option<String>), String> {

@@ -1,8 +1,7 @@
 //! Reads and replaces this node's configuration files and scripts.
 
 use super::{holds_within, run};
-use crate::files::{Access, File, Files, NAMES, is_script};
-use crate::logins;
+use crate::files::{Access, File, Files, NAMES, OPTIONAL, is_script};
 use crate::protocol::State;
 use ha_base::paths;
 use ha_base::status::{GroupState, Status};
@@ -20,7 +19,7 @@ use std::path::{Path, PathBuf};
 const LARGEST: u64 = 256 * 1024;
 const DAEMON_WITHIN: Duration = Duration::from_secs(10);
 /// The directory for the last version of each file that was replaced.
-const PREVIOUS: &str = "previous";
+pub const PREVIOUS: &str = "previous";
 const STOPS_WITHIN: Duration = Duration::from_secs(240);
 
 pub fn at(path: &Path) -> impl Fn(io::Error) -> String {
@@ -66,6 +65,12 @@ fn read<'a>(others: impl Iterator<Item = &'a str>) -> Result<Files, String> {
     Ok(all)
 }
 
+/// The haresources on disk. It is empty if the file is missing or invalid.
+pub fn groups() -> ha_conf::Haresources {
+    let files = read([].into_iter()).unwrap_or_default();
+    files.groups().unwrap_or_default()
+}
+
 fn access(name: &str, about: &fs::Metadata) -> Access {
     let directories = Path::new(name)
         .ancestors()
@@ -103,7 +108,7 @@ fn status() -> Result<Status, String> {
 
 pub fn state() -> Result<State, String> {
     let scripts = site_scripts::find();
-    let on_disk = read(scripts.own.iter().map(String::as_str).chain([logins::NAME]))?;
+    let on_disk = read(scripts.own.iter().map(String::as_str).chain(OPTIONAL))?;
     let mut state = State {
         name: check::node_name().map_err(|e| e.to_string())?.to_string(),
         in_effect: on_disk.clone(),

@@ -21,12 +21,14 @@ words! {
     }
 }
 
-/// The fields that have the same place in the formats of DRBD 8 and 9.
+/// Except for the node ID, these fields have the same place in the formats of DRBD 8 and 9.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Metadata {
     pub mirrored_bytes: u64,
     pub has_generation: bool,
     pub is_consistent: bool,
+    /// DRBD 9 records this when it first attaches the disk, and then refuses any other.
+    pub node_id: Option<u64>,
 }
 
 impl Metadata {
@@ -37,7 +39,9 @@ impl Metadata {
             let bytes = superblock.get(at)?;
             Some(bytes.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
         };
-        if !MAGIC.contains(&number(60..64)?) {
+        const UNSET: u64 = 0xffff_ffff;
+        let magic = number(60..64)?;
+        if !MAGIC.contains(&magic) {
             return None;
         }
         Some(Self {
@@ -45,6 +49,7 @@ impl Metadata {
             // The lowest bit is the role.
             has_generation: number(8..16)? & !1 != JUST_CREATED,
             is_consistent: number(56..60)? & 1 != 0,
+            node_id: number(92..96).filter(|id| magic == *MAGIC.end() && *id != UNSET),
         })
     }
 

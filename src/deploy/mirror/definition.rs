@@ -2,12 +2,12 @@
 
 use super::facts::Saved;
 use ha_base::json_structs;
+use ha_conf::mirror::{self, MARK};
+
+pub use ha_conf::mirror::{NUMBERS, path};
 
 pub const FIRST_PORT: u64 = 7788;
-/// Mirrors have numbers below this.
-pub const NUMBERS: u64 = 64;
-/// Begins the line that has the mount point and the UUID.
-const MARK: &str = "# hb_setup:";
+pub const HANDLERS: &str = "handlers { fence-peer \"/usr/lib/heartbeat/drbdctl fence-peer\"; }";
 
 json_structs! {
     pub struct Definition {
@@ -23,12 +23,11 @@ json_structs! {
 /// A node's end of the connection.
 #[derive(Debug)]
 pub struct End<'a> {
-    pub node: &'a str,
+    /// As printed by `uname -n`. DRBD 8.4 distinguishes upper and lower case.
+    pub host: &'a str,
     pub ip: &'a str,
-}
-
-pub fn path(number: u64) -> String {
-    format!("/etc/drbd.d/r{number}.res")
+    /// Only DRBD 9 has one. It would otherwise derive it from the addresses, and refuse a disk when those change.
+    pub id: Option<u64>,
 }
 
 impl Definition {
@@ -46,9 +45,7 @@ impl Definition {
 
     /// `None` if hb_setup has not written the file.
     pub fn parse(saved: &Saved) -> Option<Self> {
-        let mut words = saved.text.split_once(MARK)?.1.lines().next()?.split_whitespace();
-        let mount = words.next()?;
-        let uuid = words.next()?;
+        let (mount, uuid) = mirror::parse(&saved.text)?;
         let statements = statements(&saved.text);
         let secret = statements.split_once("shared-secret ").map(|(_, rest)| rest);
         let secret = secret.and_then(|rest| rest.split(';').next()).unwrap_or_default();
@@ -81,11 +78,12 @@ impl Definition {
     }
 
     fn host_section(&self, end: &End<'_>) -> String {
-        let End { node, ip } = end;
+        let End { host, ip, id } = end;
+        let id = id.map(|id| format!(" node-id {id};")).unwrap_or_default();
         if ip.contains(':') {
-            format!("on {node} {{ address ipv6 [{ip}]:{}; }}", self.port())
+            format!("on {host} {{{id} address ipv6 [{ip}]:{}; }}", self.port())
         } else {
-            format!("on {node} {{ address {ip}:{}; }}", self.port())
+            format!("on {host} {{{id} address {ip}:{}; }}", self.port())
         }
     }
 
@@ -105,7 +103,7 @@ impl Definition {
 {MARK} {mount} {uuid}
 resource {name} {{
     device {device};
-    disk {disk};
+    disk "{disk}";
     meta-disk internal;
     net {{
         protocol C;
@@ -118,7 +116,7 @@ resource {name} {{
 {in_disk}        c-min-rate 10M;
         c-fill-target 1M;
     }}
-    handlers {{ fence-peer "/usr/lib/heartbeat/drbdctl fence-peer"; }}
+    {HANDLERS}
     {first}
     {second}
 }}
@@ -126,8 +124,13 @@ resource {name} {{
         )
     }
 
-    pub fn has_end(&self, text: &str, end: &End<'_>) -> bool {
-        statements(text).contains(&self.host_section(end))
+    /// Whether the file has this host and this address, with any node ID.
+    pub fn has_end(&self, text: &str, host: &str, ip: &str) -> bool {
+        let statements = statements(text);
+        let section = |id| self.host_section(&End { host, ip, id });
+        [None, Some(0), Some(1)]
+            .into_iter()
+            .any(|id| statements.contains(&section(id)))
     }
 }
 

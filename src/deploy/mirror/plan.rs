@@ -18,7 +18,8 @@ pub struct Node {
     pub ips: Vec<String>,
     /// Its haresources has the mirror, which may therefore have been in service.
     pub is_configured: bool,
-    pub is_running: bool,
+    /// heartbeat is running, and manages one of the services.
+    pub may_start_services: bool,
     /// The IDs that it has for the owners of the other node's files.
     pub ids: Vec<Owner>,
 }
@@ -76,7 +77,13 @@ impl Situation<'_> {
             faults.extend(self.faults_of_repetition());
         }
         for (node, other) in self.pairs() {
-            let has_data = node.storage.directory.is_mirror || (needs_copy && node.name == self.nodes[0].name);
+            let has_data = if needs_copy {
+                node.name == self.nodes[0].name
+            } else if self.is_served() {
+                node.storage.directory.is_mirror
+            } else {
+                node.storage.disk.contents == Contents::Complete
+            };
             if has_data {
                 faults.extend(differing_ids(node, other));
             }
@@ -94,6 +101,10 @@ impl Situation<'_> {
     fn pairs(&self) -> [(&Node, &Node); 2] {
         let [first, second] = self.nodes;
         [(first, second), (second, first)]
+    }
+
+    fn is_served(&self) -> bool {
+        self.nodes.iter().any(|node| node.storage.directory.is_mirror)
     }
 
     /// The margin allows for differences between the versions of DRBD.
@@ -115,9 +126,10 @@ impl Situation<'_> {
             )];
         }
         let mut faults = Vec::new();
-        for node in self.nodes.iter().filter(|node| node.is_running) {
+        for node in self.nodes.iter().filter(|node| node.may_start_services) {
             faults.push(format!(
-                "{}: heartbeat could start the services during the copy; stop it on both nodes",
+                "{}: heartbeat could start the services during the copy; remove them from haresources and run \
+                 ha_propagate, or stop heartbeat on both nodes",
                 node.name
             ));
         }
@@ -125,6 +137,15 @@ impl Situation<'_> {
         if !exists {
             faults.push(format!(
                 "{}: {mount} does not exist; correct --mount, or create it",
+                source.name
+            ));
+        }
+        if let Some(aside) = source.storage.directory.asides.last()
+            && !source.storage.directory.has_originals
+        {
+            faults.push(format!(
+                "{}: {mount} is empty, because its files have been moved to {aside}; put the data back, or if you want an \
+                 empty mirror, rename that directory",
                 source.name
             ));
         }
@@ -158,10 +179,13 @@ impl Situation<'_> {
         }
         for link in &source.storage.directory.outward_links {
             faults.push(format!(
-                "{}: {link} is a link to data that would not be mirrored; move that data into {mount}",
+                "{}: {link} is a link to data that would not be mirrored; move that data into {mount}, or remove the \
+                 link",
                 source.name
             ));
         }
+        let uncopyable = source.storage.directory.uncopyable.iter();
+        faults.extend(uncopyable.map(|why| format!("{}: {why}", source.name)));
         faults
     }
 
@@ -174,16 +198,17 @@ impl Situation<'_> {
                  see \"Starting again\" in hb_setup(8)"
             )];
         }
-        let is_served = self.nodes.iter().any(|node| node.storage.directory.is_mirror);
         let mut faults = Vec::new();
         for (node, other) in self.pairs() {
             if node.storage.disk.contents == Contents::Blank {
                 faults.extend(self.fault_of_replacement(node, other));
             }
-            if !is_served && let Some(record) = &node.storage.directory.stale_record {
+            if !self.is_served()
+                && let Some(record) = &node.storage.directory.stale_record
+            {
                 faults.push(format!(
-                    "{}: {} has changed since the mirror was made, and the mirror would hide those changes; to give them up, \
-                     delete {record}; to keep them, see \"Starting again\" in hb_setup(8)",
+                    "{}: {} has changed since the mirror was made, and the mirror lacks those changes; to put them aside, \
+                     delete {record}; to serve them, see \"Starting again\" in hb_setup(8)",
                     node.name, self.definition.mount
                 ));
             }
@@ -213,33 +238,47 @@ impl Situation<'_> {
         None
     }
 
+    /// The IDs that the disks have recorded, in which a complete disk has the last word.
+    fn node_ids(&self) -> [Option<u64>; 2] {
+        if !self.nodes[0].storage.is_version_9 {
+            return [None, None];
+        }
+        let recorded = (0..2).filter(|i| self.nodes[*i].storage.disk.node_id.is_some());
+        let leader = recorded.max_by_key(|i| self.nodes[*i].storage.disk.contents == Contents::Complete);
+        let leader = leader.unwrap_or(0);
+        let id = self.nodes[leader].storage.disk.node_id.unwrap_or(0);
+        [0, 1].map(|i| Some(if i == leader { id } else { u64::from(id == 0) }))
+    }
+
     /// An existing file is kept with any edits, as long as it describes these nodes and disks.
     fn texts(&self) -> Result<[String; 2], String> {
-        let fits = |text: &&String| {
-            let has_node = |node: &Node| {
-                let mut ends = node.ips.iter().map(|ip| End { node: &node.name, ip });
-                ends.any(|end| self.definition.has_end(text, &end))
+        let usable = self.nodes.each_ref().map(|node| {
+            let has_node = |text: &str, node: &Node| {
+                let mut ips = node.ips.iter();
+                ips.any(|ip| self.definition.has_end(text, &node.storage.host_name, ip))
             };
-            definition::has_disk(text, self.device) && self.nodes.iter().all(has_node)
-        };
-        let mut saved = self.nodes.iter().filter_map(|node| node.saved.as_ref());
-        if !self.is_forced && !saved.all(|text| fits(&text)) {
+            node.saved.as_ref().filter(|text| {
+                !node.storage.is_file_rejected
+                    && definition::has_disk(text, self.device)
+                    && self.nodes.iter().all(|node| has_node(text, node))
+            })
+        });
+        if !self.is_forced && (0..2).any(|i| self.nodes[i].saved.is_some() && usable[i].is_none()) {
             return Err(format!(
-                "{} has other nodes, addresses or disks; correct it, or replace it with --force",
+                "{} is invalid, or has other nodes, addresses or disks; correct it, or replace it with --force",
                 definition::path(self.definition.number)
             ));
         }
-        let ends = self.nodes.each_ref().map(|node| End {
-            node: &node.name,
-            ip: &node.ips[0],
+        let ids = self.node_ids();
+        let ends = [0, 1].map(|i| End {
+            host: &self.nodes[i].storage.host_name,
+            ip: &self.nodes[i].ips[0],
+            id: ids[i],
         });
         let new = self
             .definition
             .text(self.device, &ends, self.nodes[0].storage.is_version_9);
-        Ok(self.pairs().map(|(node, other)| {
-            let mut known = node.saved.iter().chain(&other.saved);
-            known.find(fits).unwrap_or(&new).clone()
-        }))
+        Ok([0, 1].map(|i| usable[i].or(usable[1 - i]).unwrap_or(&new).clone()))
     }
 }
 

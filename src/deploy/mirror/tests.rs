@@ -14,7 +14,7 @@ fn definition() -> Definition {
 }
 
 fn text(second_ip: &str) -> String {
-    let ends = [("node1", "192.168.1.11"), ("node2", second_ip)].map(|(node, ip)| End { node, ip });
+    let ends = [("node1", "192.168.1.11"), ("node2", second_ip)].map(|(host, ip)| End { host, ip, id: None });
     definition().text("/dev/vdb", &ends, false)
 }
 
@@ -32,6 +32,8 @@ fn nodes(contents: [Contents; 2]) -> [Node; 2] {
             ids: vec![postgres.clone()],
             ..Node::default()
         };
+        node.storage.host_name = node.name.clone();
+        node.storage.directory.has_originals = true;
         node.storage.disk.bytes = DISK;
         node.storage.disk.contents = contents[i];
         node.storage.disk.mirrored_bytes = contents::usable_bytes(DISK);
@@ -85,12 +87,15 @@ fn a_risk_to_the_data_is_refused_even_with_force() {
     type Change = fn(&mut [Node; 2]);
     const NEW: [Contents; 2] = [Blank, Blank];
     #[rustfmt::skip]
-    let table: [([Contents; 2], Change, &str); 15] = [
+    let table: [([Contents; 2], Change, &str); 18] = [
         (NEW, |n| n[1].storage.faults.push("in use".into()),                   "node2: in use"),
         (NEW, |n| n[1].storage.is_version_9 = true,                            "only one node has DRBD 9"),
         (NEW, |n| n[0].storage.directory.exists = false,                       "does not exist; correct --mount"),
         (NEW, |n| n[0].storage.directory.usage.outside.push("/srv".into()),    "keep their data in /srv"),
-        (NEW, |n| n[1].is_running = true,                                      "node2: heartbeat could start"),
+        (NEW, |n| n[1].may_start_services = true,                              "node2: heartbeat could start"),
+        (NEW, |n| n[0].storage.directory.uncopyable.push("a: locked".into()),  "node1: a: locked"),
+        (NEW, |n| { let d = &mut n[0].storage.directory; d.has_originals = false; d.asides.push("old".into()) }, "moved to old"),
+        ([Blank, Complete], |n| n[0].ids[0].id = Some(105),                    "node1: the user postgres needs the ID 104"),
         (NEW, |n| n[1].storage.disk.bytes = 64 * MIB,                          "has room for 62 MiB"),
         (NEW, |n| n[1].storage.directory.bytes = 81 * MIB,                     "name that node first"),
         (NEW, |n| n[0].storage.directory.outward_links.push("pg_wal".into()),  "pg_wal is a link"),
@@ -132,6 +137,54 @@ fn a_new_node_gets_the_edited_file_of_its_peer() {
     nodes[1].ips = vec!["192.168.1.13".to_owned()];
     assert!(decide(&nodes, false).unwrap_err().contains("--force"));
     assert_eq!(decide(&nodes, true).unwrap().texts, ["192.168.1.13"; 2].map(text));
+}
+
+#[test]
+fn the_file_has_the_host_names_as_the_kernel_spells_them() {
+    let mut nodes = nodes([Blank, Blank]);
+    nodes[0].storage.host_name = "Node1".to_owned();
+    let [new, _] = decide(&nodes, false).unwrap().texts;
+    assert!(new.contains("on Node1 {"), "{new}");
+    nodes[0].saved = Some(new);
+    decide(&nodes, false).unwrap();
+}
+
+#[test]
+fn a_file_that_drbdadm_rejects_is_replaced_only_with_force() {
+    let mut nodes = nodes([Blank, Blank]);
+    nodes[0].saved = Some(text("192.168.1.12") + "}");
+    nodes[0].storage.is_file_rejected = true;
+    assert!(decide(&nodes, false).unwrap_err().contains("--force"));
+    assert_eq!(decide(&nodes, true).unwrap().texts, ["192.168.1.12"; 2].map(text));
+}
+
+#[test]
+fn with_drbd_9_a_surviving_disk_keeps_its_node_id() {
+    #[rustfmt::skip]
+    let table = [
+        // contents           recorded IDs        ID of node1
+        ([Blank, Blank],      [None, None],       0),
+        ([Complete, Blank],   [Some(1), None],    1),
+        ([Complete, Blank],   [Some(0), None],    0),
+        ([Blank, Complete],   [None, Some(0)],    1),
+        ([Complete, Partial], [Some(1), Some(1)], 1),
+    ];
+    for (contents, ids, first) in table {
+        let mut nodes = nodes(contents);
+        for (node, id) in nodes.iter_mut().zip(ids) {
+            node.storage.is_version_9 = true;
+            node.storage.disk.node_id = id;
+        }
+        let [text, _] = decide(&nodes, false).unwrap().texts;
+        for (host, id) in [("node1", first), ("node2", 1 - first)] {
+            assert!(
+                text.contains(&format!("on {host} {{ node-id {id}; address")),
+                "{ids:?}: {text}"
+            );
+        }
+        nodes[0].saved = Some(text);
+        decide(&nodes, false).unwrap();
+    }
 }
 
 #[test]
@@ -194,6 +247,7 @@ fn only_a_disk_of_this_mirror_is_ours() {
                 mirrored_bytes: 0,
                 has_generation,
                 is_consistent,
+                node_id: None,
             }),
             signatures: &listing.split_whitespace().map(signature).collect::<Vec<_>>(),
             uuid: Some("ours"),

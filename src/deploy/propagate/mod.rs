@@ -1,31 +1,40 @@
 //! ha_propagate: applies this node's files to the whole cluster.
 //!
-//! * `nodes`: reaching them; `syntax`: broken scripts;
+//! * `nodes`: reaching them; `syntax`: broken scripts; `named`: the files of services and packages;
 //! * `hazards`: changes that need several steps; `rollout`: making a change; `outcome`: whether it has worked.
 
 mod hazards;
+mod named;
 mod nodes;
 pub(crate) mod outcome;
 pub(crate) mod rollout;
 mod syntax;
 
-use crate::files::{Files, NAMES, is_script};
+use crate::files::{Files, NAMES, OPTIONAL, is_script};
 use crate::protocol::Verb;
 use crate::terminal::{self, say};
 use crate::{Failure, Mode};
 use ha_base::json::Json;
 use ha_base::paths;
-use ha_heartbeat::check::{self, edits, site_scripts};
+use ha_conf::service_files;
+use ha_heartbeat::check::{self, edits, packaged_scripts, site_scripts};
 use rollout::Target;
 use std::collections::BTreeSet;
 use std::path::Path;
 
 /// Validates an operand of the command.
 pub fn file_name(word: &str) -> Result<String, String> {
-    if is_script(word) && !site_scripts::find().own.iter().any(|name| name == word) {
+    let word = Path::new(word)
+        .strip_prefix(paths::config())
+        .map_or(word, |rest| rest.to_str().unwrap_or(word));
+    if word.starts_with('/') {
+        return Ok(service_files::path(word)?.display().to_string());
+    }
+    if is_script(word) && !site_scripts::find().own.iter().any(|name| name == word) && !packaged_scripts::contains(word)
+    {
         return Err(format!(
-            "expected {}, logins, or a script of the site in {}",
-            NAMES.join(", "),
+            "expected {}, a script in {}, or the absolute path of a service's files",
+            [&NAMES[..], &OPTIONAL].concat().join(", "),
             paths::config().display()
         ));
     }
@@ -36,14 +45,36 @@ pub fn file_name(word: &str) -> Result<String, String> {
 pub fn run(names: &[String], skipped: &[String], mode: Mode) -> Result<(), Failure> {
     let me = check::node_name().map_err(|e| e.to_string())?;
     let mut targets = nodes::connect(&me, skipped)?;
+    let is_named_only = |name: &String| name.starts_with('/') || packaged_scripts::contains(name);
+    let (named_only, own): (Vec<String>, Vec<String>) = names.iter().cloned().partition(is_named_only);
+    if !named_only.is_empty() {
+        named::copy(&mut targets, &named_only, mode)?;
+        if own.is_empty() {
+            return Ok(());
+        }
+    }
+    copy_own_files(targets, &own, skipped, mode)
+}
+
+fn copy_own_files(mut targets: Vec<Target>, names: &[String], skipped: &[String], mode: Mode) -> Result<(), Failure> {
     let is_copied = |name: &&str| names.is_empty() || names.iter().any(|n| n == name);
+    let others = if names.is_empty() {
+        named::differences(&mut targets)
+    } else {
+        Vec::new()
+    };
+    others.iter().for_each(|difference| terminal::complain(difference));
     distribute(&mut targets, is_copied);
     if targets.iter().all(Target::is_current) {
         let statuses = targets.iter().filter_map(|t| t.session.before.status.as_ref());
         if is_copied(&"monitors") {
             terminal::refuse(&statuses.filter_map(outcome::rejected_check).collect::<Vec<_>>())?;
         }
-        say("All nodes already have these files.");
+        say(if others.is_empty() {
+            "All nodes already have these files."
+        } else {
+            "The other files are the same on all nodes."
+        });
         return Ok(());
     }
     let broken = broken_scripts(&targets);

@@ -12,7 +12,7 @@ use crate::propagate::rollout::Target;
 use crate::protocol::Verb;
 use crate::terminal::{self, say};
 use crate::{Failure, Mode};
-use ha_base::json::Typed;
+use ha_base::json::{Json, Typed};
 use ha_base::status::drbd::{Replica, State};
 use ha_base::time::Duration;
 
@@ -66,7 +66,7 @@ impl Mirror {
                 saved: saved.map(|saved| saved.text.clone()),
                 ips: site.addresses_for_replication(i),
                 is_configured: known.uses(&definition),
-                is_running: known.state.status.is_some(),
+                may_start_services: known.state.status.is_some() && order.services.iter().any(|s| site.manages(s)),
                 ids: Vec::from_json(&target.session.ask(Verb::LookUpOwners, owners)?),
             };
         }
@@ -77,13 +77,34 @@ impl Mirror {
             is_forced: mode.is_forced,
         };
         let plan = situation.plan().map_err(|faults| terminal::refusal(&faults))?;
-        Ok(Self {
+        let mirror = Self {
             definition,
             device: disk.device.clone(),
             nodes,
             plan,
             services: order.services,
-        })
+        };
+        let verdicts = (0..2).map(|i| targets[i].session.ask(Verb::JudgeFile, mirror.order(i).to_json()));
+        terminal::refuse(&verdicts.filter_map(Result::err).collect::<Vec<_>>())?;
+        Ok(mirror)
+    }
+
+    /// Leaves nothing behind. A failure is only a warning with `--force`, because the test may misjudge a version of DRBD.
+    pub fn test_handler(&self, targets: &mut [Target], mode: Mode) -> Result<(), Failure> {
+        let mut faults = Vec::new();
+        for (i, target) in targets.iter_mut().enumerate() {
+            let name = &self.nodes[i].name;
+            say(&format!("{name}: test the fencing handler"));
+            match target.session.ask(Verb::TestHandler, self.order(i).to_json()) {
+                Ok(Json::Text(why)) => say(&format!(
+                    "Warning: {name}: the fencing handler could not be tested: {why}"
+                )),
+                Ok(_) => {}
+                Err(why) if mode.is_forced => say(&format!("Warning: {why}")),
+                Err(why) => faults.push(why),
+            }
+        }
+        terminal::refuse(&faults)
     }
 
     pub fn needs_copy(&self) -> bool {
@@ -141,7 +162,11 @@ impl Mirror {
     }
 
     pub fn preparations(&self) -> impl Iterator<Item = String> {
-        (0..2).filter_map(|node| self.preparation(node))
+        let tests = self
+            .nodes
+            .iter()
+            .map(|node| format!("{}: test the fencing handler", node.name));
+        tests.chain((0..2).filter_map(|node| self.preparation(node)))
     }
 
     pub fn copy_step(&self) -> Option<String> {
@@ -161,6 +186,12 @@ impl Mirror {
         ))
     }
 
+    pub fn aside_steps(&self) -> impl Iterator<Item = String> {
+        let mount = &self.definition.mount;
+        let nodes = self.nodes.iter().filter(|node| node.storage.directory.has_originals);
+        nodes.map(move |node| format!("{}: move the original files out of {mount}", node.name))
+    }
+
     pub fn warnings(&self) -> Vec<String> {
         let mount = &self.definition.mount;
         let [source, other] = self.nodes.each_ref().map(|node| &node.storage.directory);
@@ -170,7 +201,7 @@ impl Mirror {
         }
         if other.bytes > 0 {
             all.push(format!(
-                "The files in {mount} on {} ({}) are not copied. The mirror will hide them.",
+                "The files in {mount} on {} ({}) are not copied to the mirror.",
                 self.nodes[1].name,
                 size(other.bytes)
             ));
@@ -197,17 +228,32 @@ impl Mirror {
         Ok(())
     }
 
-    /// Also records the state of the files that the mirror hides. Returns the time that the services took to stop.
+    /// Also puts the original files aside, after recording their state in case that is interrupted or undone. Returns the
+    /// time that the services took to stop.
     pub fn copy(&self, targets: &mut [Target]) -> Result<Duration, String> {
-        for (i, target) in targets.iter_mut().enumerate().skip(usize::from(self.needs_copy())) {
+        let sources = usize::from(self.needs_copy());
+        for (i, target) in targets.iter_mut().enumerate().skip(sources) {
             target.session.ask(Verb::RecordOriginal, self.order(i).to_json())?;
         }
-        let Some(step) = self.copy_step() else {
-            return Ok(Duration::ZERO);
-        };
-        say(&step);
-        let reply = targets[0].session.ask(Verb::FillDisk, self.order(0).to_json())?;
-        Ok(Duration::from_millis(reply.number()))
+        let mut stop_time = Duration::ZERO;
+        if let Some(step) = self.copy_step() {
+            say(&step);
+            let reply = targets[0].session.ask(Verb::FillDisk, self.order(0).to_json())?;
+            stop_time = Duration::from_millis(reply.number());
+        }
+        for (i, target) in targets.iter_mut().enumerate() {
+            if self.nodes[i].storage.directory.has_originals {
+                let aside = target.session.ask(Verb::PutAside, self.order(i).to_json())?;
+                say(&format!(
+                    "{}: the original files are now in {}; delete them when you no longer need them",
+                    self.nodes[i].name,
+                    aside.text()
+                ));
+                // Its status has a warning about those files.
+                target.must_reload |= target.is_running();
+            }
+        }
+        Ok(stop_time)
     }
 
     pub fn await_synchronization(&self, target: &mut Target) -> Result<(), String> {

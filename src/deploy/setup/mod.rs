@@ -1,9 +1,11 @@
 //! hb_setup: examines the nodes, writes their files, and starts the cluster. Every step is skipped if it has been done.
 //!
 //! * `wanted`: the arguments; `vip`, `services`: their resources; `survey`: the facts; `site`: the conclusions;
-//! * `texts`: the files; `timers`: their timers; `witness`: the third host; `mirror`: the disks.
+//! * `texts`: the files; `timers`: their timers; `neighbours`: the other services in them;
+//! * `witness`: the third host; `mirror`: the disks.
 
 mod mirror;
+mod neighbours;
 mod services;
 mod site;
 mod survey;
@@ -26,6 +28,7 @@ use ha_base::time::Duration;
 use ha_heartbeat::check::{edits, keygen};
 use ha_heartbeat::tools::screen;
 use mirror::Mirror;
+use neighbours::Neighbours;
 use site::{Node, Protection, Site};
 use std::collections::BTreeSet;
 use vip::Vip;
@@ -74,6 +77,9 @@ pub fn run(mut wanted: Wanted, mode: Mode) -> Result<(), Failure> {
         return Ok(());
     }
     terminal::confirm(mode)?;
+    if let Some(mirror) = &setup.mirror {
+        mirror.test_handler(&mut setup.targets, mode)?;
+    }
     setup.perform(&steps.preparations)?;
     setup.prepare_protection()?;
     let unfinished = |why| Failure::Incomplete(format!("{why}\nFix the cause, then run the same command again."));
@@ -179,18 +185,17 @@ impl Setup {
             self.site.mirror = Some(mirror.definition.clone());
             self.mirror = Some(mirror);
         }
-        terminal::refuse(&self.site.dropped_disks())
-    }
-
-    /// The first file of this name that has more than comments.
-    fn existing(&self, name: &str) -> Option<String> {
-        let mut known = self.targets.iter().map(|t| t.files.text(name));
-        known.find(|text| edits::statements(text).next().is_some())
+        terminal::refuse(&self.site.dropped_disks())?;
+        terminal::refuse(
+            &Neighbours::of(&self.site)
+                .map(|others| others.faults())
+                .unwrap_or_default(),
+        )
     }
 
     /// A key that a node already has is kept.
     fn key(&self, name: &'static str, method: Option<&str>) -> Result<(&'static str, String), String> {
-        let text = self.existing(name).map_or_else(|| keygen::generate(method), Ok);
+        let text = self.site.existing(name).map_or_else(|| keygen::generate(method), Ok);
         Ok((name, text.map_err(|e| format!("cannot generate a key: {e}"))?))
     }
 
@@ -203,26 +208,20 @@ impl Setup {
                 .map(|_| self.key("witness.key", None))
                 .transpose()?,
         );
-        // A site adds its own checks, which must not keep it from replacing a node or a disk.
-        let checks = if mode.is_forced {
-            None
-        } else {
-            self.existing("monitors")
-        };
+        let has_neighbours = self.site.neighbours().is_some();
         let mut refusals = Vec::new();
         for (i, target) in self.targets.iter_mut().enumerate() {
             let node = target.session.name().to_owned();
             let mut replaced = Vec::new();
-            for (name, text) in texts::all(&self.site, i, &self.protection, checks.as_deref())
+            for (name, text) in texts::all(&self.site, i, &self.protection, mode.is_forced)
                 .iter()
                 .chain(&keys)
             {
                 let old = target.files.text(name);
                 if !edits::statements(&old).eq(edits::statements(text)) {
-                    if !edits::statements(&old)
-                        .map(without_interface)
-                        .eq(edits::statements(text))
-                    {
+                    let before: Vec<_> = edits::statements(&old).map(without_interface).collect();
+                    let after: Vec<_> = edits::statements(text).map(without_interface).collect();
+                    if before != after && !(has_neighbours && after.starts_with(&before)) {
                         replaced.extend(edits::statements(&old).next().map(|_| *name));
                     }
                     target.files.set_text(name, text);
@@ -353,6 +352,7 @@ impl Setup {
         lines.extend(self.mirror.iter().flat_map(Mirror::preparations));
         lines.extend(texts(&steps.stops));
         lines.extend(self.mirror.iter().filter_map(Mirror::copy_step));
+        lines.extend(self.mirror.iter().flat_map(Mirror::aside_steps));
         lines.extend(texts(&steps.after_copy));
         lines.extend(self.targets.iter().filter(|t| !t.is_current()).map(Target::step));
         lines.extend(texts(&steps.starts));
@@ -394,7 +394,9 @@ impl Setup {
     }
 
     fn show_timers(&self) {
-        if let Some(text) = self.site.consequences(&self.protection) {
+        if let Some(text) = self.site.consequences(&self.protection)
+            && self.site.neighbours().is_none()
+        {
             say(&text);
         }
     }
@@ -403,7 +405,8 @@ impl Setup {
     fn allow_for(&mut self, stop_time: Duration) -> bool {
         let before = self.site.timers();
         self.site.measured_stop = self.site.measured_stop.max(stop_time);
-        if self.site.timers() == before || !self.site.names_watchdog(&self.protection) {
+        let is_generated = self.site.neighbours().is_none();
+        if self.site.timers() == before || !self.site.names_watchdog(&self.protection) || !is_generated {
             return false;
         }
         for (i, target) in self.targets.iter_mut().enumerate() {
@@ -453,7 +456,11 @@ impl Setup {
         let mut faults = Vec::new();
         for target in self.targets.iter_mut().filter(|_| self.protection != Protection::None) {
             let findings = target.check(&target.files.clone())?;
-            let grave = findings.iter().filter(|f| f.is_error() || f.file.ends_with("ha.cf"));
+            // A site's own ha.cf may have any warnings.
+            let is_generated = self.site.neighbours().is_none();
+            let grave = findings
+                .iter()
+                .filter(|f| f.is_error() || (is_generated && f.file.ends_with("ha.cf")));
             faults.extend(grave.map(|f| f.on(target.session.name())));
         }
         match faults.is_empty() {
@@ -493,20 +500,22 @@ impl Setup {
 
     /// Returns the time that the owner took to stop its services.
     fn switch_over(&mut self, status: &Status) -> Result<Duration, String> {
-        let is_owner = |t: &Target| {
+        // The other services stay where they are.
+        let key = self.site.neighbours().map(|_| self.site.vips[0].resource.clone());
+        let moved = || {
             status
                 .groups
                 .iter()
-                .flat_map(|g| &g.owners)
-                .any(|owner| owner == t.session.name())
+                .filter(|g| key.as_ref().is_none_or(|key| g.key == *key))
         };
+        let is_owner = |t: &Target| moved().flat_map(|g| &g.owners).any(|owner| owner == t.session.name());
         let owner = self
             .targets
             .iter_mut()
             .find(|t| is_owner(t))
             .ok_or("no node has the service")?;
         for (verb, text) in [(Verb::Standby, "has moved off"), (Verb::Takeover, "is back on")] {
-            owner.session.ask(verb, Json::Null)?;
+            owner.session.ask(verb, key.to_json())?;
             say(&format!("The service {text} {}.", owner.session.name()));
         }
         let groups = owner

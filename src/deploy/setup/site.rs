@@ -1,5 +1,6 @@
 //! What hb_setup concludes from the facts about the nodes: their links and their faults.
 
+use super::neighbours::Neighbours;
 use super::services;
 use super::texts;
 use super::timers::{self, Timers};
@@ -9,6 +10,7 @@ use crate::mirror::definition::Definition;
 use crate::protocol::{Address, Check, Facts, PORT, State, WATCHDOG};
 use ha_address::place::same_network;
 use ha_base::time::Duration;
+use ha_heartbeat::check::edits::statements;
 use std::net::SocketAddr;
 
 #[derive(Debug)]
@@ -186,6 +188,17 @@ impl Site {
                 .iter()
                 .any(|known| known.split('/').next() == resource.split('/').next())
         })
+    }
+
+    /// The first file of this name that has more than comments.
+    pub fn existing(&self, name: &str) -> Option<String> {
+        let mut known = self.nodes.iter().map(|node| node.state.on_disk.text(name));
+        known.find(|text| statements(text).next().is_some())
+    }
+
+    /// The other services of the cluster, if any are kept.
+    pub fn neighbours(&self) -> Option<Neighbours> {
+        Neighbours::of(self).filter(Neighbours::are_kept)
     }
 
     pub fn has_services(&self) -> bool {
@@ -384,9 +397,38 @@ mod tests {
     }
 
     #[test]
+    fn a_second_mirror_extends_the_files_of_the_first() {
+        const DB: &str = "node1 10.0.0.9 drbddisk::r0 \\\n Filesystem::/dev/drbd0::/srv/db::ext4 db # ours\n";
+        const WEB: &str = "node1 192.168.1.100 drbddisk::r1 Filesystem::/dev/drbd1::/srv/web::ext4 systemd::nginx\n";
+        const CF: &str = "node node1 node2\nwitness w\nwatchdog /dev/watchdog\nrespawn root notify\n";
+        let with = |haresources: &str| {
+            let mut site = site(["eth0=192.168.1.11", "eth0=192.168.1.12"]);
+            site.mirror = Some(Definition::new(1, "/srv/web", &[0; 32]));
+            site.nodes[1].state.on_disk.set_text("haresources", haresources);
+            site.nodes[1].state.on_disk.set_text("ha.cf", CF);
+            site
+        };
+        let files = |site: &Site| texts::all(site, 0, &Protection::Witness(([10, 0, 0, 3], 6940).into()), false);
+        let both = format!("{DB}{WEB}");
+        for existing in [DB, &both] {
+            let [ha_cf, haresources, _] = files(&with(existing)).map(|(_, text)| text);
+            assert_eq!([ha_cf, haresources], [CF, &both]);
+        }
+        let [_, (_, changed), _] = files(&with(&both.replace("nginx", "apache2")));
+        assert!(changed.contains(WEB) && changed.contains("/srv/db::ext4 db\n") && !changed.contains("apache2"));
+        for (old, new, why) in [
+            ("10.0.0.9", "192.168.1.100", "its own --vip"),
+            ("/srv/db", "/srv", "already mounts /srv;"),
+        ] {
+            let faults = Neighbours::of(&with(&DB.replace(old, new))).unwrap().faults();
+            assert!(faults.concat().contains(why), "{faults:?}");
+        }
+    }
+
+    #[test]
     fn the_readme_shows_the_files_that_are_written() {
         let site = site(["eth0=192.168.1.11", "eth0=192.168.1.12"]);
-        for (name, text) in texts::all(&site, 0, &Protection::Witness(([192, 168, 1, 13], 6940).into()), None) {
+        for (name, text) in texts::all(&site, 0, &Protection::Witness(([192, 168, 1, 13], 6940).into()), false) {
             assert!(
                 include_str!("../../../README.md").contains(&format!("```{name}\n{text}```")),
                 "{text}"

@@ -5,16 +5,34 @@ use super::timers;
 use crate::mirror::definition::Definition;
 use crate::protocol::WATCHDOG;
 use ha_base::wire::witness::DEFAULT_PORT;
+use ha_heartbeat::check::edits::statements;
 
 const MONITORS: &str = "# Restart or move a service that fails; see monitors(5).\n* status\n";
 const RECOVERY_SECONDS: u32 = 3600;
 
-pub fn all(site: &Site, node: usize, protection: &Protection, checks: Option<&str>) -> [(&'static str, String); 3] {
-    [
+pub fn all(site: &Site, node: usize, protection: &Protection, is_forced: bool) -> [(&'static str, String); 3] {
+    let generated = [
         ("ha.cf", ha_cf(site, node, protection)),
         ("haresources", haresources(site)),
-        ("monitors", checks.map_or_else(|| monitors(site), str::to_owned)),
-    ]
+        ("monitors", monitors(site)),
+    ];
+    let neighbours = site.neighbours();
+    generated.map(|(name, text)| {
+        let own = Some(site.nodes[node].state.on_disk.text(name)).filter(|text| statements(text).next().is_some());
+        // Each node may have its own ha.cf.
+        let existing = if name == "ha.cf" {
+            own.or(site.existing(name))
+        } else {
+            site.existing(name)
+        };
+        let text = match (&neighbours, existing) {
+            (Some(neighbours), Some(existing)) => neighbours.merge(name, &text, &existing, is_forced),
+            // A site adds its own checks, which must not keep it from replacing a node or a disk.
+            (None, Some(existing)) if name == "monitors" && !is_forced => existing,
+            _ => text,
+        };
+        (name, text)
+    })
 }
 
 fn monitors(site: &Site) -> String {
@@ -27,18 +45,21 @@ fn monitors(site: &Site) -> String {
     text
 }
 
-/// A repetition keeps the setting of the existing file, or its absence.
+/// A repetition keeps the setting of the existing file, or its absence. Another service may need the setting too.
 fn resource_timeout(site: &Site) -> String {
-    let is_new = site.nodes.iter().all(|node| timers::existing(node, "node").is_none());
+    let has_neighbours = site.neighbours().is_some();
+    let is_new = has_neighbours || site.nodes.iter().all(|node| timers::existing(node, "node").is_none());
+    let is_needed = site.checks().any(|(_, check)| check.recovers_in_start);
     let existing = site
         .nodes
         .iter()
         .find_map(|node| timers::existing(node, "resource_timeout"));
-    let time = existing.or(is_new.then(|| RECOVERY_SECONDS.to_string()));
-    match time.filter(|_| site.checks().any(|(_, check)| check.recovers_in_start)) {
-        Some(time) => format!("# The start of the database includes its crash recovery.\nresource_timeout {time}\n"),
-        None => String::new(),
-    }
+    let time = match existing {
+        Some(time) if is_needed || has_neighbours => time,
+        None if is_needed && is_new => RECOVERY_SECONDS.to_string(),
+        Some(_) | None => return String::new(),
+    };
+    format!("# The start of the database includes its crash recovery.\nresource_timeout {time}\n")
 }
 
 pub fn ha_cf(site: &Site, node: usize, protection: &Protection) -> String {
@@ -81,7 +102,7 @@ fn protection_lines(site: &Site, protection: &Protection) -> String {
     )
 }
 
-fn haresources(site: &Site) -> String {
+pub fn haresources(site: &Site) -> String {
     let preferred = &site.nodes[0];
     let storage: Vec<String> = site.mirror.iter().flat_map(Definition::resources).collect();
     let mut words = vec![preferred.state.name.as_str()];

@@ -1,5 +1,6 @@
 //! Makes the file system on the backing device, and copies the original files into it.
 
+use super::listing::Listing;
 use crate::agent::progress::Progress;
 use crate::agent::store::at;
 use crate::agent::{output_of, run as run_briefly};
@@ -17,15 +18,15 @@ use std::time::Duration;
 const POLL: Duration = Duration::from_millis(50);
 
 /// The mount is private to a thread, and the programs die with it. Nothing is left behind even if the agent is killed.
-pub fn run(order: &Order, definition: &Definition, bytes: u64, progress: &mut Progress) -> Result<(), String> {
+pub fn run(order: &Order, definition: &Definition, original: &Listing, progress: &mut Progress) -> Result<(), String> {
     let in_private = || {
         namespace::own_mounts().map_err(|e| format!("cannot create a mount namespace: {e}"))?;
-        make_file_system(order, definition, progress)?;
+        make_file_system(order, definition, original, progress)?;
         let place = paths::run().join("heartbeat.copy");
         fs::create_dir_all(&place).map_err(at(&place))?;
         let place = place.display().to_string();
         run_briefly("mount", &["-n", "-t", "ext4", &order.device, &place])?;
-        let copied = copy_files(&order.mount, &place, bytes, progress);
+        let copied = copy_files(&order.mount, &place, original.bytes, progress);
         let unmounted = run_briefly("umount", &["-n", &place]);
         let _ = fs::remove_dir(&place);
         copied.and(unmounted.map(drop))
@@ -34,9 +35,18 @@ pub fn run(order: &Order, definition: &Definition, bytes: u64, progress: &mut Pr
     result.unwrap_or_else(|_| Err("the copy has crashed".to_owned()))
 }
 
-fn make_file_system(order: &Order, definition: &Definition, progress: &mut Progress) -> Result<(), String> {
+fn make_file_system(
+    order: &Order,
+    definition: &Definition,
+    original: &Listing,
+    progress: &mut Progress,
+) -> Result<(), String> {
     let length = format!("{}k", order.file_system_bytes / 1024);
-    let args = ["-q", "-F", "-b", "4096", "-U", &definition.uuid, &order.device, &length];
+    let mut args = vec!["-q", "-F", "-b", "4096", "-U", &definition.uuid];
+    if original.has_large_attributes {
+        args.extend(["-O", "ea_inode"]);
+    }
+    args.extend([order.device.as_str(), &length]);
     watch("mkfs.ext4", &args, progress, || "making the file system".to_owned())
 }
 
@@ -54,7 +64,13 @@ fn copy_files(from: &str, to: &str, bytes: u64, progress: &mut Progress) -> Resu
         )
     };
     if Path::new(from).exists() {
-        watch("cp", &["-a", &format!("{from}/."), to], progress, text)?;
+        // -a alone would hide the loss of an attribute.
+        watch(
+            "cp",
+            &["-a", "--preserve=xattr", &format!("{from}/."), to],
+            progress,
+            text,
+        )?;
     }
     watch("sync", &["-f", to], progress, text)
 }

@@ -68,6 +68,7 @@ fn inspect(order: &Order) -> Result<Disk, String> {
         bytes,
         contents,
         mirrored_bytes: metadata.map_or(0, |metadata| metadata.mirrored_bytes),
+        node_id: metadata.and_then(|metadata| metadata.node_id),
     })
 }
 

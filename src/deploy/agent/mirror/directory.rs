@@ -1,19 +1,18 @@
 //! Examines the directory on which the mirror is mounted, and the original files in it.
 
-use super::processes;
+use super::listing::Listing;
+use super::{aside, processes};
 use crate::agent::progress::Progress;
 use crate::agent::store::at;
 use crate::mirror::definition::Definition;
 use crate::mirror::facts::{Directory, Order, Owner};
-use ha_base::{paths, text};
+use ha_base::paths;
+use ha_heartbeat::check::mirrors;
+use ha_scripts::mount_point::MountPoint;
+use ha_scripts::mount_point::table::unescape;
 use ha_sys::files;
-use std::collections::{BTreeSet, HashSet};
-use std::fs::{self, Metadata};
-use std::io;
-use std::os::unix::fs::MetadataExt;
+use std::fs;
 use std::path::{Path, PathBuf};
-
-const MAX_SHOWN_LINKS: usize = 5;
 
 pub fn examine(order: &Order) -> Result<Directory, String> {
     let mount = &order.mount;
@@ -29,17 +28,30 @@ pub fn examine(order: &Order) -> Result<Directory, String> {
         ));
     }
     let is_mirror = is_mirror_mounted(order, &root)?;
-    let listing = Listing::of(mount, &mut Progress::new())?;
+    refuse_bind_mounts(&root)?;
+    if !is_mirror {
+        refuse_loop_devices(&root)?;
+    }
+    let mut listing = Listing::of(mount, &mut Progress::new())?;
+    let asides: Vec<String> = aside::existing(&root).map(|path| path.display().to_string()).collect();
+    if !is_mirror && order.definition.is_some() {
+        for aside in &asides {
+            listing.add_owners_of(Listing::of(aside, &mut Progress::new())?);
+        }
+    }
     let record = order.definition.as_ref().map(record_path);
     let is_stale = |record: &PathBuf| fs::read_to_string(record).is_ok_and(|old| old != listing.fingerprint.line());
     let stale_record = record.filter(|record| !is_mirror && listing.bytes > 0 && is_stale(record));
     Ok(Directory {
         exists: root.exists(),
         is_mirror,
+        has_originals: mirrors::has_hidden_files(&root),
+        asides,
         usage: processes::usage(&order.services, &root),
         bytes: listing.bytes,
         owners: listing.owners(),
         outward_links: listing.outward_links,
+        uncopyable: listing.uncopyable,
         stale_record: stale_record.map(|path| path.display().to_string()),
     })
 }
@@ -75,101 +87,47 @@ fn is_mirror_mounted(order: &Order, root: &Path) -> Result<bool, String> {
     }
 }
 
-/// Changes when a file is written, added or removed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Fingerprint {
-    entries: u64,
-    /// The sum of the modification times in nanoseconds, and of the lengths.
-    sum: u64,
-}
-
-impl Fingerprint {
-    fn add(&mut self, about: &Metadata) {
-        let time = (about.mtime() as u64).wrapping_mul(1_000_000_000);
-        self.entries += 1;
-        for term in [time, about.mtime_nsec() as u64, about.len()] {
-            self.sum = self.sum.wrapping_add(term);
-        }
-    }
-
-    fn line(self) -> String {
-        format!("{} {}\n", self.entries, self.sum)
-    }
-}
-
-#[derive(Debug, Default)]
-pub struct Listing {
-    pub bytes: u64,
-    pub fingerprint: Fingerprint,
-    users: BTreeSet<u32>,
-    groups: BTreeSet<u32>,
-    outward_links: Vec<String>,
-    /// The inodes with several names that have been counted.
-    linked: HashSet<u64>,
-}
-
-impl Listing {
-    /// A missing directory is empty, and files may disappear meanwhile.
-    pub fn of(directory: &str, progress: &mut Progress) -> Result<Self, String> {
-        let root = real_path(directory);
-        let mut listing = Self::default();
-        let mut pending = vec![root.clone()];
-        while let Some(path) = pending.pop() {
-            progress.report(|| format!("examined {} in {directory}", text::count(listing.entries(), "file")))?;
-            match listing.add(&root, &path) {
-                Ok(children) => pending.extend(children),
-                Err(e) if e.kind() == io::ErrorKind::NotFound => {}
-                Err(e) => return Err(at(&path)(e)),
-            }
-        }
-        Ok(listing)
-    }
-
-    fn entries(&self) -> usize {
-        self.fingerprint.entries as usize
-    }
-
-    /// Returns the entries of a directory.
-    fn add(&mut self, root: &Path, path: &Path) -> io::Result<Vec<PathBuf>> {
-        let about = fs::symlink_metadata(path)?;
-        self.fingerprint.add(&about);
-        self.users.insert(about.uid());
-        self.groups.insert(about.gid());
-        if about.is_dir() {
-            return fs::read_dir(path)?.map(|entry| Ok(entry?.path())).collect();
-        }
-        if about.nlink() == 1 || self.linked.insert(about.ino()) {
-            self.bytes += about.blocks() * 512;
-        }
-        if about.is_symlink() && self.outward_links.len() < MAX_SHOWN_LINKS && leads_to_other_data(root, path) {
-            self.outward_links.push(path.display().to_string());
-        }
-        Ok(Vec::new())
-    }
-
-    /// An ID without a name means the same on every node.
-    fn owners(&self) -> Vec<Owner> {
-        let users = self.users.iter().map(|id| (false, *id, files::user_name(*id)));
-        let groups = self.groups.iter().map(|id| (true, *id, files::group_name(*id)));
-        let mut owners = Vec::new();
-        for (is_group, id, name) in users.chain(groups) {
-            if let Some(name) = name {
-                let id = Some(id.into());
-                owners.push(Owner { is_group, name, id });
-            }
-        }
-        owners
-    }
-}
-
-/// This finds a write-ahead log or a tablespace on another disk. What belongs to root alone is part of the system.
-fn leads_to_other_data(root: &Path, link: &Path) -> bool {
-    let Ok(target) = fs::canonicalize(link) else {
-        return false;
+/// Fails if any of the original files are mounted elsewhere, now or at boot.
+fn refuse_bind_mounts(root: &Path) -> Result<(), String> {
+    let has_option = |entry: &[String], word| {
+        entry
+            .get(3)
+            .is_some_and(|options| options.split(',').any(|o| o == word))
     };
-    let entries = fs::read_dir(&target).into_iter().flatten().flatten();
-    let mut all = entries.map(|entry| entry.metadata()).chain([fs::metadata(&target)]);
-    !target.starts_with(root) && all.any(|about| about.is_ok_and(|about| about.uid() != 0))
+    let is_from_inside = |entry: &Vec<String>| {
+        let source = unescape(&entry[0]);
+        source.canonicalize().unwrap_or(source).starts_with(root) && !has_option(entry, "noauto")
+    };
+    let mut targets: Vec<PathBuf> = Vec::new();
+    if let Ok(point) = MountPoint::find(root) {
+        targets.extend(point.bind_mounts().map(Path::to_owned));
+    }
+    let at_boot = table("/etc/fstab").into_iter().filter(is_from_inside);
+    targets.extend(at_boot.map(|entry| unescape(&entry[1])));
+    if let Some(target) = targets.first() {
+        return Err(format!(
+            "{0} is mounted from {1}, and would keep using the original files; unmount it, remove it from /etc/fstab, and \
+             let the cluster mount it, for example with --service Filesystem::{1}/DIRECTORY::{0}::none::bind",
+            target.display(),
+            root.display()
+        ));
+    }
+    Ok(())
+}
+
+/// For a directory on which the mirror is not mounted.
+fn refuse_loop_devices(root: &Path) -> Result<(), String> {
+    for device in fs::read_dir("/sys/block").into_iter().flatten().flatten() {
+        let file = fs::read_to_string(device.path().join("loop/backing_file")).unwrap_or_default();
+        if Path::new(file.trim_end()).starts_with(root) {
+            return Err(format!(
+                "/dev/{} is using {}, and would keep using the original; detach it, and let the cluster mount it",
+                device.file_name().display(),
+                file.trim_end()
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Replaces the IDs with this node's.

@@ -48,11 +48,16 @@ pub fn examine(order: &Order, storage: &mut Storage) -> Result<(), String> {
     for (program, option, package) in [("drbdadm", "--version", "drbd-utils"), ("mkfs.ext4", "-V", "e2fsprogs")] {
         run(program, &[option]).map_err(|_| format!("cannot run {program}; install {package}"))?;
     }
-    let dump = dump()?;
+    storage.host_name = files::host_name().map_err(|e| format!("cannot get the host name: {e}"))?;
+    let own = order.definition.as_ref().filter(|definition| is_saved(definition));
+    if let Some(own) = own {
+        storage.is_file_rejected = read(own.number).is_some_and(|saved| judge(own, &saved.text).is_err());
+    }
+    // Such a file may make drbdadm fail for all resources, and is going to be replaced.
+    let dump = dump().or_else(|why| storage.is_file_rejected.then(String::new).ok_or(why))?;
     let words: Vec<&str> = dump.split(|c: char| c.is_whitespace() || "\";".contains(c)).collect();
     let words: Vec<&str> = words.into_iter().filter(|word| !word.is_empty()).collect();
     storage.free_numbers = (0..NUMBERS).filter(|number| is_free(*number, &words)).collect();
-    let own = order.definition.as_ref().filter(|definition| is_saved(definition));
     if let Some(resource) = user_of(&order.device, &words, own) {
         storage.faults.push(format!(
             "{} belongs to the DRBD resource {resource}; use another disk",
@@ -68,15 +73,42 @@ pub fn examine(order: &Order, storage: &mut Storage) -> Result<(), String> {
         }
         storage.replica = Some(replica(definition)?);
     }
-    let version =
-        fs::read_to_string("/sys/module/drbd/version").or_else(|_| run("modinfo", &["-F", "version", "drbd"]));
-    let version = version.map_err(|_| "the kernel has no module drbd; install the package that provides it")?;
-    storage.is_version_9 = version.starts_with("9.");
+    storage.is_version_9 = is_version_9()?;
     Ok(())
 }
 
+pub fn is_version_9() -> Result<bool, String> {
+    let version =
+        fs::read_to_string("/sys/module/drbd/version").or_else(|_| run("modinfo", &["-F", "version", "drbd"]));
+    let version = version.map_err(|_| "the kernel has no module drbd; install the package that provides it")?;
+    Ok(version.starts_with("9."))
+}
+
+/// Asks drbdadm whether it could bring the resource up with this file, which is not installed.
+pub fn judge(definition: &Definition, text: &str) -> Result<(), String> {
+    const COMMON: &str = "/etc/drbd.d/global_common.conf";
+    let draft = paths::run().join("heartbeat.draft.res");
+    // The file's own lines keep their numbers.
+    let common = if Path::new(COMMON).exists() {
+        format!("include \"{COMMON}\"; ")
+    } else {
+        String::new()
+    };
+    files::write_as(&draft, (common + text).as_bytes(), 0o600).map_err(at(&draft))?;
+    let draft = draft.display().to_string();
+    let result = run("drbdadm", &["-d", "-c", &draft, "sh-dev", &definition.name()]);
+    let _ = fs::remove_file(&draft);
+    result.map(drop).map_err(|why| {
+        let path = definition::path(definition.number);
+        let said = why.split_once('\n').map_or(&*why, |(_, said)| said);
+        let said = said.replace(&draft, &path).replace(&definition.secret, "***");
+        format!("drbdadm rejects the new {path}; correct the host name, the disk's name or {COMMON}:\n{said}")
+    })
+}
+
+/// A dry run does not require the addresses to exist, one of which may be about to be replaced.
 fn dump() -> Result<String, String> {
-    match run("drbdadm", &["dump", "all"]) {
+    match run("drbdadm", &["-d", "dump", "all"]) {
         Err(why) if why.contains("no resources defined") => Ok(String::new()),
         // The output has the secrets of the resources.
         Err(_) => Err("drbdadm rejects its configuration; run drbdadm dump all".to_owned()),

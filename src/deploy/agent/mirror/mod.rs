@@ -1,16 +1,21 @@
 //! This node's part of a mirror; see [`crate::mirror`].
 //!
-//! * `drbd`: its tools and files; `device`: the disk; `directory`: the files; `processes`: their users;
-//! * `copy`: filling the disk.
+//! * `drbd`: its tools and files; `device`: the disk; `directory`, `listing`: the files; `processes`: their users;
+//! * `handler`: a test of the fencing; `copy`: filling the disk; `aside`: what becomes of the original files.
 
+mod aside;
 mod copy;
 mod device;
 mod directory;
 mod drbd;
+mod handler;
+mod listing;
 mod processes;
 
+pub use aside::put_aside;
 pub use directory::look_up;
 pub use drbd::saved;
+pub use handler::test as test_handler;
 
 use super::progress::Progress;
 use super::{run, services};
@@ -18,6 +23,7 @@ use crate::mirror::contents::Contents;
 use crate::mirror::definition::Definition;
 use crate::mirror::facts::{Order, Storage};
 use ha_base::time::Duration;
+use listing::Listing;
 
 pub fn examine(order: &Order) -> Storage {
     let mut storage = Storage::default();
@@ -32,6 +38,10 @@ pub fn examine(order: &Order) -> Storage {
 
 fn definition(order: &Order) -> Result<&Definition, String> {
     order.definition.as_ref().ok_or("invalid request".to_owned())
+}
+
+pub fn judge_file(order: &Order) -> Result<(), String> {
+    drbd::judge(definition(order)?, &order.text)
 }
 
 /// Writes the resource file, gives a blank disk its metadata, and brings the resource up. The disk is examined again,
@@ -54,12 +64,19 @@ pub fn await_peer(order: &Order) -> Result<(), String> {
     drbd::await_peer(definition(order)?)
 }
 
+/// [`fill`] may have done it already.
+pub fn put_originals_aside(order: &Order) -> Result<Option<String>, String> {
+    put_aside(&order.mount)?;
+    let last = aside::existing(&directory::real_path(&order.mount)).last();
+    Ok(last.map(|path| path.display().to_string()))
+}
+
 pub fn record_original(order: &Order) -> Result<(), String> {
     directory::record_unused(order, definition(order)?)
 }
 
-/// Stops the services, copies their data to the disk, and makes that the source of the synchronization. Returns the time
-/// that the services took to stop. They are started again if the original data remains the only valid one.
+/// Stops the services, copies their data to the disk, makes that the source of the synchronization, and puts the original
+/// aside. Returns the time that the services took to stop. They are started again if the original data remains the only valid one.
 pub fn fill(order: &Order) -> Result<Duration, String> {
     let definition = definition(order)?;
     let mut running = services::survey(&order.services);
@@ -81,21 +98,23 @@ pub fn fill(order: &Order) -> Result<Duration, String> {
         return Err(why);
     }
     drbd::declare_valid(definition)?;
+    // The caller may have gone, and the services still start at boot.
+    put_aside(&order.mount)?;
     Ok(stop_time)
 }
 
 fn copy_and_connect(order: &Order, definition: &Definition) -> Result<(), String> {
     let mut progress = Progress::new();
     processes::refuse_writers(&directory::real_path(&order.mount))?;
-    let original = directory::Listing::of(&order.mount, &mut progress)?;
+    let original = Listing::of(&order.mount, &mut progress)?;
     drbd::change("down", definition)?;
     if device::examine(order)?.contents != Contents::Prepared {
         return Err(format!("{} has changed since it was examined", order.device));
     }
-    copy::run(order, definition, original.bytes, &mut progress)?;
+    copy::run(order, definition, &original, &mut progress)?;
     drbd::change("adjust", definition)?;
     drbd::await_peer(definition)?;
-    if directory::Listing::of(&order.mount, &mut progress)?.fingerprint != original.fingerprint {
+    if Listing::of(&order.mount, &mut progress)?.fingerprint != original.fingerprint {
         return Err(format!(
             "something wrote to {} during the copy; stop it, or name it with --service",
             order.mount

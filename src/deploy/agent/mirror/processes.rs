@@ -1,6 +1,8 @@
 //! Which processes use the disk and the directory.
 
+use crate::agent::store::at;
 use crate::mirror::facts::Usage;
+use ha_scripts::mount_point::MountPoint;
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -45,13 +47,12 @@ pub fn have_open(device: &Path) -> bool {
 }
 
 pub fn refuse_writers(directory: &Path) -> Result<(), String> {
-    for pid in others() {
-        if let Some(file) = open_files(pid).find(|file| file.is_writable && file.path.starts_with(directory)) {
-            let program = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
+    let users = MountPoint::find(directory).and_then(|point| point.users());
+    for user in users.map_err(at(directory))? {
+        if let Some(file) = &user.written {
             return Err(format!(
-                "{} (pid {pid}) is writing to {}; stop it, or name its service with --service",
-                program.trim(),
-                file.path.display()
+                "{user} is writing to {}; stop it, or name its service with --service",
+                file.display()
             ));
         }
     }

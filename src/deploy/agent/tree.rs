@@ -1,0 +1,226 @@
+//! Reads and replaces the services' configuration files and the packaged scripts.
+
+use super::run;
+use super::store::{self, PREVIOUS, at};
+use crate::tree::{Changes, Item, Kind};
+use ha_base::paths;
+use ha_conf::service_files::Selection;
+use ha_heartbeat::check::service_files::{self, Found, MAX_FILES, MAX_SIZE};
+use ha_heartbeat::check::{packaged_scripts, site_scripts};
+use ha_sys::files;
+use std::ffi::OsString;
+use std::fs::{self, DirBuilder, File, Permissions};
+use std::io::{self, Write};
+use std::os::fd::{AsFd, AsRawFd};
+use std::os::unix::ffi::OsStringExt;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt, fchown, lchown, symlink};
+use std::path::{Path, PathBuf};
+
+/// In bytes, for all files of a request. JSON needs up to six characters for each.
+const MAX_TOTAL: u64 = 2 * MAX_SIZE;
+
+fn selection() -> Selection {
+    service_files::selection(&store::groups())
+}
+
+/// The top-level paths that this node compares, and the packaged scripts that have been edited here.
+pub fn list() -> Vec<String> {
+    let selection = selection();
+    let roots = selection.roots().into_iter().map(|root| root.display().to_string());
+    roots.chain(packaged_scripts::edited(&site_scripts::find())).collect()
+}
+
+/// The compared files at or below an absolute path, or else the packaged script of this name.
+pub fn read(name: &str) -> Result<Vec<Item>, String> {
+    let path = paths::config().join(name);
+    let mut selection = selection();
+    if !name.starts_with('/') {
+        check_script(name)?;
+        selection.excluded.clear();
+        selection.included = vec![path.clone()];
+    } else if is_compared(&selection, &path) {
+        selection.included = vec![path.clone()];
+    } else {
+        selection.included.retain(|root| root.starts_with(&path));
+    }
+    if selection.roots().is_empty() {
+        return Err(not_compared(name));
+    }
+    let found = service_files::find(&selection, |_| ());
+    if found.len() > MAX_FILES
+        || found
+            .iter()
+            .filter(|f| f.about.is_file())
+            .map(|f| f.about.len())
+            .sum::<u64>()
+            > MAX_TOTAL
+    {
+        return Err(format!(
+            "{name} has more than {MAX_FILES} files or {MAX_TOTAL} bytes; name a part of it"
+        ));
+    }
+    let mut items = found.iter().map(item).collect::<Result<Vec<_>, _>>()?;
+    if !name.starts_with('/') {
+        items.iter_mut().for_each(|script| script.path = name.to_owned());
+    }
+    Ok(items)
+}
+
+fn is_compared(selection: &Selection, path: &Path) -> bool {
+    !selection.excludes(path) && selection.roots().iter().any(|root| path.starts_with(root))
+}
+
+fn not_compared(name: &str) -> String {
+    format!("{name} is not among the files that the nodes compare; see service-files(5)")
+}
+
+fn check_script(name: &str) -> Result<(), String> {
+    if packaged_scripts::contains(name) {
+        return Ok(());
+    }
+    Err(format!(
+        "{name} is not a script of a package here; install that package"
+    ))
+}
+
+fn item(found: &Found) -> Result<Item, String> {
+    let [user, group] = found.owners();
+    let contents = found.contents().map_err(at(&found.path))?;
+    Ok(Item {
+        path: found.path.display().to_string(),
+        kind: match found.about.file_type() {
+            kind if kind.is_dir() => Kind::Directory,
+            kind if kind.is_symlink() => Kind::Link,
+            _ => Kind::File,
+        },
+        contents: contents.into_iter().map(char::from).collect(),
+        mode: found.mode().into(),
+        user,
+        group,
+    })
+}
+
+/// Nothing is changed unless all paths and owners are valid, and the old files have been saved.
+pub fn write(changes: &Changes) -> Result<(), String> {
+    let selection = selection();
+    for name in changes.paths() {
+        if !name.starts_with('/') {
+            check_script(name)?;
+        } else if name.contains("/..") || !is_compared(&selection, Path::new(name)) {
+            return Err(not_compared(name));
+        }
+    }
+    let owners = changes.written.iter().map(owner).collect::<Result<Vec<_>, _>>()?;
+    let place = |name: &str| Place::open(&selection, name).map_err(at(Path::new(name)));
+    let replaced = changes.written.iter().filter(|item| item.kind != Kind::Directory);
+    for name in replaced.map(|item| &item.path).chain(&changes.removed) {
+        if paths::config().join(name).symlink_metadata().is_ok() {
+            back_up(name, &place(name)?.path())?;
+        }
+    }
+    for name in &changes.removed {
+        place(name)?.remove().map_err(at(Path::new(name)))?;
+    }
+    for (item, owner) in changes.written.iter().zip(owners) {
+        place(&item.path)?
+            .write(item, owner)
+            .map_err(at(Path::new(&item.path)))?;
+    }
+    Ok(())
+}
+
+fn owner(item: &Item) -> Result<(u32, u32), String> {
+    let Item { path, user, group, .. } = item;
+    let user_id = files::user_id(user).or_else(|| user.parse().ok());
+    let group_id = files::group(group).map(|(id, _)| id).or_else(|| group.parse().ok());
+    let missing = || format!("{path} belongs to {user}:{group}; create that user and that group first");
+    user_id.zip(group_id).ok_or_else(missing)
+}
+
+fn back_up(name: &str, from: &Path) -> Result<(), String> {
+    let copy = paths::config().join(PREVIOUS).join(name.trim_start_matches('/'));
+    let directory = copy.with_file_name("");
+    let made = DirBuilder::new().mode(0o700).recursive(true).create(&directory);
+    made.and_then(|()| remove(&copy)).map_err(at(&copy))?;
+    run("cp", &["-a", &from.display().to_string(), &copy.display().to_string()]).map(drop)
+}
+
+fn remove(path: &Path) -> io::Result<()> {
+    match path.symlink_metadata() {
+        Ok(about) if about.is_dir() => fs::remove_dir_all(path),
+        Ok(_) => fs::remove_file(path),
+        Err(_) => Ok(()),
+    }
+}
+
+/// An entry of an open directory. A service's user may own the directory, and must not be able to redirect root's writes
+/// with a symbolic link.
+struct Place {
+    directory: File,
+    name: OsString,
+}
+
+impl Place {
+    fn open(selection: &Selection, name: &str) -> io::Result<Self> {
+        let path = paths::config().join(name);
+        let (parent, name) = path.parent().zip(path.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
+        let roots = selection.roots();
+        let root = roots.iter().find(|root| path.starts_with(root));
+        let trusted = root.and_then(|root| root.parent()).unwrap_or(parent);
+        let expected = trusted
+            .canonicalize()?
+            .join(parent.strip_prefix(trusted).unwrap_or(parent));
+        let directory = File::open(parent)?;
+        if files::path_of(directory.as_fd()) != expected {
+            return Err(io::Error::other("one of its directories is a symbolic link"));
+        }
+        Ok(Self {
+            directory,
+            name: name.to_owned(),
+        })
+    }
+
+    /// Other programs can use this path too.
+    fn path(&self) -> PathBuf {
+        let directory = format!("/proc/{}/fd/{}", std::process::id(), self.directory.as_raw_fd());
+        Path::new(&directory).join(&self.name)
+    }
+
+    fn remove(&self) -> io::Result<()> {
+        remove(&self.path())?;
+        self.directory.sync_all()
+    }
+
+    fn write(&self, item: &Item, (user, group): (u32, u32)) -> io::Result<()> {
+        let path = self.path();
+        let temporary = path.with_file_name(".ha_propagate.new");
+        let finish = |file: File| {
+            fchown(&file, Some(user), Some(group))?;
+            file.set_permissions(Permissions::from_mode(item.mode as u32 & 0o777))?;
+            file.sync_all()
+        };
+        remove(&temporary)?;
+        match item.kind {
+            Kind::Directory => {
+                DirBuilder::new().mode(0o700).recursive(true).create(&path)?;
+                finish(files::open_directory(&path)?)?;
+            }
+            Kind::Link => {
+                symlink(OsString::from_vec(item.bytes()), &temporary)?;
+                lchown(&temporary, Some(user), Some(group))?;
+                fs::rename(&temporary, &path)?;
+            }
+            Kind::File => {
+                let mut file = File::options()
+                    .write(true)
+                    .create_new(true)
+                    .mode(0o600)
+                    .open(&temporary)?;
+                file.write_all(&item.bytes())?;
+                finish(file)?;
+                fs::rename(&temporary, &path)?;
+            }
+        }
+        self.directory.sync_all()
+    }
+}
