@@ -8,7 +8,7 @@ use nix::unistd::{Group, User, geteuid};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::net::Ipv4Addr;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// The effective user ID of this process.
@@ -100,11 +100,14 @@ pub fn in_memory(name: &str, content: &[u8]) -> io::Result<std::os::fd::OwnedFd>
     Ok(file.into())
 }
 
-/// Reads a regular file of at most `longest` bytes, without following a symbolic link in its place.
-pub fn read_unlinked(path: &Path, longest: u64) -> io::Result<Vec<u8>> {
+/// Reads a regular file of at most `longest` bytes, unless the path leads to another file than the `expected` one by now.
+pub fn read_same(path: &Path, expected: &fs::Metadata, longest: u64) -> io::Result<Vec<u8>> {
     let flags = libc::O_NOFOLLOW | libc::O_NONBLOCK;
     let file = File::options().read(true).custom_flags(flags).open(path)?;
     let about = file.metadata()?;
+    if (about.dev(), about.ino()) != (expected.dev(), expected.ino()) {
+        return Err(io::Error::other("it has been replaced meanwhile"));
+    }
     if !about.is_file() || about.len() > longest {
         return Err(io::Error::other(format!(
             "not a regular file of at most {longest} bytes"

@@ -10,7 +10,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The pages that tests/guests runs, one that needs no cluster, and one in which `#` begins a comment.
-const OTHER_PAGES: [&str; 4] = ["hb_tutorial.7", "hb_storage.7", "hb_lab.8", "monitors.5"];
+const OTHER_PAGES: [&str; 5] = [
+    "hb_tutorial.7",
+    "hb_database.7",
+    "hb_storage.7",
+    "hb_lab.8",
+    "monitors.5",
+];
 
 fn source(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(path)

@@ -84,6 +84,34 @@ fn a_difference_holds_back_every_planned_move_until_one_command_has_removed_it()
 }
 
 #[test]
+fn a_copy_removes_and_overwrites_nothing_else() {
+    let Some(c) = cluster("careful", "postgresql", LISTED) else {
+        return;
+    };
+    let copy = |path: &str| admin(&c, "node1", &format!("ha_propagate {path}"));
+    c.shell(
+        "node2",
+        "mkdir /run/other; echo kept >/run/other/x; ln -s /run/other /run/app/extra",
+    )
+    .good("a link");
+    for round in ["1", "2"] {
+        c.shell(
+            "node1",
+            &format!("mkdir -p /run/app/extra; echo {round} >/run/app/extra/x"),
+        )
+        .good("the edit");
+        copy("/run/app").good("ha_propagate");
+    }
+    assert_eq!(c.shell("node2", "cat /run/other/x /run/app/extra/x").out, "kept\n2\n");
+
+    c.shell("node1", "rm -r /run/app").good("rm");
+    assert_fails(copy("/run/app"), 1, &["does not exist here"]);
+    assert_fails(copy("/run/app --force"), 4, &["it contains /run/app/local"]);
+    c.shell("node2", "test -e /run/app/local && test -e /run/app/key")
+        .good("the files");
+}
+
+#[test]
 fn a_difference_delays_a_failback_but_never_a_failover() {
     let Some(c) = cluster("failback", "postgresql", LISTED) else {
         return;
@@ -134,7 +162,8 @@ fn an_edited_packaged_script_is_noticed_and_copied_if_it_is_named() {
 #[test]
 fn the_files_of_a_mirrored_database_are_watched_without_any_setting() {
     let prepare = "mount -t tmpfs none /etc/drbd.d; echo '# hb_setup: /run/data 0a-0b' >/etc/drbd.d/r0.res
-        mount -t tmpfs none /etc/postgresql; mkdir -p /etc/postgresql/15/main /run/data/main; uname -n >/run/data/main/rows
+        mount -t tmpfs none /etc/postgresql; mkdir -p /etc/postgresql/15/main /run/data/main/.ssh
+        uname -n >/run/data/main/rows; touch /run/data/main/.ssh/authorized_keys
         echo \"data_directory = '/run/data/main'\" >/etc/postgresql/15/main/postgresql.conf";
     let Some(c) = cluster("mirror", "Filesystem::tmpfs::/run/data::tmpfs postgresql", prepare) else {
         return;
@@ -146,7 +175,10 @@ fn the_files_of_a_mirrored_database_are_watched_without_any_setting() {
         assert!(output.contains("/run/data.original"), "{output}");
         assert_eq!(c.shell(node, "cat /run/data.original/main/rows").out.trim(), node);
     }
-    assert_eq!(TWO.map(|node| c.shell(node, "ls -A /run/data").out), ["rows\n", ""]);
+    assert_eq!(
+        TWO.map(|node| c.shell(node, "find /run/data -type f").out),
+        ["/run/data/rows\n", "/run/data/main/.ssh/authorized_keys\n"]
+    );
     c.shell(
         "node2",
         "touch /run/data/new && hb_setup --put-aside && test -e /run/data.original.2/new",

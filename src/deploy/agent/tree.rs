@@ -7,6 +7,7 @@ use ha_base::paths;
 use ha_conf::service_files::Selection;
 use ha_heartbeat::check::service_files::{self, Found, MAX_FILES, MAX_SIZE};
 use ha_heartbeat::check::{packaged_scripts, site_scripts};
+use ha_scripts::mount_point::table;
 use ha_sys::files;
 use std::ffi::OsString;
 use std::fs::{self, DirBuilder, File, Permissions};
@@ -110,6 +111,9 @@ pub fn write(changes: &Changes) -> Result<(), String> {
             return Err(not_compared(name));
         }
     }
+    for name in &changes.removed {
+        refuse_to_remove_others(&selection, &paths::config().join(name))?;
+    }
     let owners = changes.written.iter().map(owner).collect::<Result<Vec<_>, _>>()?;
     let place = |name: &str| Place::open(&selection, name).map_err(at(Path::new(name)));
     let replaced = changes.written.iter().filter(|item| item.kind != Kind::Directory);
@@ -129,6 +133,22 @@ pub fn write(changes: &Changes) -> Result<(), String> {
     Ok(())
 }
 
+/// A directory is removed as a whole, so it must not contain a file system or an excluded file.
+fn refuse_to_remove_others(selection: &Selection, directory: &Path) -> Result<(), String> {
+    let table = fs::read("/proc/self/mountinfo").map_err(|e| format!("cannot read the mount table: {e}"))?;
+    let mounts = table::parse(&String::from_utf8_lossy(&table));
+    let mut others = mounts.iter().map(|mount| &mount.point).chain(&selection.excluded);
+    match others.find(|path| path.starts_with(directory) && path.symlink_metadata().is_ok()) {
+        Some(path) => Err(format!(
+            "{} would be removed, but it contains {}, which is excluded or is a mount point; remove the directory yourself \
+             if you mean that",
+            directory.display(),
+            path.display()
+        )),
+        None => Ok(()),
+    }
+}
+
 fn owner(item: &Item) -> Result<(u32, u32), String> {
     let Item { path, user, group, .. } = item;
     let user_id = files::user_id(user).or_else(|| user.parse().ok());
@@ -138,10 +158,21 @@ fn owner(item: &Item) -> Result<(u32, u32), String> {
 }
 
 fn back_up(name: &str, from: &Path) -> Result<(), String> {
-    let copy = paths::config().join(PREVIOUS).join(name.trim_start_matches('/'));
-    let directory = copy.with_file_name("");
-    let made = DirBuilder::new().mode(0o700).recursive(true).create(&directory);
-    made.and_then(|()| remove(&copy)).map_err(at(&copy))?;
+    let previous = paths::config().join(PREVIOUS);
+    let copy = previous.join(name.trim_start_matches('/'));
+    // An earlier copy may be a link, or a file, where this one needs a directory.
+    let mut directory = previous;
+    for part in Path::new(name.trim_start_matches('/')) {
+        DirBuilder::new()
+            .mode(0o700)
+            .recursive(true)
+            .create(&directory)
+            .map_err(at(&directory))?;
+        directory.push(part);
+        if directory == copy || !directory.symlink_metadata().is_ok_and(|about| about.is_dir()) {
+            remove(&directory).map_err(at(&directory))?;
+        }
+    }
     run("cp", &["-a", &from.display().to_string(), &copy.display().to_string()]).map(drop)
 }
 

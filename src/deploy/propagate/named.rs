@@ -10,6 +10,7 @@ use ha_base::json::{Json, Typed};
 use ha_base::paths;
 use ha_conf::service_files;
 use std::collections::BTreeSet;
+use std::path::Path;
 
 fn read(target: &mut Target, name: &str) -> Result<Vec<Item>, String> {
     let reply = target.session.ask(Verb::ReadTree, name.into())?;
@@ -49,6 +50,14 @@ pub fn copy(targets: &mut [Target], names: &[String], mode: Mode) -> Result<(), 
         return Ok(());
     };
     let ours = read_all(source, names)?;
+    let is_missing = |name: &&String| !ours.iter().any(|item| Path::new(&item.path).starts_with(name));
+    if let Some(name) = names.iter().find(is_missing)
+        && !mode.is_forced
+    {
+        terminal::refuse(&[format!(
+            "{name} does not exist here; --force removes it from the other nodes"
+        )])?;
+    }
     let list = |target: &Target| {
         let text = target.files.text(service_files::NAME);
         service_files::parse(service_files::NAME.as_ref(), &text).value

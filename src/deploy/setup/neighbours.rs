@@ -5,6 +5,7 @@ use super::site::Site;
 use super::texts;
 use ha_conf::{GroupSpec, ResourceSpec, haresources};
 use ha_heartbeat::check::edits::statements;
+use std::net::IpAddr;
 use std::path::Path;
 
 #[derive(Debug)]
@@ -87,29 +88,35 @@ impl Neighbours {
     /// Merges a file that has been generated for the line with the one that the cluster has.
     pub fn merge(&self, name: &str, generated: &str, existing: &str, is_forced: bool) -> String {
         let is_new = self.replaced.is_empty();
-        let lacks = |directive: &&str| statements(existing).all(|words| words[0] != *directive);
-        let lines_with = |is_wanted: &dyn Fn(&[&str]) -> bool| -> String {
+        let additions = |is_wanted: &dyn Fn(&[&str]) -> bool| {
             let wanted = statements(generated).filter(|words| is_new && is_wanted(words));
-            wanted.map(|words| words.join(" ") + "\n").collect()
+            extended(
+                existing,
+                &wanted.map(|words| words.join(" ") + "\n").collect::<String>(),
+            )
         };
         match name {
             "haresources" if is_new => extended(existing, &words(&self.own)),
             "haresources" if self.replaced.iter().map(words).eq([words(&self.own)]) => existing.to_owned(),
             "haresources" => extended(generated, &self.kept.iter().map(words).collect::<String>()),
-            "monitors" => extended(
-                existing,
-                &lines_with(&|words| statements(existing).all(|known| known != words) && words[1] == "script"),
-            ),
-            _ => {
-                let is_generated = |directive: &&str| statements(generated).any(|words| words[0] == *directive);
-                if is_forced || ["witness", "watchdog"].iter().filter(|d| is_generated(d)).any(lacks) {
-                    return generated.to_owned();
-                }
-                extended(
-                    existing,
-                    &lines_with(&|words| words[0] == "resource_timeout" && lacks(&words[0])),
-                )
-            }
+            "monitors" => additions(&|words| words[1] == "script" && statements(existing).all(|known| known != words)),
+            _ if is_forced || !has_protection(existing, generated) => generated.to_owned(),
+            _ => additions(&|words| words[0] == "resource_timeout" && value(existing, words[0]).is_none()),
         }
     }
+}
+
+fn value<'a>(ha_cf: &'a str, directive: &str) -> Option<&'a str> {
+    let line = statements(ha_cf).find(|words| words[0].eq_ignore_ascii_case(directive))?;
+    line.get(1).copied()
+}
+
+/// Whether the existing ha.cf has the witness and the watchdog that are needed. A witness's name cannot be compared.
+fn has_protection(existing: &str, generated: &str) -> bool {
+    ["witness", "watchdog"].into_iter().all(|directive| {
+        match (value(generated, directive), value(existing, directive)) {
+            (Some(wanted), Some(known)) => wanted == known || known.parse::<IpAddr>().is_err(),
+            (wanted, _) => wanted.is_none(),
+        }
+    })
 }

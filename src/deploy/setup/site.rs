@@ -414,6 +414,12 @@ mod tests {
             let [ha_cf, haresources, _] = files(&with(existing)).map(|(_, text)| text);
             assert_eq!([ha_cf, haresources], [CF, &both]);
         }
+        let mut site = with(DB);
+        site.nodes[1]
+            .state
+            .on_disk
+            .set_text("ha.cf", &CF.replace(" w\n", " 10.0.0.4\n"));
+        assert!(files(&site)[0].1.contains("witness 10.0.0.3"));
         let [_, (_, changed), _] = files(&with(&both.replace("nginx", "apache2")));
         assert!(changed.contains(WEB) && changed.contains("/srv/db::ext4 db\n") && !changed.contains("apache2"));
         for (old, new, why) in [

@@ -13,7 +13,7 @@ use std::path::{Component, Path, PathBuf};
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(60);
 const MAX_OUTPUT: usize = 64 * 1024;
-/// As in the kernel.
+/// It is halved for each link that leads to another one.
 const MAX_LINKS: u32 = 40;
 
 /// The mount points of all mirrors that this node has a resource file for.
@@ -62,11 +62,10 @@ fn service_name(resource: &ResourceSpec) -> Option<&str> {
     }
 }
 
-/// Whether there are files beneath a mount point. Those that a shell leaves in a home directory do not count.
+/// Whether there are files beneath a mount point. Names with a dot do not count, because it may be a home directory.
 pub fn has_hidden_files(directory: &Path) -> bool {
     let beneath = MountPoint::find(directory).and_then(|point| point.beneath());
-    let is_dot_file = |entry: &fs::DirEntry| entry.file_name().as_encoded_bytes().starts_with(b".");
-    beneath.is_ok_and(|beneath| entries(&beneath.path).any(|entry| !is_dot_file(&entry) && has_a_file(&entry)))
+    beneath.is_ok_and(|beneath| has_files(&beneath.path))
 }
 
 pub(super) fn with_hidden_files(groups: &Haresources) -> Vec<String> {
@@ -81,16 +80,22 @@ fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
     fs::read_dir(directory).into_iter().flatten().flatten()
 }
 
-fn has_a_file(entry: &fs::DirEntry) -> bool {
-    let Ok(kind) = entry.file_type() else { return false };
-    kind.is_file() || (kind.is_dir() && entries(&entry.path()).any(|child| has_a_file(&child)))
+fn has_files(directory: &Path) -> bool {
+    let mut visible = entries(directory).filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
+    visible.any(|entry| {
+        entry
+            .file_type()
+            .is_ok_and(|kind| kind.is_file() || (kind.is_dir() && has_files(&entry.path())))
+    })
 }
 
 /// Describes each directory in which a mirrored database would keep data that a failover leaves behind.
 pub(super) fn unmirrored_data(groups: &Haresources) -> Vec<String> {
-    let shared: Vec<PathBuf> = file_systems(groups)
-        .map(|directory| resolve(Path::new(directory), MAX_LINKS))
-        .collect();
+    let local = super::service_files::listed().excluded;
+    let allowed = file_systems(groups)
+        .map(Path::new)
+        .chain(local.iter().map(PathBuf::as_path));
+    let allowed: Vec<PathBuf> = allowed.map(|directory| resolve(directory, MAX_LINKS)).collect();
     let mut all = Vec::new();
     for service in services(groups) {
         let directories = match Kind::of(service) {
@@ -99,9 +104,9 @@ pub(super) fn unmirrored_data(groups: &Haresources) -> Vec<String> {
             Kind::Nfs | Kind::Other => Vec::new(),
         };
         let mut real = directories.iter().map(|directory| resolve(directory, MAX_LINKS));
-        if let Some(outside) = real.find(|directory| !shared.iter().any(|point| directory.starts_with(point))) {
+        if let Some(outside) = real.find(|directory| !allowed.iter().any(|point| directory.starts_with(point))) {
             all.push(format!(
-                "{service} keeps data in {}, which is not on the mirror, so a failover would leave it behind; move it there",
+                "{service} keeps data in {}, which is not on the mirror, so a failover would leave it behind; move it, or see service-files(5)",
                 outside.display()
             ));
         }

@@ -31,10 +31,15 @@ fn text(complaints: &mut Vec<Complaint>) -> Option<String> {
     file().exists().then(|| read::text(&file(), NAME, complaints))?
 }
 
-/// The usual files of the mirrored services, and what the site has listed. A list with errors adds nothing.
+/// What the site has listed. A list with errors is empty.
+pub(super) fn listed() -> Selection {
+    let parsed = text(&mut Vec::new()).and_then(|text| service_files::parse(&file(), &text).value);
+    parsed.unwrap_or_default()
+}
+
+/// The same, with the usual files of the mirrored services.
 pub fn selection(groups: &Haresources) -> Selection {
-    let listed = text(&mut Vec::new()).and_then(|text| service_files::parse(&file(), &text).value);
-    let mut selection = listed.unwrap_or_default();
+    let mut selection = listed();
     let usual = mirrors::services(groups)
         .into_iter()
         .flat_map(service_files::usual_paths);
@@ -109,7 +114,7 @@ impl Found {
         if self.about.is_symlink() {
             Ok(fs::read_link(&self.path)?.into_os_string().into_encoded_bytes())
         } else if self.about.is_file() {
-            files::read_unlinked(&self.path, MAX_SIZE)
+            files::read_same(&self.path, &self.about, MAX_SIZE)
         } else {
             Ok(Vec::new())
         }

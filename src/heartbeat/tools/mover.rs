@@ -63,9 +63,9 @@ Arguments:
 Options:
       --dry-run          Show what would move, without moving it
       --force            Move even to a node that is not ready, has failed,
-                         has older DRBD data, or lacks what a GROUP depends
-                         on; not for VRRP, where the other host's checks are
-                         unknown
+                         has older DRBD data or other service files, or lacks
+                         what a GROUP depends on; not for VRRP, where the
+                         other host's checks are unknown
       --json             With --dry-run, print JSON
       --no-wait          Send the request and exit, like heartbeat 3.0.6
       --timeout SECONDS  Stop waiting after this time [default: 0, no limit]

@@ -353,6 +353,9 @@ impl Disk {
             _ => return None,
         };
         let state = if is_full { "full" } else { "almost full" };
-        Some((is_full, format!("is {state}{detail}; remove files, or enlarge it")))
+        Some((
+            is_full,
+            format!("is {state}{detail}; remove files, or enlarge it as in hb_database(7)"),
+        ))
     }
 }

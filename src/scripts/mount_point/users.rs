@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 
 /// The tables of network sockets, each with the state of a socket that is waiting for clients.
 const LISTENING: [(&str, &str); 4] = [("tcp", "0A"), ("tcp6", "0A"), ("udp", "07"), ("udp6", "07")];
-/// heartbeat may have its log in the directory.
 const DAEMON: &str = "heartbeatd";
 
 /// A process that works in the directory, or has a file there open for writing.
@@ -21,6 +20,9 @@ pub struct User {
     pub pid: u32,
     /// The name of such a file, as the process sees it.
     pub written: Option<PathBuf>,
+    /// One of those files is not a log.
+    writes_data: bool,
+    works_there: bool,
     /// The inodes of its sockets.
     sockets: Vec<String>,
 }
@@ -28,7 +30,7 @@ pub struct User {
 /// The ID of a mount, and the path under which it shows the directory.
 type View = (u64, PathBuf);
 
-/// Omits heartbeat's daemon, and this process with its ancestors.
+/// Omits heartbeat's daemon with its children, and this process with its ancestors.
 pub(super) fn of(directory: &Location) -> io::Result<Vec<User>> {
     let views_of = |process: &str| -> Vec<View> {
         let mounts = mounts_of(process).unwrap_or_default().into_iter();
@@ -44,7 +46,8 @@ pub(super) fn of(directory: &Location) -> io::Result<Vec<User>> {
         let Ok(pid) = name.parse() else { continue };
         let views = namespaces.entry(namespace_of(&name)).or_insert_with(|| views_of(&name));
         if !views.is_empty() && !ancestors.contains(&pid) {
-            users.extend(User::examine(pid, views).filter(|user| !user.is_daemon()));
+            let is_foreign = |user: &User| !is_daemon(user.pid) && !parent(user.pid).is_some_and(is_daemon);
+            users.extend(User::examine(pid, views).filter(is_foreign));
         }
     }
     Ok(users)
@@ -60,44 +63,64 @@ fn parent(pid: u32) -> Option<u32> {
     stat_field(pid, 1).filter(|parent| *parent != 0)
 }
 
+fn is_daemon(pid: u32) -> bool {
+    let program = fs::read_link(format!("/proc/{pid}/exe")).unwrap_or_default();
+    // The name has a suffix after an upgrade.
+    let name = program.file_name().unwrap_or_default();
+    name.to_string_lossy().starts_with(DAEMON)
+}
+
+fn is_log(path: &Path) -> bool {
+    let path = path.to_string_lossy();
+    let mut words = path.split(|c: char| !c.is_ascii_alphabetic());
+    words.any(|word| word == "log" || word == "logs")
+}
+
 impl User {
     fn examine(pid: u32, views: &[View]) -> Option<Self> {
-        // The path is tested first, because any access to another file could hang.
-        let is_inside = |link: &Path, target: &Path| {
-            let mut matching = views.iter().filter(|(_, path)| target.starts_with(path));
-            matching.any(|(id, _)| mounts::id_of(link).is_ok_and(|found| found == *id))
+        // Returns the rest of the path. That is tested first, because any access to another file could hang.
+        let inside = |link: &Path, target: &Path| {
+            let mut matching = views
+                .iter()
+                .filter_map(|(id, path)| Some((*id, target.strip_prefix(path).ok()?)));
+            let found = matching.find(|(id, _)| mounts::id_of(link).is_ok_and(|found| found == *id));
+            found.map(|(_, rest)| rest.to_owned())
         };
+        let cwd = PathBuf::from(format!("/proc/{pid}/cwd"));
         let mut user = Self {
             pid,
             written: None,
+            writes_data: false,
+            works_there: fs::read_link(&cwd).is_ok_and(|target| inside(&cwd, &target).is_some()),
             sockets: Vec::new(),
         };
         for descriptor in fs::read_dir(format!("/proc/{pid}/fd")).ok()?.flatten() {
             let link = descriptor.path();
             let Ok(target) = fs::read_link(&link) else { continue };
-            let is_writable = || descriptor.metadata().is_ok_and(|about| about.mode() & 0o200 != 0);
             if let Some(inode) = target.to_str().and_then(|text| text.strip_prefix("socket:[")) {
                 user.sockets.push(inode.trim_end_matches(']').to_owned());
-            } else if is_inside(&link, &target) && is_writable() {
+            } else if let Some(rest) = inside(&link, &target)
+                && descriptor.metadata().is_ok_and(|about| about.mode() & 0o200 != 0)
+            {
+                user.writes_data |= !is_log(&rest);
                 user.written = Some(target);
             }
         }
-        let cwd = PathBuf::from(format!("/proc/{pid}/cwd"));
-        let works_there = fs::read_link(&cwd).is_ok_and(|target| is_inside(&cwd, &target));
-        (works_there || user.written.is_some()).then_some(user)
+        (user.works_there || user.written.is_some()).then_some(user)
     }
 
-    fn is_daemon(&self) -> bool {
-        let program = fs::read_link(format!("/proc/{}/exe", self.pid)).unwrap_or_default();
-        // The name has a suffix after an upgrade.
-        let name = program.file_name().unwrap_or_default();
-        name.to_string_lossy().starts_with(DAEMON)
-    }
-
-    /// An administrator's shell or editor is not a server.
+    /// An administrator's shell or editor is not a server, and neither is a daemon that only has its log there.
     pub fn is_server(&self) -> bool {
-        let has_terminal = stat_field(self.pid, 4) != Some(0);
-        (self.written.is_some() && !has_terminal) || self.is_listening()
+        (self.writes_data && !self.has_terminal()) || ((self.writes_data || self.works_there) && self.is_listening())
+    }
+
+    /// This includes a server that is still starting, and a script that starts it again.
+    pub fn may_become_server(&self) -> bool {
+        self.is_server() || (self.works_there && !self.has_terminal())
+    }
+
+    fn has_terminal(&self) -> bool {
+        stat_field(self.pid, 4) != Some(0)
     }
 
     fn is_listening(&self) -> bool {

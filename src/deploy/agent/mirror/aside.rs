@@ -1,12 +1,13 @@
 //! Moves the files beneath a mount point to a directory next to it, so that no service can be started on them.
 
-use crate::agent::run;
 use crate::agent::store::at;
+use crate::agent::{output_of, run};
 use ha_scripts::mount_point::MountPoint;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 fn with_suffix(directory: &Path, suffix: &str) -> PathBuf {
     let mut name = directory.as_os_str().to_owned();
@@ -24,31 +25,57 @@ pub fn existing(mount_point: &Path) -> impl Iterator<Item = PathBuf> {
     all.take_while(|path| path.symlink_metadata().is_ok())
 }
 
-/// Returns the new directory, if there were any files. The mirror may be mounted.
-pub fn put_aside(mount: &str) -> Result<Option<String>, String> {
-    let mount = Path::new(mount);
-    if !mount.exists() {
-        return Ok(None);
-    }
+/// Fails if the files are in use. Nothing would find such a server after they have been moved.
+pub fn refuse_users(mount: &Path) -> Result<(), String> {
     let point = MountPoint::find(mount).map_err(at(mount))?;
-    // Nothing would find such a server afterwards.
     if let Some(server) = point.users().map_err(at(mount))?.iter().find(|user| user.is_server()) {
         return Err(format!(
             "{server} is using the files beneath {}; stop it first",
             mount.display()
         ));
     }
-    if let Some(target) = point.bind_mounts().next() {
-        return Err(format!(
+    let target = point.bind_mounts().next();
+    target.map_or(Ok(()), |target| {
+        Err(format!(
             "{} is mounted from beneath {}, so its files are not mirrored; unmount it, and see hb_setup(8)",
             target.display(),
             mount.display()
-        ));
-    }
+        ))
+    })
+}
+
+/// Returns the new directory, if there were any files. The mirror may be mounted.
+pub fn put_aside(mount: &str) -> Result<Option<String>, String> {
+    let mount = Path::new(mount);
+    refuse_users(mount)?;
+    let point = MountPoint::find(mount).map_err(at(mount))?;
     let beneath = point.beneath().map_err(at(mount))?;
     let suffix =
         move_entries(&beneath.path).map_err(|e| format!("cannot move the files beneath {}: {e}", mount.display()))?;
-    Ok(suffix.map(|suffix| with_suffix(point.path(), &suffix).display().to_string()))
+    let Some(suffix) = suffix else { return Ok(None) };
+    restore_logins(&with_suffix(&beneath.path, &suffix), &beneath.path)?;
+    Ok(Some(with_suffix(point.path(), &suffix).display().to_string()))
+}
+
+/// The directory may be a home directory, or contain some, and their users must still be able to log in to a standby.
+fn restore_logins(aside: &Path, directory: &Path) -> Result<(), String> {
+    let entries = fs::read_dir(aside).map_err(at(aside))?.flatten();
+    let subdirectories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+    let homes = subdirectories
+        .map(|entry| PathBuf::from(entry.file_name()))
+        .chain([PathBuf::new()]);
+    for keys in homes
+        .map(|home| home.join(".ssh"))
+        .filter(|keys| aside.join(keys).is_dir())
+    {
+        let mut copy = Command::new("cp");
+        copy.args(["-a", "--parents", "--"])
+            .arg(keys)
+            .arg(directory)
+            .current_dir(aside);
+        output_of("cp", copy.output())?;
+    }
+    Ok(())
 }
 
 /// Returns the suffix of the new directory. An attempt that was interrupted is continued, so the files stay together.

@@ -39,13 +39,14 @@ pub fn examine(order: &Order) -> Result<Directory, String> {
             listing.add_owners_of(Listing::of(aside, &mut Progress::new())?);
         }
     }
+    let has_originals = mirrors::has_hidden_files(&root);
     let record = order.definition.as_ref().map(record_path);
     let is_stale = |record: &PathBuf| fs::read_to_string(record).is_ok_and(|old| old != listing.fingerprint.line());
-    let stale_record = record.filter(|record| !is_mirror && listing.bytes > 0 && is_stale(record));
+    let stale_record = record.filter(|record| !is_mirror && has_originals && is_stale(record));
     Ok(Directory {
         exists: root.exists(),
         is_mirror,
-        has_originals: mirrors::has_hidden_files(&root),
+        has_originals,
         asides,
         usage: processes::usage(&order.services, &root),
         bytes: listing.bytes,

@@ -37,10 +37,11 @@ pub fn test() -> Result<Option<String>, String> {
     clean_up();
     let result = match bring_up() {
         Err(why) => Ok(Some(why)),
-        Ok(()) => run("drbdadm", &["primary", NAME]).map(|_| None).map_err(|_| {
-            "DRBD cannot run its fencing handler, /usr/lib/heartbeat/drbdctl, so the loss of a node would stop the service; \
-             see dmesg, and allow the program in the SELinux or AppArmor policy"
-                .to_owned()
+        Ok(()) => run("drbdadm", &["primary", NAME]).map(|_| None).map_err(|why| {
+            format!(
+                "DRBD cannot run its fencing handler, /usr/lib/heartbeat/drbdctl, so the loss of a node would stop the \
+                 service; see dmesg, and any SELinux or AppArmor policy (--force continues anyway). {why}"
+            )
         }),
     };
     clean_up();

@@ -12,7 +12,6 @@ mod handler;
 mod listing;
 mod processes;
 
-pub use aside::put_aside;
 pub use directory::look_up;
 pub use drbd::saved;
 pub use handler::test as test_handler;
@@ -23,7 +22,9 @@ use crate::mirror::contents::Contents;
 use crate::mirror::definition::Definition;
 use crate::mirror::facts::{Order, Storage};
 use ha_base::time::Duration;
+use ha_heartbeat::check::mirrors::has_hidden_files;
 use listing::Listing;
+use std::path::Path;
 
 pub fn examine(order: &Order) -> Storage {
     let mut storage = Storage::default();
@@ -64,14 +65,28 @@ pub fn await_peer(order: &Order) -> Result<(), String> {
     drbd::await_peer(definition(order)?)
 }
 
+/// Does nothing if there are only the files of a home directory.
+pub fn put_hidden_files_aside(mount: &str) -> Result<Option<String>, String> {
+    if has_hidden_files(Path::new(mount)) {
+        aside::put_aside(mount)
+    } else {
+        Ok(None)
+    }
+}
+
 /// [`fill`] may have done it already.
 pub fn put_originals_aside(order: &Order) -> Result<Option<String>, String> {
-    put_aside(&order.mount)?;
+    put_hidden_files_aside(&order.mount)?;
     let last = aside::existing(&directory::real_path(&order.mount)).last();
     Ok(last.map(|path| path.display().to_string()))
 }
 
+/// This precedes the copy, so it also fails if the files could not be put aside afterwards.
 pub fn record_original(order: &Order) -> Result<(), String> {
+    let mount = Path::new(&order.mount);
+    if has_hidden_files(mount) {
+        aside::refuse_users(mount)?;
+    }
     directory::record_unused(order, definition(order)?)
 }
 
@@ -99,13 +114,14 @@ pub fn fill(order: &Order) -> Result<Duration, String> {
     }
     drbd::declare_valid(definition)?;
     // The caller may have gone, and the services still start at boot.
-    put_aside(&order.mount)?;
+    aside::put_aside(&order.mount)?;
     Ok(stop_time)
 }
 
 fn copy_and_connect(order: &Order, definition: &Definition) -> Result<(), String> {
     let mut progress = Progress::new();
     processes::refuse_writers(&directory::real_path(&order.mount))?;
+    aside::refuse_users(Path::new(&order.mount))?;
     let original = Listing::of(&order.mount, &mut progress)?;
     drbd::change("down", definition)?;
     if device::examine(order)?.contents != Contents::Prepared {

@@ -145,7 +145,7 @@ impl Gathered {
         self.add("versions.txt", Ok(versions));
         let status = cl_status::run(&["status".to_owned()], &paths::state());
         self.add("status.txt", Ok(status.err + &status.out));
-        for name in ["ha.cf", "haresources", "monitors", "nodeinfo"] {
+        for name in ["ha.cf", "haresources", "monitors", "nodeinfo", "service-files"] {
             self.add(name, configuration(&paths::config().join(name)));
         }
         let metrics = cl_status::run(&["status", "--prometheus"].map(str::to_owned), &paths::state());
