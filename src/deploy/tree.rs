@@ -9,6 +9,8 @@ words! {
         File = "file",
         Directory = "directory",
         Link = "link",
+        /// A file that is too large to be copied. Its length takes the place of its contents.
+        Large = "large",
     }
 }
 
@@ -46,7 +48,9 @@ impl Item {
         let mut above = items
             .iter()
             .filter(|item| Path::new(&self.path).starts_with(&item.path));
-        self.kind != Kind::Directory && !self.contents.contains('\0') && above.all(|item| item.mode & 0o004 != 0)
+        matches!(self.kind, Kind::File | Kind::Link)
+            && !self.contents.contains('\0')
+            && above.all(|item| item.mode & 0o004 != 0)
     }
 }
 

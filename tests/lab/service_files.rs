@@ -104,6 +104,13 @@ fn a_copy_removes_and_overwrites_nothing_else() {
     }
     assert_eq!(c.shell("node2", "cat /run/other/x /run/app/extra/x").out, "kept\n2\n");
 
+    // Neither a large file nor the directory of an excluded one is an obstacle.
+    let large = "truncate -s 2M /run/app/large; echo '!/run/app/16/test' >>$HA_DIR/service-files";
+    TWO.iter().for_each(|node| drop(c.shell(node, large).good(large)));
+    c.shell("node2", "mkdir -p /run/app/16/test").good("mkdir");
+    assert!(copy("/run/app").good("ha_propagate").contains("already"));
+    wait_agreed(&c);
+
     c.shell("node1", "rm -r /run/app").good("rm");
     assert_fails(copy("/run/app"), 1, &["does not exist here"]);
     assert_fails(copy("/run/app --force"), 4, &["it contains /run/app/local"]);
@@ -207,4 +214,8 @@ fn the_files_of_a_mirrored_database_are_watched_without_any_setting() {
             .all(|node| node.hidden_files.is_empty())
     );
     assert_eq!(c.calls("node1"), ["postgresql start"]);
+
+    let local_disk = "mkdir /run/data/restored && mount -t tmpfs none /run/data/restored && heartbeat -R";
+    c.shell("node1", local_disk).good(local_disk);
+    wait_problem(&c, "node2", "keeps data in /run/data/restored");
 }

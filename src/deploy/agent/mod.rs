@@ -48,7 +48,7 @@ pub fn put_aside() -> Result<(), crate::Failure> {
         return Err("haresources has no mirror that hb_setup has made".to_owned().into());
     }
     for mount in mirrors {
-        crate::terminal::say(&match mirror::put_hidden_files_aside(mount)? {
+        crate::terminal::say(&match mirror::put_aside(mount)? {
             Some(aside) => {
                 format!("The files beneath {mount} are now in {aside}. The status is updated within a minute.")
             }

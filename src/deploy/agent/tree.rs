@@ -7,7 +7,7 @@ use ha_base::paths;
 use ha_conf::service_files::Selection;
 use ha_heartbeat::check::service_files::{self, Found, MAX_FILES, MAX_SIZE};
 use ha_heartbeat::check::{packaged_scripts, site_scripts};
-use ha_scripts::mount_point::table;
+use ha_scripts::mount_point;
 use ha_sys::files;
 use std::ffi::OsString;
 use std::fs::{self, DirBuilder, File, Permissions};
@@ -48,14 +48,8 @@ pub fn read(name: &str) -> Result<Vec<Item>, String> {
         return Err(not_compared(name));
     }
     let found = service_files::find(&selection, |_| ());
-    if found.len() > MAX_FILES
-        || found
-            .iter()
-            .filter(|f| f.about.is_file())
-            .map(|f| f.about.len())
-            .sum::<u64>()
-            > MAX_TOTAL
-    {
+    let copied = found.iter().filter(|found| kind(found) == Kind::File);
+    if found.len() > MAX_FILES || copied.map(|found| found.about.len()).sum::<u64>() > MAX_TOTAL {
         return Err(format!(
             "{name} has more than {MAX_FILES} files or {MAX_TOTAL} bytes; name a part of it"
         ));
@@ -84,16 +78,24 @@ fn check_script(name: &str) -> Result<(), String> {
     ))
 }
 
+fn kind(found: &Found) -> Kind {
+    match &found.about {
+        about if about.is_dir() => Kind::Directory,
+        about if about.is_symlink() => Kind::Link,
+        about if about.len() > MAX_SIZE => Kind::Large,
+        _ => Kind::File,
+    }
+}
+
 fn item(found: &Found) -> Result<Item, String> {
     let [user, group] = found.owners();
-    let contents = found.contents().map_err(at(&found.path))?;
+    let contents = match kind(found) {
+        Kind::Large => found.about.len().to_string().into_bytes(),
+        Kind::File | Kind::Directory | Kind::Link => found.contents().map_err(at(&found.path))?,
+    };
     Ok(Item {
         path: found.path.display().to_string(),
-        kind: match found.about.file_type() {
-            kind if kind.is_dir() => Kind::Directory,
-            kind if kind.is_symlink() => Kind::Link,
-            _ => Kind::File,
-        },
+        kind: kind(found),
         contents: contents.into_iter().map(char::from).collect(),
         mode: found.mode().into(),
         user,
@@ -135,9 +137,8 @@ pub fn write(changes: &Changes) -> Result<(), String> {
 
 /// A directory is removed as a whole, so it must not contain a file system or an excluded file.
 fn refuse_to_remove_others(selection: &Selection, directory: &Path) -> Result<(), String> {
-    let table = fs::read("/proc/self/mountinfo").map_err(|e| format!("cannot read the mount table: {e}"))?;
-    let mounts = table::parse(&String::from_utf8_lossy(&table));
-    let mut others = mounts.iter().map(|mount| &mount.point).chain(&selection.excluded);
+    let mounted = mount_point::all().map_err(|e| format!("cannot read the mount table: {e}"))?;
+    let mut others = mounted.iter().chain(&selection.excluded);
     match others.find(|path| path.starts_with(directory) && path.symlink_metadata().is_ok()) {
         Some(path) => Err(format!(
             "{} would be removed, but it contains {}, which is excluded or is a mount point; remove the directory yourself \
@@ -232,6 +233,7 @@ impl Place {
         };
         remove(&temporary)?;
         match item.kind {
+            Kind::Large => return Err(io::ErrorKind::FileTooLarge.into()),
             Kind::Directory => {
                 DirBuilder::new().mode(0o700).recursive(true).create(&path)?;
                 finish(files::open_directory(&path)?)?;

@@ -4,7 +4,7 @@
 use super::rollout::Target;
 use crate::protocol::Verb;
 use crate::terminal::{self, say};
-use crate::tree::{self, Changes, Item};
+use crate::tree::{self, Changes, Item, Kind};
 use crate::{Failure, Mode};
 use ha_base::json::{Json, Typed};
 use ha_base::paths;
@@ -73,6 +73,9 @@ pub fn copy(targets: &mut [Target], names: &[String], mode: Mode) -> Result<(), 
         }
         let theirs = read_all(target, names)?;
         let changes = Changes::between(&theirs, &ours);
+        if let Some(large) = changes.written.iter().find(|item| item.kind == Kind::Large) {
+            terminal::refuse(&[format!("{} is too large; copy it yourself, or exclude it", large.path)])?;
+        }
         for path in changes.paths() {
             let difference = tree::difference(&theirs, &ours, path);
             say(&format!("{path} on {}:\n{difference}", target.session.name()));

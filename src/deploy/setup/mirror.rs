@@ -242,14 +242,15 @@ impl Mirror {
             stop_time = Duration::from_millis(reply.number());
         }
         for (i, target) in targets.iter_mut().enumerate() {
-            if self.nodes[i].storage.directory.has_originals {
-                let aside = target.session.ask(Verb::PutAside, self.order(i).to_json())?;
+            if !self.needs_copy() && !self.nodes[i].storage.directory.has_originals {
+                continue;
+            }
+            if let Json::Text(aside) = target.session.ask(Verb::PutAside, self.order(i).to_json())? {
+                let name = &self.nodes[i].name;
                 say(&format!(
-                    "{}: the original files are now in {}; delete them when you no longer need them",
-                    self.nodes[i].name,
-                    aside.text()
+                    "{name}: the original files are now in {aside}; delete them when you no longer need them"
                 ));
-                // Its status has a warning about those files.
+                // Its status may have a warning about those files.
                 target.must_reload |= target.is_running();
             }
         }

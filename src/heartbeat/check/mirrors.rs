@@ -6,7 +6,7 @@ use ha_conf::service_files::Kind;
 use ha_conf::{Haresources, ResourceSpec, mirror, saved};
 use ha_scripts::environment::SAFE_PATH;
 use ha_scripts::job::Exit;
-use ha_scripts::mount_point::MountPoint;
+use ha_scripts::mount_point::{self, MountPoint};
 use ha_scripts::runner::{Program, run_program};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -96,7 +96,16 @@ pub(super) fn unmirrored_data(groups: &Haresources) -> Vec<String> {
         .map(Path::new)
         .chain(local.iter().map(PathBuf::as_path));
     let allowed: Vec<PathBuf> = allowed.map(|directory| resolve(directory, MAX_LINKS)).collect();
-    let mut all = Vec::new();
+    let mounted = mount_point::all().unwrap_or_default();
+    // Another file system may be mounted inside a mirror.
+    let is_allowed = |directory: &PathBuf| {
+        let above = allowed
+            .iter()
+            .chain(&mounted)
+            .filter(|point| directory.starts_with(point));
+        above.max().is_some_and(|nearest| allowed.contains(nearest))
+    };
+    let mut all: Vec<String> = in_use(groups).into_iter().filter_map(covered_server).collect();
     for service in services(groups) {
         let directories = match Kind::of(service) {
             Kind::PostgreSql => postgresql_directories(service),
@@ -104,7 +113,7 @@ pub(super) fn unmirrored_data(groups: &Haresources) -> Vec<String> {
             Kind::Nfs | Kind::Other => Vec::new(),
         };
         let mut real = directories.iter().map(|directory| resolve(directory, MAX_LINKS));
-        if let Some(outside) = real.find(|directory| !allowed.iter().any(|point| directory.starts_with(point))) {
+        if let Some(outside) = real.find(|directory| !is_allowed(directory)) {
             all.push(format!(
                 "{service} keeps data in {}, which is not on the mirror, so a failover would leave it behind; move it, or see service-files(5)",
                 outside.display()
@@ -112,6 +121,17 @@ pub(super) fn unmirrored_data(groups: &Haresources) -> Vec<String> {
         }
     }
     all
+}
+
+/// A server may have been starting at the very moment of the mount, when nothing could tell it from other processes.
+fn covered_server(mirror: &str) -> Option<String> {
+    let point = MountPoint::find(Path::new(mirror))
+        .ok()
+        .filter(MountPoint::is_covered)?;
+    let server = point.users().ok()?.into_iter().find(|user| user.is_server())?;
+    Some(format!(
+        "{server} is using the files beneath {mirror}, which are not on the mirror; stop it, and check its data"
+    ))
 }
 
 /// Follows symbolic links, even if their targets exist only while a mirror is mounted.

@@ -69,8 +69,27 @@ pub fn complaints(groups: &Haresources) -> Vec<Complaint> {
             ));
         }
     }
-    if find(&selection(groups), |_| ()).len() > MAX_FILES {
+    let selection = selection(groups);
+    let found = find(&selection, |_| ());
+    if found.len() > MAX_FILES {
         warn(format!("only the first {MAX_FILES} files are compared; exclude some"));
+    }
+    for Found { path, .. } in found.iter().filter(|found| found.about.is_symlink()) {
+        let mut known = selection
+            .included
+            .iter()
+            .chain(&selection.excluded)
+            .map(PathBuf::as_path)
+            .chain(["/dev", "/usr"].map(Path::new));
+        if let Ok(target) = path.canonicalize()
+            && !known.any(|directory| target.starts_with(directory))
+        {
+            warn(format!(
+                "{} is a link to {}, which is not compared; list or exclude that path",
+                path.display(),
+                target.display()
+            ));
+        }
     }
     all
 }
@@ -94,6 +113,15 @@ pub fn find(selection: &Selection, visit: impl Fn(&Path)) -> Vec<Found> {
         }
         if about.is_dir() || about.is_file() || about.is_symlink() {
             all.push(Found { path, about });
+        }
+    }
+    // A directory that has only excluded files need not exist on the other nodes.
+    for at in (0..all.len()).rev() {
+        let path = &all[at].path;
+        let has_entries = all.get(at + 1).is_some_and(|next| next.path.starts_with(path));
+        let is_used = |excluded: &PathBuf| excluded.starts_with(path) && excluded.symlink_metadata().is_ok();
+        if all[at].about.is_dir() && !has_entries && selection.excluded.iter().any(is_used) {
+            all.remove(at);
         }
     }
     all
@@ -163,8 +191,10 @@ pub fn digests(groups: &Haresources, watch: impl Fn(&Path)) -> Vec<Entry> {
         };
         entries.push(entry(directory, name, text::digest(&summary)));
     }
-    for root in roots.iter().filter(|root| root.symlink_metadata().is_err()) {
-        entries.push(entry(TOP, &root.display().to_string(), MISSING.to_owned()));
+    for root in roots.iter().map(|root| root.display().to_string()) {
+        if !entries.iter().any(|entry| entry.directory == TOP && entry.name == root) {
+            entries.push(entry(TOP, &root, MISSING.to_owned()));
+        }
     }
     let list = text(&mut Vec::new()).unwrap_or_default();
     let statements: Vec<_> = edits::statements(&list).collect();

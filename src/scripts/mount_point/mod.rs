@@ -36,6 +36,11 @@ fn mounts_of(process: &str) -> io::Result<Vec<Mount>> {
     Ok(table::parse(&read_lossy(&format!("/proc/{process}/mountinfo"))?))
 }
 
+/// The directories on which something is mounted.
+pub fn all() -> io::Result<Vec<PathBuf>> {
+    Ok(mounts_of("self")?.into_iter().map(|mount| mount.point).collect())
+}
+
 impl MountPoint {
     pub fn find(directory: &Path) -> io::Result<Self> {
         let path = directory.canonicalize()?;
@@ -66,10 +71,13 @@ impl MountPoint {
         binds.map(|mount| mount.point.as_path())
     }
 
+    pub fn is_covered(&self) -> bool {
+        self.mounts.iter().any(|mount| mount.point == self.path)
+    }
+
     /// Gives access to the files, even while something is mounted over them.
     pub fn beneath(&self) -> io::Result<Beneath> {
-        let is_covered = self.mounts.iter().any(|mount| mount.point == self.path);
-        let (Some(parent), Some(name), true) = (self.path.parent(), self.path.file_name(), is_covered) else {
+        let (Some(parent), Some(name), true) = (self.path.parent(), self.path.file_name(), self.is_covered()) else {
             return Ok(Beneath {
                 path: self.path.clone(),
                 _view: None,

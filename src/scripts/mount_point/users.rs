@@ -10,8 +10,11 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// The tables of network sockets, each with the state of a socket that is waiting for clients.
-const LISTENING: [(&str, &str); 4] = [("tcp", "0A"), ("tcp6", "0A"), ("udp", "07"), ("udp6", "07")];
+const SOCKET_TABLES: [&str; 4] = ["tcp", "tcp6", "udp", "udp6"];
+const TCP_LISTEN: &str = "0A";
+const UDP_UNCONNECTED: &str = "07";
+/// A UDP client has a socket in the same state as a server, but its port is chosen by the kernel.
+const FIRST_CLIENT_PORT: u16 = 32768;
 const DAEMON: &str = "heartbeatd";
 
 /// A process that works in the directory, or has a file there open for writing.
@@ -70,10 +73,19 @@ fn is_daemon(pid: u32) -> bool {
     name.to_string_lossy().starts_with(DAEMON)
 }
 
-fn is_log(path: &Path) -> bool {
-    let path = path.to_string_lossy();
+fn is_named_like_a_log(path: &Path) -> bool {
+    let path = path.to_string_lossy().to_ascii_lowercase();
     let mut words = path.split(|c: char| !c.is_ascii_alphabetic());
-    words.any(|word| word == "log" || word == "logs")
+    words.any(|word| ["log", "logs", "out", "syslog"].contains(&word))
+}
+
+/// Takes a line of one of the [`SOCKET_TABLES`], and returns the inode of a socket that is waiting for clients.
+fn waiting_socket(line: &str) -> Option<&str> {
+    let [_, address, _, state, _, _, _, _, _, inode, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    let port = u16::from_str_radix(address.rsplit(':').next()?, 16).ok()?;
+    (state == TCP_LISTEN || (state == UDP_UNCONNECTED && port < FIRST_CLIENT_PORT)).then_some(inode)
 }
 
 impl User {
@@ -100,9 +112,11 @@ impl User {
             if let Some(inode) = target.to_str().and_then(|text| text.strip_prefix("socket:[")) {
                 user.sockets.push(inode.trim_end_matches(']').to_owned());
             } else if let Some(rest) = inside(&link, &target)
-                && descriptor.metadata().is_ok_and(|about| about.mode() & 0o200 != 0)
+                && let Ok(mode) = descriptor.metadata().map(|about| about.mode())
+                && mode & 0o200 != 0
             {
-                user.writes_data |= !is_log(&rest);
+                let is_readable = mode & 0o400 != 0;
+                user.writes_data |= is_readable || !is_named_like_a_log(&rest);
                 user.written = Some(target);
             }
         }
@@ -124,18 +138,12 @@ impl User {
     }
 
     fn is_listening(&self) -> bool {
-        let is_listed = |(protocol, waiting): (&str, &str)| {
-            let table = read_lossy(&format!("/proc/{}/net/{protocol}", self.pid)).unwrap_or_default();
-            table
-                .lines()
-                .any(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
-                    [_, _, _, state, _, _, _, _, _, inode, ..] => {
-                        state == waiting && self.sockets.iter().any(|s| s == inode)
-                    }
-                    _ => false,
-                })
+        let is_listed = |name: &str| {
+            let table = read_lossy(&format!("/proc/{}/net/{name}", self.pid)).unwrap_or_default();
+            let mut waiting = table.lines().filter_map(waiting_socket);
+            waiting.any(|inode| self.sockets.iter().any(|own| own == inode))
         };
-        !self.sockets.is_empty() && LISTENING.into_iter().any(is_listed)
+        !self.sockets.is_empty() && SOCKET_TABLES.into_iter().any(is_listed)
     }
 
     pub fn name(&self) -> String {

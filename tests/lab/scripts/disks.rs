@@ -467,6 +467,7 @@ fn only_a_server_on_the_files_beneath_the_mount_point_is_stopped_before_the_moun
         (in_container(&format!("mount --bind {place}/db /run/volume"), "/run/volume"), true),
         (in_container(&format!("mount -t tmpfs none {place}"), &place),          false),
         (format!("env -C {place}/db sh -c 'while :; do \"$@\"; done' - {listen}"), true),
+        (format!("{listen} 3<>{place}/db/000003.log"),                           true),
         (format!("{listen} 3>>{place}/db/access.log"),                           false),
         (format!("env -C {place}.other {listen}"),                               false),
         (format!("env -C {place}/db {idle} 3<{place}/db/row"),                   false),

@@ -3,11 +3,15 @@
 use crate::agent::store::at;
 use crate::agent::{output_of, run};
 use ha_scripts::mount_point::MountPoint;
-use std::fs::{self, File};
+use std::fs::{self, DirEntry, File};
 use std::io;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+/// The suffix of the new directory while files are being moved.
+const PARTIAL: &str = ".original.partial";
+const KEYS: &str = ".ssh";
 
 fn with_suffix(directory: &Path, suffix: &str) -> PathBuf {
     let mut name = directory.as_os_str().to_owned();
@@ -47,14 +51,30 @@ pub fn refuse_users(mount: &Path) -> Result<(), String> {
 /// Returns the new directory, if there were any files. The mirror may be mounted.
 pub fn put_aside(mount: &str) -> Result<Option<String>, String> {
     let mount = Path::new(mount);
-    refuse_users(mount)?;
+    if !mount.exists() {
+        return Ok(None);
+    }
     let point = MountPoint::find(mount).map_err(at(mount))?;
     let beneath = point.beneath().map_err(at(mount))?;
+    let is_empty = entries(&beneath.path).map_err(at(mount))?.iter().all(is_for_logins);
+    if is_empty && !with_suffix(&beneath.path, PARTIAL).exists() {
+        return Ok(None);
+    }
+    refuse_users(mount)?;
     let suffix =
         move_entries(&beneath.path).map_err(|e| format!("cannot move the files beneath {}: {e}", mount.display()))?;
-    let Some(suffix) = suffix else { return Ok(None) };
     restore_logins(&with_suffix(&beneath.path, &suffix), &beneath.path)?;
     Ok(Some(with_suffix(point.path(), &suffix).display().to_string()))
+}
+
+fn entries(directory: &Path) -> io::Result<Vec<DirEntry>> {
+    fs::read_dir(directory)?.collect()
+}
+
+/// Whether [`restore_logins`] would put it back.
+fn is_for_logins(entry: &DirEntry) -> bool {
+    let is_keys = |entry: &DirEntry| entry.file_name() == KEYS;
+    is_keys(entry) || entries(&entry.path()).is_ok_and(|all| matches!(&all[..], [only] if is_keys(only)))
 }
 
 /// The directory may be a home directory, or contain some, and their users must still be able to log in to a standby.
@@ -65,7 +85,7 @@ fn restore_logins(aside: &Path, directory: &Path) -> Result<(), String> {
         .map(|entry| PathBuf::from(entry.file_name()))
         .chain([PathBuf::new()]);
     for keys in homes
-        .map(|home| home.join(".ssh"))
+        .map(|home| home.join(KEYS))
         .filter(|keys| aside.join(keys).is_dir())
     {
         let mut copy = Command::new("cp");
@@ -79,19 +99,15 @@ fn restore_logins(aside: &Path, directory: &Path) -> Result<(), String> {
 }
 
 /// Returns the suffix of the new directory. An attempt that was interrupted is continued, so the files stay together.
-fn move_entries(directory: &Path) -> io::Result<Option<String>> {
-    let entries = fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>()?;
-    let partial = with_suffix(directory, ".original.partial");
-    if entries.is_empty() && !partial.exists() {
-        return Ok(None);
-    }
+fn move_entries(directory: &Path) -> io::Result<String> {
+    let partial = with_suffix(directory, PARTIAL);
     if !partial.exists() {
         fs::create_dir(&partial)?;
     }
     let about = fs::metadata(directory)?;
     chown(&partial, Some(about.uid()), Some(about.gid()))?;
     fs::set_permissions(&partial, about.permissions())?;
-    for entry in entries {
+    for entry in entries(directory)? {
         rename(&entry.path(), &partial.join(entry.file_name()))?;
     }
     let suffix = suffixes().nth(existing(directory).count()).unwrap_or_default();
@@ -103,7 +119,7 @@ fn move_entries(directory: &Path) -> io::Result<Option<String>> {
     ] {
         File::open(changed)?.sync_all()?;
     }
-    Ok(Some(suffix))
+    Ok(suffix)
 }
 
 /// Nothing is ever replaced. The directory may be a btrfs subvolume, out of which files have to be copied.

@@ -50,6 +50,8 @@ pub fn test() -> Result<Option<String>, String> {
 
 fn bring_up() -> Result<(), String> {
     run("modprobe", &["drbd"])?;
+    // It may be built into the kernel.
+    let _ = run("modprobe", &["loop"]);
     let is_version_9 = drbd::is_version_9()?;
     let directory = directory();
     let [image, disk, draft] = ["image", "disk", "draft.res"].map(|name| directory.join(name));

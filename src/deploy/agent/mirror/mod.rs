@@ -12,6 +12,7 @@ mod handler;
 mod listing;
 mod processes;
 
+pub use aside::put_aside;
 pub use directory::look_up;
 pub use drbd::saved;
 pub use handler::test as test_handler;
@@ -65,18 +66,9 @@ pub fn await_peer(order: &Order) -> Result<(), String> {
     drbd::await_peer(definition(order)?)
 }
 
-/// Does nothing if there are only the files of a home directory.
-pub fn put_hidden_files_aside(mount: &str) -> Result<Option<String>, String> {
-    if has_hidden_files(Path::new(mount)) {
-        aside::put_aside(mount)
-    } else {
-        Ok(None)
-    }
-}
-
 /// [`fill`] may have done it already.
 pub fn put_originals_aside(order: &Order) -> Result<Option<String>, String> {
-    put_hidden_files_aside(&order.mount)?;
+    put_aside(&order.mount)?;
     let last = aside::existing(&directory::real_path(&order.mount)).last();
     Ok(last.map(|path| path.display().to_string()))
 }
@@ -114,7 +106,7 @@ pub fn fill(order: &Order) -> Result<Duration, String> {
     }
     drbd::declare_valid(definition)?;
     // The caller may have gone, and the services still start at boot.
-    aside::put_aside(&order.mount)?;
+    put_aside(&order.mount)?;
     Ok(stop_time)
 }
 
