@@ -76,6 +76,13 @@ pub fn narrow(word: &str) -> Option<String> {
     word.contains(is_wide).then(|| word.chars().map(normal).collect())
 }
 
+/// The words of each line, without comments and empty lines.
+pub fn statements(text: &str) -> impl Iterator<Item = Vec<&str>> {
+    let words = |line| str::split_whitespace(line).take_while(|word| !word.starts_with('#'));
+    let lines = text.lines().map(move |line| words(line).collect::<Vec<_>>());
+    lines.filter(|words| !words.is_empty())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

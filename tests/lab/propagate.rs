@@ -397,8 +397,13 @@ fn the_scripts_of_the_site_are_compared_and_copied_and_other_files_stay() {
             "node2",
             "test $(stat -c %a private) = 700 && test $(stat -c %G private/db.sh) = daemon",
         );
-        c.wait("the scripts are the same", || {
-            TWO.iter().all(|node| !has_problem(c, node, "script"))
+        let has_only_the_packaged_script = |node: &&str| {
+            let problems = status(c, node).problems;
+            let about_scripts: Vec<_> = problems.iter().filter(|p| p.text.contains("script")).collect();
+            matches!(about_scripts[..], [only] if only.text.starts_with("resource.d/Delay: this packaged script"))
+        };
+        c.wait("the site's scripts are the same", || {
+            TWO.iter().all(has_only_the_packaged_script)
         });
     });
 }

@@ -104,10 +104,10 @@ fn a_copy_removes_and_overwrites_nothing_else() {
     }
     assert_eq!(c.shell("node2", "cat /run/other/x /run/app/extra/x").out, "kept\n2\n");
 
-    // Neither a large file nor the directory of an excluded one is an obstacle.
-    let large = "truncate -s 2M /run/app/large; echo '!/run/app/16/test' >>$HA_DIR/service-files";
+    // Neither a large file nor an excluded one that only one node has is an obstacle.
+    let large = "truncate -s 2M /run/app/large; echo '!/run/app/15/conf.d/own' >>$HA_DIR/service-files";
     TWO.iter().for_each(|node| drop(c.shell(node, large).good(large)));
-    c.shell("node2", "mkdir -p /run/app/16/test").good("mkdir");
+    c.shell("node1", "touch /run/app/15/conf.d/own").good("touch");
     assert!(copy("/run/app").good("ha_propagate").contains("already"));
     wait_agreed(&c);
 

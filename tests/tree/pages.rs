@@ -13,6 +13,8 @@ const FOREIGN: &[&str] = &[
     "ps.1",
     "curl.1",
     "pg_isready.1",
+    "pg_upgradecluster.1",
+    "lvextend.8",
     "systemctl.1",
     "drbd.conf.5",
     "drbdadm.8",

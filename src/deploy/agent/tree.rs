@@ -118,7 +118,16 @@ pub fn write(changes: &Changes) -> Result<(), String> {
     }
     let owners = changes.written.iter().map(owner).collect::<Result<Vec<_>, _>>()?;
     let place = |name: &str| Place::open(&selection, name).map_err(at(Path::new(name)));
-    let replaced = changes.written.iter().filter(|item| item.kind != Kind::Directory);
+    let is_removed = |item: &Item| {
+        changes
+            .removed
+            .iter()
+            .any(|name| Path::new(&item.path).starts_with(name))
+    };
+    let replaced = changes
+        .written
+        .iter()
+        .filter(|item| item.kind != Kind::Directory && !is_removed(item));
     for name in replaced.map(|item| &item.path).chain(&changes.removed) {
         if paths::config().join(name).symlink_metadata().is_ok() {
             back_up(name, &place(name)?.path())?;
@@ -141,8 +150,8 @@ fn refuse_to_remove_others(selection: &Selection, directory: &Path) -> Result<()
     let mut others = mounted.iter().chain(&selection.excluded);
     match others.find(|path| path.starts_with(directory) && path.symlink_metadata().is_ok()) {
         Some(path) => Err(format!(
-            "{} would be removed, but it contains {}, which is excluded or is a mount point; remove the directory yourself \
-             if you mean that",
+            "{} would be removed, but it contains {}, which is excluded or is a mount point; exclude the whole \
+             directory, or remove it yourself",
             directory.display(),
             path.display()
         )),

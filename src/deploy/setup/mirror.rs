@@ -242,7 +242,7 @@ impl Mirror {
             stop_time = Duration::from_millis(reply.number());
         }
         for (i, target) in targets.iter_mut().enumerate() {
-            if !self.needs_copy() && !self.nodes[i].storage.directory.has_originals {
+            if i >= sources && !self.nodes[i].storage.directory.has_originals {
                 continue;
             }
             if let Json::Text(aside) = target.session.ask(Verb::PutAside, self.order(i).to_json())? {

@@ -3,8 +3,8 @@
 
 use super::site::Site;
 use super::texts;
+use ha_conf::saved::statements;
 use ha_conf::{GroupSpec, ResourceSpec, haresources};
-use ha_heartbeat::check::edits::statements;
 use std::net::IpAddr;
 use std::path::Path;
 

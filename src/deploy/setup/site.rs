@@ -10,7 +10,7 @@ use crate::mirror::definition::Definition;
 use crate::protocol::{Address, Check, Facts, PORT, State, WATCHDOG};
 use ha_address::place::same_network;
 use ha_base::time::Duration;
-use ha_heartbeat::check::edits::statements;
+use ha_conf::saved::statements;
 use std::net::SocketAddr;
 
 #[derive(Debug)]

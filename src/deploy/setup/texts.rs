@@ -5,7 +5,7 @@ use super::timers;
 use crate::mirror::definition::Definition;
 use crate::protocol::WATCHDOG;
 use ha_base::wire::witness::DEFAULT_PORT;
-use ha_heartbeat::check::edits::statements;
+use ha_conf::saved::statements;
 
 const MONITORS: &str = "# Restart or move a service that fails; see monitors(5).\n* status\n";
 const RECOVERY_SECONDS: u32 = 3600;

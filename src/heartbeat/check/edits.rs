@@ -10,6 +10,8 @@ use ha_ipc::pid_file;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+pub use ha_conf::saved::statements;
+
 /// One effect of an edit of haresources. Groups are named by their first resource.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Change<'a> {
@@ -228,12 +230,6 @@ pub fn edited_files(loaded: &Texts, crm: bool) -> Vec<PathBuf> {
         !statements(&text).eq(statements(loaded))
     });
     all.into_iter().map(|(file, _)| file).collect()
-}
-
-pub fn statements(text: &str) -> impl Iterator<Item = Vec<&str>> {
-    let words = |line| str::split_whitespace(line).take_while(|word| !word.starts_with('#'));
-    let lines = text.lines().map(move |line| words(line).collect::<Vec<_>>());
-    lines.filter(|words| !words.is_empty())
 }
 
 #[cfg(test)]

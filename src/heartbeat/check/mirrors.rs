@@ -91,19 +91,22 @@ fn has_files(directory: &Path) -> bool {
 
 /// Describes each directory in which a mirrored database would keep data that a failover leaves behind.
 pub(super) fn unmirrored_data(groups: &Haresources) -> Vec<String> {
-    let local = super::service_files::listed().excluded;
-    let allowed = file_systems(groups)
-        .map(Path::new)
-        .chain(local.iter().map(PathBuf::as_path));
-    let allowed: Vec<PathBuf> = allowed.map(|directory| resolve(directory, MAX_LINKS)).collect();
+    let real = |directory: &Path| resolve(directory, MAX_LINKS);
+    let local: Vec<PathBuf> = super::service_files::listed()
+        .excluded
+        .iter()
+        .map(|path| real(path))
+        .collect();
+    let shared: Vec<PathBuf> = file_systems(groups).map(Path::new).map(real).collect();
     let mounted = mount_point::all().unwrap_or_default();
-    // Another file system may be mounted inside a mirror.
     let is_allowed = |directory: &PathBuf| {
-        let above = allowed
+        // Another file system may be mounted inside a mirror.
+        let above = shared
             .iter()
             .chain(&mounted)
             .filter(|point| directory.starts_with(point));
-        above.max().is_some_and(|nearest| allowed.contains(nearest))
+        above.max().is_some_and(|nearest| shared.contains(nearest))
+            || local.iter().any(|path| directory.starts_with(path))
     };
     let mut all: Vec<String> = in_use(groups).into_iter().filter_map(covered_server).collect();
     for service in services(groups) {
@@ -112,8 +115,8 @@ pub(super) fn unmirrored_data(groups: &Haresources) -> Vec<String> {
             Kind::MariaDb => mariadb_directories(),
             Kind::Nfs | Kind::Other => Vec::new(),
         };
-        let mut real = directories.iter().map(|directory| resolve(directory, MAX_LINKS));
-        if let Some(outside) = real.find(|directory| !is_allowed(directory)) {
+        let mut resolved = directories.iter().map(|directory| real(directory));
+        if let Some(outside) = resolved.find(|directory| !is_allowed(directory)) {
             all.push(format!(
                 "{service} keeps data in {}, which is not on the mirror, so a failover would leave it behind; move it, or see service-files(5)",
                 outside.display()

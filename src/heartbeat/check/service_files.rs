@@ -80,7 +80,7 @@ pub fn complaints(groups: &Haresources) -> Vec<Complaint> {
             .iter()
             .chain(&selection.excluded)
             .map(PathBuf::as_path)
-            .chain(["/dev", "/usr"].map(Path::new));
+            .chain(["/dev", "/usr/lib", "/usr/share"].map(Path::new));
         if let Ok(target) = path.canonicalize()
             && !known.any(|directory| target.starts_with(directory))
         {
@@ -113,15 +113,6 @@ pub fn find(selection: &Selection, visit: impl Fn(&Path)) -> Vec<Found> {
         }
         if about.is_dir() || about.is_file() || about.is_symlink() {
             all.push(Found { path, about });
-        }
-    }
-    // A directory that has only excluded files need not exist on the other nodes.
-    for at in (0..all.len()).rev() {
-        let path = &all[at].path;
-        let has_entries = all.get(at + 1).is_some_and(|next| next.path.starts_with(path));
-        let is_used = |excluded: &PathBuf| excluded.starts_with(path) && excluded.symlink_metadata().is_ok();
-        if all[at].about.is_dir() && !has_entries && selection.excluded.iter().any(is_used) {
-            all.remove(at);
         }
     }
     all

@@ -76,7 +76,7 @@ fn is_daemon(pid: u32) -> bool {
 fn is_named_like_a_log(path: &Path) -> bool {
     let path = path.to_string_lossy().to_ascii_lowercase();
     let mut words = path.split(|c: char| !c.is_ascii_alphabetic());
-    words.any(|word| ["log", "logs", "out", "syslog"].contains(&word))
+    path.ends_with(".out") || words.any(|word| ["log", "logs", "syslog"].contains(&word))
 }
 
 /// Takes a line of one of the [`SOCKET_TABLES`], and returns the inode of a socket that is waiting for clients.

@@ -63,7 +63,6 @@ pub fn put_aside(mount: &str) -> Result<Option<String>, String> {
     refuse_users(mount)?;
     let suffix =
         move_entries(&beneath.path).map_err(|e| format!("cannot move the files beneath {}: {e}", mount.display()))?;
-    restore_logins(&with_suffix(&beneath.path, &suffix), &beneath.path)?;
     Ok(Some(with_suffix(point.path(), &suffix).display().to_string()))
 }
 
@@ -110,6 +109,7 @@ fn move_entries(directory: &Path) -> io::Result<String> {
     for entry in entries(directory)? {
         rename(&entry.path(), &partial.join(entry.file_name()))?;
     }
+    restore_logins(&partial, directory).map_err(io::Error::other)?;
     let suffix = suffixes().nth(existing(directory).count()).unwrap_or_default();
     fs::rename(&partial, with_suffix(directory, &suffix))?;
     for changed in [
