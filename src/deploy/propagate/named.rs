@@ -66,7 +66,8 @@ pub fn copy(targets: &mut [Target], names: &[String], mode: Mode) -> Result<(), 
     for target in others {
         // A file that only one node excludes would be removed or replaced.
         if list(target).is_none() || list(target) != list(source) {
-            let (node, name) = (target.session.name(), service_files::NAME);
+            let node = target.session.name();
+            let name = service_files::NAME;
             terminal::refuse(&[format!(
                 "{node}: {name} is different or invalid; run ha_propagate {name} first"
             )])?;

@@ -141,7 +141,8 @@ impl Found {
 
     /// The names of its user and its group, or else their IDs.
     pub fn owners(&self) -> [String; 2] {
-        let (user, group) = (self.about.uid(), self.about.gid());
+        let user = self.about.uid();
+        let group = self.about.gid();
         [
             files::user_name(user).unwrap_or_else(|| user.to_string()),
             files::group_name(group).unwrap_or_else(|| group.to_string()),
