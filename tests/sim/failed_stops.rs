@@ -48,6 +48,19 @@ fn a_service_that_obeys_an_undone_stop_later_is_started_again() {
 }
 
 #[test]
+fn a_stuck_shutdown_hands_over_no_line_that_shares_a_service_with_the_stuck_one() {
+    for lines in [
+        "line n1 10.0.0.1 db nfs\nline n1 10.0.0.2 db",
+        "line n1 10.0.0.2 db\nline n1 10.0.0.1 db nfs",
+        "line n1 10.0.0.1 web nfs\nline n1 10.0.0.2 db web\nline n1 10.0.0.3 db",
+    ] {
+        let sim = run(100, &format!("{lines}\nbusy n1 nfs\nat 50s and on: Stop node=n1"));
+        assert!(!sim.serving("db").contains(&1), "{}", sim.state());
+        assert_served_without_reset(&sim, "nfs", 0);
+    }
+}
+
+#[test]
 fn a_necessary_release_continues_when_the_service_obeys_its_stop_later() {
     let site = "features SecondNetwork
                 line n1 10.0.0.1 db web

@@ -288,7 +288,7 @@ impl Executor {
             out.push(Action::Tell(Report::Result(call.cancelled(now, None))));
         }
         resource.last = None;
-        resource.before_demotion = None;
+        resource.earlier = None;
         resource.failure = None;
         if resource.running.is_some() {
             resource.forgotten = true;

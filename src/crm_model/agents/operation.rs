@@ -1,9 +1,11 @@
 //! Agent operation requests and their results.
 
+use super::status::{DEGRADED, DEGRADED_MASTER};
 use crate::cib::Element;
 use crate::cib::document::digest;
 use ha_base::time::{Duration, Wall};
 use ha_scripts::agent::{Agent, Class};
+use ha_scripts::status::{FAILED_PROMOTED, NOT_INSTALLED, NOT_RUNNING, OK, PROMOTED};
 use std::collections::BTreeMap;
 
 /// The default operation timeout: 20 s, as in every version of Pacemaker.
@@ -87,6 +89,26 @@ pub fn own(params: &BTreeMap<String, String>) -> BTreeMap<String, String> {
 /// Whether the operation ends the role that the resource's monitors expect.
 pub fn ends_monitors(op: &str) -> bool {
     ["stop", "migrate_to", "promote", "demote"].contains(&op)
+}
+
+/// Whether the instance counts as a master after this result of a one-shot operation.
+pub fn shows_master(op: &str, rc: i32) -> bool {
+    op == "promote" || rc == PROMOTED || rc == FAILED_PROMOTED
+}
+
+/// Whether the instance may be a master after this result of a one-shot operation: a demotion has failed, or a probe has not
+/// found out its state.
+pub fn leaves_role_open(op: &str, rc: i32) -> bool {
+    let states = [
+        OK,
+        NOT_INSTALLED,
+        NOT_RUNNING,
+        PROMOTED,
+        FAILED_PROMOTED,
+        DEGRADED,
+        DEGRADED_MASTER,
+    ];
+    (op == "demote" && rc != OK) || (op == "monitor" && !states.contains(&rc))
 }
 
 /// Whether the operation's parameters are those of the running instance from now on. Other operations can carry a
@@ -199,7 +221,8 @@ pub struct Known {
     pub rsc: String,
     pub agent: Agent,
     /// The latest one-shot result, the latest failure, and the latest result of each active recurring operation. A
-    /// failure that is also the latest result appears once. A demotion is followed by the result that preceded it.
+    /// failure that is also the latest result appears once. A demotion is followed by the result that preceded it,
+    /// and so is a failed stop if that result [leaves the role open](leaves_role_open).
     pub history: Vec<Finished>,
     /// Operations that were requested and have not finished.
     pub pending: Vec<Pending>,
@@ -229,6 +252,13 @@ impl Pending {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_error_of_a_probe_leaves_the_role_open() {
+        let open = |op| Vec::from_iter((0..=9).chain([190, 191]).filter(|rc| leaves_role_open(op, *rc)));
+        assert_eq!(open("monitor"), [1, 2, 3, 4, 6]);
+        assert_eq!(open("start"), []);
+    }
 
     fn order(op: &str, interval: u64, params: &[(&str, &str)]) -> LrmOrder {
         LrmOrder {

@@ -8,6 +8,9 @@ use ha_scripts::status::{says_neither, says_not_installed, says_unknown};
 pub use ha_scripts::status::{
     BAD_ARGUMENTS, FAILED, NOT_CONFIGURED, NOT_INSTALLED, NOT_PERMITTED, NOT_RUNNING, OK, UNIMPLEMENTED,
 };
+/// Running but degraded; the second code is for a master.
+pub const DEGRADED: i32 = 190;
+pub const DEGRADED_MASTER: i32 = 191;
 /// The code of an operation that has not finished.
 pub const UNKNOWN: i32 = 193;
 

@@ -62,7 +62,7 @@ impl Controller {
         }
     }
 
-    fn unlock(&mut self, node: &str) {
+    pub(super) fn unlock(&mut self, node: &str) {
         let input = unpack::unpack(self.membership.cib(), self.now.wall);
         let Some(node) = input.node(node) else { return };
         let edits = locks::release_all(&input, node);

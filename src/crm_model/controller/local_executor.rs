@@ -7,7 +7,7 @@ use super::addresses::Addresses;
 use super::messages::{self, Reply};
 use super::results::{log_result, pending_record, record_of};
 use crate::agents::address::address_of;
-use crate::agents::operation::{Pending, RESTORE, identifies_instance, is_own, own};
+use crate::agents::operation::{Pending, RESTORE, identifies_instance, is_own, leaves_role_open, own, shows_master};
 use crate::agents::protocol::{Fencing, LrmEvent, Request};
 use crate::agents::{Finished, Known, LrmOrder, Status, status};
 use crate::alerts::Alert;
@@ -22,7 +22,7 @@ use crate::transition::history::{self, Node};
 use crate::transition::operation::{Operation, RELOAD};
 use ha_base::time::{Duration, Wall};
 use ha_scripts::agent::Agent;
-use ha_scripts::status::{FAILED, NOT_INSTALLED, NOT_RUNNING, OK, PROMOTED};
+use ha_scripts::status::{FAILED, FAILED_PROMOTED, NOT_INSTALLED, NOT_RUNNING, OK};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 
@@ -580,19 +580,25 @@ impl LocalExecutor {
     }
 
     /// A successful reload is recorded as the start or promotion whose parameters it updated. A failed reload is
-    /// recorded as a failed monitor.
+    /// recorded as a failed monitor, which still shows the role.
     fn as_written(&self, mut record: Record) -> Record {
         if record.operation == RELOAD {
             let lines = history::lines_of(&self.mirror, self.node(), &record.rsc).map(Entry::read);
             let last = lines
                 .filter(|entry| entry.interval.is_zero())
                 .max_by_key(|entry| entry.call);
-            let is_promoted = last.is_some_and(|entry| entry.operation == "promote" || entry.rc == PROMOTED);
+            let is_promoted = last.is_some_and(|entry| shows_master(&entry.operation, entry.rc));
             let word = match (record.is_failure(), is_promoted) {
                 (true, _) => "monitor",
                 (false, true) => "promote",
                 (false, false) => "start",
             };
+            if record.is_failure() && is_promoted && record.rc != NOT_RUNNING {
+                if record.reason.is_empty() && record.status == 0 {
+                    record.reason = format!("its reload exited with status {}", record.rc);
+                }
+                record.rc = FAILED_PROMOTED;
+            }
             record.operation = word.to_owned();
         }
         record
@@ -739,13 +745,18 @@ impl LocalExecutor {
         // A later result replaces an earlier one with the same id.
         results.sort_by_key(|finished| finished.call_id);
         let one_shot = results.iter().filter(|finished| finished.interval.is_zero());
-        let last = one_shot.map(|finished| finished.call_id).max().unwrap_or(0);
+        let last = one_shot.max_by_key(|finished| finished.call_id);
+        let has_failed_to_stop =
+            last.is_some_and(|last| last.op == "stop" && record_of(last, &known.agent).is_failure());
+        let last = last.map_or(0, |finished| finished.call_id);
         let mut edits = Vec::new();
         for finished in results {
             let record = self.as_written(record_of(finished, &known.agent));
             // A failure that has been dealt with stays only as the last failure, which can be cleared.
             if !record.is_failure() || finished.call_id >= last {
                 edits.push(history::line(self.node(), &record, history::final_id(&record)));
+            } else if has_failed_to_stop && finished.interval.is_zero() && leaves_role_open(&finished.op, finished.rc) {
+                edits.push(history::line(self.node(), &record, history::demotion_id(&record.rsc)));
             }
             // The fail count has left with the previous crmd.
             edits.extend(history::failure(cib, self.node(), &record));

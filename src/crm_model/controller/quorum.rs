@@ -479,7 +479,15 @@ impl Controller {
             Some(node) if !succeeded && self.quorum.protection.mode() == Some(Mode::Full) => {
                 log::info!("node {node}: fenced by the quorum protocol");
                 let edits = edits::fenced(self.membership.cib(), &node);
-                self.submit(edits, Submitter::SelfFenced { number, id, node });
+                self.submit(
+                    edits,
+                    Submitter::SelfFenced {
+                        number,
+                        id,
+                        node: node.clone(),
+                    },
+                );
+                self.unlock(&node);
             }
             Some(_) | None => self.fencing_recorded(number, id, succeeded),
         }

@@ -1,6 +1,7 @@
 //! An entry in a resource's operation history, and the classification of its result.
 
 use super::record::LAST_FAILURE;
+use crate::agents::status::{DEGRADED, DEGRADED_MASTER};
 use crate::cib::Element;
 use ha_base::time::{Duration, Wall};
 
@@ -33,9 +34,6 @@ pub const PENDING: i32 = -1;
 pub(super) use ha_scripts::status::{FAILED_PROMOTED as FAILED_MASTER, NOT_RUNNING, PROMOTED as MASTER};
 /// The execution status of an agent that could not be executed.
 pub(super) const NOT_INSTALLED: i32 = 7;
-/// Running but degraded; the second code is for a master.
-pub(super) const DEGRADED: i32 = 190;
-pub(super) const DEGRADED_MASTER: i32 = 191;
 
 impl Entry {
     pub fn read(e: &Element) -> Self {

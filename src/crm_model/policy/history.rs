@@ -82,7 +82,7 @@ pub struct OnNode {
     pub left_over: bool,
     /// Its promotion or master monitor failed, so it must be demoted and promoted again.
     pub again: bool,
-    /// Its demotion failed, and no later operation has succeeded.
+    /// Its demotion or its probe failed, and no later operation has succeeded.
     pub may_be_master: bool,
     /// Its promotion failed, so another instance should become master.
     pub unfit: bool,

@@ -157,11 +157,11 @@ pub(super) fn promote(placer: &mut Placer<'_>, clone: ResourceIndex, clones: &Cl
         .iter()
         .filter(|i| was(**i) == Role::Master && (pending(i) || stays(i)))
         .count();
-    // One that could be neither demoted nor stopped prevents a promotion, but does not displace a working master.
+    // One that may be a master and cannot be stopped prevents a promotion, but does not displace a working master.
     let may_be_master = |i: &&ResourceIndex| {
         let is_stuck = |p: &ResourceIndex| {
             let mut places = state.running_on(*p).into_iter().map(|n| &state.on[&(*p, n)]);
-            places.any(|here| here.blocked && here.may_be_master)
+            places.any(|here| here.may_be_master && (here.blocked || !tended(i)))
         };
         was(**i) != Role::Master && input.primitives(**i).iter().any(is_stuck)
     };

@@ -1,6 +1,6 @@
 //! What a finished operation records in the status: its history entry and its fail count.
 
-use super::entry::{DEGRADED, DEGRADED_MASTER};
+use crate::agents::status::{DEGRADED, DEGRADED_MASTER};
 use crate::cib::{Element, Score};
 use ha_base::time::{Duration, Wall};
 

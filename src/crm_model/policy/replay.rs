@@ -6,6 +6,7 @@ use super::entry::{Entry, FAILED_MASTER, MASTER, NOT_INSTALLED, NOT_RUNNING, Out
 use super::failures::{has_expired, reaction};
 use super::history::{Failure, OnNode, Sent};
 use super::input::{Input, NodeIndex, OnFail, Primitive, ResourceIndex, Role};
+use crate::agents::operation::leaves_role_open;
 use ha_base::time::Duration;
 
 /// The effect of a failure beyond the resource's state on the node.
@@ -194,6 +195,7 @@ impl Replay<'_> {
         if recurs && !e.is_last_failure {
             self.here.recurring.insert((e.operation.clone(), e.interval));
         }
+        let is_role_open = !recurs && leaves_role_open(&e.operation, e.rc);
         let is_current = recurs && self.current.contains(&e.call);
         if !is_current && has_expired(self.input, self.r, e.at, [(&*e.operation, e.interval)].into_iter()) {
             if recurs {
@@ -201,7 +203,7 @@ impl Replay<'_> {
                 self.here.changed_monitors.insert((e.operation.clone(), e.interval));
             }
             // The stop that followed may have failed too, and expires later.
-            self.here.may_be_master |= e.operation == "demote";
+            self.here.may_be_master |= is_role_open;
             return;
         }
         self.here.known = true;
@@ -230,7 +232,7 @@ impl Replay<'_> {
                 _ => None,
             });
             self.here.unfit |= e.operation == "promote";
-            self.here.may_be_master |= e.operation == "demote";
+            self.here.may_be_master |= is_role_open;
             if e.operation == "start" {
                 self.here.recurring.clear();
             }

@@ -1,6 +1,6 @@
 //! Converts events on a node to edits of its status.
 
-use crate::agents::operation::ends_monitors;
+use crate::agents::operation::{ends_monitors, leaves_role_open};
 use crate::cib::{Cib, Edit, Element, words};
 use crate::policy::record::{LAST_FAILURE, Record, attribute};
 use ha_base::time::Duration;
@@ -86,11 +86,16 @@ pub fn over(cib: &Cib, node: Node<'_>, record: &Record) -> Vec<Edit> {
     if pending_id(record) != id {
         edits.push(delete(line_at(node, &record.rsc, &pending_id(record))));
     }
-    let demotion = format!("{}_demote_0", record.rsc);
-    let is_failed_demotion = |l: &&Element| l.get("operation") == Some("demote") && l.get("rc-code") != Some("0");
+    let demotion = demotion_id(&record.rsc);
+    let is_doubtful = |l: &&Element| {
+        let rc = l.get("rc-code").and_then(|rc| rc.parse().ok());
+        l.get("operation")
+            .zip(rc)
+            .is_some_and(|(op, rc)| leaves_role_open(op, rc))
+    };
     let has_failed_to_stop = record.operation == "stop" && record.is_failure();
     let last = || lines_of(cib, node, &record.rsc).filter(|l| l.id() == id || l.id() == demotion);
-    if has_failed_to_stop && let Some(failed) = last().find(is_failed_demotion) {
+    if has_failed_to_stop && let Some(failed) = last().find(is_doubtful) {
         // Only this entry shows that the instance may still be a master.
         let mut kept = failed.clone();
         kept.set("id", demotion);
@@ -159,6 +164,11 @@ pub fn final_id(record: &Record) -> String {
     } else {
         record.id()
     }
+}
+
+/// The id of the entry for a demotion. After a failed stop, it has the earlier result that has left the role open.
+pub fn demotion_id(rsc: &str) -> String {
+    format!("{rsc}_demote_0")
 }
 
 pub fn last_failure_id(rsc: &str) -> String {

@@ -177,7 +177,7 @@ fn line_of_task(task: &Task) -> Option<Line> {
         Task::Remember { groups } => {
             let held = groups.held.iter().map(|group| {
                 let goal = match group.goal {
-                    Goal::Run => "run".to_owned(),
+                    Goal::Run | Goal::Arrive { .. } => "run".to_owned(),
                     Goal::Shrink { kept } => format!("keep {kept}"),
                     Goal::Stop | Goal::Move { .. } => "stop".to_owned(),
                     Goal::Undecided => "undecided".to_owned(),

@@ -1,14 +1,16 @@
 //! Per-resource state: queued, running and recurring operations, and retained results.
 
 use super::{Action, Ended, RETRY_AFTER};
-use crate::agents::operation::{Finished, Known, LrmOrder, Pending, RESTORE, Status, route};
+use crate::agents::operation::{
+    Finished, Known, LrmOrder, Pending, RESTORE, Status, leaves_role_open, route, shows_master,
+};
 use crate::agents::protocol::Report;
 use crate::agents::status::UNKNOWN;
 use crate::transition::operation::RELOAD;
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_scripts::agent::Agent;
-use ha_scripts::status::{FAILED, NOT_RUNNING, PROMOTED};
+use ha_scripts::status::{FAILED, FAILED_PROMOTED, NOT_RUNNING};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Bytes of output retained for a crmd that reconnects.
@@ -59,8 +61,8 @@ pub(super) struct Resource {
     pub(super) recurring: Vec<Recurring>,
     pub(super) running: Option<Running>,
     pub(super) last: Option<Finished>,
-    /// The result before `last`, if that is a demotion.
-    pub(super) before_demotion: Option<Finished>,
+    /// A result before `last` that still matters; see [`Known::history`].
+    pub(super) earlier: Option<Finished>,
     pub(super) failure: Option<Finished>,
     /// Drop the resource once it is idle.
     pub(super) forgotten: bool,
@@ -75,7 +77,7 @@ impl Resource {
             recurring: Vec::new(),
             running: None,
             last: None,
-            before_demotion: None,
+            earlier: None,
             failure: None,
             forgotten: false,
         }
@@ -229,17 +231,25 @@ impl Resource {
         }
         let mut result = kept(finished);
         // A reload does not reveal the role, so it must not hide a promotion.
-        if finished.op == RELOAD && !is_failure(finished) {
-            let Some(last) = &self.last else { return };
-            if last.op == "promote" || last.rc == PROMOTED {
-                result.op = "promote".to_owned();
+        if finished.op == RELOAD {
+            let is_master = self.last.as_ref().map(|last| shows_master(&last.op, last.rc));
+            match (is_failure(finished), is_master) {
+                (false, None) => return,
+                (false, Some(true)) => result.op = "promote".to_owned(),
+                (true, Some(true)) if result.rc != NOT_RUNNING => result.rc = FAILED_PROMOTED,
+                (_, Some(_) | None) => {}
             }
         }
-        let before = self.last.replace(result);
-        self.before_demotion = if finished.op == "demote" { before } else { None };
         if is_failure(finished) {
-            self.failure = Some(kept(finished));
+            self.failure = Some(result.clone());
         }
+        let before = self.last.replace(result);
+        self.earlier = match (&*finished.op, before) {
+            ("demote", before) => before,
+            ("stop", Some(before)) if is_failure(finished) && before.op == "stop" => self.earlier.take(),
+            ("stop", Some(before)) if is_failure(finished) && leaves_role_open(&before.op, before.rc) => Some(before),
+            _ => None,
+        };
     }
 
     pub(super) fn known(&self, rsc: &str) -> Known {
@@ -248,7 +258,7 @@ impl Resource {
             !self
                 .last
                 .iter()
-                .chain(&self.before_demotion)
+                .chain(&self.earlier)
                 .chain(self.recurring.iter().filter_map(|r| r.last.as_ref()))
                 .any(told)
         });
@@ -256,7 +266,7 @@ impl Resource {
         let history = self
             .last
             .iter()
-            .chain(&self.before_demotion)
+            .chain(&self.earlier)
             .chain(failure)
             .chain(again)
             .cloned()

@@ -18,6 +18,7 @@ use crate::groups::state::peer::ClaimState;
 use ha_base::ids::ResourceName;
 use ha_base::status::{Problem, ProblemKind, millis};
 use ha_base::time::{Duration, Instant};
+use ha_conf::ResourceSpec;
 use ha_conf::haresources::Role;
 
 /// The status says what is going to happen to a stop that takes longer than this.
@@ -196,11 +197,24 @@ fn undo(cluster: &mut Cluster, i: usize) {
     cluster.touch();
 }
 
-/// The lines that a node does not hand over although it is shutting down. A line of addresses may lead to any sibling.
+/// The lines that a node does not hand over although it is shutting down: those that dependencies or a shared service tie to
+/// the blocked one, directly or not. A line of addresses may lead to any sibling.
 fn tied_lines(cluster: &Cluster, blocked: &Group) -> Vec<ResourceName> {
-    let mut keys = vec![blocked.key().clone()];
-    needs::add_tied_lines(cluster, &mut keys, 0);
     let family = families::family_of(cluster, blocked);
+    let mut keys = vec![blocked.key().clone()];
+    loop {
+        needs::add_tied_lines(cluster, &mut keys, 0);
+        let (tied, others): (Vec<&Group>, Vec<&Group>) =
+            families::members(cluster, &family).partition(|line| keys.contains(line.key()));
+        let is_tied = |resource: &ResourceSpec| {
+            let mut resources = tied.iter().flat_map(|line| line.resources());
+            Role::of(resource).has_dependencies() && resources.any(|other| other == resource)
+        };
+        match others.iter().find(|line| line.resources().any(is_tied)) {
+            Some(sharing) => keys.push(sharing.key().clone()),
+            None => break,
+        }
+    }
     let addresses = families::members(cluster, &family).filter(|line| !line.spec.has_service());
     keys.extend(addresses.map(|line| line.key().clone()));
     keys

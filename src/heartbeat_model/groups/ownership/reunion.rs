@@ -1,7 +1,7 @@
 //! A line that was started without its family joins it once that is running on another node.
 //!
 //! This happens if an older disk has kept its siblings down, or if two nodes have each started a part of the family. Lines
-//! that a move has separated stay apart.
+//! that a move has separated stay apart. A line waits while its node is requesting groups, because it might cross its family.
 
 use super::moves::Moves;
 use crate::groups::selection::{placement, replication, siblings};
@@ -27,7 +27,9 @@ pub(crate) fn join_families(cluster: &mut Cluster, moves: &Moves) {
             family
                 .iter()
                 .for_each(|i| cluster.groups[*i].place.awaits_family = false);
-        } else if let Some(host) = host_to_join(cluster, &lines) {
+        } else if !moves.is_requesting()
+            && let Some(host) = host_to_join(cluster, &lines)
+        {
             let why = format!("the other groups of its preferred node are on node {host}");
             for i in family.iter() {
                 let line = &mut cluster.groups[*i];

@@ -9,6 +9,8 @@ record! {
     /// What this node was doing with a held group.
     pub enum Goal {
         Run,
+        /// Starting it after a move or a failover, although it is paused.
+        Arrive { claimed_at: Instant },
         /// Stopping the resources after the first `kept`, because of a reload.
         Shrink { kept: usize },
         Stop,

@@ -144,8 +144,9 @@ pub(crate) fn healthy(cluster: &mut Cluster, message: &Message) {
     for i in 0..cluster.groups.len() {
         let group = &mut cluster.groups[i];
         let is_meant = only.is_none_or(|key| *group.key() == *key) && group.is_running();
-        // The administrator may have started what had failed.
-        if is_meant && only.is_some() && group.failed_resources().next().is_some() {
+        // The administrator may have started what had failed, or the storage that other lines are waiting for.
+        let is_partly_down = group.failed_resources().next().is_some() || group.lacks_storage();
+        if is_meant && only.is_some() && is_partly_down {
             group.plan_full_check(cluster.clock.now());
         }
         if is_meant && group.trouble.take_if(|trouble| trouble.awaits_check).is_some() && only.is_some() {

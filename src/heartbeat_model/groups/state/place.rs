@@ -64,7 +64,7 @@ pub struct Placement {
     pub is_failover: bool,
     /// When the last node stopped serving the group, or `None` while a node is running it.
     pub unserved: Option<Instant>,
-    /// When this node claimed the group, unless it has inherited it.
+    /// When this node claimed the group. A new process may not know that.
     pub claimed_at: Option<Instant>,
     /// Another node also claims the group.
     pub contested: bool,

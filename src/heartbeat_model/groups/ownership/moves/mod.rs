@@ -247,6 +247,11 @@ impl Moves {
         }
     }
 
+    /// Whether a takeover by this node is in progress or queued.
+    pub fn is_requesting(&self) -> bool {
+        !self.takeovers.is_empty()
+    }
+
     /// The groups that this node has requested, and that have not arrived.
     pub fn awaited(&self) -> &[ResourceName] {
         self.takeovers.awaited()

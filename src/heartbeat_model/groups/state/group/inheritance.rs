@@ -32,6 +32,10 @@ impl Group {
         });
         match held.goal {
             bequest::Goal::Run => self.adopt(scripts, "it was running here before heartbeat restarted"),
+            bequest::Goal::Arrive { claimed_at } => {
+                self.adopt(scripts, "it was being started before heartbeat restarted");
+                self.place.claimed_at = Some(claimed_at);
+            }
             bequest::Goal::Shrink { kept } if (1..self.resources().count()).contains(&kept) => {
                 self.last = "acquired: it was running here before heartbeat restarted".to_owned();
                 self.shrink(scripts, |at| at >= kept);
@@ -69,6 +73,10 @@ impl Group {
                 resources = lists.concat();
                 bequest::Goal::Shrink { kept }
             }
+            State::Acquiring if self.is_paused => match self.place.claimed_at {
+                Some(claimed_at) => bequest::Goal::Arrive { claimed_at },
+                None => bequest::Goal::Run,
+            },
             _ => bequest::Goal::Run,
         };
         Some(HeldGroup {
