@@ -5,7 +5,7 @@ use crate::cib::Element;
 use crate::cib::document::digest;
 use ha_base::time::{Duration, Wall};
 use ha_scripts::agent::{Agent, Class};
-use ha_scripts::status::{FAILED_PROMOTED, NOT_INSTALLED, NOT_RUNNING, OK, PROMOTED};
+use ha_scripts::status::{FAILED, FAILED_PROMOTED, NOT_INSTALLED, NOT_RUNNING, OK, PROMOTED};
 use std::collections::BTreeMap;
 
 /// The default operation timeout: 20 s, as in every version of Pacemaker.
@@ -94,6 +94,21 @@ pub fn ends_monitors(op: &str) -> bool {
 /// Whether the instance counts as a master after this result of a one-shot operation.
 pub fn shows_master(op: &str, rc: i32) -> bool {
     op == "promote" || rc == PROMOTED || rc == FAILED_PROMOTED
+}
+
+/// Gives a failed reload the exit status that a probe would have, so that it shows what is still running.
+pub fn restate_failed_reload(rc: &mut i32, reason: &mut String, is_master: bool) {
+    let restated = match *rc {
+        NOT_RUNNING => NOT_RUNNING,
+        _ if is_master => FAILED_PROMOTED,
+        // From a probe, this would mean that the resource has stopped.
+        NOT_INSTALLED => FAILED,
+        unchanged => unchanged,
+    };
+    if restated != *rc && reason.is_empty() {
+        *reason = format!("its reload ended with status {rc}");
+    }
+    *rc = restated;
 }
 
 /// Whether the instance may be a master after this result of a one-shot operation: a demotion has failed, or a probe has not
@@ -252,6 +267,16 @@ impl Pending {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_failed_reload_hides_neither_the_resource_nor_its_role() {
+        // the agent's exit status, master, recorded status
+        for (rc, is_master, expected) in [(1, false, 1), (5, false, 1), (2, true, 9), (5, true, 9), (7, true, 7)] {
+            let (mut restated, mut reason) = (rc, String::new());
+            restate_failed_reload(&mut restated, &mut reason, is_master);
+            assert_eq!((restated, reason.is_empty()), (expected, rc == expected), "{rc}");
+        }
+    }
 
     #[test]
     fn every_error_of_a_probe_leaves_the_role_open() {

@@ -7,7 +7,9 @@ use super::addresses::Addresses;
 use super::messages::{self, Reply};
 use super::results::{log_result, pending_record, record_of};
 use crate::agents::address::address_of;
-use crate::agents::operation::{Pending, RESTORE, identifies_instance, is_own, leaves_role_open, own, shows_master};
+use crate::agents::operation::{
+    Pending, RESTORE, identifies_instance, is_own, leaves_role_open, own, restate_failed_reload, shows_master,
+};
 use crate::agents::protocol::{Fencing, LrmEvent, Request};
 use crate::agents::{Finished, Known, LrmOrder, Status, status};
 use crate::alerts::Alert;
@@ -22,7 +24,7 @@ use crate::transition::history::{self, Node};
 use crate::transition::operation::{Operation, RELOAD};
 use ha_base::time::{Duration, Wall};
 use ha_scripts::agent::Agent;
-use ha_scripts::status::{FAILED, FAILED_PROMOTED, NOT_INSTALLED, NOT_RUNNING, OK};
+use ha_scripts::status::{FAILED, NOT_INSTALLED, NOT_RUNNING, OK};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 
@@ -580,7 +582,7 @@ impl LocalExecutor {
     }
 
     /// A successful reload is recorded as the start or promotion whose parameters it updated. A failed reload is
-    /// recorded as a failed monitor, which still shows the role.
+    /// recorded as a failed probe.
     fn as_written(&self, mut record: Record) -> Record {
         if record.operation == RELOAD {
             let lines = history::lines_of(&self.mirror, self.node(), &record.rsc).map(Entry::read);
@@ -593,11 +595,8 @@ impl LocalExecutor {
                 (false, true) => "promote",
                 (false, false) => "start",
             };
-            if record.is_failure() && is_promoted && record.rc != NOT_RUNNING {
-                if record.reason.is_empty() && record.status == 0 {
-                    record.reason = format!("its reload exited with status {}", record.rc);
-                }
-                record.rc = FAILED_PROMOTED;
+            if record.is_failure() {
+                restate_failed_reload(&mut record.rc, &mut record.reason, is_promoted);
             }
             record.operation = word.to_owned();
         }

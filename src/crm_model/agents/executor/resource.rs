@@ -2,7 +2,7 @@
 
 use super::{Action, Ended, RETRY_AFTER};
 use crate::agents::operation::{
-    Finished, Known, LrmOrder, Pending, RESTORE, Status, leaves_role_open, route, shows_master,
+    Finished, Known, LrmOrder, Pending, RESTORE, Status, leaves_role_open, restate_failed_reload, route, shows_master,
 };
 use crate::agents::protocol::Report;
 use crate::agents::status::UNKNOWN;
@@ -10,7 +10,7 @@ use crate::transition::operation::RELOAD;
 use ha_base::ids::JobId;
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_scripts::agent::Agent;
-use ha_scripts::status::{FAILED, FAILED_PROMOTED, NOT_RUNNING};
+use ha_scripts::status::{FAILED, NOT_RUNNING};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Bytes of output retained for a crmd that reconnects.
@@ -236,8 +236,8 @@ impl Resource {
             match (is_failure(finished), is_master) {
                 (false, None) => return,
                 (false, Some(true)) => result.op = "promote".to_owned(),
-                (true, Some(true)) if result.rc != NOT_RUNNING => result.rc = FAILED_PROMOTED,
-                (_, Some(_) | None) => {}
+                (false, Some(false)) => {}
+                (true, _) => restate_failed_reload(&mut result.rc, &mut result.reason, is_master == Some(true)),
             }
         }
         if is_failure(finished) {
