@@ -20,7 +20,8 @@ impl Version {
     /// Each released commit that has this program.
     fn released(program: &str) -> Vec<(&'static str, Self)> {
         let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/releases");
-        let commits = include_str!("../interop/releases.txt").lines();
+        let lines = include_str!("../interop/releases.txt").lines();
+        let commits = lines.map(|line| line.split_once(' ').expect("a commit and its version").0);
         let mut all: Vec<_> = commits.map(|commit| (commit, Self(directory.join(commit)))).collect();
         if !all.iter().all(|(_, version)| version.0.exists()) {
             skipped("upgrade tests: run tests/interop/releases");
