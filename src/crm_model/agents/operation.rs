@@ -272,7 +272,8 @@ mod tests {
     fn a_failed_reload_hides_neither_the_resource_nor_its_role() {
         // the agent's exit status, master, recorded status
         for (rc, is_master, expected) in [(1, false, 1), (5, false, 1), (2, true, 9), (5, true, 9), (7, true, 7)] {
-            let (mut restated, mut reason) = (rc, String::new());
+            let mut restated = rc;
+            let mut reason = String::new();
             restate_failed_reload(&mut restated, &mut reason, is_master);
             assert_eq!((restated, reason.is_empty()), (expected, rc == expected), "{rc}");
         }
