@@ -79,9 +79,11 @@ fn a_primary_is_never_reported_as_stopped() {
     check(cases, |(line, version, files, fault)| {
         let node = Node::new(version, "Primary");
         files.iter().for_each(|file| node.write(file, fault));
-        let said = node.run(2, line);
+        // Only queries are limited to the operation's timeout. The resource manager has to end a change that hangs.
+        let may_hang = fault == HANG && STOPS.contains(&line) && files[0].ends_with("drbdadm");
+        let said = node.run_until(if may_hang { 5 } else { 60 }, 2, line);
         let valid = match (QUERIES.iter().find(|q| q.0 == line), said.code) {
-            (_, None) => true,
+            (_, None) => may_hang,
             (Some((_, primary)), Some(code)) => code == *primary || code == if line.contains("disk") { 4 } else { 1 },
             (None, Some(0)) if line == "agent stop" => node.read("role") == "down",
             (None, Some(0)) => node.read("role") == "Secondary",

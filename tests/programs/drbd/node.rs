@@ -154,6 +154,11 @@ impl Node {
 
     /// Runs `[NAME=VALUE...] PROGRAM ARGUMENTS...` with a timeout. Like a resource manager, kills what outlasts it.
     pub fn run(&self, seconds: u32, line: &str) -> Said {
+        self.run_until(seconds + 3, seconds, line)
+    }
+
+    /// Gives the program a timeout of `seconds`, but kills it only after `kill_after` seconds.
+    pub fn run_until(&self, kill_after: u32, seconds: u32, line: &str) -> Said {
         let words = line.split(' ').map(|word| match word {
             "agent" => concat!(env!("CARGO_MANIFEST_DIR"), "/ha.d/ocf/drbd"),
             "drbddisk" => env!("CARGO_BIN_EXE_drbddisk"),
@@ -166,7 +171,7 @@ impl Node {
             false => "HA_TIMEOUT_MS",
         };
         let output = Command::new("timeout")
-            .args(["-s", "KILL", &(seconds + 3).to_string()])
+            .args(["-s", "KILL", &kill_after.to_string()])
             .args(["unshare", "-rmpf", "--kill-child", "sh", "-c", ENTER, "sh", "env"])
             .args(words)
             .env_clear()
