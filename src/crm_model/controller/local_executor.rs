@@ -404,13 +404,13 @@ impl LocalExecutor {
             return self.confirm_unrecorded(&operation.rsc, &operation.key);
         }
         self.note_end(&operation.rsc, &operation.key, false);
-        let record = Record {
+        let record = self.as_written(Record {
             rc,
             status: status.code(),
             at: wall,
             reason,
             ..operation.record()
-        };
+        });
         self.publish(cib, &record)
     }
 
@@ -794,3 +794,6 @@ fn histories<'a>(cib: &'a Cib, node: Node<'_>) -> impl Iterator<Item = &'a Eleme
     let lrm = history::state_of(cib, node).and_then(|s| s.child("lrm")?.child("lrm_resources"));
     lrm.into_iter().flat_map(|r| r.children_named("lrm_resource"))
 }
+
+#[cfg(test)]
+mod tests;
