@@ -10,7 +10,7 @@ ROOT = Path(__file__).resolve().parents[2]
 TIMES = ROOT / "tests/runner/times.txt"
 
 # Suites with timeouts. All other suites run at the lowest priority, and may get almost no CPU time for minutes.
-TIMED = {"agents", "drbd", "gui", "install", "interop", "lab", "lab_tool", "lrmd", "pacemaker", "units", "vm", "vrrp"}
+TIMED = {"agents", "drbd", "gui", "install", "interop", "ipaddr", "lab", "lab_tool", "lrmd", "pacemaker", "units", "vm", "vrrp"}
 # Suites in which each test is a job. The tests of other suites are short, or share a fixture, and run as one job.
 SPLIT = {"agents", "controller", "interop", "lab", "lab_tool", "lrmd", "membership", "pacemaker", "sim", "units", "vrrp"}
 VM_LOAD = 1.5

@@ -104,9 +104,10 @@ fn without<S: Schedule>(schedule: &S, ingredients: &[String]) -> S {
 }
 
 fn parse<S: Schedule>(list: &str) -> Vec<Entry<S>> {
-    let mut entries = Vec::new();
+    let (mut entries, mut names) = (Vec::new(), BTreeSet::new());
     for text in list.split("\n[").skip(1) {
         let (name, text) = text.split_once("]\n").expect("an entry begins with [NAME]");
+        assert!(names.insert(name), "{LIST}: two entries are named {name}");
         entries.extend(Entry::parse(name, text).unwrap_or_else(|why| panic!("{LIST}: {name}: {why}")));
     }
     entries

@@ -342,7 +342,7 @@ mod tests {
                 .split(separator)
                 .map(|cell| cell.trim_matches([' ', '`', '[', ']', ')']))
                 .collect();
-            let marks = cells[cells.len() - 7..][..6].iter();
+            let marks = cells[cells.len() - 8..][..7].iter();
             (
                 cells[0].to_owned(),
                 marks.map(|cell| cell.eq_ignore_ascii_case("x")).collect(),

@@ -80,7 +80,8 @@ fn a_primary_is_never_reported_as_stopped() {
         let node = Node::new(version, "Primary");
         files.iter().for_each(|file| node.write(file, fault));
         // Only queries are limited to the operation's timeout. The resource manager has to end a change that hangs.
-        let may_hang = fault == HANG && STOPS.contains(&line) && files[0].ends_with("drbdadm");
+        let only_lists_resources = line == "drbddisk stop" && files[0] == "once.drbdadm";
+        let may_hang = fault == HANG && STOPS.contains(&line) && files[0].ends_with("drbdadm") && !only_lists_resources;
         let said = node.run_until(if may_hang { 5 } else { 60 }, 2, line);
         let valid = match (QUERIES.iter().find(|q| q.0 == line), said.code) {
             (_, None) => may_hang,
@@ -133,7 +134,7 @@ fn a_promotion_that_has_no_effect_fails() {
     for line in ["agent promote", "drbdctl primary r0"] {
         let node = Node::new(9, "Secondary");
         node.write("always.drbdadm", SILENT);
-        assert_ne!(node.run(2, line).code, Some(0), "{line}");
+        assert_eq!(node.run_until(60, 2, line).code, Some(1), "{line}");
     }
 }
 
