@@ -150,6 +150,22 @@ fn a_difference_delays_a_failback_but_never_a_failover() {
     c.run("node1", &["hb_standby", "--force"]).good("--force");
 }
 
+/// An expected failure: the move should wait until the edited files have been read. Large files make that take longer.
+#[test]
+fn known_fault_a_move_overtakes_the_comparison_of_an_edit() {
+    let prepare = format!("{LISTED}; for n in $(seq 64); do truncate -s 1M large$n; done; uname -n >key");
+    let Some(c) = cluster("overtaken", "postgresql", &prepare) else {
+        return;
+    };
+    wait_problem(&c, "node1", "/run/app/key");
+    c.shell("node1", "echo node2 >/run/app/key").good("the correction");
+    wait_agreed(&c);
+    let said = c.shell("node1", "echo b >>/run/app/15/hba && hb_standby");
+    assert_eq!(said.code, Some(0), "this has been fixed: {said:?}");
+    assert_eq!(c.calls("node2"), ["postgresql start"]);
+    wait_problem(&c, "node1", "/run/app/15/hba");
+}
+
 #[test]
 fn an_edited_packaged_script_is_noticed_and_copied_if_it_is_named() {
     let prepare = format!(
@@ -215,8 +231,9 @@ fn the_files_of_a_mirrored_database_are_watched_without_any_setting() {
     c.shell("node1", "cp /run/lines $HA_DIR/haresources").good("cp");
 
     let set = |directory: &str| format!("pg_conftool 15 main set data_directory {directory}");
-    let said = c.shell("node1", &format!("{} && hb_standby", set("/run/data/restored")));
-    assert_fails(said, 1, &["/etc/postgresql"]);
+    c.shell("node1", &set("/run/data/restored")).good("the edit");
+    wait_problem(&c, "node1", "postgresql.conf");
+    assert_fails(c.shell("node1", "hb_standby"), 1, &["/etc/postgresql"]);
     for node in TWO {
         c.shell(node, &set("/srv/restored")).good("the edit");
     }
