@@ -235,6 +235,7 @@ fn pages_have_their_parts_in_order() {
 fn every_bug_in_the_manual_names_its_expected_failure() {
     let sources = [
         "tests/known_failures.txt",
+        "tests/lab/service_files.rs",
         "tests/units/crashes.rs",
         "tests/witness/model",
         "tests/vrrp/processes.rs",
