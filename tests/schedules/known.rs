@@ -155,6 +155,14 @@ pub fn draft<S: Schedule>(name: &str, seeds: &[u64], schedule: &S, failure: &Fai
     text
 }
 
+/// Writes such an entry to a file in a directory of the source tree.
+pub fn save<S: Schedule>(directory: &str, name: &str, seeds: &[u64], schedule: &S, failure: &Failure) {
+    let path = in_tree(directory);
+    std::fs::create_dir_all(&path)
+        .and_then(|()| std::fs::write(path.join(name), draft(name, seeds, schedule, failure)))
+        .unwrap_or_else(|error| panic!("{directory}: {error}"));
+}
+
 /// The schedule that `wanted` selects: a seed, the name of an entry, or a file with an entry.
 pub fn select<S: Schedule>(wanted: &str) -> S {
     if let Ok(seed) = wanted.parse() {

@@ -1,11 +1,13 @@
-//! What both simulators do with their random schedules.
+//! What both simulators do with their schedules.
 //!
 //! * [`text`]: the written form of a schedule, which does not depend on the generator
 //! * [`known`]: the list in `tests/known_failures.txt`
 //! * [`search`]: runs seeds, and sorts their failures by cause
+//! * [`enumeration`]: runs every ordinary incident, and every pair of them
 
 #![allow(dead_code, reason = "each simulator uses only part of this")]
 
+pub mod enumeration;
 pub mod known;
 pub mod search;
 pub mod text;
@@ -13,6 +15,7 @@ pub mod text;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::str::FromStr;
+use std::sync::Mutex;
 
 /// A violated invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -55,4 +58,22 @@ pub trait Schedule: Clone + Display + FromStr<Err = String> + Send + Sync {
 pub fn variable(name: &str) -> Option<u64> {
     let text = std::env::var(name).ok()?;
     Some(text.parse().unwrap_or_else(|_| panic!("{name} must be a number")))
+}
+
+/// Does the `work` for each item on all CPUs, and passes the results to `collect` as they arrive.
+fn parallel<T, R>(items: impl Iterator<Item = T> + Send, work: impl Fn(T) -> R + Sync, collect: impl FnMut(R) + Send) {
+    let items = Mutex::new(items);
+    let collect = Mutex::new(collect);
+    let next = || items.lock().unwrap().next();
+    let threads = std::thread::available_parallelism().map_or(1, |n| n.get());
+    std::thread::scope(|scope| {
+        for _ in 0..threads {
+            scope.spawn(|| {
+                while let Some(item) = next() {
+                    let result = work(item);
+                    collect.lock().unwrap()(result);
+                }
+            });
+        }
+    });
 }

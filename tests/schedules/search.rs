@@ -5,9 +5,8 @@
 //! failure is shrunk, and grouped with those that have the same ingredients.
 
 use super::known::{self, Entry};
-use super::{Failure, Schedule, variable};
+use super::{Failure, Schedule, parallel, variable};
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::time::{Duration, Instant, SystemTime};
 
 /// The maximum number of runs spent on shrinking one schedule.
@@ -108,7 +107,8 @@ impl<S: Schedule> Results<S> {
                 let ingredients: Vec<String> = example.ingredients().into_iter().collect();
                 let title = format!("{} with {}", failure.violation, ingredients.join(" "));
                 eprintln!("FAILED: seed {seed}: {title}: {}", failure.summary);
-                save(seed, &example, &failure);
+                let name = format!("{}-{seed}", S::SIMULATOR);
+                known::save("target/seeds", &name, &[seed], &example, &failure);
                 let seeds = Vec::new();
                 let group = self.unknown.entry(title).or_insert(Group {
                     seeds,
@@ -142,37 +142,17 @@ impl<S: Schedule> Results<S> {
     }
 }
 
-fn save<S: Schedule>(seed: u64, schedule: &S, failure: &Failure) {
-    let name = format!("{}-{seed}", S::SIMULATOR);
-    let directory = known::in_tree("target/seeds");
-    let text = known::draft(&name, &[seed], schedule, failure);
-    std::fs::create_dir_all(&directory)
-        .and_then(|()| std::fs::write(directory.join(name), text))
-        .expect("target/seeds is writable");
-}
-
 pub fn run<S: Schedule>(seeds: impl Iterator<Item = u64> + Send) -> Results<S> {
     let entries = known::entries::<S>();
-    let seeds = Mutex::new(seeds);
-    let results = Mutex::new(Results {
+    let mut results = Results {
         count: 0,
         evidence: Vec::new(),
         known: BTreeMap::new(),
         unknown: BTreeMap::new(),
-    });
-    let next = || seeds.lock().unwrap().next();
-    let threads = std::thread::available_parallelism().map_or(1, |n| n.get());
-    std::thread::scope(|scope| {
-        for _ in 0..threads {
-            scope.spawn(|| {
-                while let Some(seed) = next() {
-                    let outcome = judge(seed, &entries);
-                    results.lock().unwrap().add(seed, outcome);
-                }
-            });
-        }
-    });
-    results.into_inner().unwrap()
+    };
+    let work = |seed| (seed, judge(seed, &entries));
+    parallel(seeds, work, |(seed, outcome)| results.add(seed, outcome));
+    results
 }
 
 /// At most `SIM_COUNT` seeds, for at most `SIM_SECONDS`. They begin at `SIM_FIRST`, or else at a number that is derived
