@@ -97,6 +97,7 @@ fn a_node_is_fenced_unless_every_new_crmd_knows_that_it_is_down() {
             .with_preferences(&[("fs", 2, 50)])
             .with_properties(&[("no-quorum-policy", "freeze")]);
         let mut cluster = Cluster::running(site, seed).unwrap();
+        crate::start_tracing();
         follow(&mut cluster, &[Destroy(Node(2))]);
         cluster.device_failures = u64::MAX;
         follow(

@@ -367,7 +367,12 @@ impl Membership {
         let dc = view.dc;
         let mut claims = coordinator.candidates.values().map(|candidate| candidate.down.clone());
         let first_claim = claims.next().unwrap_or_default();
-        let down_for_all = claims.fold(first_claim, |common, claim| &common & &claim);
+        let mut down_for_all = claims.fold(first_claim, |common, claim| &common & &claim);
+        // What a minority writes can outlast a merge with a member that knows better. One of two nodes has no such peer.
+        if !self.has_quorum() && self.nodes.count() > 2 {
+            down_for_all.clear();
+        }
+        let Some(coordinator) = self.coordinator() else { return };
         let disks = coordinator.written.len();
         let durable = disks >= self.disks_needed();
         if let Some(view) = &mut self.view {

@@ -2,8 +2,8 @@
 //!
 //! The status section records this, but it ends with the last crmd. Each node therefore also passes its knowledge on to
 //! its next crmd. That knowledge can be outdated, because a node may have returned to another partition since. The DC
-//! relies on it only if all members share it. Any two partitions with quorum have a common member, which would know
-//! better.
+//! relies on it only if all members of a partition with quorum share it. Any two such partitions have a common member,
+//! which would know better.
 
 use super::machine::Membership;
 use super::types::Action;
