@@ -11,6 +11,7 @@
 mod case;
 mod cluster;
 mod damaged;
+mod documents;
 mod execution;
 mod feature;
 mod generator;

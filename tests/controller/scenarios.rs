@@ -495,7 +495,7 @@ fn have_watchdog_does_not_stand_in_for_the_quorum_protocol() {
     ];
     let cluster = after(&site("fs", "restart", &properties), 1, &[]);
     let cib = cluster.controller(0).unwrap().cib();
-    assert_eq!(cib.property("have-watchdog"), Some("false"));
+    assert_eq!(cib.property("have-watchdog"), None);
 }
 
 /// An action may be blocked on a cluster file system until the lost node has been fenced.

@@ -247,14 +247,12 @@ impl Cluster {
             .unwrap_or(first)
     }
 
-    fn apply(&mut self, node: usize, edits: Vec<Edit>) {
-        self.ask(
-            node,
-            ToolRequest::Apply {
-                edits,
-                origin: Origin::default(),
-            },
-        );
+    pub fn apply(&mut self, node: usize, edits: Vec<Edit>) {
+        let origin = Origin {
+            client: "cibadmin".to_owned(),
+            ..Origin::default()
+        };
+        self.ask(node, ToolRequest::Apply { edits, origin });
     }
 
     /// Changes the configuration as the crm shell does. A change that no longer fits the configuration is dropped.

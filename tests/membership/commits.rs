@@ -64,7 +64,7 @@ fn changes_of_one_node_keep_their_order() {
         section: "status".into(),
         xml: Element::new("node_state")
             .with("id", "uuid-ha-host1")
-            .with("shutdown", n),
+            .with("counter", n),
         or_create: false,
     };
     let all: Vec<u64> = (1..=200).map(|n| bed.submit(0, vec![state(n)])).collect();
@@ -79,7 +79,7 @@ fn changes_of_one_node_keep_their_order() {
         .iter()
         .find(|s| s.id() == "uuid-ha-host1")
         .unwrap();
-    assert_eq!(last.get("shutdown"), Some("200"));
+    assert_eq!(last.get("counter"), Some("200"));
 }
 
 #[test]

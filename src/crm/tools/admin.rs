@@ -307,6 +307,9 @@ fn changes(m: &ArgMatches, access: &mut Access) -> Result<(&'static str, Vec<Edi
     let whole = xml.name == "cib";
     if whole {
         check_root(&xml)?;
+        // A cluster keeps its own status, whereas a file takes the given one.
+        xml.children
+            .retain(|half| half.name != "status" || access.path().is_some());
     }
     let section = match scope {
         Some("cib" | "all") | None => section_of(&xml.name),
@@ -344,11 +347,7 @@ fn changes(m: &ArgMatches, access: &mut Access) -> Result<(&'static str, Vec<Edi
     }
     if is("replace") {
         let section = if whole { "cib".to_owned() } else { section };
-        // A cluster keeps its own status, whereas a file takes the given one.
-        let status = xml
-            .child("status")
-            .filter(|_| whole && access.path().is_some())
-            .map(super::file::status_edit);
+        let status = xml.child("status").filter(|_| whole).map(super::file::status_edit);
         return Ok((
             "cib_replace",
             [Edit::Replace { section, xml }].into_iter().chain(status).collect(),

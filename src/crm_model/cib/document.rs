@@ -164,6 +164,10 @@ impl Cib {
         self.root.set(attribute, value);
     }
 
+    pub fn unset(&mut self, attribute: &str) {
+        self.root.unset(attribute);
+    }
+
     pub fn version(&self) -> Version {
         Version::of(&self.root)
     }

@@ -105,8 +105,7 @@ impl Controller {
             seed,
             date,
         } = setup;
-        // Only a file that was copied from a running cluster has a status, which may be of any age.
-        let cib = cib.with_status_of(Cib::empty());
+        let cib = membership::own_facts::of_file(&cib);
         let mut controller = Self {
             local: LocalExecutor::new(&uuid, me.as_str(), &cib),
             membership: Membership::new(&me, &uuid, nodes, settings, cib, mark, now.mono),

@@ -4,13 +4,11 @@ use super::changes::{Submitter, node_id};
 use super::planning::ignores_quorum;
 use super::{Action, Controller};
 use crate::alerts::Alert;
-use crate::cib::{Cib, Edit, Element, Reach, words};
+use crate::cib::{Cib, Edit, Reach, words};
 use crate::fencing::machine as fencing;
-use crate::membership::{self, View};
+use crate::membership::{self, View, own_facts};
 use crate::policy::nodes::INFRASTRUCTURE;
 use ha_base::time::Instant;
-
-const PROPERTIES: &str = "cib-bootstrap-options";
 
 pub(super) fn claims_watchdog(cib: &Cib) -> bool {
     cib.property("have-watchdog").and_then(words::truth) == Some(true)
@@ -68,10 +66,6 @@ impl Controller {
         self.out.push(Action::Changed { configuration });
         if configuration {
             self.quorum.configuration_changed();
-            // The tools depend on these, and a loaded configuration may have other values.
-            if self.planning.dc.is_some() && (self.quorum.protection.mode().is_some() || claims_watchdog(self.cib())) {
-                self.write_properties();
-            }
         }
         self.with_dc(|dc, now, cib| dc.cib_changed(now, cib, configuration, reach));
     }
@@ -95,25 +89,10 @@ impl Controller {
         } else if claims_watchdog(cib) {
             wanted.push(("have-watchdog", "false"));
         }
-        let missing = wanted.iter().filter(|(n, v)| cib.property(n) != Some(*v));
-        let pair = |(name, value): &(&str, &str)| {
-            let id = format!("{PROPERTIES}-{name}");
-            Element::new("nvpair")
-                .with("id", id)
-                .with("name", name)
-                .with("value", value)
-        };
-        let pairs: Vec<Element> = missing.map(pair).collect();
-        if pairs.is_empty() {
-            return;
+        let set = |(name, value)| own_facts::set_property(cib, name, Some(value));
+        let edits: Vec<Edit> = wanted.into_iter().flat_map(set).collect();
+        if !edits.is_empty() {
+            self.submit(edits, Submitter::Internal);
         }
-        let mut set = Element::new("cluster_property_set").with("id", PROPERTIES);
-        set.children = pairs;
-        let edit = Edit::Modify {
-            section: "crm_config".to_owned(),
-            xml: set,
-            or_create: true,
-        };
-        self.submit(vec![edit], Submitter::Internal);
     }
 }

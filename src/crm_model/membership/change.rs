@@ -133,6 +133,11 @@ pub(super) struct Change {
 }
 
 impl Change {
+    /// The changes of the membership itself have no origin.
+    pub fn is_of_client(&self) -> bool {
+        self.origin != Origin::default() && self.origin.client != crate::controller::NAME
+    }
+
     /// Applies the change. The result is the same on every member. Returns whether the configuration changed.
     pub fn make(&self, cib: &mut Cib) -> Result<bool, Refusal> {
         let before = cib.version();

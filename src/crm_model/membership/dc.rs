@@ -758,32 +758,23 @@ impl Membership {
                     let n = coordinator.n;
                     coordinator.settle(id, n, configuration, Ok(Committed { version, quorum }));
                 }
-                None => {
-                    let change = self.keep_members(change);
-                    self.commit(change, Some(id), false);
-                    self.restore_members();
-                }
+                None => match self.keep_own_facts(change) {
+                    Ok(change) => {
+                        self.commit(change, Some(id), false);
+                        self.restore_members();
+                    }
+                    Err(refused) => {
+                        let Some(coordinator) = self.coordinator() else { return };
+                        coordinator.settle(id, coordinator.n, false, Err(refused));
+                    }
+                },
             }
             self.tell_idle();
         }
     }
 
-    /// Extends a change so that the members stay configured. A separate commit might not reach every node.
-    fn keep_members(&self, mut change: Change) -> Change {
-        if !change.edits.iter().any(node_state::may_remove_entry) {
-            return change;
-        }
-        let mut changed = self.cib.clone();
-        if change.make(&mut changed).is_ok() {
-            let mut entries = self.missing_members(&changed);
-            entries.retain(|edit| !edit.is_of_status());
-            change.edits.extend(entries);
-        }
-        change
-    }
-
     /// The edits that recreate what a CIB lacks of the members. The policy would assume that such a node runs nothing.
-    fn missing_members(&self, cib: &Cib) -> Vec<Edit> {
+    pub(super) fn missing_members(&self, cib: &Cib) -> Vec<Edit> {
         let seen = |&n: &usize| {
             let uuid = self.nodes.uuid(n).filter(|uuid| node_state::is_missing(cib, uuid))?;
             Some(Seen {

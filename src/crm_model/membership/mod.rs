@@ -8,7 +8,7 @@
 //! * `candidate_cib`: chooses which member's CIB becomes the cluster's;
 //! * `change`: a CIB change, and the list of recent changes that prevents duplicates;
 //! * `mark`: the point up to which a partition with quorum has committed a node's CIB;
-//! * `node_state`: the DC's entries about the nodes;
+//! * `node_state`: the DC's entries about the nodes; `own_facts`: what a client's change cannot alter;
 //! * `dc`: the DC's role; `member`: the role of every member, including the DC;
 //! * `submit`: this node's unanswered changes; `fragments`: texts that are too long for one message;
 //! * `machine`: the state machine, whose events and actions are defined in `types`.
@@ -37,6 +37,7 @@ mod member;
 mod node_state;
 mod nodes;
 mod outsiders;
+pub(crate) mod own_facts;
 mod partition;
 mod quorum;
 mod state_fields;

@@ -92,17 +92,6 @@ fn modify(xml: Element) -> Edit {
     }
 }
 
-/// Whether an edit may remove an entry of the `nodes` section.
-pub(super) fn may_remove_entry(edit: &Edit) -> bool {
-    match edit {
-        Edit::Replace { xml, .. } | Edit::Delete { xml, .. } => {
-            ["cib", "configuration", "nodes", "node"].contains(&&*xml.name)
-        }
-        Edit::Erase => true,
-        Edit::Create { .. } | Edit::Modify { .. } | Edit::Bump | Edit::Expect { .. } => false,
-    }
-}
-
 /// Whether a member has lost its state or its entry in the `nodes` section.
 pub(super) fn is_missing(cib: &Cib, uuid: &str) -> bool {
     let is_joined = |state: &Element| state.id() == uuid && state.get("join").is_some();

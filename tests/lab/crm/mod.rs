@@ -4,6 +4,7 @@ mod alerts;
 mod articles;
 mod cuts;
 mod debian;
+mod documents;
 mod failures;
 pub mod fencing;
 mod gaps;
