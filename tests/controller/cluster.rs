@@ -124,8 +124,10 @@ pub struct Cluster {
     pub device_failures: u64,
     /// The nodes that stay off after a shutdown or a fencing.
     pub kept_off: BTreeSet<usize>,
-    /// The one among them whose hardware has failed.
-    pub destroyed: Option<usize>,
+    /// Those among them whose hardware has failed.
+    pub destroyed: BTreeSet<usize>,
+    /// The nodes that the operator has confirmed to be off.
+    pub confirmed: BTreeSet<usize>,
     machines: Vec<Machine>,
     /// By sender and receiver.
     pub links: BTreeMap<(usize, usize), Link>,
@@ -152,7 +154,8 @@ impl Cluster {
                 .collect(),
             world: World::new(&site),
             observer: Observer::default(),
-            destroyed: None,
+            destroyed: BTreeSet::new(),
+            confirmed: BTreeSet::new(),
             site,
             random,
             now: 1_000_000,

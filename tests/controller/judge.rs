@@ -161,7 +161,7 @@ impl Cluster {
         self.device_failures = 0;
         self.world.faults.repair();
         self.take(Step::Heal);
-        if self.destroyed.is_some() {
+        if !self.destroyed.is_empty() {
             self.take(Step::Return);
         }
         if self.site.stop_within.is_some() {

@@ -438,6 +438,25 @@ fn with_a_witness_the_loss_of_the_standby_stops_nothing() {
 }
 
 #[test]
+fn a_dead_node_that_held_nothing_prevents_neither_a_move_nor_a_failover() {
+    let with_devices = Site::new(3)
+        .with_resources(&[("fs", "restart", "")])
+        .with_preferences(&[("fs", 0, 50)]);
+    let with_quorum = with_devices.clone().protect(10, false);
+    let with_both = with_devices.clone().protect(10, true);
+    for site in [with_devices, with_quorum, with_both] {
+        for idle in [1, 2] {
+            let mut cluster = after(&site, 1, &[Destroy(Node(idle)), Move("fs", 3 - idle)]);
+            assert_eq!(cluster.world.nodes_of("fs", Role::Running), [3 - idle]);
+            cluster.take(AgentFails("start", false));
+            cluster.take(Crash("fs"));
+            cluster.settle().unwrap();
+            assert_eq!(cluster.world.nodes_of("fs", Role::Running), [0]);
+        }
+    }
+}
+
+#[test]
 fn with_a_witness_a_node_is_reset_when_a_resource_that_is_stuck_holds_up_another() {
     let mut site = witnessed("fs", &[]);
     site.add("app", "restart", "");

@@ -33,7 +33,7 @@ pub enum Step {
     Rest,
     /// The node loses power, and not even a fence device can boot it.
     Destroy(Who),
-    /// The destroyed node boots.
+    /// The destroyed nodes boot.
     Return,
     PowerOff(Who),
     Reset(Who),
@@ -341,6 +341,19 @@ impl Cluster {
         }
     }
 
+    /// The operator keeps the promise of an override: the node stays off until it can reach the others. Otherwise no
+    /// cluster could prevent a second copy. A node under an override needs no contact with any voter, so its peer cannot
+    /// tell it from a dead node, and must take over from a dead one.
+    fn power_on(&mut self, node: usize) {
+        if self.confirmed.contains(&node) && self.is_any_link_cut() {
+            return;
+        }
+        self.confirmed.remove(&node);
+        self.destroyed.remove(&node);
+        self.kept_off.remove(&node);
+        self.boot(node);
+    }
+
     pub fn take(&mut self, step: Step) {
         if self.world.violation.is_some() {
             return;
@@ -361,14 +374,13 @@ impl Cluster {
             Step::Rest => unreachable!("the judge divides a schedule at its quiet periods"),
             Step::Destroy(who) => {
                 let node = self.resolve(who);
-                self.destroyed = Some(node);
+                self.destroyed.insert(node);
                 self.kept_off.insert(node);
                 self.power_off(node);
             }
             Step::Return => {
-                if let Some(node) = self.destroyed.take() {
-                    self.kept_off.remove(&node);
-                    self.boot(node);
+                for node in self.destroyed.clone() {
+                    self.power_on(node);
                 }
             }
             Step::StallCrmd(who, duration) => self.stall_crmd(self.resolve(who), duration),

@@ -199,6 +199,7 @@ impl Cluster {
         if quorum.and_then(|quorum| quorum.confirm_off(now, &node_name(node))) == Some(Ok(())) {
             self.power_off(node);
             self.kept_off.insert(node);
+            self.confirmed.insert(node);
             self.vote(by, Input::Timer);
         }
     }

@@ -100,7 +100,7 @@ impl Cluster {
     fn note_absences(&mut self) {
         let secure = self.secure_nodes();
         self.observer.has_lost_quorum |=
-            self.destroyed.is_some() && self.world.powered.iter().any(|node| !secure.contains(node));
+            !self.destroyed.is_empty() && self.world.powered.iter().any(|node| !secure.contains(node));
         if secure.len() == self.site.nodes && !self.is_shutting_down() && self.now > self.last_event_at + 10_000 {
             self.observer.departed.clear();
             self.observer.unfenceable.clear();

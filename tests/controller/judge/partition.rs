@@ -9,7 +9,7 @@ impl Cluster {
         one != other && (self.links[&(one, other)].is_cut || self.links[&(other, one)].is_cut)
     }
 
-    pub(super) fn is_any_link_cut(&self) -> bool {
+    pub fn is_any_link_cut(&self) -> bool {
         self.links.values().any(|link| link.is_cut)
     }
 
