@@ -403,9 +403,7 @@ impl Graph {
             let why = unrunnable(self);
             self.forbid(then, &why, changed);
         }
-        let f = &self.acts[first];
-        let stuck = !f.runnable && (f.blocked || f.kept && !f.optional);
-        if has(KEEPS) && self.acts[then].runnable && stuck {
+        if has(KEEPS) && self.acts[then].runnable && self.is_stuck(first) {
             for part in self.parts(then).into_iter().chain([then]) {
                 self.acts[part].kept = true;
             }
@@ -431,9 +429,18 @@ impl Graph {
             let f = &self.acts[first];
             if (cannot || must) && !f.optional && !f.runnable {
                 let why = f.why.clone();
+                // A member that stays for an unmanaged one still needs whatever its group depends on.
+                self.acts[then].kept |= !f.managed && self.acts[then].managed && self.acts[then].runnable;
                 self.forbid(then, &why, changed);
             }
         }
+    }
+
+    /// Whether a failure or a dependent prevents a stop or demotion. A group is stuck if one of its members is.
+    fn is_stuck(&self, i: usize) -> bool {
+        let act = &self.acts[i];
+        let has_stuck_member = || !act.any && act.members.iter().any(|member| self.is_stuck(*member));
+        !act.runnable && (act.blocked || act.kept && !act.optional || has_stuck_member())
     }
 
     /// Whether no part of a start or promotion is possible. An active resource that has no step planned does not count.

@@ -1,3 +1,4 @@
+<!-- Pacemaker stops r1 beneath the blocked group, although it does not do so beneath a blocked primitive. -->
 <cib admin_epoch="0" epoch="6" num_updates="24" crm_feature_set="3.16.1" validate-with="pacemaker-3.9" have-quorum="1" dc-uuid="1" execution-date="1795248000">
   <configuration>
     <crm_config>

@@ -1,3 +1,4 @@
+<!-- Pacemaker starts c although the group is still running. It waits only for a blocked primitive. -->
 <cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0" have-quorum="1" dc-uuid="1" execution-date="1795248000">
   <configuration>
     <crm_config>
