@@ -422,6 +422,11 @@ impl Transition {
             if !matches!(self.jobs[id].course, Course::Runs { until, .. } if now >= until) {
                 continue;
             }
+            // Its result would be ignored. A new plan would only begin with the same notification.
+            if matches!(self.jobs[id].act, Act::Notify(_)) {
+                self.set_course(id, Course::Done);
+                continue;
+            }
             self.set_course(id, Course::Failed);
             if let Act::Run(operation) = &self.jobs[id].act {
                 out.push(Command::Lost((**operation).clone()));
