@@ -235,6 +235,43 @@ fn a_partition_in_which_both_nodes_reach_the_witness_stops_nothing(mode: Mode) {
     assert_eq!(c.turns("web"), turns);
 }
 
+#[test]
+fn with_the_crm_a_resource_that_stops_during_a_partition_starts_again_on_its_node() {
+    let Some(c) = started("restart", Mode::Crm, &["a", "b"]) else {
+        return;
+    };
+    for (service, node) in [("app", "a"), ("web", "b")] {
+        c.writer(service);
+        configure(&c, service, node);
+        c.wait_writers(service, &[node]);
+    }
+    let before = writer(&c, "a", "db");
+    c.lab.cut("a", "b").expect("cut");
+    wait_problem(&c, "a", "node b is unreachable, but the witness is in contact with it");
+
+    c.shell("a", "crm resource stop app").good("stop");
+    c.wait_writers("app", &[]);
+    c.shell("a", "crm resource start app").good("start");
+    c.wait_writers("app", &["a"]);
+
+    let script = std::fs::read_to_string(c.lab.files("a").ha_d().join("resource.d/app")).expect("the script");
+    let install = |text: &str| c.lab.script("a", "ha.d/resource.d/app", text).expect("written");
+    install(&script.replace("start)\n", "start)\n\texit 1\n"));
+    c.shell("a", &format!("kill -9 {}", writer(&c, "a", "app")))
+        .good("kill");
+    c.wait("the start has failed", || {
+        c.run("a", &["cibadmin", "-Q"]).out.contains("fail-count-app#start_0")
+    });
+    c.wait_writers("app", &[]);
+    install(&script);
+    c.shell("a", "crm resource cleanup app").good("cleanup");
+    c.wait_writers("app", &["a"]);
+
+    assert_undisturbed(&c, &before);
+    assert!(c.turns("app").iter().all(|node| node == "a"));
+    assert_eq!(c.turns("web"), ["b"]);
+}
+
 fn an_isolated_owner_stops_before_the_standby_starts(mode: Mode) {
     let Some(c) = started("isolated", mode, &["a", "b"]) else {
         return;

@@ -3,6 +3,9 @@
 //! A frozen partition may restart what it is running, but may not start anything else. Between the stop and the start
 //! of a restart, the history does not distinguish the two cases. A plan therefore records each restart in a transient
 //! node attribute before it begins, so that the next plan can finish it.
+//!
+//! Under the quorum protocol, no lost node can start such a resource for as long as its node runs anything. Every stop is
+//! therefore recorded, and the record lasts until the node is empty or the partition is no longer frozen.
 
 use super::graph::{Act, Graph, Kind};
 use super::history::State;
@@ -34,6 +37,7 @@ pub(super) fn is_contested(input: &Input, state: &State, r: ResourceIndex) -> bo
     input.settings.is_protected
         && is_unique
         && !is_healthy
+        && !input.nodes.indices().any(|n| recorded(input, r, n) != Role::Stopped)
         && lost.any(|(n, _)| !state.knows(&input.resources[r].plain, n))
 }
 
@@ -42,6 +46,23 @@ pub(super) fn lacks_grant(input: &Input, state: &State, n: NodeIndex) -> bool {
     let runs = || (state.on.iter()).any(|((_, on), here)| *on == n && here.role != Role::Stopped);
     let recovers = || input.nodes[n].transient.keys().any(|name| name.starts_with(PREFIX));
     input.settings.is_protected && is_frozen(input) && !runs() && !recovers()
+}
+
+/// Whether a node keeps its grant. An empty one must not claim another, because its peer could then take nothing over.
+fn may_run_services(input: &Input, state: &State, n: NodeIndex) -> bool {
+    let is_service = |r: &ResourceIndex| input.primitive(*r).is_some_and(|p| p.class != "stonith");
+    let may_run = |r| state.role(r, n) != Role::Stopped || !state.knows(&input.resources[r].plain, n);
+    input.resources.indices().filter(is_service).any(may_run)
+}
+
+/// The role that a primitive may regain on a node after this plan has stopped or demoted it there.
+fn role_to_keep(input: &Input, state: &State, r: ResourceIndex, n: NodeIndex) -> Option<Role> {
+    let here = state.on.get(&(r, n))?;
+    let is_only_here = state.running_on(r) == [n] && !state.migrations.keys().any(|(migrating, _)| *migrating == r);
+    let is_certain = input.settings.is_protected && is_only_here && !is_contested(input, state, r);
+    // A failed instance may only be assumed to be a master.
+    let is_master = here.role == Role::Master && !here.failed;
+    is_certain.then_some(if is_master { Role::Master } else { Role::Slave })
 }
 
 /// The attribute that records a recovery to a role. For [`Role::Stopped`], the attribute is removed.
@@ -80,22 +101,26 @@ pub(super) fn may_regain(input: &Input, r: ResourceIndex, n: NodeIndex) -> Role 
 }
 
 /// Records the recoveries of this plan, and removes the records of those that are over. The graph must be settled.
-pub(super) fn record(input: &Input, graph: &mut Graph) {
+pub(super) fn record(input: &Input, state: &State, graph: &mut Graph) {
     let mut wanted: BTreeMap<(&str, NodeIndex), (ResourceIndex, Role)> = BTreeMap::new();
     for (n, node) in input.nodes.indexed() {
+        let is_kept = input.settings.is_protected && is_frozen(input) && may_run_services(input, state, n);
+        let role = |r| if is_kept { recorded(input, r, n) } else { Role::Stopped };
         for id in node.transient.keys().filter_map(|name| name.strip_prefix(PREFIX)) {
-            wanted.extend(input.resource(id).map(|r| ((id, n), (r, Role::Stopped))));
+            wanted.extend(input.resource(id).map(|r| ((id, n), (r, role(r)))));
         }
     }
     for act in graph.acts.iter().filter(|a| is_frozen(input) && a.is_done()) {
-        let role = match act.kind {
-            Kind::Do(Verb::Start) => Role::Slave,
-            Kind::Do(Verb::Promote) => Role::Master,
-            _ => continue,
-        };
         let (Some(r), Some(n)) = (act.rsc, act.node) else {
             continue;
         };
+        let role = match act.kind {
+            Kind::Do(Verb::Start) => Some(Role::Slave),
+            Kind::Do(Verb::Promote) => Some(Role::Master),
+            Kind::Do(Verb::Stop | Verb::Demote) => role_to_keep(input, state, r, n),
+            _ => None,
+        };
+        let Some(role) = role else { continue };
         let entry = wanted.entry((&input.resources[r].plain, n)).or_insert((r, role));
         *entry = (r, role.max(entry.1));
     }

@@ -135,7 +135,7 @@ pub fn plan(input: &Input, state: &State) -> Plan {
     no_reload_on_the_way_out(&mut graph);
     notify::add(input, state, &places, &mut graph);
     probes::order(input, &mut graph);
-    freeze::record(input, &mut graph);
+    freeze::record(input, state, &mut graph);
     let mut complaints = input.complaints.clone();
     let steps = summary(&graph);
     let mut actions = schedule::sorted(input, &graph, &mut complaints);
