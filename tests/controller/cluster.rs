@@ -33,6 +33,9 @@ struct Crmd {
     connection: Option<Life>,
     /// Whether heartbeat renews the lease of `ip`.
     has_lease: bool,
+    /// Whether it has reported that `ip` has no link, and when it looks at the link again.
+    has_reported_link: bool,
+    link_due: u64,
     /// The number of tools that are waiting for an answer.
     waiting_tools: usize,
     /// The events that are waiting for the end of a stall.
@@ -58,6 +61,11 @@ struct Machine {
     fencings: usize,
     /// The events that are waiting for the end of lrmd's stall.
     lrmd_backlog: Option<Vec<executor::Event>>,
+    /// While lrmd is blocked, the time until which the DC may be waiting for its last order.
+    lrmd_blocked: Option<u64>,
+    frozen: Option<stalls::Frozen>,
+    /// Heartbeat has been killed, and nothing starts it again.
+    is_daemon_dead: bool,
     disk: Option<(Cib, Mark)>,
     /// The seconds by which its wall clock is ahead. `failure-timeout` requires this to be less than the timeout.
     skew: u64,
@@ -116,6 +124,8 @@ pub struct Cluster {
     pub fenced: Vec<usize>,
     /// The nodes that the quorum protocol has reset, other than the targets of migrations.
     pub self_resets: Vec<usize>,
+    /// The node on which the operator works, unless that is left to chance.
+    pub console: Option<usize>,
     pub voters: Vec<Voter>,
     pub witness: Option<Witness>,
     /// The last loss of `ip` was the expiry of its lease.
@@ -128,6 +138,9 @@ pub struct Cluster {
     pub destroyed: BTreeSet<usize>,
     /// The nodes that the operator has confirmed to be off.
     pub confirmed: BTreeSet<usize>,
+    /// The nodes that reach no other, and those that cannot reach the clients.
+    pub isolated: BTreeSet<usize>,
+    pub unplugged: BTreeSet<usize>,
     machines: Vec<Machine>,
     /// By sender and receiver.
     pub links: BTreeMap<(usize, usize), Link>,
@@ -168,10 +181,13 @@ impl Cluster {
             fenced: Vec::new(),
             self_resets: Vec::new(),
             voters: (0..nodes).map(|_| Voter::default()).collect(),
+            console: None,
             witness: None,
             has_lease_expired: false,
             device_failures: 0,
             kept_off: BTreeSet::new(),
+            isolated: BTreeSet::new(),
+            unplugged: BTreeSet::new(),
             queue: BTreeMap::new(),
             last_due: BTreeMap::new(),
             last_number: 0,
@@ -228,7 +244,8 @@ impl Cluster {
     }
 
     pub fn is_shutting_down(&self) -> bool {
-        self.machines.iter().any(|machine| machine.then.is_some())
+        let mut running = self.machines.iter().filter(|machine| machine.frozen.is_none());
+        running.any(|machine| machine.then.is_some())
     }
 
     pub fn is_leaving(&self, node: usize) -> bool {
@@ -244,19 +261,20 @@ impl Cluster {
 
     pub fn is_agent_hanging(&self) -> bool {
         let mut agents = self.machines.iter().flat_map(|machine| machine.agents.values());
-        agents.any(|(.., call)| call.hangs())
+        agents.any(|(.., call)| call.prevents_rest()) || self.is_order_unanswered()
     }
 
     /// Whether a one-shot agent or a fence device is at work, an agent is hanging, or a daemon is stalled.
     pub fn is_working(&self) -> bool {
-        self.machines.iter().any(|machine| {
-            machine.fencings > 0
-                || machine.is_stalled()
-                || machine
-                    .agents
-                    .values()
-                    .any(|(.., call)| call.order.interval.is_zero() || call.hangs())
-        })
+        self.is_order_unanswered()
+            || self.machines.iter().any(|machine| {
+                machine.fencings > 0
+                    || machine.is_stalled()
+                    || machine
+                        .agents
+                        .values()
+                        .any(|(.., call)| call.order.interval.is_zero() || call.hangs())
+            })
     }
 
     /// Runs until the condition holds, a rule is violated or `limit` milliseconds have passed. Returns the condition.
@@ -299,11 +317,17 @@ impl Cluster {
             self.feed_lrmd(node, executor::Event::Timer);
         } else if let Some((_, node)) = tick.filter(|t| t.0 <= now) {
             self.renew_lease(node);
+            self.report_link(node);
             self.feed(node, Event::Tick);
         }
     }
 
     fn happen(&mut self, node: usize, due: Due) {
+        if let Some(frozen) = &mut self.machines[node].frozen
+            && !matches!(due, Due::Watchdog)
+        {
+            return frozen.postpone(due);
+        }
         let crmd = self.machines[node].crmd.as_ref();
         let (life, connection) = (crmd.map(|c| c.life), crmd.and_then(|c| c.connection));
         match due {
@@ -367,7 +391,9 @@ impl Cluster {
     }
 
     fn has_heartbeat(&self, node: usize) -> bool {
-        self.world.powered.contains(&node) && (self.site.stop_within.is_none() || self.voters[node].is_running())
+        let machine = &self.machines[node];
+        let is_running = machine.boot.is_some() && machine.frozen.is_none() && !machine.is_daemon_dead;
+        is_running && (self.site.stop_within.is_none() || self.voters[node].is_running())
     }
 
     fn start_daemons(&mut self, node: usize) {

@@ -38,13 +38,17 @@ impl Cluster {
     pub fn judge(&mut self, schedule: &[(u64, Step)]) -> Result<(), Violation> {
         self.observer.is_on = true;
         let mut taken = Vec::new();
-        for part in schedule.split(|(_, step)| *step == Step::Rest) {
+        let unrepaired = schedule.strip_suffix(&[(0, Step::End)]);
+        for part in unrepaired.unwrap_or(schedule).split(|(_, step)| *step == Step::Rest) {
             self.follow(part);
             taken.extend(part.iter().map(|(_, step)| *step));
             self.rest()?;
             self.count_progress(taken.last() == Some(&Step::Reconnect));
             self.count_harm(taken.last() == Some(&Step::Return));
             self.check_causes(&taken)?;
+        }
+        if unrepaired.is_some() {
+            return Ok(());
         }
         let result = self.recover();
         self.check_resets(&taken)?;
@@ -161,6 +165,7 @@ impl Cluster {
         self.device_failures = 0;
         self.world.faults.repair();
         self.take(Step::Heal);
+        self.revive_all();
         if !self.destroyed.is_empty() {
             self.take(Step::Return);
         }

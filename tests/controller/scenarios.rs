@@ -438,6 +438,34 @@ fn with_a_witness_the_loss_of_the_standby_stops_nothing() {
 }
 
 #[test]
+fn with_a_witness_a_resource_that_stops_during_a_partition_starts_again_on_its_node() {
+    let site = Site::new(2)
+        .with_resources(&[("fs", "restart", ""), ("ip", "restart", ""), ("app", "restart", "")])
+        .with_resources(&[("web", "restart", "")])
+        .with_parts(&[Part::Group])
+        .with_preferences(&[("g", 0, 50), ("web", 1, 50)])
+        .protect(10, false);
+    let app = Some(Owner("app"));
+    let schedules: [&[Step]; 4] = [
+        &[Disable("app", true), Disable("app", false)],
+        &[Break("app", app), Repair("app", "start", app), Cleanup],
+        &[Break("app", app), Repair("app", "start", app), Refresh(None)],
+        &[ChangeParameter("app")],
+    ];
+    for steps in schedules {
+        let mut cluster = after(&site, 1, &[Split(Node(0))]);
+        cluster.console = Some(0);
+        for step in steps {
+            cluster.take(*step);
+            cluster.settle().unwrap();
+        }
+        assert_eq!(cluster.world.nodes_of("app", Role::Running), [0], "{steps:?}");
+        assert_eq!(cluster.world.nodes_of("web", Role::Running), [1], "{steps:?}");
+        cluster.recover().unwrap();
+    }
+}
+
+#[test]
 fn a_dead_node_that_held_nothing_prevents_neither_a_move_nor_a_failover() {
     let with_devices = Site::new(3)
         .with_resources(&[("fs", "restart", "")])

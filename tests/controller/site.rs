@@ -37,6 +37,14 @@ pub enum Part {
     MachinesApart,
     /// `vm2` starts after `vm1`.
     MachinesInOrder,
+    /// The group `g` of `ip` and `app`.
+    Service,
+    /// Like [`Part::Group`], but with constraints.
+    Chain,
+    /// `ip` follows `web`.
+    DatabaseAddress,
+    /// The groups `g` of `fs` and `ip`, and `h` of `fs2` and `ip2`. Both need the clone `disks`.
+    Targets,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -203,6 +211,37 @@ impl Site {
             ),
             Part::MachinesApart => (&["colocation apart -inf: vm2 vm1"], &[Rule::Apart("vm2", "vm1")]),
             Part::MachinesInOrder => (&["order vm1-first Mandatory: vm1 vm2"], &[Rule::After("vm2", "vm1")]),
+            Part::Service => (&["group g ip app"], &[Rule::Needs("app", "ip")]),
+            Part::Chain => (
+                &[
+                    "order fs-first Mandatory: fs ip",
+                    "colocation on-fs inf: ip fs",
+                    "order ip-first Mandatory: ip app",
+                    "colocation on-ip inf: app ip",
+                ],
+                &[Rule::Needs("ip", "fs"), Rule::Needs("app", "ip")],
+            ),
+            Part::DatabaseAddress => (
+                &["order web-first Mandatory: web ip", "colocation on-web inf: ip web"],
+                &[Rule::Needs("ip", "web")],
+            ),
+            Part::Targets => (
+                &[
+                    "clone disks disk meta interleave=true",
+                    "group g fs ip",
+                    "group h fs2 ip2",
+                    "order before-g Mandatory: disks g",
+                    "order before-h Mandatory: disks h",
+                    "colocation g-on-disk inf: g disks",
+                    "colocation h-on-disk inf: h disks",
+                ],
+                &[
+                    Rule::Needs("fs", "disk"),
+                    Rule::Needs("ip", "fs"),
+                    Rule::Needs("fs2", "disk"),
+                    Rule::Needs("ip2", "fs2"),
+                ],
+            ),
         };
         self.objects.extend(lines.iter().map(|line| line.to_string()));
         self.rules.extend(rules);
@@ -255,6 +294,10 @@ impl Site {
 
     pub fn has_device(&self) -> bool {
         self.objects[0].starts_with("primitive st ") && !self.has("stonith-enabled", "false")
+    }
+
+    pub fn is_protected(&self) -> bool {
+        self.has_device() || self.stop_within.is_some()
     }
 
     /// Whether fencing alone decides which of two nodes continues.

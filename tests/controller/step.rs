@@ -6,7 +6,7 @@ use crate::judge::Disturbance;
 use crate::random::Random;
 use crate::site::{AMPLE, Setting, Site, node_name, node_of};
 use crate::trace;
-use crate::world::{FailingStops, Fault, Role};
+use crate::world::{Defect, Fault, Role};
 use ha_crm_model::cib::edit::Origin;
 use ha_crm_model::cib::{Edit, Element};
 use ha_crm_model::controller::ToolRequest;
@@ -31,6 +31,8 @@ pub enum Who {
 pub enum Step {
     /// A quiet period, which lasts until the cluster has done all that it must do.
     Rest,
+    /// As the last step, this omits the final repair of all faults, and the checks that follow it.
+    End,
     /// The node loses power, and not even a fence device can boot it.
     Destroy(Who),
     /// The destroyed nodes boot.
@@ -87,6 +89,33 @@ pub enum Step {
     Restore,
     /// The same, and ends every standby and node maintenance, all in one change.
     RestoreAll,
+    // These steps are for the ordinary incidents, each of which can be repaired separately.
+    /// The node stays off after its shutdown.
+    Shutdown(Who),
+    PowerOn(Who),
+    /// The node loses the clients' network, but not the heartbeats.
+    Unplug(Who),
+    /// Ends that, and the node's isolation.
+    PlugIn(Who),
+    Freeze(Who),
+    Thaw(Who),
+    /// Unlike after [`Step::KillHeartbeat`], nothing starts the daemon again.
+    KillDaemon(Who),
+    BlockLrmd(Who),
+    UnblockLrmd(Who),
+    /// Every start of a resource fails on this node or on all, and it crashes if it is running there.
+    Break(&'static str, Option<Who>),
+    /// The disk of a resource hangs on the node, and so do its start and every other call while it is active there.
+    DiskHangs(&'static str, Who),
+    /// Ends a lasting fault of this operation, or of the `disk`.
+    Repair(&'static str, &'static str, Option<Who>),
+    WitnessOn,
+    /// Moves the resource to another node that can run it, if it is running on this one.
+    MoveFrom(&'static str, Who),
+    /// The same, wherever it is running. It must arrive.
+    TestMove(&'static str),
+    /// Breaks the resource on the node where it is running.
+    TestFailover(&'static str),
     // The remaining steps are for sites with the quorum protocol.
     /// Like [`Step::Isolate`], but the node still reaches the witness.
     Split(Who),
@@ -133,6 +162,9 @@ impl Step {
                 | SetEverywhere(_)
                 | Confirm(..)
                 | Unmanage(..)
+                | WitnessOn
+                | Repair(..)
+                | UnblockLrmd(_)
         )
     }
 
@@ -141,9 +173,10 @@ impl Step {
         use Step::*;
         match self {
             // The daemon is dead, or the resources have no manager.
-            KillHeartbeat(_) | KillCrmd(..) | KillEveryCrmd => true,
+            KillHeartbeat(_) | KillDaemon(_) | Freeze(_) | KillCrmd(..) | KillEveryCrmd => true,
             // A stop fails, or a failure or the administrator orders fencing.
             AgentFails("stop", _) | AgentHangs("stop", _) | StopsFail(..) | StopsHang(..) | Terminate(_) => true,
+            DiskHangs(..) | BlockLrmd(_) => true,
             AgentFails(..) | AgentHangs(..) | Crash(_) | Expire => {
                 let is_severe = |line: &String| line.contains("on-fail=fence") || line.contains("on-fail=block");
                 site.objects.iter().any(is_severe)
@@ -193,6 +226,12 @@ impl Step {
                 | RestartHeartbeat(_)
                 | LoseWatchdog(_)
                 | Terminate(_)
+                | Shutdown(_)
+                | Unplug(_)
+                | Freeze(_)
+                | KillDaemon(_)
+                | BlockLrmd(_)
+                | DiskHangs(..)
         )
     }
 
@@ -201,7 +240,11 @@ impl Step {
         match self {
             // These count when they take effect.
             Rest | DeviceFails | AgentFails(..) | AgentHangs(..) | StopsFail(..) | StopsHang(..) => None,
-            Crash(_) | Expire | KillLrmd(_) => Some(Disturbance::Resource),
+            BlockLrmd(_) | DiskHangs(..) | Repair(..) => None,
+            Crash(_) | Expire | KillLrmd(_) | UnblockLrmd(_) | Break(..) | TestFailover(_) => {
+                Some(Disturbance::Resource)
+            }
+            MoveFrom(..) | TestMove(_) => Some(Disturbance::Operator),
             StallCrmd(..) | StallLrmd(..) | Move(..) | Unmove(_) | Cleanup | Refresh(_) | Standby(..)
             | NodeMaintenance(..) | Switch(..) | Disable(..) | ChangeParameter(_) | ChangeInstance(_) | Tune(_)
             | Delete(_) | Restore | RestoreAll | Unmanage(..) | DeleteNode(_) | DeleteState(_) => {
@@ -241,6 +284,9 @@ impl Cluster {
 
     /// The node on which the operator works.
     fn console(&mut self) -> usize {
+        if let Some(node) = self.console {
+            return node;
+        }
         let (first, nodes) = (self.random.below(self.site.nodes as u64) as usize, self.site.nodes);
         let mut all = (0..nodes).map(|n| (first + n) % nodes);
         all.find(|n| self.controller(*n).is_some_and(|c| c.is_active()))
@@ -258,6 +304,10 @@ impl Cluster {
     /// Changes the configuration as the crm shell does. A change that no longer fits the configuration is dropped.
     fn configure(&mut self, change: impl FnOnce(&mut Draft) -> bool) {
         let node = self.console();
+        self.configure_on(node, change);
+    }
+
+    fn configure_on(&mut self, node: usize, change: impl FnOnce(&mut Draft) -> bool) {
         let Some(controller) = self.controller(node) else {
             return;
         };
@@ -324,6 +374,7 @@ impl Cluster {
 
     fn clean(&mut self, on: Option<Who>, only_failed: bool) {
         self.world.blocked.clear();
+        self.world.forget_resets();
         let (console, node) = (self.console(), on.map(|who| node_name(self.resolve(who))));
         self.ask(
             console,
@@ -333,6 +384,34 @@ impl Cluster {
                 only_failed,
             },
         );
+    }
+
+    /// Returns the target, if there is one.
+    fn move_from(&mut self, rsc: &'static str, source: usize) -> Option<usize> {
+        let target = self.target_for(rsc, source)?;
+        let text = format!("location cli-prefer-{rsc} {rsc} inf: {}", node_name(target));
+        self.configure_on(source, |draft| draft.load(&text, Mode::Update).is_ok());
+        Some(target)
+    }
+
+    fn add_defect(&mut self, rsc: &'static str, op: &'static str, node: Option<usize>, hangs: bool, until: u64) {
+        self.world.faults.add(Defect {
+            rsc,
+            op,
+            node,
+            hangs,
+            until,
+        });
+    }
+
+    fn break_resource(&mut self, rsc: &'static str, on: Option<usize>) {
+        self.add_defect(rsc, "start", on, false, u64::MAX);
+        self.has_lease_expired &= rsc != "ip";
+        for node in self.world.nodes_of(rsc, Role::Running) {
+            if on.is_none_or(|on| on == node) {
+                self.world.crash(rsc, node);
+            }
+        }
     }
 
     fn cut(&mut self, is_cut: bool, is_selected: impl Fn(usize, usize) -> bool) {
@@ -361,6 +440,9 @@ impl Cluster {
         trace(self.now, usize::MAX, &format!("{step:?}"));
         self.note_blocks(step);
         self.last_event_at = self.now;
+        self.observer.progress.destination = None;
+        self.world.may_run_twice |=
+            !self.site.is_protected() && matches!(step, Step::Isolate(_) | Step::Freeze(_) | Step::KillDaemon(_));
         self.perform(step);
         if let Some(disturbance) = step.disturbance() {
             self.disturb(disturbance);
@@ -371,7 +453,7 @@ impl Cluster {
 
     fn perform(&mut self, step: Step) {
         match step {
-            Step::Rest => unreachable!("the judge divides a schedule at its quiet periods"),
+            Step::Rest | Step::End => unreachable!("the judge divides a schedule at its quiet periods"),
             Step::Destroy(who) => {
                 let node = self.resolve(who);
                 self.destroyed.insert(node);
@@ -393,14 +475,53 @@ impl Cluster {
             Step::Isolate(who) | Step::Split(who) => {
                 let node = self.resolve(who);
                 self.voters[node].has_no_witness |= step == Step::Isolate(who);
+                self.isolated.insert(node);
                 self.cut(true, |from, to| from == node || to == node);
             }
+            Step::Shutdown(who) => {
+                let node = self.resolve(who);
+                if self.controller(node).is_some() {
+                    self.destroyed.insert(node);
+                    self.kept_off.insert(node);
+                    self.shut_down(node, Then::Reboot);
+                }
+            }
+            Step::PowerOn(who) => self.power_on(self.resolve(who)),
+            Step::Unplug(who) => self.unplug(self.resolve(who)),
+            Step::PlugIn(who) => {
+                let node = self.resolve(who);
+                self.voters[node].has_no_witness = false;
+                self.unplugged.remove(&node);
+                self.isolated.remove(&node);
+                let isolated = self.isolated.clone();
+                self.cut(false, |from, to| !isolated.contains(&from) && !isolated.contains(&to));
+            }
+            Step::Freeze(who) => self.freeze(self.resolve(who)),
+            Step::Thaw(who) => self.thaw(self.resolve(who)),
+            Step::KillDaemon(who) => self.kill_daemon(self.resolve(who)),
+            Step::BlockLrmd(who) => self.block_lrmd(self.resolve(who)),
+            Step::UnblockLrmd(who) => self.unblock_lrmd(self.resolve(who)),
+            Step::Break(rsc, on) => self.break_resource(rsc, on.map(|who| self.resolve(who))),
+            Step::DiskHangs(rsc, who) => self.add_defect(rsc, "disk", Some(self.resolve(who)), true, u64::MAX),
+            Step::Repair(rsc, op, on) => {
+                let node = on.map(|who| self.resolve(who));
+                self.world.faults.repair_calls(rsc, op, node);
+            }
+            Step::WitnessOn => self.start_witness(),
+            Step::MoveFrom(rsc, who) => drop(self.move_from(rsc, self.resolve(who))),
+            Step::TestMove(rsc) => {
+                let target = self.move_from(rsc, self.resolve(Who::Owner(rsc)));
+                self.observer.progress.destination = target.map(|node| (rsc, node));
+            }
+            Step::TestFailover(rsc) => self.break_resource(rsc, Some(self.resolve(Who::Owner(rsc)))),
             Step::Cut(who, other) => {
                 let node = self.resolve(who);
                 self.cut(true, |from, to| from == node && to == other);
             }
             Step::Reconnect => {
                 self.cut(false, |_, _| true);
+                self.isolated.clear();
+                self.unplugged.clear();
                 self.voters.iter_mut().for_each(|voter| voter.has_no_witness = false);
             }
             Step::Heal => {
@@ -456,13 +577,10 @@ impl Cluster {
             Step::AgentFails(op, acts) => self.world.faults.fail_next(op, Fault { acts, hangs: false }),
             Step::AgentHangs(op, acts) => self.world.faults.fail_next(op, Fault { acts, hangs: true }),
             Step::StopsFail(rsc, on, seconds) | Step::StopsHang(rsc, on, seconds) => {
-                let stops = FailingStops {
-                    rsc,
-                    node: on.map(|who| self.resolve(who)),
-                    hangs: matches!(step, Step::StopsHang(..)),
-                    until: seconds.map_or(u64::MAX, |seconds| self.now + seconds * 1000),
-                };
-                self.world.faults.fail_stops(stops);
+                let node = on.map(|who| self.resolve(who));
+                let hangs = matches!(step, Step::StopsHang(..));
+                let until = seconds.map_or(u64::MAX, |seconds| self.now + seconds * 1000);
+                self.add_defect(rsc, "stop", node, hangs, until);
             }
             Step::Expire => {
                 self.perform(Step::Crash("ip"));

@@ -27,6 +27,11 @@ pub enum Violation {
         rsc: &'static str,
         node: Option<usize>,
     },
+    /// The operator has moved it to a node that could run it, and its time limit has passed.
+    NotMoved {
+        rsc: &'static str,
+        node: usize,
+    },
     /// It is disabled or its node is in standby, and its time limit has passed.
     StaysUp(Place),
     StoppedWithoutCause(Place),
@@ -79,8 +84,6 @@ pub enum Symptom {
     LossDuringChangeOfSettings,
     /// A node outside the serving partition has a quorum lease.
     OutsiderWithLease,
-    /// A stop has failed, and a node has already lost power after a failed stop of the same resource.
-    SecondFailedStop,
 }
 
 impl Violation {

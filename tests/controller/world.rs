@@ -6,7 +6,7 @@ mod instances;
 mod migrations;
 
 pub use failures::Effect;
-pub use faults::{FailingStops, Fault};
+pub use faults::{Defect, Fault};
 
 use crate::site::{CLONES, Rule, Site, node_of};
 use crate::violation::{Symptom, Violation};
@@ -34,6 +34,8 @@ pub struct Call {
     pub node: usize,
     pub order: LrmOrder,
     pub fault: Option<Fault>,
+    /// A recurring monitor that has timed out before. It may do so indefinitely in a cluster that is at rest.
+    pub is_repetition: bool,
     /// The exit status, once it is certain.
     rc: Option<i32>,
     /// The nodes that were on when it began, and the length of [`World::power_losses`].
@@ -54,6 +56,10 @@ impl Call {
         self.fault.is_some_and(|fault| fault.hangs)
     }
 
+    pub fn prevents_rest(&self) -> bool {
+        self.hangs() && !self.is_repetition
+    }
+
     /// The node to which the agent is sending its resource.
     pub fn target(&self) -> Option<usize> {
         (self.order.op == "migrate_to").then(|| node_of(&self.order.params["CRM_meta_migrate_target"]))
@@ -67,8 +73,10 @@ pub struct World {
     instances: BTreeMap<Place, Instance>,
     migrations: BTreeMap<String, Migration>,
     failures: Vec<Failure>,
-    /// The resources that were stuck on a node when it lost power.
-    once_stuck: BTreeSet<String>,
+    /// The stops that have failed. The cluster may avoid these places until a cleanup, even after a reset.
+    pub failed_stops: BTreeSet<Place>,
+    /// Those that were stuck when their node lost power.
+    resets: BTreeSet<Place>,
     /// The node on which each resource was last started.
     pub owners: BTreeMap<String, usize>,
     /// The node to which `shutdown-lock` may tie each resource.
@@ -89,6 +97,9 @@ pub struct World {
     pub doomed: BTreeSet<Place>,
     pub powered: BTreeSet<usize>,
     power_losses: Vec<usize>,
+    /// A node has been cut off or has gone silent at a site without protection. No cluster can tell that from a power
+    /// failure, after which it must take over.
+    pub may_run_twice: bool,
     pub faults: Faults,
     pub always_failing: Option<&'static str>,
     /// An agent or a resource has failed, so the cluster may need a cleanup.
@@ -125,6 +136,16 @@ impl World {
             .iter()
             .filter(|((id, _), role)| id == rsc && **role >= least);
         copies.map(|((_, node), _)| *node).collect()
+    }
+
+    /// The nodes on which a resource has the role that only one may have.
+    fn owners_of(&self, rsc: &str) -> Vec<usize> {
+        let unique = if CLONES.contains(&rsc) {
+            Role::Promoted
+        } else {
+            Role::Running
+        };
+        self.nodes_of(rsc, unique)
     }
 
     pub fn is_empty(&self, node: usize) -> bool {
@@ -185,7 +206,7 @@ impl World {
         self.has_failures = true;
     }
 
-    fn is_broken(&self, rsc: &str, node: usize) -> bool {
+    pub fn is_broken(&self, rsc: &str, node: usize) -> bool {
         self.broken.contains(&(rsc.to_owned(), node))
     }
 
@@ -217,13 +238,8 @@ impl World {
         self.copies.insert(place.clone(), role);
         self.owners.insert(rsc.to_owned(), node);
         self.locks.remove(rsc);
-        let unique = if CLONES.contains(&rsc) {
-            Role::Promoted
-        } else {
-            Role::Running
-        };
-        let nodes = self.nodes_of(rsc, unique);
-        if nodes.len() > 1 && rsc != "st" {
+        let nodes = self.owners_of(rsc);
+        if nodes.len() > 1 && rsc != "st" && !self.may_run_twice {
             let symptom = (self.is_migration_forgotten(rsc), Symptom::ForgottenMigration);
             let rsc = rsc.to_owned();
             self.violate(Violation::RunsTwice { rsc, nodes }.with_first(&[symptom]));
@@ -269,7 +285,12 @@ impl World {
     pub fn begin(&mut self, node: usize, order: LrmOrder, now: u64) -> Call {
         let rsc = &*order.rsc;
         let op = name_of(&order);
-        let fault = (rsc != "st").then(|| self.faults.take(rsc, node, op, now)).flatten();
+        let has_timed_out = self.faults.timed_out.contains(rsc) && self.is_broken(rsc, node);
+        let is_repetition = has_timed_out && !order.interval.is_zero();
+        let is_active = self.role(rsc, node) > Role::Stopped;
+        let fault = (rsc != "st")
+            .then(|| self.faults.take(rsc, node, op, is_active, now))
+            .flatten();
         let mut fails = fault.map(|fault| fault.acts);
         self.check_instance(&order, node, op);
         let mut rc = None;
@@ -301,6 +322,7 @@ impl World {
             node,
             order,
             fault,
+            is_repetition,
             rc,
             powered: self.powered.clone(),
             since: self.power_losses.len(),

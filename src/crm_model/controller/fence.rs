@@ -7,7 +7,7 @@ use crate::alerts::Alert;
 use crate::fencing::machine::{Action, Event, Fencer, Reaction, Requester};
 use crate::membership;
 use crate::membership::Settings;
-use crate::policy::{locks, unpack};
+use crate::policy::{history, locks, resets, unpack};
 use ha_base::ids::NodeName;
 use ha_base::time::{Instant, Now};
 use std::collections::BTreeMap;
@@ -66,6 +66,18 @@ impl Controller {
         let input = unpack::unpack(self.membership.cib(), self.now.wall);
         let Some(node) = input.node(node) else { return };
         let edits = locks::release_all(&input, node);
+        if !edits.is_empty() {
+            self.submit(edits, Submitter::Internal);
+        }
+    }
+
+    /// Called before a device fences a node. The fencing does not wait for the record.
+    pub(super) fn record_failed_stops(&mut self, node: &str) {
+        let cib = self.membership.cib();
+        let mut input = unpack::unpack(cib, self.now.wall);
+        let state = history::read(cib, &mut input);
+        let Some(node) = input.node(node) else { return };
+        let edits = resets::record_all(&input, &state.not_stopped, node);
         if !edits.is_empty() {
             self.submit(edits, Submitter::Internal);
         }

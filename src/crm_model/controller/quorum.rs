@@ -202,20 +202,10 @@ impl Controller {
         let mut input = unpack::unpack(cib, self.now.wall);
         let state = history::read(cib, &mut input);
         let me = input.node(self.me.as_str());
-        let mut first_stuck = None;
-        let mut edits = Vec::new();
-        for &(resource, node) in &state.stuck {
-            if Some(node) != me {
-                continue;
-            }
-            let id = input.resources[resource].plain.as_str();
-            first_stuck = first_stuck.or(Some(id));
-            if !resets::culprits(&input, node).any(|known| known == id) {
-                edits.push(resets::record(&input, node, id));
-            }
-        }
+        let first_stuck = state.stuck.iter().find(|(_, node)| Some(*node) == me);
+        let edits = me.map_or(Vec::new(), |me| resets::record_all(&input, &state.stuck, me));
         let reason = match first_stuck {
-            Some(id) => format!("{id} cannot be stopped"),
+            Some((resource, _)) => format!("{} cannot be stopped", input.resources[*resource].plain),
             None => "the resource manager has ordered its fencing".to_owned(),
         };
         if edits.is_empty() {
@@ -449,6 +439,9 @@ impl Controller {
     /// Carries out a fencing action of the DC's transition.
     pub(super) fn fence_for_transition(&mut self, number: u64, id: usize, order: Order) {
         let requester = Requester::Transition { number, id };
+        if self.quorum.mode.is_none() && order.action != UNFENCE {
+            self.record_failed_stops(&order.node);
+        }
         if self.quorum.mode.is_none() || order.action == UNFENCE {
             return self.feed_fencer(fencing::Event::Request(requester, order));
         }

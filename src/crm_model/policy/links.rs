@@ -1,8 +1,10 @@
 //! Keeps virtual IPs off nodes whose interface for them is down or has no carrier, unless that would stop a resource.
+//! A node that has been reset for a resource is avoided in the same way.
 
 use super::history::State;
 use super::input::{Input, NodeIndex, ResourceIndex, Role};
 use super::place::Places;
+use super::resets;
 
 /// Transient node attribute: a space-separated list of the resources for which the node has no working link.
 pub const NO_LINK: &str = "hb-no-link";
@@ -42,7 +44,7 @@ pub(super) fn avoid_dead_links(input: &Input, state: &State, place: impl Fn(&[Ba
         }
     }
     let mut places = place(&bans);
-    for wanted in [dead, listed(input, UNSTABLE_LINK)] {
+    for wanted in [dead, resets::avoided(input, state), listed(input, UNSTABLE_LINK)] {
         places = add_harmless(&mut bans, wanted, places, &place);
     }
     places

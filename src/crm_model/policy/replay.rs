@@ -6,6 +6,7 @@ use super::entry::{Entry, FAILED_MASTER, MASTER, NOT_INSTALLED, NOT_RUNNING, Out
 use super::failures::{has_expired, reaction};
 use super::history::{Failure, OnNode, Sent};
 use super::input::{Input, NodeIndex, OnFail, Primitive, ResourceIndex, Role};
+use super::resets;
 use crate::agents::operation::leaves_role_open;
 use ha_base::time::Duration;
 
@@ -212,7 +213,7 @@ impl Replay<'_> {
             // A missing agent cannot be ignored.
             reaction = OnFail::Restart;
         }
-        if reaction == OnFail::Fence && e.operation == "stop" && self.input.settings.is_protected {
+        if reaction == OnFail::Fence && e.operation == "stop" && resets::must_help(self.input, self.r, self.node) {
             (reaction, self.is_spared) = (OnFail::Block, true);
         }
         if reaction == OnFail::Ignore {

@@ -1,14 +1,19 @@
 //! Under the quorum protocol, a failed stop resets a node only if another node could then run the resource or one that
 //! waits for it, and only once until a cleanup. Otherwise the resource is blocked.
+//!
+//! Without that protocol, the first reset is unconditional, and every further one needs such a node.
+//!
+//! A reset erases the node's failures. Its record keeps the resource from returning there while another node can run it.
 
 use super::history::State;
-use super::input::{Input, NodeIndex, OnFail, ResourceIndex, Verb};
+use super::input::{Input, NodeIndex, OnFail, ResourceIndex, Role, Verb};
 use super::links::NO_LINK;
 use super::place::place_with;
 use super::plan::plan;
 use super::record::LAST_FAILURE;
 use crate::cib::{Edit, Element};
 use crate::protection::{SURVIVORS, Survivors};
+use std::collections::BTreeSet;
 
 /// The prefix of a permanent node attribute. The rest of its name is a resource for which the node has been reset.
 pub const RESET_FOR: &str = "hb-reset-for-";
@@ -23,12 +28,38 @@ fn was_reset(input: &Input, r: ResourceIndex, n: NodeIndex) -> bool {
     culprits(input, n).any(|id| id == input.resources[r].plain)
 }
 
+/// Whether a failed stop resets the node only if [`decide`] finds that useful.
+pub(super) fn must_help(input: &Input, r: ResourceIndex, n: NodeIndex) -> bool {
+    input.settings.is_protected || was_reset(input, r, n)
+}
+
+/// Whether the node has had the one reset that the quorum protocol allows for a resource.
+fn is_exempt(input: &Input, r: ResourceIndex, n: NodeIndex) -> bool {
+    input.settings.is_protected && was_reset(input, r, n)
+}
+
+/// The resources that should not start on a node, because it has been reset for them.
+pub(super) fn avoided(input: &Input, state: &State) -> Vec<(ResourceIndex, NodeIndex)> {
+    let mut places = Vec::new();
+    for n in input.nodes.indices() {
+        for id in culprits(input, n) {
+            let is_meant = |r: &ResourceIndex| input.resources[*r].plain == id && input.clone_of(*r).is_none();
+            let culprit = input.resources.indices().find(is_meant);
+            places.extend(culprit.filter(|r| state.role(*r, n) == Role::Stopped).map(|r| (r, n)));
+        }
+    }
+    places
+}
+
 /// Finds the first node with a blocked stop whose reset would help, and marks it unclean. `read` derives the state from an
 /// input, and `state` is its result for this one.
 pub(super) fn decide(input: &mut Input, state: State, read: impl Fn(&mut Input) -> State) -> State {
     for &(r, n) in &state.stuck {
-        let survivors = (input.nodes[n].transient.get(SURVIVORS)).and_then(|word| Survivors::parse(word));
-        let Some(survivors) = survivors.filter(|_| !input.nodes[n].unclean && !was_reset(input, r, n)) else {
+        let survivors = match input.settings.is_protected {
+            true => (input.nodes[n].transient.get(SURVIVORS)).and_then(|word| Survivors::parse(word)),
+            false => Some(Survivors::Partition),
+        };
+        let Some(survivors) = survivors.filter(|_| !input.nodes[n].unclean && !is_exempt(input, r, n)) else {
             continue;
         };
         let mut fenced = input.clone();
@@ -104,15 +135,22 @@ fn could_run_elsewhere(input: &Input, state: &State, r: ResourceIndex, n: NodeIn
     let rsc = &input.resources[r];
     let mut copies = input.primitives(input.top(r));
     copies.retain(|copy| input.resources[*copy].plain == rsc.plain);
-    let tried = input.nodes.indices().filter(|m| was_reset(input, r, *m));
+    let tried = input.nodes.indices().filter(|m| is_exempt(input, r, *m));
     let bans: Vec<_> = tried.flat_map(|m| copies.iter().map(move |copy| (*copy, m))).collect();
     let places = place_with(input, state, &bans);
     let runs = |copy: &ResourceIndex| places.node[*copy].is_some_and(|m| m != n) && places.managed(input, state, *copy);
     copies.iter().any(runs)
 }
 
-/// Records that a node is being reset for a resource.
-pub fn record(input: &Input, n: NodeIndex, rsc: &str) -> Edit {
+/// Records that a node is being reset for those of the `failed_stops` that are its own.
+pub fn record_all(input: &Input, failed_stops: &BTreeSet<(ResourceIndex, NodeIndex)>, n: NodeIndex) -> Vec<Edit> {
+    let new = failed_stops
+        .iter()
+        .filter(|(r, on)| *on == n && !was_reset(input, *r, n));
+    new.map(|(r, _)| record(input, n, &input.resources[*r].plain)).collect()
+}
+
+fn record(input: &Input, n: NodeIndex, rsc: &str) -> Edit {
     let id = &input.nodes[n].id;
     let pair = Element::new("nvpair")
         .with("id", format!("nodes-{id}-{RESET_FOR}{rsc}"))

@@ -53,10 +53,13 @@ pub fn problems(view: &View<'_>, unreachable: &[String]) -> Vec<Reported> {
     }));
     for (n, node) in view.members() {
         for id in resets::culprits(&view.input, n).filter(|id| view.input.resource(id).is_some()) {
-            let text = format!(
-                "node {} was reset because {id} could not be stopped, and is not reset for it again",
+            let mut text = format!(
+                "node {} was reset because {id} could not be stopped, and runs it only as a last resort",
                 node.uname
             );
+            if view.input.settings.is_protected {
+                text += "; it is not reset for it again";
+            }
             let problem = Problem::warning(Kind::RecordedFailure, format!("{id} reset"), text).on(&node.uname);
             let remedy = format!("fix the cause, then run crm resource cleanup {id}");
             found.push(problem.remedy(remedy).reported(None));

@@ -15,7 +15,7 @@ pub const FIXED: [&str; 3] = ["two-nodes", "more-nodes", "QuorumProtocol"];
 
 fn of_step(step: Step) -> Option<String> {
     match step {
-        Step::Rest | Step::Return | Step::Reconnect => None,
+        Step::Rest | Step::End | Step::Return | Step::Reconnect => None,
         Step::AgentFails(detail, _) | Step::AgentHangs(detail, _) | Step::Switch(detail, _) => {
             Some(format!("{}:{detail}", step.name()))
         }

@@ -38,7 +38,18 @@ impl Notation<Part> for Variant {
     fn read(word: &str) -> Option<Part> {
         use Part::*;
         find_variant(
-            &[Group, GroupAvoidsNode0, Disks, Database, MachinesApart, MachinesInOrder],
+            &[
+                Group,
+                GroupAvoidsNode0,
+                Disks,
+                Database,
+                MachinesApart,
+                MachinesInOrder,
+                Service,
+                Chain,
+                DatabaseAddress,
+                Targets,
+            ],
             word,
         )
     }
@@ -122,6 +133,7 @@ written_form!(Feature:
 
 written_form!(Step:
     Rest,
+    End,
     Destroy(node: Node),
     Return,
     PowerOff(node: Node),
@@ -159,6 +171,22 @@ written_form!(Step:
     DeleteState(node: Node),
     Restore,
     RestoreAll,
+    Shutdown(node: Node),
+    PowerOn(node: Node),
+    Unplug(node: Node),
+    PlugIn(node: Node),
+    Freeze(node: Node),
+    Thaw(node: Node),
+    KillDaemon(node: Node),
+    BlockLrmd(node: Node),
+    UnblockLrmd(node: Node),
+    Break(rsc: Text, node: Node),
+    DiskHangs(rsc: Text, node: Node),
+    Repair(rsc: Text, op: Text, node: Node),
+    WitnessOn,
+    MoveFrom(rsc: Text, node: Node),
+    TestMove(rsc: Text),
+    TestFailover(rsc: Text),
     Split(node: Node),
     CutWitness(node: Node),
     WitnessOff,

@@ -15,7 +15,10 @@ use ha_crm_model::agents::protocol::LrmEvent;
 use ha_crm_model::cib::Cib;
 use ha_crm_model::controller::{Action, Controller, Event, Setup, Tool, ToolRequest};
 use ha_crm_model::membership::{Configured, Mark, Settings};
+use ha_crm_model::policy::links::NO_LINK;
 use ha_crm_model::policy::migration_log;
+use ha_crm_model::protocol::Attribute;
+use ha_crm_model::transition::history::{self, Node};
 
 fn configured(node: usize) -> Configured {
     Configured {
@@ -61,6 +64,8 @@ impl Cluster {
             tick_at: self.now,
             connection: None,
             has_lease: false,
+            has_reported_link: false,
+            link_due: 0,
             waiting_tools: 0,
             backlog: None,
         });
@@ -206,7 +211,8 @@ impl Cluster {
                     self.note_intent(node, Intent::read(&cib));
                     self.soon(node, 10, Due::Written(life, token, cib, mark));
                 }
-                // A real one would already have ended the run.
+                Action::SplitBrain(_) if self.world.may_run_twice => {}
+                // Otherwise a real one would already have ended the run.
                 Action::SplitBrain(found) => {
                     self.world.violate(Violation::FalseSplitBrainAlarm(found.to_string()));
                 }
@@ -244,6 +250,39 @@ impl Cluster {
         let is_missing = is_first && self.serves_ip(node) && self.world.role("ip", node) == Role::Stopped;
         if is_missing && self.controller(node).is_some_and(|c| !c.executor().has_failed("ip")) {
             self.feed(node, Event::Probe { rsc: "ip".to_owned() });
+        }
+    }
+
+    /// As in crmd, a node publishes the loss of the link of `ip`, and does so again if a new view has dropped that.
+    pub(super) fn report_link(&mut self, node: usize) {
+        let is_unplugged = self.unplugged.contains(&node);
+        let Some(crmd) = &mut self.machines[node].crmd else {
+            return;
+        };
+        if !(is_unplugged || crmd.has_reported_link) || self.now < crmd.link_due || !crmd.controller.is_active() {
+            return;
+        }
+        let id = format!("uuid-{node}");
+        let attributes = history::attributes_of(crmd.controller.cib(), Node { id: &id, uname: "" });
+        if attributes.contains_key(NO_LINK) == is_unplugged {
+            return;
+        }
+        crmd.has_reported_link = true;
+        crmd.link_due = self.now + KEEPALIVE;
+        let attribute = Attribute {
+            name: NO_LINK.to_owned(),
+            value: is_unplugged.then(|| "ip".to_owned()),
+            ..Attribute::default()
+        };
+        self.feed(node, Event::Attribute(attribute));
+    }
+
+    /// The node loses the clients' network, on which the witness is. crmd rides that out for deadtime.
+    pub fn unplug(&mut self, node: usize) {
+        self.unplugged.insert(node);
+        self.voters[node].has_no_witness = true;
+        if let Some(crmd) = &mut self.machines[node].crmd {
+            crmd.link_due = self.now + DEADTIME;
         }
     }
 

@@ -23,6 +23,7 @@ impl Cluster {
     pub(super) fn start_lrmd(&mut self, node: usize) {
         self.machines[node].lrmd = Some((self.number(), Executor::default()));
         self.machines[node].lrmd_backlog = None;
+        self.machines[node].lrmd_blocked = None;
         let left: Vec<String> = self.machines[node]
             .agents
             .values()
@@ -111,6 +112,9 @@ impl Cluster {
     }
 
     pub(super) fn feed_lrmd(&mut self, node: usize, event: executor::Event) {
+        if let executor::Event::Order(order) = &event {
+            self.note_unanswered_order(node, order);
+        }
         if let Some(backlog) = &mut self.machines[node].lrmd_backlog {
             return backlog.push(event);
         }
@@ -162,7 +166,7 @@ impl Cluster {
             self.world.locks.insert(order.rsc.clone(), node);
         }
         let call = self.world.begin(node, order, self.now);
-        if call.fault.is_some() {
+        if call.fault.is_some() && !call.is_repetition {
             self.disturb(Disturbance::Resource);
         }
         if call.hangs() {
@@ -177,6 +181,7 @@ impl Cluster {
     pub(super) fn agent_ends(&mut self, node: usize, id: u64) {
         let (lrmd, job, call) = self.machines[node].agents.remove(&id).expect("it is running");
         let rc = self.world.end(&call);
+        self.note_unanswered_order(node, &call.order);
         let rsc = call.order.rsc.clone();
         if call.order.interval.is_zero() {
             trace(self.now, node, &format!("{rsc} {} ends with {rc}", call.order.op));
@@ -190,6 +195,8 @@ impl Cluster {
         if call.hangs() {
             let (rc, status) = status::of_timeout();
             (ended.rc, ended.status) = (rc, Some(status));
+        }
+        if call.prevents_rest() {
             self.count_event();
         }
         if self.site.can_reload && call.order.records_restart_parameters() {

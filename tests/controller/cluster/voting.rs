@@ -45,6 +45,7 @@ struct Core {
 #[derive(Default)]
 pub struct Voter {
     core: Option<Core>,
+    frozen_core: Option<Core>,
     files: Inherited,
     /// The contents of ha.cf.
     pub setting: Setting,
@@ -62,6 +63,19 @@ pub struct Voter {
 impl Voter {
     pub fn power_off(&mut self) {
         (self.core, self.fires_at, self.files.record) = (None, None, Record::default());
+        self.frozen_core = None;
+    }
+
+    pub(super) fn kill(&mut self) {
+        self.core = None;
+    }
+
+    pub(super) fn freeze(&mut self) {
+        self.frozen_core = self.core.take();
+    }
+
+    pub(super) fn thaw(&mut self) {
+        self.core = self.frozen_core.take();
     }
 
     pub fn is_running(&self) -> bool {

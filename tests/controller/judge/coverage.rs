@@ -26,6 +26,8 @@ pub enum Check {
     NoHarmWithoutStickiness,
     /// A standby or a disabled resource required a stop during a quiet period.
     OrderedStop,
+    /// A planned move had to be completed during a quiet period.
+    Move,
     /// Maintenance was in force at the end of a quiet period.
     Maintenance,
     /// A step was taken while a failure had to keep a resource blocked.
@@ -40,7 +42,8 @@ pub enum Check {
     Safety,
 }
 
-const NAMES: [(Check, &str); 21] = [
+const NAMES: [(Check, &str); 22] = [
+    (Check::Move, "planned move"),
     (Check::Progress, "progress"),
     (Check::ProgressUnderPartialCut, "progress under a partial cut"),
     (Check::ProgressAfterHealing, "progress after healing"),

@@ -113,7 +113,7 @@ impl Cluster {
     fn may_move(&self, rsc: &'static str, node: usize) -> bool {
         let family = self.site.family(rsc);
         // A failure can expire at any time.
-        if family.iter().any(|member| self.world.has_failed(member, None)) {
+        if family.iter().any(|member| self.world.has_failed(member, None)) || self.lacks_link(&family, node) {
             return true;
         }
         if self.observer.idle > self.observer.deadline {
@@ -136,14 +136,26 @@ impl Cluster {
         self.site.has_rivals(&family) || is_moved || is_attracted
     }
 
-    /// Whether a member is leaving or unreachable. A move to it may have been ordered before the DC knew that.
+    /// Whether a member is leaving, unreachable or unplugged. A move to it may have been ordered before the DC knew that.
     fn may_lose_target(&self) -> bool {
         let secure = self.secure_nodes();
         let mut members = secure
             .iter()
             .filter_map(|node| self.controller(*node))
             .flat_map(|c| c.cluster().members);
-        members.any(|name| !secure.contains(&node_of(&name)) || self.is_leaving(node_of(&name)))
+        let is_lost = |node: usize| !secure.contains(&node) || self.is_leaving(node) || self.unplugged.contains(&node);
+        members.any(|name| is_lost(node_of(&name)))
+    }
+
+    /// Whether something that needs the copy has failed and is still down. The copy then serves no client, so no cluster
+    /// could serve them better by leaving it running.
+    fn is_under_failed_service(&self, rsc: &'static str, node: usize) -> bool {
+        self.site.resources.iter().any(|other| {
+            *other != rsc
+                && self.site.prerequisites(other).contains(&rsc)
+                && self.world.is_broken(other, node)
+                && self.world.nodes_of(other, Role::Running).is_empty()
+        })
     }
 
     /// Called before an agent begins a one-shot operation.
@@ -156,7 +168,7 @@ impl Cluster {
         }
         self.note_causes();
         let idle = self.observer.idle;
-        let may_lose_target = self.may_lose_target();
+        let may_turn_back = self.may_lose_target() || self.is_under_failed_service(rsc, node);
         let harm = &mut self.observer.harm;
 
         // The last step of a migration stops nothing, but without it the history would show the resource in transit.
@@ -174,7 +186,7 @@ impl Cluster {
             ("stop", Role::Running) | ("stop" | "demote", Role::Promoted) if !may_stop => {
                 if !may_move || !is_movable {
                     self.world.violate(self.diagnose_stop(rsc, node));
-                } else if self.now > self.observer.scored_at + KEEPALIVE && !may_lose_target {
+                } else if self.now > self.observer.scored_at + KEEPALIVE && !may_turn_back {
                     // The newest promotion score has reached the DC, so the move is final.
                     harm.moving.insert(rsc, departure);
                 }

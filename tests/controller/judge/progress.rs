@@ -14,6 +14,7 @@ enum Duty {
     Run(&'static str),
     RunOn(&'static str, usize),
     StopOn(&'static str, usize),
+    MoveTo(&'static str, usize),
 }
 
 #[derive(Debug, Default)]
@@ -22,6 +23,8 @@ pub struct Progress {
     open: BTreeMap<Duty, u64>,
     /// Those that have been open since the last step, each with the node that had the resource before.
     seen: BTreeMap<Duty, Option<usize>>,
+    /// The last step has moved this resource, and it must arrive on this node.
+    pub destination: Option<(&'static str, usize)>,
 }
 
 impl Progress {
@@ -43,7 +46,7 @@ impl Cluster {
             let since = before.get(&duty).copied().unwrap_or(idle);
             let owner = match duty {
                 Duty::Run(rsc) => self.world.owners.get(rsc).copied(),
-                Duty::RunOn(..) | Duty::StopOn(..) => None,
+                Duty::RunOn(..) | Duty::StopOn(..) | Duty::MoveTo(..) => None,
             };
             self.observer.progress.open.insert(duty, since);
             self.observer.progress.seen.entry(duty).or_insert(owner);
@@ -54,6 +57,7 @@ impl Cluster {
                 Duty::Run(rsc) => Violation::StaysDown { rsc, node: None },
                 Duty::RunOn(rsc, node) => Violation::StaysDown { rsc, node: Some(node) },
                 Duty::StopOn(rsc, node) => Violation::StaysUp((rsc.to_owned(), node)),
+                Duty::MoveTo(rsc, node) => Violation::NotMoved { rsc, node },
             }));
         }
     }
@@ -68,6 +72,7 @@ impl Cluster {
             self.observer.judged.insert(match duty {
                 Duty::Run(_) | Duty::RunOn(..) => Check::Progress,
                 Duty::StopOn(..) => Check::OrderedStop,
+                Duty::MoveTo(..) => Check::Move,
             });
             if let Duty::Run(rsc) | Duty::RunOn(rsc, _) = duty {
                 self.count_circumstances(rsc, has_healed);
@@ -134,6 +139,12 @@ impl Cluster {
                 }
             }
         }
+        duties.extend(
+            self.observer
+                .progress
+                .destination
+                .map(|(rsc, node)| Duty::MoveTo(rsc, node)),
+        );
         duties
             .retain(|duty| self.is_fulfilled(*duty, serving) == fulfilled && self.is_possible(*duty, intent, serving));
         duties
@@ -143,20 +154,21 @@ impl Cluster {
         match duty {
             Duty::Run(rsc) => {
                 let nodes = self.world.nodes_of(rsc, Role::Running);
-                nodes.iter().any(|node| serving.contains(node) || self.may_serve(*node))
+                let serves = |node: &usize| serving.contains(node) || self.may_serve(*node);
+                nodes.iter().any(|node| serves(node) && !self.lacks_link(&[rsc], *node))
             }
-            Duty::RunOn(rsc, node) => self.world.role(rsc, node) > Role::Stopped,
+            Duty::RunOn(rsc, node) | Duty::MoveTo(rsc, node) => self.world.role(rsc, node) > Role::Stopped,
             Duty::StopOn(rsc, node) => self.world.role(rsc, node) == Role::Stopped,
         }
     }
 
     fn is_possible(&self, duty: Duty, intent: &Intent, serving: &[usize]) -> bool {
-        let (Duty::Run(rsc) | Duty::RunOn(rsc, _) | Duty::StopOn(rsc, _)) = duty;
+        let (Duty::Run(rsc) | Duty::RunOn(rsc, _) | Duty::StopOn(rsc, _) | Duty::MoveTo(rsc, _)) = duty;
         let family = self.site.family(rsc);
         if family.iter().any(|member| self.is_left_alone(member, intent)) {
             return false;
         }
-        if self.is_held_up(duty, &family, serving) {
+        if self.is_held_up(duty, &family, intent, serving) {
             return false;
         }
         let is_wanted = self
@@ -167,6 +179,7 @@ impl Cluster {
         match duty {
             Duty::StopOn(_, node) => !intent.is_in_maintenance(node) && intent.parameters.contains_key(rsc),
             Duty::RunOn(_, node) => is_wanted && self.is_eligible(&[rsc], node, intent),
+            Duty::MoveTo(_, node) => is_wanted && self.can_receive(&family, node, intent, serving),
             Duty::Run(_) => {
                 let mut eligible = serving.to_vec();
                 eligible.retain(|node| self.is_eligible(&family, *node, intent));
@@ -176,9 +189,9 @@ impl Cluster {
         }
     }
 
-    /// Whether a failed stop prevents a duty on a site with the quorum protocol. Only a reset can end the copy, and that
+    /// Whether a failed stop prevents a duty. Only a reset can end the copy, and that
     /// is justified only if the other nodes can then take over.
-    fn is_held_up(&self, duty: Duty, family: &[&str], serving: &[usize]) -> bool {
+    fn is_held_up(&self, duty: Duty, family: &[&'static str], intent: &Intent, serving: &[usize]) -> bool {
         let is_stuck = |node| {
             family
                 .iter()
@@ -186,7 +199,15 @@ impl Cluster {
         };
         let mut others = serving.to_vec();
         others.retain(|node| !is_stuck(*node));
-        others.len() < serving.len() && (matches!(duty, Duty::StopOn(..)) || !self.can_have_quorum(&others))
+        if others.len() == serving.len() {
+            return false;
+        }
+        if matches!(duty, Duty::StopOn(..)) || !self.can_have_quorum(&others) {
+            return true;
+        }
+        others.retain(|node| self.is_eligible(family, *node, intent));
+        let is_spared = |node: &usize| family.iter().any(|rsc| self.world.is_reset_futile(rsc, *node, &others));
+        serving.iter().any(is_spared)
     }
 
     /// Whether only the operator may start or stop a resource.
@@ -207,6 +228,28 @@ impl Cluster {
         locks.any(|node| !eligible.contains(node) || self.site.has_rivals(family))
     }
 
+    /// The next node to which an operator could move a resource that is running on `source`.
+    pub fn target_for(&self, rsc: &'static str, source: usize) -> Option<usize> {
+        let serving = self.serving_nodes();
+        if self.world.role(rsc, source) == Role::Stopped || !serving.contains(&source) {
+            return None;
+        }
+        let family = self.site.family(rsc);
+        let mut others = (1..self.site.nodes).map(|further| (source + further) % self.site.nodes);
+        others.find(|node| self.can_receive(&family, *node, &self.observer.intents[&source], &serving))
+    }
+
+    /// A healthy service need not be stopped for a node on which it has failed to stop, until the operator clears that.
+    fn can_receive(&self, family: &[&'static str], node: usize, intent: &Intent, serving: &[usize]) -> bool {
+        let has_failed = |rsc: &&str| self.world.failed_stops.contains(&(rsc.to_string(), node));
+        serving.contains(&node) && self.is_eligible(family, node, intent) && !family.iter().any(has_failed)
+    }
+
+    /// Whether one of these resources is an address that clients could not reach on the node.
+    pub(super) fn lacks_link(&self, resources: &[&str], node: usize) -> bool {
+        self.unplugged.contains(&node) && resources.contains(&"ip")
+    }
+
     /// Whether a node could start all of these resources.
     fn is_eligible(&self, resources: &[&'static str], node: usize, intent: &Intent) -> bool {
         let is_banned = resources.iter().any(|rsc| {
@@ -214,9 +257,11 @@ impl Cluster {
                 || self.world.has_effect(Effect::Ban, Some(rsc), Some(node))
         });
         !(is_banned
+            || self.lacks_link(resources, node)
             || intent.standby.contains(&node)
             || intent.is_in_maintenance(node)
             || self.is_leaving(node)
+            || self.is_lrmd_blocked(node)
             || self.has_odd_settings(node)
             || self.voters[node].lacks_watchdog
             || self.world.has_effect(Effect::Evict, None, Some(node)))

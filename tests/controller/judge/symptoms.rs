@@ -25,7 +25,6 @@ impl Cluster {
     pub(super) fn diagnose_delay(&self, violation: Violation) -> Violation {
         violation.with_first(&[
             (self.is_change_interrupted(), Symptom::LossDuringChangeOfSettings),
-            (self.world.is_stuck_again(), Symptom::SecondFailedStop),
             (self.has_outsider_with_lease(), Symptom::OutsiderWithLease),
         ])
     }

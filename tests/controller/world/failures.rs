@@ -1,7 +1,8 @@
 //! The failures that have happened, and what the configuration lets the cluster conclude from them.
 
-use super::{Role, World};
+use super::{Place, Role, World, name_of};
 use crate::site::{CLONES, STORAGE};
+use ha_crm_model::agents::LrmOrder;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Effect {
@@ -12,7 +13,7 @@ pub enum Effect {
     Stop,
     /// It is left to the operator.
     Block,
-    /// It cannot be stopped, and only the quorum protocol can reset its node.
+    /// It cannot be stopped, and its node is reset only if another can then take over.
     Stuck,
     /// Nothing may run on this node.
     Evict,
@@ -31,13 +32,24 @@ impl World {
         self.note_failure(rsc, node, op);
     }
 
+    /// The DC will record a timeout for an order that no agent receives.
+    pub fn note_lost_order(&mut self, order: &LrmOrder, node: usize) {
+        self.has_failures = true;
+        if order.rsc == "st" {
+            self.condemn(node);
+        } else if order.op != "notify" {
+            self.fail(&order.rsc, node, name_of(order));
+        }
+    }
+
     /// A failure is reported to the cluster.
     pub fn note_failure(&mut self, rsc: &str, node: usize, op: &str) {
+        let has_failed_before = op == "stop" && !self.failed_stops.insert((rsc.to_owned(), node));
         let has_fencing = !self.site.has("stonith-enabled", "false");
         let mut effects = match (op, self.site.on_fail[rsc].as_str()) {
             ("start", _) if !self.site.has("start-failure-is-fatal", "false") => vec![Effect::Ban],
             ("stop", _) if !has_fencing => vec![Effect::Block],
-            ("stop", _) if self.site.stop_within.is_some() => vec![Effect::Stuck, Effect::Evict],
+            ("stop", _) if self.site.stop_within.is_some() || has_failed_before => vec![Effect::Stuck, Effect::Evict],
             ("monitor", "block") => vec![Effect::Block],
             ("monitor", "fence") if !has_fencing => vec![Effect::Stop],
             ("monitor", "stop") => vec![Effect::Stop],
@@ -76,18 +88,42 @@ impl World {
     pub(super) fn forget_failures(&mut self, node: usize) {
         for failure in self.failures.extract_if(.., |failure| failure.node == node) {
             if failure.effect == Effect::Stuck {
-                self.once_stuck.insert(failure.rsc);
+                self.resets.insert((failure.rsc, node));
             }
         }
     }
 
-    pub fn is_stuck_again(&self) -> bool {
-        self.once_stuck
-            .iter()
-            .any(|rsc| self.has_effect(Effect::Stuck, Some(rsc), None))
+    /// A cleanup. It may come too early for a node that has yet to be reset.
+    pub fn forget_resets(&mut self) {
+        let failures = &self.failures;
+        let is_due = |(rsc, node): &Place| {
+            let mut evictions = failures.iter().filter(|failure| failure.effect == Effect::Evict);
+            evictions.any(|failure| failure.rsc == *rsc && failure.node == *node)
+        };
+        self.failed_stops.retain(is_due);
+        self.resets.clear();
     }
 
-    /// An effect is assumed to last until its node loses power. `None` stands for any resource or node.
+    /// The operator has cleared a failure, so the resource may run on the node again.
+    pub(super) fn lift_ban(&mut self, rsc: &str, node: usize) {
+        for failure in &mut self.failures {
+            if failure.rsc == rsc && failure.node == node && failure.effect == Effect::Ban {
+                failure.effect = Effect::Restart;
+            }
+        }
+    }
+
+    /// Whether the quorum protocol spares a node on which a resource is stuck, because the reset would repeat an attempt
+    /// that has failed: this node has been reset for the resource before, or each of the `others` has. No cluster can tell
+    /// that from an agent that is broken everywhere, for which it would stop every healthy service again and again.
+    pub fn is_reset_futile(&self, rsc: &str, node: usize, others: &[usize]) -> bool {
+        let was_reset = |node: &usize| self.resets.contains(&(rsc.to_owned(), *node));
+        self.site.stop_within.is_some()
+            && self.has_effect(Effect::Stuck, Some(rsc), Some(node))
+            && (was_reset(&node) || others.iter().all(was_reset))
+    }
+
+    /// Except for a ban, an effect is assumed to last until its node loses power. `None` stands for any resource or node.
     pub fn has_effect(&self, effect: Effect, rsc: Option<&str>, node: Option<usize>) -> bool {
         self.failures
             .iter()
@@ -111,6 +147,7 @@ impl World {
         // After a failed probe or monitor on another node, the resource may be active twice.
         let is_in_doubt = !CLONES.contains(&rsc) && self.unrecovered.iter().any(|(id, _)| id == rsc);
         is_in_doubt
+            || self.may_run_twice && self.owners_of(rsc).len() > 1
             || self.role(rsc, node) == Role::Stopped
             || self.is_broken(rsc, node)
             || self

@@ -11,10 +11,12 @@ pub struct Fault {
     pub hangs: bool,
 }
 
-/// Every stop of a resource fails and leaves it running. A reboot does not end this fault.
+/// Every call of one operation of a resource fails without having its effect. A reboot does not end this fault.
 #[derive(Debug)]
-pub struct FailingStops {
+pub struct Defect {
     pub rsc: &'static str,
+    /// `disk` stands for the calls that use it: a start, and any other while the resource is active.
+    pub op: &'static str,
     /// `None` stands for every node.
     pub node: Option<usize>,
     pub hangs: bool,
@@ -26,7 +28,7 @@ pub struct Faults {
     /// The operations whose next call fails. `monitor` includes `probe`.
     next_calls: Vec<(&'static str, Fault)>,
     /// Each with whether a stop has met it.
-    stops: Vec<(FailingStops, bool)>,
+    defects: Vec<(Defect, bool)>,
     /// A stop has met one of those.
     pub has_stop_failed: bool,
     /// The resources whose agents have hung.
@@ -38,33 +40,41 @@ impl Faults {
         self.next_calls.push((op, fault));
     }
 
-    pub fn fail_stops(&mut self, stops: FailingStops) {
-        self.stops.push((stops, false));
+    pub fn add(&mut self, defect: Defect) {
+        self.defects.push((defect, false));
+    }
+
+    pub fn repair_calls(&mut self, rsc: &str, op: &str, node: Option<usize>) {
+        self.defects
+            .retain(|(defect, _)| (defect.rsc, defect.op, defect.node) != (rsc, op, node));
     }
 
     pub fn repair(&mut self) {
         self.next_calls.clear();
-        self.stops.clear();
+        self.defects.clear();
     }
 
     /// The fault of a call that is beginning, if it has one.
-    pub fn take(&mut self, rsc: &str, node: usize, op: &str, now: u64) -> Option<Fault> {
-        let fault = self.of_stop(rsc, node, op, now).or_else(|| self.of_next_call(op))?;
+    pub fn take(&mut self, rsc: &str, node: usize, op: &str, is_active: bool, now: u64) -> Option<Fault> {
+        let fault = self
+            .of_defect(rsc, node, op, is_active, now)
+            .or_else(|| self.of_next_call(op))?;
         if fault.hangs {
             self.timed_out.insert(rsc.to_owned());
         }
         Some(fault)
     }
 
-    fn of_stop(&mut self, rsc: &str, node: usize, op: &str, now: u64) -> Option<Fault> {
-        let (stops, is_met) = self.stops.iter_mut().find(|(stops, _)| {
-            op == "stop" && stops.rsc == rsc && stops.node.is_none_or(|on| on == node) && now < stops.until
+    fn of_defect(&mut self, rsc: &str, node: usize, op: &str, is_active: bool, now: u64) -> Option<Fault> {
+        let covers = |name: &str| name == op || name == "disk" && (is_active || op == "start");
+        let (defect, has_met_stop) = self.defects.iter_mut().find(|(defect, _)| {
+            covers(defect.op) && defect.rsc == rsc && defect.node.is_none_or(|on| on == node) && now < defect.until
         })?;
-        *is_met = true;
-        self.has_stop_failed = true;
+        *has_met_stop |= op == "stop";
+        self.has_stop_failed |= *has_met_stop;
         Some(Fault {
             acts: false,
-            hangs: stops.hangs,
+            hangs: defect.hangs,
         })
     }
 
@@ -76,8 +86,8 @@ impl Faults {
 
     /// Whether a stop of the resource has met a fault that has not ended yet.
     pub fn is_stop_failing(&self, rsc: &str, now: u64) -> bool {
-        self.stops
+        self.defects
             .iter()
-            .any(|(stops, is_met)| *is_met && stops.rsc == rsc && now < stops.until)
+            .any(|(defect, has_met_stop)| *has_met_stop && defect.rsc == rsc && now < defect.until)
     }
 }

@@ -24,6 +24,7 @@ impl World {
     }
 
     pub fn note_cleanup(&mut self, rsc: &str, node: usize) {
+        self.lift_ban(rsc, node);
         if let Some(instance) = self.instances.get_mut(&(rsc.to_owned(), node)) {
             instance.is_cleaned_up = true;
         }
