@@ -18,6 +18,7 @@ mod generator;
 mod intent;
 mod judge;
 mod network;
+mod ordinary;
 #[path = "../membership/random.rs"]
 mod random;
 #[rustfmt::skip]
