@@ -106,6 +106,7 @@ fn force_does_not_override_fencing() {
         let config = Config {
             nodes: 3,
             fencing: "external/sim",
+            groups: vec![(0, &["10.0.0.1", "web"]), (2, &["10.0.0.3", "db"])],
             ..config()
         };
         let mut sim = settled(4, config);

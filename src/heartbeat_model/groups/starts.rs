@@ -168,10 +168,6 @@ impl Groups {
             Err(cause @ Obstacle::CutOff(CutOff::NoPing | CutOff::NoCarrier)) => {
                 self.inquiries.not_taken(&mut self.cluster, i, cause);
             }
-            // A lost node that held nothing is fenced only once a group has no owner.
-            Err(Obstacle::Unfenced(_)) if group.place.is_reserved_for(&self.cluster.me) => {
-                self.cluster.groups[i].place.moving = None;
-            }
             Err(_) => {}
         }
     }

@@ -50,7 +50,8 @@ pub enum Task {
     /// `status`, which shows whether a start is needed.
     Check(Cause),
     Start(Cause),
-    /// A start of something that has been running, and whose `status` gives no clear answer. It disturbs nothing else.
+    /// A start of something that has been running, and whose `status` gives no clear answer. It disturbs nothing else, unless
+    /// it is storage: that may be gone, and must not be mounted beneath a running service.
     Repeat(Cause),
     /// A stop, followed by a start.
     Restart(Cause),

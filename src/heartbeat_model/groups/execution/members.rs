@@ -320,10 +320,6 @@ impl Members {
         }
     }
 
-    pub fn remove(&mut self, at: usize) {
-        self.all.remove(at);
-    }
-
     fn select(&self, keeps: impl Fn(&Member) -> bool + Clone) -> impl Iterator<Item = &ResourceSpec> + Clone {
         self.all.iter().filter(move |m| keeps(m)).map(|m| &m.spec)
     }

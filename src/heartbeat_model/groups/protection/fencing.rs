@@ -2,9 +2,10 @@
 //!
 //! * A node whose fencing is *due* keeps its claims. Nothing is started on this node, because the silent node may have
 //!   started anything. Moves are refused until it is fenced.
-//! * Fencing is due for a node that has been silent since this daemon started, or that died without a clean shutdown. A
-//!   node that held nothing is not fenced while all groups are on live nodes, unless a device has a `delay`. Fencing
-//!   that happened before this daemon started does not count.
+//! * Fencing is due for a node that has been silent since this daemon started, or that died without a clean shutdown.
+//!   Fencing that happened before this daemon started does not count.
+//! * A node that held nothing is no obstacle while every group is on a live node, or is moving between two of them. It can
+//!   take only an unowned group, so its fencing is due when there is one, or immediately if a device has a `delay`.
 //! * Fencing is complete when a device reports success, another node reports it (`stonith` with `OK`), or an operator
 //!   confirms it (meatclient). After a failure, the devices are retried in order, indefinitely.
 //! * If the node responds before that, its fencing is cancelled and the agent is ended. Nothing is started until it has
@@ -175,8 +176,8 @@ impl Fencing {
     fn unfenced(&self) -> Option<&NodeName> {
         let blocks = |(name, node): &(&NodeName, &Node)| match node.state {
             State::Due(_) => true,
-            State::Unheard | State::Unreported | State::Idle => self.covers(name) != Some(false),
-            State::Alive | State::Free(_) => false,
+            State::Unheard | State::Unreported => self.covers(name) != Some(false),
+            State::Alive | State::Idle | State::Free(_) => false,
         };
         self.nodes.iter().find(blocks).map(|(name, _)| name)
     }
@@ -635,7 +636,7 @@ mod tests {
             // devices  claims of b      b has left  the group is here  due    takeovers wait
             (DEVICE,    "web running 1", false,      false,             true,  true),
             (DEVICE,    "",              false,      false,             true,  true),
-            (DEVICE,    "",              false,      true,              false, true),
+            (DEVICE,    "",              false,      true,              false, false),
             (DEVICE,    "",              true,       false,             false, false),
             ("",        "web running 1", false,      false,             false, false),
         ];

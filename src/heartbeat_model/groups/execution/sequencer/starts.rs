@@ -101,7 +101,9 @@ impl<'a> Sequencer<'a> {
             return Way::Soon;
         }
         match head.item {
-            Some(id) if matches!(task, Task::Start(_)) => self.stop_users(id, Change::Start),
+            Some(id) if matches!(task, Task::Start(_)) || self.is_storage_in_use(id) => {
+                self.stop_users(id, Change::Start)
+            }
             Some(_) | None => Way::Clear,
         }
     }

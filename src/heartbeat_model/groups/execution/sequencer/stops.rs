@@ -148,6 +148,16 @@ impl<'a> Sequencer<'a> {
         }
     }
 
+    /// Whether the item is storage on which a service may be running.
+    pub(super) fn is_storage_in_use(&self, id: usize) -> bool {
+        if self.graph.items[id].role != Role::Storage {
+            return false;
+        }
+        let users = self.find_users(id, Change::Start);
+        let mut all = users.serving.iter().chain(&users.unprobed);
+        all.any(|user| user.member.role == Role::Service)
+    }
+
     fn is_stuck(&self, user: Held) -> bool {
         let mut twins = user.item.into_iter().flat_map(|id| self.twins(id));
         self.lines[user.line].presence == Presence::Blocked || twins.any(|twin| twin.member.is_stuck)

@@ -359,9 +359,9 @@ impl Group {
             starting::Verdict::NotAdded(why) => {
                 log::error!("group {key}: cannot add a resource: {why}");
                 self.members.at(at).note(Finding::Nothing, now);
-                // A service may have started in part, and is stopped with the group. A missing address would fail the group.
+                // It may have started in part. A service is stopped with the group, but a missing address would fail the group.
                 if resource.address().is_some() {
-                    self.members.remove(at);
+                    self.members.at(at).task = Some(Task::Stop);
                 }
                 self.change_failure = Some((resource, why));
                 self.failures.record_in_place(now);
