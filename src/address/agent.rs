@@ -27,6 +27,8 @@ const STOPPED: &str = "INFO:  Resource is stopped\n";
 
 /// The environment variable that gives resource scripts the address lease, in seconds.
 pub const LEASE_SECONDS: &str = "HA_VIP_LEASE";
+/// The master sets this variable when it restores a lost address. An interface that is down then stays down.
+pub const RESTORATION: &str = "HA_VIP_RESTORATION";
 
 pub const USAGE: &str = "\
 Usage: IPaddr IP[/MASK[/INTERFACE[/BROADCAST]]] ACTION
@@ -212,7 +214,7 @@ impl Agent<'_> {
             self.complain(warning);
         }
         let link = &added.held.link;
-        if added.fresh && !link.is_up() {
+        if added.fresh && !link.is_up() && (self.env)(RESTORATION).is_none() {
             survey.netlink.set_up(link.index)?;
             self.complain(&format!("{}: {} was down; brought it up", spec.ip, link.name));
         }

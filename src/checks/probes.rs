@@ -106,11 +106,7 @@ impl Probes {
             CheckKind::Status(_) if self.hangs(check) && has_time => return self.skipped.push((check, run)),
             CheckKind::Status(_) | CheckKind::Script { .. } if self.hangs(check) => Err(Failure::StillRunning),
             CheckKind::Status(resource) => {
-                let command = Command {
-                    resource: resource.clone(),
-                    verb: Verb::Status,
-                    limit: timeout,
-                };
+                let command = Command::new(resource.clone(), Verb::Status, timeout);
                 self.jobs.start(now, JobId(run), command);
                 Ok(Progress::Script { by_words: true })
             }

@@ -47,6 +47,8 @@ pub enum Event {
         number: u64,
         found: Vec<(Leased, Found)>,
     },
+    /// The reply to a [`Task::Ping`].
+    Pong,
     /// A report from the lookout process.
     Observed {
         seen: AddressEvent,

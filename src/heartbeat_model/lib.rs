@@ -222,6 +222,7 @@ impl Daemon {
             }
             Event::JobEnded { job, outcome } => self.groups.job_ended(now, job, &outcome),
             Event::Renewed { number, found } => self.groups.renewed(now, number, found),
+            Event::Pong => self.groups.master_replied(now),
             Event::Observed { seen } => self.groups.observed(now, seen),
             Event::Request { client, who, message } => self.request(now, client, who, &message),
             Event::ClientGone { client, why } => {
@@ -344,11 +345,11 @@ impl Daemon {
             if !self.share_holdings(now) && orders.is_empty() {
                 break;
             }
-            // Every heartbeat triggers a renewal. A numbered message comes back as an event, which `lift` judges.
+            // Heartbeats trigger renewals and pings. A numbered message comes back as an event, which `lift` judges.
             let usual = |o: &GroupOrder| {
                 matches!(
                     o,
-                    GroupOrder::Do(Task::Renew { .. }) | GroupOrder::SendAside(_) | GroupOrder::Send(_)
+                    GroupOrder::Do(Task::Renew { .. } | Task::Ping) | GroupOrder::SendAside(_) | GroupOrder::Send(_)
                 )
             };
             self.news += u64::from(!orders.iter().all(usual));
@@ -533,7 +534,7 @@ fn is_news(event: &Event) -> bool {
     match event {
         Event::Received { .. } | Event::Load { .. } | Event::Timer | Event::CaughtUp => false,
         // A change of the standing is news in itself.
-        Event::FromWitness { .. } | Event::Leave | Event::Marked => false,
+        Event::FromWitness { .. } | Event::Leave | Event::Marked | Event::Pong => false,
         Event::Request { message, .. } => message.kind() == request::PROBLEM,
         // A client that has reported problems is a `respawn` client, whose exit is a change in itself.
         Event::ClientGone { .. } => false,

@@ -29,6 +29,19 @@ pub struct Command {
     pub verb: Verb,
     /// The timeout, after which the process group gets SIGTERM and later SIGKILL.
     pub limit: Duration,
+    /// The start is that of an address which this node has had. It must not bring up an interface that has been set down.
+    pub is_restoration: bool,
+}
+
+impl Command {
+    pub fn new(resource: ResourceSpec, verb: Verb, limit: Duration) -> Self {
+        Self {
+            resource,
+            verb,
+            limit,
+            is_restoration: false,
+        }
+    }
 }
 
 /// How a script ended.
@@ -134,7 +147,7 @@ pub struct FenceCommand {
     pub limit: Duration,
 }
 
-record!(for struct Command { resource, verb, limit });
+record!(for struct Command { resource, verb, limit, is_restoration });
 record!(for struct FenceCommand { device, title, verb, node, limit });
 record!(for struct Outcome { exit, output, took });
 record!(for enum Exit { Code(code), Signal(signal), TimedOut, CannotRun(why), NotStarted(why) });

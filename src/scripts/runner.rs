@@ -229,6 +229,7 @@ impl Jobs {
             mut resource,
             verb,
             limit,
+            ..
         } = command;
         let title = format!("resource {} {}", resource.name, verb.as_str());
         let title = secret::hide(&title).into_owned();

@@ -31,6 +31,7 @@ mod fencing;
 #[path = "../bench/flood.rs"]
 #[allow(dead_code, reason = "shared with the benchmarks")]
 mod flood;
+mod incidents;
 mod inheritance;
 mod installed;
 mod ipfail;

@@ -84,6 +84,7 @@ fn command(resource: &str, verb: Verb) -> Command {
             script: words.next().unwrap(),
             args: words.collect(),
         },
+        is_restoration: false,
         verb,
         limit: LIMIT,
     }

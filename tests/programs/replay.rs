@@ -183,6 +183,7 @@ impl Replayed {
                     number,
                     found: addresses.into_iter().map(|a| (a, Found::Renewed)).collect(),
                 },
+                Action::Do(Task::Ping) => Event::Pong,
                 _ => continue,
             };
             actions.extend(self.daemon.handle(self.now, event));

@@ -155,6 +155,21 @@ pub fn draft<S: Schedule>(name: &str, seeds: &[u64], schedule: &S, failure: &Fai
     text
 }
 
+/// The value of "needs:" for a failing schedule: the ingredients without which no variation has its violation.
+pub fn needs_of<S: Schedule>(schedule: &S, failure: &Failure) -> String {
+    let is_essential = |ingredient: &String| {
+        let rest = schedule.without(ingredient);
+        let fails = |variation| {
+            rest.varied(variation)
+                .run()
+                .is_err_and(|other| other.violation == failure.violation)
+        };
+        !(0..VARIATIONS / 5).any(fails)
+    };
+    let needs: Vec<String> = schedule.ingredients().into_iter().filter(is_essential).collect();
+    needs.join(" ")
+}
+
 /// Writes such an entry to a file in a directory of the source tree.
 pub fn save<S: Schedule>(directory: &str, name: &str, seeds: &[u64], schedule: &S, failure: &Failure) {
     let path = in_tree(directory);

@@ -120,6 +120,11 @@ impl<S: Schedule> Results<S> {
         }
     }
 
+    /// The number of failures that known entries have explained.
+    pub fn explained(&self) -> usize {
+        self.known.values().map(Vec::len).sum()
+    }
+
     /// Prints the failures by cause, and panics if some are not known.
     pub fn conclude(&self) {
         let simulator = S::SIMULATOR;

@@ -124,16 +124,18 @@ fn a_service_is_added_without_the_peer_once_that_is_known_to_be_off() {
 
 #[test]
 fn a_new_core_does_not_restore_addresses_that_were_lost_while_the_master_hung() {
-    let mut sim = cluster(1, 2);
-    sim.fault(Fault::MasterStalls(0));
-    wait(&mut sim, LONG);
-    apply(&mut sim, [cut(0, 1), cut(1, 0)]);
-    sim.fault(Fault::DaemonDies {
-        node: 0,
-        back_after: Duration::from_millis(5),
-    });
-    wait(&mut sim, LONG);
-    assert_eq!(sim.owners(0), [1], "{}", sim.state());
+    for step in 0..12 {
+        let mut sim = cluster(1, 2);
+        sim.fault(Fault::MasterStalls(0));
+        wait(&mut sim, LONG + Duration::from_millis(500) * step);
+        apply(&mut sim, [cut(0, 1), cut(1, 0)]);
+        sim.fault(Fault::DaemonDies {
+            node: 0,
+            back_after: Duration::from_millis(5),
+        });
+        wait(&mut sim, LONG);
+        assert_eq!(sim.owners(0), [1], "{}", sim.state());
+    }
 }
 
 #[test]

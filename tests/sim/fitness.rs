@@ -101,6 +101,32 @@ fn a_forced_move_lasts_until_there_is_a_new_fault() {
 }
 
 #[test]
+fn a_check_that_passes_again_makes_the_node_a_target_despite_its_failure() {
+    let mut sim = settled(1, config());
+    let sick = |node| Fault::Sick {
+        node,
+        group: 0,
+        restarts: 0,
+    };
+    sim.fault(sick(0));
+    expect(&mut sim, 1, "web", &[1]);
+    let key = "10.0.0.1".parse().unwrap();
+    let unchecked = readiness::unchecked(&key, Duration::from_secs(60));
+    for message in [unchecked, readiness::message(&key, None)] {
+        sim.event(0, Event::Local { message });
+    }
+    sim.fault(Fault::Standby(1, Set::ALL));
+    expect(&mut sim, 1, "web", &[1]);
+    for why in [Some(("it is a replica", Duration::from_secs(60))), None] {
+        let message = readiness::message(&key, why);
+        sim.event(0, Event::Local { message });
+        run(&mut sim, 1000);
+    }
+    sim.fault(sick(1));
+    expect(&mut sim, 4, "web", &[0]);
+}
+
+#[test]
 fn force_does_not_override_fencing() {
     for is_standby in [true, false] {
         let config = Config {

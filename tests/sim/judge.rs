@@ -21,6 +21,9 @@ const COVERAGE: [(Check, usize); 9] = [
     (Check::Pause, 1),
 ];
 
+/// The most failures that known entries may explain in one range of the fixed seeds.
+const MOST_EXPLAINED: usize = 6;
+
 /// Lets a scenario pass through a known failure, by ignoring its invariant. This fails once the entry has been removed.
 pub fn tolerate(sim: &mut Sim, known_failure: &str) {
     let entry = known::entry::<Schedule>(known_failure);
@@ -37,7 +40,13 @@ fn conclude(title: &str, results: &Results<Schedule>) -> Tally {
 
 /// The fixed seeds are divided among several tests, so that they run beside other work.
 fn judge(seeds: Range<u64>) {
-    let tally = conclude(&format!("seeds {seeds:?}"), &search::run(seeds));
+    let title = format!("seeds {seeds:?}");
+    let results = search::run(seeds);
+    let tally = conclude(&title, &results);
+    assert!(
+        results.explained() <= MOST_EXPLAINED,
+        "the known failures may be hiding a new one"
+    );
     for (check, percent) in COVERAGE {
         assert!(tally.percent(check) >= percent, "{check:?} is judged too rarely");
     }
@@ -177,7 +186,8 @@ fn one_schedule() {
         (sim, Ok(())) => eprintln!("{} steps, hash {:x}{}", sim.steps(), sim.hash(), sim.state()),
         (_, Err(failure)) if std::env::var_os("SIM_SHRINK").is_some() => {
             let (small, failure) = search::shrink(&schedule, failure);
-            panic!("{}", known::draft("shrunk", &[], &small, &failure));
+            let needs = known::needs_of(&small, &failure);
+            panic!("{}needs: {needs}", known::draft("shrunk", &[], &small, &failure));
         }
         (_, Err(failure)) => panic!("{}", failure.report),
     }

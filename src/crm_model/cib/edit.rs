@@ -26,7 +26,7 @@ pub enum Edit {
     /// the status, where ids repeat for every node, the children of `xml` form a path and only its last element is
     /// removed.
     Delete { section: String, xml: Element },
-    /// Empties the configuration and the status, and increments admin_epoch.
+    /// Empties the configuration and the status, and increments admin_epoch. A running cluster keeps its status.
     Erase,
     /// Only increments the epoch.
     Bump,

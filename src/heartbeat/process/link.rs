@@ -66,6 +66,8 @@ record! {
         Observed { seen: AddressEvent },
         /// Tells the core to exit, after [`ToMaster::Released`].
         End,
+        /// The reply to [`Task::Ping`].
+        Pong,
     }
 }
 

@@ -39,7 +39,7 @@ fn for_core(said: &ToCore) -> Waits {
         ToCore::WatchdogIs { .. } => Waits::Newest("watchdog state"),
         ToCore::Stored { .. } => Waits::Newest("stored"),
         ToCore::WitnessAt { .. } => Waits::Newest("witness"),
-        ToCore::Stop | ToCore::End | ToCore::Marked => Waits::Once,
+        ToCore::Stop | ToCore::End | ToCore::Marked | ToCore::Pong => Waits::Once,
         // These are bounded by the core's requests.
         ToCore::Begin { .. } | ToCore::Opened { .. } | ToCore::NotOpened { .. } | ToCore::Ended { .. } => Waits::Each,
         ToCore::Observed { seen } => from_lookout(seen),
@@ -54,7 +54,7 @@ fn for_master(said: &ToMaster) -> Waits {
             // A heartbeat needs only one renewal.
             Task::Renew { .. } => Waits::Newest("renew"),
             Task::Lookout { ask } => for_lookout(ask),
-            Task::Drop { .. } => Waits::Once,
+            Task::Drop { .. } | Task::Ping => Waits::Once,
             // The held groups are sent before the script that they are held for, and do not change until that script
             // has finished, so this order is preserved.
             Task::Remember { .. }

@@ -179,11 +179,7 @@ impl Manager {
     }
 
     fn run(&mut self, resource: &ResourceSpec, verb: Verb) -> Outcome {
-        let command = Command {
-            resource: resource.clone(),
-            verb,
-            limit: self.cf.resource_timeout,
-        };
+        let command = Command::new(resource.clone(), verb, self.cf.resource_timeout);
         run_to_end(&mut self.jobs, command)
     }
 }

@@ -12,6 +12,7 @@ use super::state::contact::CutOff;
 use super::state::group::{DueCheck, Group, is_address_script};
 use super::state::hb3::{Ability, Event};
 use super::state::marks::{MARKS, Marks};
+use super::state::master;
 use super::state::peer::Hears;
 use super::state::say::Say;
 use super::state::task::Leased;
@@ -200,10 +201,20 @@ impl Groups {
 
     /// Called when a heartbeat is sent. `of_clients` are the addresses that were added for clients rather than groups.
     pub fn heartbeat(&mut self, now: Now, of_clients: &[IpAddr], record: &Record) {
+        self.cluster.set_time(now);
         self.lookout.set_client_addresses(&mut self.cluster, of_clients);
+        master::watch(&mut self.cluster);
         if !self.is_withdrawn() {
             self.leases.renew(&mut self.cluster, now, of_clients, record);
         }
+    }
+
+    /// Handles the master's reply to a ping.
+    pub fn master_replied(&mut self, now: Now) {
+        self.cluster.set_time(now);
+        master::replied(&mut self.cluster);
+        let say = self.moves.master_replied();
+        self.say(say);
     }
 
     /// Handles the master's reply to a renewal.
@@ -245,8 +256,12 @@ impl Groups {
         // Under the quorum protocol, the master refuses a start that was waiting for it.
         let is_protected = self.cluster.standing.is_some();
         for group in &mut self.cluster.groups {
-            let has_addresses = group.addresses_up().next().is_some();
-            if has_addresses || group.is_claimed_again() || (is_protected && !group.is_stopped()) {
+            let has_addresses = group.addresses_maybe_up().next().is_some() && !group.is_abandoned();
+            if has_addresses
+                || group.has_started_nothing()
+                || group.is_claimed_again()
+                || (is_protected && !group.is_stopped())
+            {
                 group.lose(&mut self.cluster.scripts, until);
             }
         }

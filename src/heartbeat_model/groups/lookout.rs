@@ -54,11 +54,13 @@ record! {
         NewMac { interface: String },
         /// The interfaces that are up but have no carrier. Sent when the list changes.
         NoCarrier { interfaces: Vec<String> },
-        /// The haresources addresses whose interface is down or has no carrier, each with its interface. Sent when the list
-        /// changes. `down` lists the interfaces that are administratively down.
+        /// The haresources addresses whose interface cannot serve them, each with its interface. Sent when the list changes.
+        /// `down` lists the interfaces that are administratively down, and `bare` those that have lost the node's own address.
+        /// The others have no carrier.
         Stranded {
             addresses: Vec<(String, String)>,
             down: Vec<String>,
+            bare: Vec<String>,
         },
         /// Each haresources address with its interface. Sent when the list changes.
         Placed { addresses: Vec<(String, String)> },
@@ -174,7 +176,9 @@ impl Groups {
                 self.lookout.announce_all();
             }
             AddressEvent::NoCarrier { interfaces } => self.cables.set_without_carrier(now.mono, interfaces),
-            AddressEvent::Stranded { addresses, down } => self.cables.set_stranded(now.mono, addresses, down),
+            AddressEvent::Stranded { addresses, down, bare } => {
+                self.cables.set_stranded(now.mono, addresses, down, bare)
+            }
             AddressEvent::Placed { addresses } => self.cables.set_interfaces(now.mono, addresses),
             AddressEvent::Cards { macs, unplugged } => self.cables.set_cards(&macs, unplugged),
             AddressEvent::Connections { connections } => self.connections.seen(connections),
@@ -227,11 +231,11 @@ impl Groups {
         let Ok(permit) = gate::permit(self, group, Intent::Restore) else {
             return;
         };
-        if self.losses.are_frequent(address) {
+        if self.losses.are_frequent(address) && !group.is_blocked() {
             self.hand_over_lost(i, address);
         }
         // If the group's scripts are running, the address is restored afterwards.
-        if !self.losses.must_pause(&self.cluster.clock, address) && self.cluster.groups[i].is_idle() {
+        if !self.losses.must_pause(&self.cluster.clock, address) && !self.cluster.groups[i].has_work() {
             self.losses.restoring(self.cluster.clock.now(), address);
             self.cluster.groups[i].restore(permit, &mut self.cluster.scripts, address);
         }

@@ -8,6 +8,7 @@ use super::manager::Groups;
 use super::ownership::failed_stops;
 use super::ownership::failover;
 use super::ownership::full_disks;
+use super::ownership::handover;
 use super::selection::needs;
 use super::selection::replication::survey::Deferred;
 use super::state::group::{Circumstances, Done, Group};
@@ -65,6 +66,7 @@ impl Groups {
             awaits_retry: group.takes_turns() && needs::delays_shared_service(cluster, group),
             is_given_up: !group.takes_turns() || needs::is_given_up(cluster, group),
             has_stray: group.takes_turns() && with_strays.contains(&group.key()),
+            is_in_script: group.is_in_script() || handover::is_pending(cluster, group),
             ..group.as_line()
         };
         let lines: Vec<Line> = cluster.groups.iter().map(describe).collect();

@@ -86,7 +86,7 @@ impl Groups {
             self.inquiries.forget();
         }
         self.retry_in_place();
-        failover::follow_failures(&mut self.cluster, &self.fencing, &self.moves);
+        failover::refresh_old_failures(&mut self.cluster, &self.fencing);
         if self.may_take_over() {
             reunion::join_families(&mut self.cluster, &self.moves);
         }
@@ -111,6 +111,7 @@ impl Groups {
                 }
             }
         }
+        failover::follow_failures(&mut self.cluster, &self.fencing, &self.moves);
         needs::release_stranded_lines(&mut self.cluster);
         self.inquiries.put_question(&mut self.cluster);
     }

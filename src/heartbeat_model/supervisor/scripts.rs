@@ -81,7 +81,7 @@ mod tests {
             order.set_disowned(disowned.iter().map(|name| name.parse().unwrap()).collect(), FILE);
             for resource in all.groups[0].resources.iter().cloned() {
                 let (verb, limit) = (Verb::Status, Duration::ZERO);
-                order.add(JobId(1), Command { resource, verb, limit });
+                order.add(JobId(1), Command::new(resource, verb, limit));
             }
             let ready: Vec<String> = order.take_ready().map(|(_, c)| c.resource.name.to_string()).collect();
             assert_eq!(ready, want, "{disowned:?}");

@@ -114,6 +114,7 @@ pub fn run(command: &[String], seconds: u64) -> io::Result<()> {
                 let found = addresses.into_iter().map(|a| (a, Found::Renewed)).collect();
                 (ToCore::Renewed { number, found }, None)
             }
+            Some(ToMaster::Do { task: Task::Ping }) => (ToCore::Pong, None),
             Some(ToMaster::Released) => (ToCore::End, None),
             Some(_) | None => continue,
         };

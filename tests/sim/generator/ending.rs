@@ -51,6 +51,27 @@ pub fn run(sim: &mut Sim, seed: u64, ends: Vec<Fault>) -> Result<(), String> {
     repair(sim)
 }
 
+/// Waits until the cluster has dealt with what has happened. That includes the lease of a lost node, before whose end nothing
+/// may be started, a request to a fencing device, and a script that is still hanging although its cause has ended.
+pub fn settle(sim: &mut Sim) -> Result<(), String> {
+    let begin = sim.now();
+    quiet_period(sim, Vec::new())?;
+    let has_lost_node = sim.observe(|_, world| world.nodes().any(|node| !world.is_able(node)));
+    if let Some(delay) = sim.watch.progress.fencing_delay
+        && has_lost_node
+    {
+        sim.run_until(sim.now().max(begin + delay + STEP))?;
+    }
+    let has_old_script = |sim: &Sim| {
+        let mut repaired = sim.machines.iter().filter(|machine| machine.defects.is_empty());
+        repaired.any(|machine| machine.has_slow_script(sim.now(), &sim.config))
+    };
+    while (has_old_script(sim) || sim.now() < sim.device_busy_until) && sim.now() < begin + MAX_QUIET {
+        quiet_period(sim, Vec::new())?;
+    }
+    Ok(())
+}
+
 /// The checks that could have failed in one quiet period.
 struct Judged {
     progress: bool,

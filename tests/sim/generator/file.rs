@@ -2,7 +2,7 @@
 
 use super::Dice;
 use crate::model::drbd;
-use crate::model::layout::{OWN_MOUNT, is_known_storage};
+use crate::model::layout::{OWN_MOUNT, is_known_storage, is_storage};
 use crate::model::machine::script_of;
 use crate::model::plan::is_address;
 use ha_heartbeat_model::messaging::random::Random;
@@ -94,8 +94,12 @@ impl File {
         }
         if count > 1 && random.chance(15) && may_share {
             let first = random.index(count - 1);
+            let mut sharing = self.clone();
             for at in [first, first + 1 + random.index(count - 1 - first)] {
-                self.lines[at].resources.push(SHARED.to_owned());
+                sharing.lines[at].resources.push(SHARED.to_owned());
+            }
+            if !sharing.is_circular() {
+                *self = sharing;
             }
         }
     }
@@ -120,13 +124,36 @@ impl File {
         !self.lines.is_empty() && self.lines.iter().all(is_valid)
     }
 
+    /// Whether some storage needs the shared service, whose later line needs that storage. No order of the starts can satisfy
+    /// such a file.
+    fn is_circular(&self) -> bool {
+        let is_sharing = |line: &Line| line.resources.iter().any(|resource| resource == SHARED);
+        let (Some(first), Some(last)) = (
+            self.lines.iter().position(is_sharing),
+            self.lines.iter().rposition(is_sharing),
+        ) else {
+            return false;
+        };
+        let has_address = |line: &Line| line.resources.iter().any(|resource| is_address(resource));
+        let needs_first = |line: &&Line| {
+            line.node == self.lines[first].node && !(has_address(line) && has_address(&self.lines[first]))
+        };
+        let behind = self.lines[first]
+            .resources
+            .iter()
+            .skip_while(|resource| *resource != SHARED);
+        let between = self.lines[first..last].iter().skip(1).filter(needs_first);
+        let mut followers = behind.chain(between.flat_map(|line| &line.resources));
+        first < last && followers.any(|resource| is_storage(resource))
+    }
+
     /// The file after one edit. `serial` makes the new names unique.
     pub fn edited(&self, random: &mut Random, nodes: usize, serial: usize) -> Self {
         loop {
             let mut file = self.clone();
             file.edit(random, nodes, serial);
             file.lines.retain(|line| !line.resources.is_empty());
-            if file.is_valid(nodes) && file != *self {
+            if file.is_valid(nodes) && !file.is_circular() && file != *self {
                 return file;
             }
         }

@@ -14,13 +14,15 @@
 //! * `incident`, `notation`: a fault with its end, and how both are written
 //! * `menu`: the kinds of incident, whose weights are drawn for each seed
 //! * `ending`: the quiet periods after the last incident
+//! * `probes`: another ending, which a schedule selects with the line `ending Probes`
 //! * `shrink`: simpler schedules
 
-mod ending;
+pub mod ending;
 mod file;
 pub mod incident;
 pub mod menu;
 pub mod notation;
+mod probes;
 mod shrink;
 pub mod site;
 
@@ -31,6 +33,7 @@ use crate::model::drbd::Drbd;
 use crate::model::evidence::Evidence;
 use crate::model::{Config, Fault, Invariant, Plan, Sim};
 use crate::schedules::{self, Failure};
+use crate::written_form;
 use ha_base::time::{Duration, Instant};
 use ha_heartbeat_model::messaging::random::Random;
 use std::collections::BTreeSet;
@@ -58,12 +61,22 @@ impl Dice for Random {
     }
 }
 
+/// What follows the last incident.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Ending {
+    Repair,
+    Probes,
+}
+
+written_form!(Ending: Repair, Probes);
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Schedule {
     /// It decides the delays of packets and scripts, and the last fault of the [`ending`].
     pub seed: u64,
     pub site: Site,
     pub incidents: Vec<Incident>,
+    pub ending: Ending,
 }
 
 impl Schedule {
@@ -115,7 +128,10 @@ impl Schedule {
         let remaining = self.incidents.iter().flat_map(Incident::untimed_ends).collect();
         let run = || {
             sim.run_until(last.unwrap_or_default().max(menu::FIRST_INCIDENT))?;
-            ending::run(&mut sim, self.seed, remaining)
+            match self.ending {
+                Ending::Repair => ending::run(&mut sim, self.seed, remaining),
+                Ending::Probes => probes::run(&mut sim),
+            }
         };
         // The findings have the reason for any other early end.
         if panic::catch_unwind(AssertUnwindSafe(run)).is_err() {
@@ -146,7 +162,12 @@ impl schedules::Schedule for Schedule {
             .take(count)
             .flatten()
             .collect();
-        Self { seed, site, incidents }
+        Self {
+            seed,
+            site,
+            incidents,
+            ending: Ending::Repair,
+        }
     }
 
     fn run(&self) -> Result<Evidence, Failure> {
@@ -178,6 +199,9 @@ impl schedules::Schedule for Schedule {
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "seed {}\n{}", self.seed, self.site)?;
+        if self.ending != Ending::Repair {
+            writeln!(f, "ending {}", self.ending)?;
+        }
         self.incidents.iter().try_for_each(|incident| writeln!(f, "{incident}"))
     }
 }
@@ -190,6 +214,7 @@ impl FromStr for Schedule {
             seed: 1,
             site: Site::default(),
             incidents: Vec::new(),
+            ending: Ending::Repair,
         };
         for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
             let result = match line.split_once(' ') {
@@ -197,6 +222,7 @@ impl FromStr for Schedule {
                     .parse()
                     .map(|seed| schedule.seed = seed)
                     .map_err(|_| "invalid seed".to_owned()),
+                Some(("ending", word)) => word.parse().map(|ending| schedule.ending = ending),
                 Some(("at", _)) => line.parse().map(|incident| schedule.incidents.push(incident)),
                 Some(_) | None => schedule.site.read(line),
             };

@@ -65,7 +65,7 @@ impl Notation<Set> for Groups {
 }
 
 written_form!(Invariant:
-    Twice, WithoutStorage, PausedStorage, LostRows, Unprotected, WithoutOwnMount, StorageInUse, Unserved, Apart, NeedlessStop,
+    Twice, WithoutStorage, PausedStorage, LostRows, Unprotected, WithoutOwnMount, StorageInUse, Unserved, Apart, Immovable, SilentStatus, NeedlessStop,
     NeedlessReset, PausedStart, FalseAlarm, Unsettled, Core, Conduct, Unexpected,
 );
 written_form!(Victim: Master, Core, Heir);
@@ -117,6 +117,7 @@ written_form!(Fault:
     Defect { node: Node, script: Plain, defect: Plain, is_present: Plain },
     DataDisk { node: Node, script: Plain, fault: Plain, is_present: Plain },
     Dies { script: Plain },
+    DiesOn { node: Node, script: Plain },
     Takeover(node: Node, set: Groups),
     Move { node: Node, group: Plain, takes: Plain },
     ForcedMove { node: Node, group: Plain, takes: Plain },

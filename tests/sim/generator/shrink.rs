@@ -37,8 +37,8 @@ fn needs_node(fault: &Fault, node: usize) -> bool {
             ..
         } => true,
         Cut { from: a, to: b, .. } | EnterStandby { by: a, node: b } | Override { by: a, node: b } => a.max(b) >= node,
-        Unplug(a) | Freeze(a) | PowerOff(a) | MasterStalls(a) | StatusFails(a) | ForksFail(a) | Stop(a)
-        | DiskFails(a) => a >= node,
+        Unplug(a) | Freeze(a) | PowerOff(a) | Breakdown(a) | MasterStalls(a) | StatusFails(a) | ForksFail(a)
+        | Stop(a) | DiskFails(a) => a >= node,
         Standby(a, _) | Takeover(a, _) | ReloadOne(a, _) | Edit(a, _) | Pause { by: a, .. } => a >= node,
         MediumBreaks { node: a, .. }
         | Filter { node: a, .. }
@@ -49,6 +49,7 @@ fn needs_node(fault: &Fault, node: usize) -> bool {
         | Kill { node: a, .. }
         | Sick { node: a, .. }
         | Defect { node: a, .. }
+        | DiesOn { node: a, .. }
         | DataDisk { node: a, .. }
         | Move { node: a, .. }
         | ForcedMove { node: a, .. }

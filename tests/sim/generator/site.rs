@@ -20,6 +20,8 @@ pub enum Feature {
     SecondNetwork,
     /// A deadtime of 1.9 s.
     ShortLeases,
+    /// The timers and the repair rule that hb_setup chooses.
+    SetupTimers,
     Failback,
     Legacy,
     /// Scripts take up to 400 ms, or up to 3 s.
@@ -45,7 +47,7 @@ pub enum Feature {
 }
 
 written_form!(Feature:
-    SecondNetwork, ShortLeases, Failback, Legacy, SlowScripts, VerySlowScripts, FlakyScripts, DefaultTimeout, Independent,
+    SecondNetwork, ShortLeases, SetupTimers, Failback, Legacy, SlowScripts, VerySlowScripts, FlakyScripts, DefaultTimeout, Independent,
     Monitors, Ping, Ipfail, Device, FlakyDevice, Quorum, ClockDrift, DrbdFencing, OldFirstNode, OldSecondNode,
 );
 
@@ -186,6 +188,8 @@ impl Site {
         use Feature::*;
         let mut config = if self.has(ShortLeases) {
             Config::fast(self.nodes)
+        } else if self.has(SetupTimers) {
+            Config::of_setup(self.nodes)
         } else {
             Config::slow(self.nodes)
         };
@@ -203,6 +207,7 @@ impl Site {
                 FlakyScripts => (config.start_fails, config.stop_fails) = (20, 10),
                 DefaultTimeout => config.resource_timeout = Duration::from_secs(300),
                 Independent => config.is_independent = true,
+                Monitors if self.has(SetupTimers) => config.monitors = "* status\n",
                 Monitors => config.monitors = MONITORS,
                 Ping => config.ping = true,
                 Ipfail => config.ipfail = true,
@@ -219,7 +224,7 @@ impl Site {
                 }
                 OldFirstNode => config.hb3 = &[0],
                 OldSecondNode => config.hb3 = &[1],
-                ShortLeases | DrbdFencing => {}
+                ShortLeases | SetupTimers | DrbdFencing => {}
             }
         }
         config

@@ -170,6 +170,8 @@ pub struct Sim {
     steps: u64,
     starts: u64,
     fencings: u64,
+    /// When the last request to reset a node ends.
+    pub device_busy_until: Instant,
     inquiries: usize,
     /// For each script, the number of stops of an active resource.
     stops: BTreeMap<String, u64>,
@@ -242,6 +244,7 @@ impl Sim {
             steps: 0,
             starts: 0,
             fencings: 0,
+            device_busy_until: Instant::default(),
             inquiries: 0,
             stops: BTreeMap::new(),
             resets: 0,
@@ -605,6 +608,7 @@ impl Sim {
             Task::Remember { groups } => return self.tell_master(node, FromCore::Remember(groups)),
             Task::LoadEdit { digest, part } => return self.load_edit(node, &digest, part),
             Task::Renew { number, at, addresses } => return vec![self.renew(node, number, at, addresses)],
+            Task::Ping => return vec![Event::Pong],
             Task::Keep { .. } => unreachable!("no client of the simulator has addresses"),
             Task::Drop { addresses } => self.drop_now(node, &addresses),
             Task::Lookout { ask } => self.lookout(node, ask),

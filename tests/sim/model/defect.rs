@@ -60,6 +60,10 @@ impl Defects {
         self.0.extend(resource.map(|resource| (resource.to_owned(), defect)));
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub fn clear(&mut self) {
         self.0.clear();
     }

@@ -85,6 +85,36 @@ impl<'a> Demand<'a> {
             && !self.is_divided()
     }
 
+    /// Whether nothing could make a planned move of the family fail. A node on which a line has ever failed may still have
+    /// that fault, as far as the cluster knows, and a healthy service is not put at risk for it.
+    pub fn is_sure_to_move(self, owner: usize, taker: usize) -> bool {
+        let world = self.world;
+        let is_sure = |line: &'a Line| {
+            let sibling = Self { line, ..self };
+            let has_defect = |node: usize| world.machines[node].has_defect_in(line);
+            world.machines[owner].serves(line)
+                && !has_defect(owner)
+                && !has_defect(taker)
+                && !self.history.of(line).doubtful.contains(&taker)
+                && sibling.can_be_decided()
+                && sibling.is_possible_on(taker)
+        };
+        owner != taker
+            && can_run(world, owner)
+            && can_take(world, taker)
+            && world.are_in_contact(owner, taker)
+            && self.family().all(is_sure)
+    }
+
+    /// Whether no node could serve the line but one that already has a part of it.
+    pub fn has_no_target(self) -> bool {
+        let mut others = self
+            .world
+            .nodes()
+            .filter(|node| !self.world.machines[*node].has_part_of(self.line));
+        !others.any(|node| self.is_possible_on(node))
+    }
+
     /// A resource that has ended by itself is noticed only by a check. Heartbeat 3.0.6 has none, and reports no failures.
     fn is_known_to_be_down(self) -> bool {
         let config = self.world.config;
@@ -113,7 +143,14 @@ impl<'a> Demand<'a> {
         let mut awaited = self.awaited_lines().filter(|line| is_down(line));
         // Our daemon has to trust the claim of a 3.0.6 node.
         let is_untrue = world.machines.iter().any(|m| m.is_stuck_with(self.line.key()));
+        // A service on several lines is one process, so a pause of any of them leaves it to the administrator.
+        let is_paused_with = |member: &Member| {
+            let is_broken = world.machines.iter().any(|m| m.is_silently_broken(member));
+            let mut lines = self.layout.find(&member.name);
+            is_broken && lines.any(|(line, _)| world.is_paused_anywhere(line))
+        };
         is_untrue
+            || self.line.members.iter().any(is_paused_with)
             || (world.is_paused_anywhere(self.line) && is_held(self.line))
             || awaited.any(|line| world.is_paused_anywhere(line) && is_held(line))
     }
@@ -216,7 +253,12 @@ impl<'a> Demand<'a> {
         if needed.any(|line| !machine.serves(line) && self.would_disturb(node, line)) {
             return false;
         }
-        let tied = self.layout.tied_to(self.line);
+        // A line of addresses serves no client without the services that it leads to, so it stays if they have to.
+        let tied = if self.line.has_dependencies() {
+            self.layout.tied_to(self.line)
+        } else {
+            self.family().collect()
+        };
         let mut others = world.nodes().filter(|other| *other != node);
         others.all(|other| self.can_be_freed(other, node, tied.iter().copied()) && self.can_family_move(other, node))
     }
@@ -249,6 +291,14 @@ impl<'a> Demand<'a> {
             && member.name.as_str() == drbd::RESOURCE
             && (!drbd.has_current_disk(node) || may_lack_writes)
         {
+            return false;
+        }
+        // Storage must not be started beneath something that is still using what was there before.
+        let is_stuck_user = |(line, user): (&Line, &Member)| {
+            let needs_it = line.needs_of(user).any(|needed| needed.instance == member.instance);
+            needs_it && machine.runs(&user.instance) && machine.cannot_stop(&user.instance)
+        };
+        if member.role == Role::KnownStorage && self.layout.members().any(is_stuck_user) {
             return false;
         }
         // What has failed is started again only after a stop.

@@ -214,11 +214,15 @@ impl Harm {
         if world.now - machine.dark_since >= deadtime / 2 && world.dark_addresses(node, layout.family(line)).0 > 0 {
             return true;
         }
+        // Only another attempt can show whether a node has been repaired. It is due wherever it stops no healthy service.
+        let mut members = layout.family(line).flat_map(|sibling| &sibling.members);
+        let has_healthy_service = members.any(|member| member.role == Role::Service && machine.works(&member.instance));
         layout.family(line).any(|sibling| {
             let record = history.of(sibling);
             let is_broken = record.failed_starts.contains(&node) || self.is_unhealthy(world, node, sibling);
             let may_work = |other: usize| {
-                other != node && world.machines[other].daemon.is_some() && !record.failed_starts.contains(&other)
+                let is_worth_trying = !record.failed_starts.contains(&other) || !has_healthy_service;
+                other != node && world.machines[other].daemon.is_some() && is_worth_trying
             };
             let is_held = machine.has_part_of(sibling) || machine.is_at_work_on(sibling);
             let is_commanded = self.places[sibling.id][node].is_commanded(world.now);
@@ -369,7 +373,11 @@ fn must_release_all(world: &World, node: usize) -> bool {
     let (_, deadtime, _) = config.timers(machine.settings);
     // The node's clock may be fast.
     let has_lasted = |since: Instant| world.now - since >= deadtime * 98 / 100;
-    let is_unplugged = world.net.unplugged[node] && world.now - machine.dark_since >= deadtime / 2;
+    // A node that hears no peer either cannot tell whether another has taken over.
+    let is_alone = world
+        .nodes()
+        .all(|other| other == node || !world.machines[other].listens());
+    let is_unplugged = world.net.unplugged[node] && (is_alone || world.now - machine.dark_since >= deadtime / 2);
     let has_lost_ping = config.ping && has_lasted(machine.echoed_at);
     let has_hung_master = machine.stall.as_ref().is_some_and(|stall| has_lasted(stall.since));
     // A new process that cannot run scripts does not know whether the groups that it has inherited are working.

@@ -160,6 +160,7 @@ impl Hb3 {
             Event::Timer => self.timer(now),
             // Client programs, devices, leases and configuration changes are not modelled.
             Event::Renewed { .. }
+            | Event::Pong
             | Event::Observed { .. }
             | Event::Request { .. }
             | Event::ClientGone { .. }
@@ -648,11 +649,11 @@ impl Hb3 {
         self.jobs += 1;
         let job = JobId(self.jobs);
         self.children[child].job = Some((job, step));
-        let command = Command {
-            resource: self.groups[g].resources[r].clone(),
+        let command = Command::new(
+            self.groups[g].resources[r].clone(),
             verb,
-            limit: self.messaging.cf().resource_timeout,
-        };
+            self.messaging.cf().resource_timeout,
+        );
         self.out.push(Action::Do(Task::Run { job, command }));
     }
 

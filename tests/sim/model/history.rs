@@ -19,6 +19,8 @@ pub struct Record {
     pub doubtful: BTreeSet<usize>,
     /// It has failed in some way since it was last complete.
     pub is_failing: bool,
+    /// How often one of its resources has ended by itself.
+    pub crashes: u32,
     /// A check that does not run again has reported it.
     pub has_single_report: bool,
     /// The times of its first and its last failure.
@@ -143,6 +145,14 @@ impl History {
         if is_start {
             record.failed_starts.insert(node);
         }
+    }
+
+    pub fn note_crash(&mut self, line: &Line) {
+        self.lines[line.id].crashes += 1;
+    }
+
+    pub fn doubt(&mut self, node: usize, line: &Line) {
+        self.lines[line.id].doubtful.insert(node);
     }
 
     pub fn note_single_report(&mut self, line: &Line) {

@@ -23,7 +23,7 @@
 pub mod cluster;
 mod copies;
 pub mod defect;
-mod demand;
+pub mod demand;
 pub mod drbd;
 pub mod evidence;
 mod harm;

@@ -2,6 +2,7 @@
 
 use super::defect::{Defect, DiskFault};
 use ha_base::time::{Duration, Instant};
+use ha_conf::Repair;
 use ha_heartbeat_model::groups::Set;
 use std::fmt::Write;
 
@@ -16,6 +17,8 @@ pub struct Config {
     pub keepalive: Duration,
     pub deadtime: Duration,
     pub initdead: Duration,
+    /// It is written only with the quorum protocol.
+    pub stop_within: Option<Duration>,
     pub auto_failback: &'static str,
     pub groups: Vec<GroupLine>,
     /// `independent_groups on`.
@@ -118,6 +121,7 @@ impl Config {
             keepalive: Duration::from_millis(100),
             deadtime: Duration::from_millis(500),
             initdead: Duration::from_secs(2),
+            stop_within: None,
             auto_failback: "on",
             groups: vec![
                 (0, &["10.0.0.1", "web"]),
@@ -161,6 +165,17 @@ impl Config {
         }
     }
 
+    /// The timers that hb_setup chooses unless the nodes are physical hosts with two links.
+    pub fn of_setup(nodes: usize) -> Self {
+        Self {
+            keepalive: Duration::from_millis(500),
+            deadtime: Duration::from_secs(5),
+            initdead: Duration::from_secs(30),
+            stop_within: Some(Duration::from_secs(6)),
+            ..Self::quick(nodes)
+        }
+    }
+
     /// Short leases and synchronized heartbeats.
     pub fn fast(nodes: usize) -> Self {
         Self {
@@ -198,6 +213,18 @@ impl Config {
     pub fn has_only_addresses(&self, variant: usize) -> bool {
         let text = self.haresources(variant);
         self.has_leases && text.lines().flat_map(|line| line.split(' ').skip(1)).all(is_address)
+    }
+
+    /// The rule that the `monitors` file gives every line.
+    pub fn repair_rule(&self) -> Repair {
+        match self.monitors {
+            MONITORS => Repair {
+                restarts: 1,
+                within: Duration::from_secs(100),
+                ..Repair::default()
+            },
+            _ => Repair::default(),
+        }
     }
 
     pub fn node_name(i: usize) -> String {
@@ -264,6 +291,10 @@ impl Config {
         }
         if edit == QuorumEdit::LongStop {
             let _ = writeln!(text, "stop_within {}ms", (deadtime * 4).as_millis());
+        } else if let Some(time) = self.stop_within
+            && self.quorum
+        {
+            let _ = writeln!(text, "stop_within {}ms", time.as_millis());
         }
         if self.ping {
             let _ = writeln!(text, "ping {PING}");
@@ -455,6 +486,11 @@ pub enum Fault {
     },
     /// A service ends by itself, or a file system is unmounted, wherever it is running.
     Dies {
+        script: String,
+    },
+    /// The same on one node.
+    DiesOn {
+        node: usize,
         script: String,
     },
     Takeover(usize, Set),

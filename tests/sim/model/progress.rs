@@ -251,7 +251,7 @@ impl Progress {
         let patience = self.patience(world);
         let resources = layout.family(line).map(|line| line.members.len()).sum::<usize>().min(8);
         let scripts = world.config.script.1 * (4 * resources.max(3) * world.config.nodes) as u32;
-        let limit = patience + scripts + REPAIRED_WITHIN + self.pause(demand);
+        let limit = patience + scripts + REPAIRED_WITHIN + self.pause(demand).max(repair_pause(demand));
         let limits = [(is_unowned, patience), (is_unserved, limit), (is_apart, limit)];
         let mut due = Instant::NEVER;
         for (i, (_, limit)) in limits.into_iter().enumerate().filter(|(_, (applies, _))| *applies) {
@@ -265,4 +265,14 @@ impl Progress {
         }
         Ok(due)
     }
+}
+
+/// The site's own repair rule limits the restarts in place. If it has been used up and there is no other node, the line has to
+/// wait for the end of its period.
+fn repair_pause(demand: Demand) -> Duration {
+    let rule = demand.world.config.repair_rule();
+    if demand.history.of(demand.line).crashes > rule.restarts && demand.has_no_target() {
+        return rule.within;
+    }
+    Duration::ZERO
 }

@@ -164,6 +164,7 @@ fn line_of_task(task: &Task) -> Option<Line> {
     Some(match task {
         Task::Run { command, .. } => Line::Run(command.resource.name.clone(), command.verb, command.limit),
         // The script that it ends appears as timed out.
+        Task::Ping => Line::Routine("pings its master".to_owned()),
         Task::Reset => Line::Note("orders a reset".to_owned()),
         Task::Abort { .. } => Line::Note("aborts a script".to_owned()),
         Task::Fence { command, .. } => {

@@ -22,6 +22,10 @@ pub enum Invariant {
     Unserved,
     /// The lines of a family stay on different nodes.
     Apart,
+    /// A planned move that is sure to succeed is not carried out.
+    Immovable,
+    /// The status has no problem, although a line is down or could not fail over.
+    SilentStatus,
     NeedlessStop,
     NeedlessReset,
     /// A paused service is started.

@@ -135,6 +135,7 @@ impl Watch {
             .filter(|(_, member)| member.instance == *resource)
         {
             self.line_fails(world, node, line, false, false);
+            self.history.note_crash(line);
         }
     }
 
@@ -175,6 +176,12 @@ impl Watch {
     pub fn slow_script(&mut self, world: &World, node: usize, command: &Command, end: Instant) {
         let is_planned = self.harm.is_planned(world, node, &command.resource.name);
         self.progress.slow_script(world, node, command, end, is_planned);
+        // A reset may end the script before it has a result.
+        if world.machines[node].hangs(&command.resource.name) {
+            for (line, _) in world.layout(node).find(&command.resource.name) {
+                self.history.doubt(node, line);
+            }
+        }
     }
 
     pub fn script_ended(&mut self, world: &World, node: usize, command: &Command, outcome: &Outcome) {

@@ -79,8 +79,7 @@ impl Driver {
             ToCore::Logged { rows } => self.feed(Event::Logged { rows }),
             ToCore::Unchecked { groups } => {
                 for key in groups {
-                    let why = Some(("the standby checks have not run yet", UNCHECKED_FOR));
-                    let message = readiness::message(&key, why);
+                    let message = readiness::unchecked(&key, UNCHECKED_FOR);
                     self.feed(Event::Local { message });
                 }
             }
@@ -101,6 +100,7 @@ impl Driver {
                 self.feed(Event::Stored { agreement });
             }
             ToCore::WitnessAt { host, address } => self.witness.resolved(&host, address),
+            ToCore::Pong => self.feed(Event::Pong),
             ToCore::Marked => self.feed(Event::Marked),
             ToCore::End => {
                 self.is_leaving = true;

@@ -146,11 +146,7 @@ fn every_message_round_trips() {
     let tasks = [
         Task::Run {
             job: JobId(4),
-            command: Command {
-                resource,
-                verb: Verb::Start,
-                limit: Duration::from_secs(300),
-            },
+            command: Command::new(resource, Verb::Start, Duration::from_secs(300)),
         },
         Task::Fence {
             job: JobId(5),

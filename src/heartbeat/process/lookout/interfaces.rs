@@ -1,5 +1,6 @@
 //! The current interfaces and addresses of this machine, and changes to those that we watch.
 
+use super::own_addresses::OwnAddresses;
 use crate::groups::lookout::AddressEvent;
 use ha_address::place::find_interface;
 use ha_address::{Spec, as_listed};
@@ -39,6 +40,7 @@ pub(super) struct Interfaces {
     all: Map<String, Spec>,
     /// The interface that each address in `all` is on or belongs to.
     placements: Map<String, u32>,
+    own_addresses: OwnAddresses,
     /// The last report about the interfaces, if the recipient has had one.
     sent: Vec<AddressEvent>,
     /// The addresses are known. An earlier report would wrongly say that none of them is stranded.
@@ -53,6 +55,7 @@ impl Interfaces {
             held: Map::new(),
             all: Map::new(),
             placements: Map::new(),
+            own_addresses: OwnAddresses::default(),
             sent: Vec::new(),
             is_set: false,
         })
@@ -134,6 +137,10 @@ impl Interfaces {
             };
         }
         events.extend(links.iter().filter_map(|link| self.news_of(link)));
+        let specs = self.all.values().chain(self.held.values().map(|held| &held.spec));
+        let virtual_ips = specs.map(|spec| spec.ip).collect();
+        self.own_addresses
+            .update(&addresses, &virtual_ips, !self.held.is_empty());
         let previous = std::mem::take(&mut self.placements);
         let is_down = |index: &u32| links.iter().any(|l| l.index == *index && !l.is_up());
         for (word, spec) in &self.all {
@@ -142,10 +149,11 @@ impl Interfaces {
                 Some(HeldAt::Down(index)) => Some(index),
                 Some(HeldAt::Unknown | HeldAt::Here(_) | HeldAt::Gone) | None => None,
             };
+            let is_unusable = |index: &u32| is_down(index) || self.own_addresses.are_lost(*index, spec.ip);
             let placement = where_is(&addresses, &links, spec)
                 .or(down)
                 .or_else(|| find_interface(&as_listed(spec, &links), &links, &routes, &addresses))
-                .or_else(|| previous.get(word).copied().filter(is_down));
+                .or_else(|| previous.get(word).copied().filter(is_unusable));
             if let Some(index) = placement {
                 self.placements.insert(word.clone(), index);
             }
@@ -182,10 +190,29 @@ impl Interfaces {
 
     fn stranded(&self) -> AddressEvent {
         let dead: Vec<&Link> = self.links.iter().filter(|l| l.is_dead(&self.links)).collect();
+        let bare_link = |(word, index): (&String, &u32)| {
+            let is_bare = self
+                .all
+                .get(word)
+                .is_some_and(|spec| self.own_addresses.are_lost(*index, spec.ip));
+            self.links
+                .iter()
+                .find(|l| is_bare && l.index == *index && !l.is_dead(&self.links))
+        };
         let stranded = |(word, index): (&String, &u32)| {
-            let link = dead.iter().find(|l| l.index == *index)?;
+            let link = dead
+                .iter()
+                .copied()
+                .find(|l| l.index == *index)
+                .or_else(|| bare_link((word, index)))?;
             Some((word.clone(), link.name.clone()))
         };
+        let bare: Set<String> = self
+            .placements
+            .iter()
+            .filter_map(bare_link)
+            .map(|l| l.name.clone())
+            .collect();
         let homeless = self.all.iter().filter(|(word, _)| !self.placements.contains_key(*word));
         let missing = homeless.filter_map(|(word, spec)| Some((word.clone(), spec.interface.clone()?)));
         let addresses = self
@@ -202,7 +229,11 @@ impl Interfaces {
             .map(|l| l.name.clone())
             .chain(missing.map(|(_, name)| name).collect::<Set<_>>())
             .collect();
-        AddressEvent::Stranded { addresses, down }
+        AddressEvent::Stranded {
+            addresses,
+            down,
+            bare: bare.into_iter().collect(),
+        }
     }
 
     fn placed(&self) -> AddressEvent {

@@ -18,6 +18,7 @@ mod connections;
 mod interfaces;
 pub mod link;
 mod other_ports;
+mod own_addresses;
 
 use self::announcer::Announcer;
 use self::arp_listener::ArpListener;

@@ -149,6 +149,7 @@ impl Master {
             // These use a separate link.
             Task::Renew { .. } | Task::Keep { .. } => {}
             Task::Drop { addresses } => self.orders.drop_addresses(&self.leases, addresses),
+            Task::Ping => self.children.tell_core(&ToCore::Pong),
             Task::Lookout { ask } => self.children.ask_lookout(&ask),
         }
     }

@@ -6,7 +6,7 @@ use super::quorum::QuorumFiles;
 use crate::built_in;
 use crate::process::lease_thread::LeaseThread;
 use crate::process::link::ToCore;
-use ha_address::agent::{Action, Agent, LEASE_SECONDS};
+use ha_address::agent::{Action, Agent, LEASE_SECONDS, RESTORATION};
 use ha_address::resident::Resident;
 use ha_address::{Spec, Survey};
 use ha_base::ids::{JobId, ResourceName};
@@ -213,10 +213,10 @@ fn act(
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let mut agent = Agent {
         name: &command.resource.script,
-        env: &|name| {
-            lifetime
-                .filter(|_| name == LEASE_SECONDS)
-                .map(|l| l.as_secs().to_string())
+        env: &|name| match name {
+            LEASE_SECONDS => lifetime.map(|lifetime| lifetime.as_secs().to_string()),
+            RESTORATION => command.is_restoration.then(String::new),
+            _ => None,
         },
         out: &mut out,
         err: &mut err,

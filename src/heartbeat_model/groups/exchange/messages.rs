@@ -130,7 +130,9 @@ pub(crate) fn take_claims(
     peer.claimed_in = Some(number.0);
     peer.newest_at = cluster.clock.now();
     peer.its_time = message.hex(fields::TS).unwrap_or(0);
-    peer.is_probed = false;
+    if std::mem::take(&mut peer.is_probed) {
+        peer.answered_at = Some(cluster.clock.now());
+    }
     let me = cluster.me.as_str();
     let names_us = |field| {
         message

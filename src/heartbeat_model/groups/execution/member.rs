@@ -113,7 +113,7 @@ pub struct Member {
     pub task: Option<Task>,
     pub script: Option<Script>,
     pub fault: Option<Fault>,
-    /// False if it is new, or if a reload has failed to start or to stop it.
+    /// False if it is new, or if a reload has failed to start it.
     pub is_added: bool,
     /// It may be running although this node has not started it, and no `status` has shown whether it is.
     pub needs_probe: bool,

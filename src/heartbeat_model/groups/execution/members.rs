@@ -14,6 +14,8 @@ pub struct Members {
     all: Vec<Member>,
     /// What the scripts found before this time does not show that storage is up for the line's next start.
     pub doubted_at: Instant,
+    /// The services that a reload has stopped in order to give them other arguments, by their new names.
+    pub replacements: Vec<ResourceName>,
 }
 
 impl Members {
@@ -21,6 +23,7 @@ impl Members {
         Self {
             all: resources.iter().map(|spec| Member::new(spec, actual)).collect(),
             doubted_at: Instant::default(),
+            replacements: Vec::new(),
         }
     }
 

@@ -48,7 +48,18 @@ impl ScriptQueue {
         };
         let job = self.new_job();
         let resource = resource.clone();
-        self.orders.push((job, Command { resource, verb, limit }));
+        self.orders.push((job, Command::new(resource, verb, limit)));
+        job
+    }
+
+    /// Orders the start of an address that this node has had.
+    pub fn order_restoration(&mut self, resource: &ResourceSpec) -> JobId {
+        let job = self.new_job();
+        let command = Command {
+            is_restoration: true,
+            ..Command::new(resource.clone(), Verb::Start, self.limit)
+        };
+        self.orders.push((job, command));
         job
     }
 

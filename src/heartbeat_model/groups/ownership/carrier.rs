@@ -1,10 +1,10 @@
-//! Groups whose service interface is down or has no carrier on this node.
+//! Groups whose service interface is down, has no carrier, or has lost the node's own address.
 //!
 //! The node is not ready for such a group. If it holds the group, it hands it over once another node has been fitter for
 //! deadtime and still responds. Siblings are judged as if they were one line, and are handed over together. After the link has returned, the automatic failback waits longer with each flap.
 
 use super::moves::Moves;
-use super::repair;
+use super::{handover, repair};
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::replication::lag;
 use crate::groups::selection::{candidates, siblings};
@@ -14,10 +14,9 @@ use crate::groups::state::contact::Contact;
 use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
 use crate::groups::state::fitness::Fitness;
-use crate::groups::state::group::Group;
+use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::peer::Peer;
-use crate::groups::state::place::NextOwner;
 use crate::groups::state::readiness::{self, Cause};
 use crate::groups::state::say::names;
 use ha_base::ids::NodeName;
@@ -84,7 +83,16 @@ fn assess(cluster: &mut Cluster, cables: &Cables, family: &[usize]) -> Option<Da
         }
     }
     let fault = first_fault?;
-    let accepted_lag = if has_dark_group {
+    // Clients may go on writing through a bare interface.
+    let is_bare = |address| {
+        cables
+            .fault(std::iter::once(address))
+            .is_some_and(|fault| fault.is_bare)
+    };
+    let is_reachable = families::members(cluster, family)
+        .flat_map(Group::addresses)
+        .any(is_bare);
+    let accepted_lag = if has_dark_group && !is_reachable {
         lag::after_network_loss(
             cluster,
             families::members(cluster, family),
@@ -120,7 +128,7 @@ fn record(cluster: &mut Cluster, i: usize, damage: Option<&Damage>, is_move_unde
     };
     carrier.health.fail(now);
     if std::mem::replace(&mut carrier.fitness, *fitness) != *fitness && is_running {
-        group.failures.begin_trouble(now);
+        group.failures.forget_retries_if_quiet(now);
         group.failures.end_pause(now);
     }
     let is_expected = !is_stopped || is_move_under_way;
@@ -149,8 +157,9 @@ fn hand_over_when_due(cluster: &mut Cluster, moves: &mut Moves, family: &[usize]
         let group = &mut cluster.groups[*i];
         group.carrier.hand_over_at = due.filter(|_| group.is_wanted_here());
     }
-    if let Some((to, due)) = to.zip(due).filter(|(_, due)| cluster.clock.has_passed(*due))
-        && is_ready_to_take(cluster, &held, &to, due)
+    if let Some(to) = to
+        && due.is_some_and(|due| cluster.clock.has_passed(due))
+        && has_cleared_failures(cluster, &held, &to)
     {
         hand_over(cluster, moves, &held, to, damage);
     }
@@ -176,43 +185,53 @@ fn fitter_node<'a>(cluster: &'a Cluster, groups: &[&Group], damage: &Damage) -> 
     })
 }
 
-/// Asks the node to clear its failures and to report, unless it has done so. The fault that took our link may have taken
-/// that node too, and it is not declared dead before deadtime.
-fn is_ready_to_take(cluster: &mut Cluster, held: &[usize], to: &NodeName, due: Instant) -> bool {
+/// Asks the node to do so, unless it has no failure of these lines.
+fn has_cleared_failures(cluster: &mut Cluster, held: &[usize], to: &NodeName) -> bool {
     let Some(peer) = cluster.peers.get(to) else {
         return false;
     };
     let has_failed = |i: &usize| peer.failure(cluster.groups[*i].key()).is_some();
     let failed: Vec<usize> = held.iter().copied().filter(has_failed).collect();
-    if failed.is_empty() && (!peer.can(Ability::SendClaims) || peer.newest_at >= due) {
-        return true;
-    }
-    if !peer.is_probed {
+    if !failed.is_empty() && !peer.is_probed {
         failed.iter().for_each(|i| repair::ask_to_retry(cluster, *i, to));
+        cluster.probe(to);
     }
-    cluster.probe(to);
-    false
+    failed.is_empty()
 }
 
 fn hand_over(cluster: &mut Cluster, moves: &mut Moves, held: &[usize], to: NodeName, damage: &Damage) {
     let why = &damage.why;
     let keys: Vec<_> = families::members(cluster, held).map(|g| g.key().clone()).collect();
-    log::warn!("group {}: {why}; moving the group to node {to}", names(&keys));
-    held.iter().for_each(|i| cluster.groups[*i].carrier.hand_over_at = None);
+    let report = format!("group {}: {why}; moving the group to node {to}", names(&keys));
     if cluster.peers.get(&to).is_some_and(|p| !p.can(Ability::ReadClaims)) {
-        return moves.give(cluster, keys, Some(to), damage.accepted_lag, why);
+        moves.give(cluster, keys, Some(to), damage.accepted_lag, why);
+    } else if handover::release_for(cluster, held, &to, Motive::Fault, why) {
+        held.iter()
+            .for_each(|i| cluster.groups[*i].place.accepted_lag = damage.accepted_lag);
+    } else {
+        return;
     }
-    for &i in held {
-        cluster.groups[i].release(&mut cluster.scripts, why);
-        cluster.groups[i].place.accepted_lag = damage.accepted_lag;
-        cluster.groups[i].place.next_owner = Some(NextOwner::Peer(to.clone()));
-    }
+    log::warn!("{report}");
+    held.iter().for_each(|i| cluster.groups[*i].carrier.hand_over_at = None);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::groups::tests::fixtures::*;
+
+    #[test]
+    fn newer_data_is_never_abandoned_for_a_bare_interface() {
+        for (is_bare, expected) in [(false, Lag::Older), (true, Lag::Dependent)] {
+            let mut cluster = cluster("a 10.0.0.1 drbddisk::r0 db\n");
+            let mut cables = Cables::default();
+            let bare = is_bare.then(|| "eth0".to_owned()).into_iter().collect();
+            cables.set_stranded(at(0).mono, vec![("10.0.0.1".into(), "eth0".into())], Vec::new(), bare);
+            run(&mut cluster, 0);
+            let accepted = assess(&mut cluster, &cables, &[0]).map(|damage| damage.accepted_lag);
+            assert_eq!(accepted, Some(expected), "bare: {is_bare}");
+        }
+    }
 
     #[test]
     fn an_interface_that_a_sibling_may_still_set_up_is_no_fault() {
@@ -224,7 +243,7 @@ mod tests {
         ] {
             let (mut cluster, mut cables) = (cluster(&format!("a 10.0.0.1 web\na {ADDRESS}\n")), Cables::default());
             let down = is_down.then(|| "eth2".to_owned()).into_iter().collect();
-            cables.set_stranded(at(0).mono, vec![(ADDRESS.into(), "eth2".into())], down);
+            cables.set_stranded(at(0).mono, vec![(ADDRESS.into(), "eth2".into())], down, Vec::new());
             (0..started).for_each(|i| run(&mut cluster, i));
             let fitness = assess(&mut cluster, &cables, &[0, 1]).map(|damage| damage.fitness);
             assert_eq!(fitness, expected, "down: {is_down}, {started} started");

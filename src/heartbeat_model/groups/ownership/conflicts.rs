@@ -2,7 +2,7 @@
 
 use super::split_brain;
 use crate::groups::configuration::files::{self, Files};
-use crate::groups::selection::{needs, replication, siblings};
+use crate::groups::selection::{replication, siblings};
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::contact::Contact;
 use crate::groups::state::group::{Group, Rivalry};
@@ -126,7 +126,6 @@ fn cannot_know(cluster: &Cluster, peer: &Peer) -> bool {
 /// the other cannot tell which of the added resources have been started.
 pub(crate) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Contact) {
     let is_withdrawn = contact.withdrawal().is_some();
-    retry_replaced(cluster, files);
     let mut lost = Vec::new();
     for peer in cluster.peers.values().filter(|peer| files::may_overlap(peer)) {
         let is_weaker = is_withdrawn || cannot_know(cluster, peer) || !files.is_newer_on(cluster, peer);
@@ -153,39 +152,6 @@ pub(crate) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Co
         siblings::release_later_lines(cluster, i);
         split_brain::record(cluster, vec![overlap]);
     }
-}
-
-/// A resource that a reload has added may be a dropped one with other arguments. A group that could not stop the dropped
-/// one therefore keeps trying while a peer may be running the replacement.
-fn retry_replaced(cluster: &mut Cluster, files: &Files) {
-    for i in 0..cluster.groups.len() {
-        let group = &cluster.groups[i];
-        if !group.has_failed_removal() || group.change().outgoing().next().is_none() {
-            continue;
-        }
-        let is_replaced = cluster
-            .peers
-            .values()
-            .any(|peer| may_run_replacement(cluster, files, peer, group));
-        if is_replaced && cluster.clock.has_passed(group.since + cluster.deadtime) {
-            cluster.groups[i].change_failure = None;
-        }
-    }
-}
-
-/// A retry must not interrupt the lines that depend on the group. A daemon that was started during the edit does not know the
-/// additions, so the name of the script counts too.
-fn may_run_replacement(cluster: &Cluster, files: &Files, peer: &Peer, group: &Group) -> bool {
-    let held = cluster
-        .groups
-        .iter()
-        .filter(|line| peer.alive && peer.holds(line.key()));
-    let mut resources = held.flat_map(Group::listed_resources);
-    let is_needed = needs::dependents(cluster, group, group.change().outgoing())
-        .next()
-        .is_some();
-    !is_needed
-        && resources.any(|new| files.is_added(new) || group.change().outgoing().any(|old| old.script == new.script))
 }
 
 /// Stops each group that another node also claims and is entitled to keep.
@@ -246,7 +212,6 @@ pub(crate) fn resolve(cluster: &mut Cluster, files: &Files, contact: &Contact) {
                 "is keeping it"
             };
             group.release(&mut cluster.scripts, &format!("node {other} also has it and {why}"));
-            group.place.wants_failback = unheard && group.spec.node == cluster.me;
             if group.spec.node == cluster.me {
                 hb3::note(cluster, &other, Event::WonConflict);
             }

@@ -1,11 +1,14 @@
 //! A line that does not work on this node takes its family to a node where none of the lines has failed, unless
 //! ipfail would move it back.
 //!
-//! If there is no such node, one is asked to clear its failures when a retry is due. A node asks that only if it has not moved
-//! the family for this line before. If that stops a sibling's service, the line itself must not have failed on the other node.
+//! If there is no such node, one is asked to clear its failures when a retry is due. That continues without end, unless
+//! it would interrupt a sibling that is serving. Such a family moves only once for the line, and only to a node where the line
+//! itself has not failed.
+//!
+//! Only a fresh failure moves a family. If a target appears later, the line is first tried again where it is.
 
 use super::moves::Moves;
-use super::repair;
+use super::{handover, repair};
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::replication::lag;
 use crate::groups::selection::{candidates, siblings};
@@ -16,7 +19,7 @@ use crate::groups::state::fitness::Fitness;
 use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::peer::Peer;
-use crate::groups::state::place::{HEARD_WITHIN, NextOwner};
+use crate::groups::state::place::HEARD_WITHIN;
 use ha_base::ids::NodeName;
 use ha_conf::haresources::Role;
 
@@ -92,6 +95,21 @@ pub(crate) fn is_alone(cluster: &Cluster, fencing: &Fencing, line: &Group) -> bo
     !has_taker && !has_rival
 }
 
+/// Ends the pause of each line whose failure is old, and that now has a target. Call this before the retries are started.
+pub(crate) fn refresh_old_failures(cluster: &mut Cluster, fencing: &Fencing) {
+    let now = cluster.clock.now();
+    for i in 0..cluster.groups.len() {
+        let line = &cluster.groups[i];
+        let is_old = line
+            .failures
+            .current()
+            .is_some_and(|failure| now >= failure.at.mono + HEARD_WITHIN);
+        if is_old && line.place.needs_retry && has_siblings_here(cluster, line) && !is_alone(cluster, fencing, line) {
+            cluster.groups[i].failures.end_pause(now);
+        }
+    }
+}
+
 /// Moves the families of the lines that are down because they have failed here.
 pub(crate) fn follow_failures(cluster: &mut Cluster, fencing: &Fencing, moves: &Moves) {
     if !cluster.groups.iter().any(Group::is_wanted_here) {
@@ -111,17 +129,16 @@ pub(crate) fn follow_failures(cluster: &mut Cluster, fencing: &Fencing, moves: &
         }
         if let Some(peer) = target(cluster, line) {
             if peer.can(Ability::ReadClaims) && cluster.is_informed_by(peer) {
-                move_family(cluster, i, &lines, peer.name.clone());
+                move_family(cluster, i, &lines, &peer.name.clone());
             }
         } else if line.is_stopped()
             && line.failures.is_retry_due(&cluster.clock)
             && !has_just_arrived(cluster, &lines)
             && ask_to_clear(cluster, i)
         {
-            cluster.groups[i]
-                .place
-                .transit
-                .postpone(cluster.clock.now() + HEARD_WITHIN);
+            let line = &mut cluster.groups[i];
+            line.failures.count_retry(cluster.clock.now());
+            line.place.transit.postpone(cluster.clock.now() + HEARD_WITHIN);
         }
     }
 }
@@ -131,19 +148,11 @@ fn has_just_arrived(cluster: &Cluster, lines: &[usize]) -> bool {
     families::members(cluster, lines).any(Group::is_acquiring)
 }
 
-fn move_family(cluster: &mut Cluster, failed: usize, lines: &[usize], to: NodeName) {
-    let why = format!(
-        "group {} has failed here, and prefers the same node",
-        cluster.groups[failed].key()
-    );
-    cluster.groups[failed].failures.has_moved_family = true;
-    for i in lines {
-        let line = &mut cluster.groups[*i];
-        if !line.is_stopped() {
-            line.plan_release(Motive::Sibling);
-            line.release(&mut cluster.scripts, &why);
-            line.place.next_owner = Some(NextOwner::Peer(to.clone()));
-        }
+fn move_family(cluster: &mut Cluster, failed: usize, lines: &[usize], to: &NodeName) {
+    let key = cluster.groups[failed].key();
+    let why = format!("group {key} has failed here, and prefers the same node");
+    if handover::release_for(cluster, lines, to, Motive::Sibling, &why) {
+        cluster.groups[failed].failures.has_moved_family = true;
     }
 }
 
@@ -160,12 +169,20 @@ fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
     let moving = with_siblings(cluster, line);
     let lines: Vec<&Group> = families::members(cluster, &moving).collect();
     let has_siblings = lines.len() > 1;
-    if has_siblings && (line.failures.has_moved_family || is_pinned(cluster, line, &lines)) {
+    let mut siblings = lines.iter().filter(|other| other.key() != line.key());
+    let has = |line: &Group, role: Role| line.resources().any(|resource| Role::of(resource) == role);
+    let would_stop_service = siblings.clone().any(|other| has(other, Role::Service));
+    // If the line has an address of its own, another one leads elsewhere.
+    let would_interrupt =
+        would_stop_service || (has(line, Role::Address) && siblings.any(|other| has(other, Role::Address)));
+    // So does one that has been moved away from the rest.
+    let family = families::family_of(cluster, line);
+    let is_apart = families::members(cluster, &family).any(|other| cluster.peers.values().any(|peer| peer.runs(other)));
+    if ((would_interrupt || is_apart) && line.failures.has_moved_family)
+        || (has_siblings && is_pinned(cluster, line, &lines))
+    {
         return false;
     }
-    let has_service =
-        |other: &&Group| other.key() != line.key() && other.resources().any(|r| Role::of(r) == Role::Service);
-    let would_stop_service = lines.iter().any(has_service);
     let is_hopeful = |peer: &&Peer| {
         peer.can_serve()
             && !(has_siblings && peer.has_fewer_ping_nodes)

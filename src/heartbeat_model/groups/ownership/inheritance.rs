@@ -81,12 +81,8 @@ pub(crate) fn inherit(cluster: &mut Cluster, inheritance: &Inheritance, haresour
             cluster.groups[i].inherit_failure(failed);
         }
     }
-    if !inheritance.sent_away.is_empty() {
-        for group in cluster.groups.iter_mut().filter(|g| g.spec.node == cluster.me) {
-            group.place.sent_away = inheritance.sent_away.contains(group.key());
-            // The peers will not offer the others; see `messages::NO_FAILBACK`.
-            group.place.wants_failback = !group.place.sent_away && group.is_stopped() && !group.has_failed();
-        }
+    for group in &mut cluster.groups {
+        group.place.sent_away |= inheritance.sent_away.contains(group.key());
     }
     replication::restore(cluster, &inheritance.drbd_leads);
     for (node, set) in &inheritance.unreported {

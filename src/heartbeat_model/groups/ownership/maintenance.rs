@@ -258,12 +258,9 @@ pub(crate) fn apply(cluster: &mut Cluster) {
         if is_resumed {
             resumed.push(i);
         }
+        group.place.sent_away &= !is_back;
         if is_back || is_resumed {
             group.failures.end_pause(cluster.clock.now());
-        }
-        let is_away = group.spec.node == cluster.me && !group.is_wanted_here();
-        if is_away && (is_back || is_resumed) {
-            group.place.wants_failback = true;
         }
     }
     for i in resumed {

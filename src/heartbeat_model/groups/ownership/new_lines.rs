@@ -86,7 +86,6 @@ impl NewLines {
                 group.join_release(cluster.scripts.now.mono);
                 group.place.next_owner = next_owner;
                 group.place.sent_away = sent_away;
-                group.place.wants_failback = false;
             }
         }
         for group in &mut cluster.groups {

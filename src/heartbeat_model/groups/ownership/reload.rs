@@ -26,7 +26,6 @@ const REMOVED: &str = "it is no longer in haresources";
 /// Gives the groups their new lines.
 pub(crate) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Haresources) {
     let digests = Digests::of(&haresources);
-    let me = cluster.me.clone();
     let keys: Set<&ResourceName> = haresources.groups.iter().map(GroupSpec::key).collect();
     let vanished: Vec<Vanished> = cluster
         .groups
@@ -34,29 +33,18 @@ pub(crate) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Hares
         .filter(|g| !keys.contains(g.key()))
         .filter_map(Vanished::of)
         .collect();
-    let is_served = |spec: &&GroupSpec| {
-        !cluster.has_independent_groups && cluster.group(spec.key()).is_some_and(|g| g.place.unserved.is_none())
-    };
-    let served_families: Set<NodeName> = haresources
-        .groups
-        .iter()
-        .filter(is_served)
-        .map(|spec| spec.node.clone())
-        .collect();
     match_groups(cluster, haresources, |spec, now| {
         let mut group = Group::new(spec, now);
         group.edited = true;
         let ids: Vec<ResourceId> = group.spec.resources.iter().map(ResourceId::of).collect();
         let mut candidates = vanished.iter().filter(|old| old.spec.node == group.spec.node);
         let renamed = candidates.clone().find(|old| old.has_any(&ids));
-        group.place.is_new = renamed.is_none();
-        if let Some(old) = renamed.or_else(|| candidates.find(|old| old.has_script_of(&group.spec))) {
+        let predecessor = renamed.or_else(|| candidates.find(|old| old.has_script_of(&group.spec)));
+        group.place.is_new = predecessor.is_none();
+        if let Some(old) = predecessor {
             group.place.next_owner = Some(NextOwner::Peer(old.server.clone()));
             group.place.sent_away = old.sent_away;
         }
-        group.place.joins_siblings = served_families.contains(&group.spec.node);
-        // A node with the same file may have started it in place of this one.
-        group.place.wants_failback = group.spec.node == me && !group.place.sent_away;
         group
     });
     files.load(cluster, digests);

@@ -6,7 +6,8 @@
 //! retry is due, its owner asks one of those nodes to clear its failure.
 //!
 //! A resource whose start has failed in a running group is retried with a growing pause, unless that would stop a running
-//! service. One that a reload could not add never causes a failover.
+//! service. The retries of one that a reload could not add cause no failover, unless the line has no other service and it only had
+//! other arguments.
 
 use super::moves::Moves;
 use super::{failover, full_disks};
@@ -323,7 +324,7 @@ fn report_trouble(cluster: &mut Cluster, i: usize, message: &Message) -> String 
     };
     let group = &mut cluster.groups[i];
     if group.trouble.is_none() {
-        group.failures.begin_trouble(cluster.clock.now());
+        group.failures.forget_retries_if_quiet(cluster.clock.now());
     }
     if group.is_running() {
         let is_failed_storage =
@@ -353,8 +354,8 @@ fn restart_or_fail_over(
     let (now, rule) = (cluster.clock.now(), rule(message));
     let why = report_trouble(cluster, i, message);
     let group = &cluster.groups[i];
-    // A restart that has not helped is not repeated at the expense of other lines.
-    let is_retry = group.failures.has_futile_restart() || group.failed_resources().next().is_some();
+    // A start that has failed is not repeated at the expense of other lines.
+    let is_retry = group.failed_resources().next().is_some();
     let restart = if is_retry && needs::interrupted_by_restart(cluster, group, from).next().is_some() {
         Err(0)
     } else {

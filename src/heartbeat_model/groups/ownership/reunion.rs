@@ -3,6 +3,7 @@
 //! This happens if an older disk has kept its siblings down, or if two nodes have each started a part of the family. Lines
 //! that a move has separated stay apart. A line waits while its node is requesting groups, because it might cross its family.
 
+use super::handover;
 use super::moves::Moves;
 use crate::groups::selection::{placement, replication, siblings};
 use crate::groups::state::cluster::Cluster;
@@ -12,7 +13,7 @@ use crate::groups::state::fitness::Fitness;
 use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::peer_file::has_other_file;
-use crate::groups::state::place::{Candidate, NextOwner};
+use crate::groups::state::place::Candidate;
 use ha_base::ids::NodeName;
 use ha_conf::ResourceSpec;
 
@@ -31,14 +32,7 @@ pub(crate) fn join_families(cluster: &mut Cluster, moves: &Moves) {
             && let Some(host) = host_to_join(cluster, &lines)
         {
             let why = format!("the other groups of its preferred node are on node {host}");
-            for i in family.iter() {
-                let line = &mut cluster.groups[*i];
-                if line.is_wanted_here() {
-                    line.plan_release(Motive::Preference);
-                    line.release(&mut cluster.scripts, &why);
-                    line.place.next_owner = Some(NextOwner::Peer(host.clone()));
-                }
-            }
+            handover::release_for(cluster, &family, &host, Motive::Preference, &why);
         }
     }
 }

@@ -4,6 +4,7 @@
 //! A renewal is requested with a heartbeat, at most four times per lease. The master replies with the state of each
 //! address. A missing address is treated as lost, as if the lookout process had reported it (see `lookout`).
 //!
+//! A node whose groups are starting or stopping asks for renewals even without an address, so that it notices a hung master.
 //! Like a peer, the master may be silent for a deadtime. That is safe, because this node still claims its groups. After
 //! that it counts as hung, and unable to renew or stop anything:
 //!
@@ -14,6 +15,7 @@
 
 use crate::groups::state::cluster::{Cluster, GroupOrder};
 use crate::groups::state::group::{ADDRESS_SCRIPTS, Group};
+use crate::groups::state::master::reply_limit;
 use crate::groups::state::task::Task;
 use crate::messaging::quorum::record::Record;
 use ha_base::ids::ResourceName;
@@ -32,12 +34,6 @@ const OFF_AGAIN: Duration = Duration::from_secs(1);
 
 /// The kernel rounds the age of an address up by as much as this.
 const KERNEL_EARLY: Duration = Duration::from_millis(50);
-
-/// How long the master has to reply. Unlike a heartbeat, a renewal needs the kernel's RTNL lock, which any process that
-/// configures the network may hold. The limit therefore does not follow a very short deadtime.
-fn reply_limit(deadtime: Duration) -> Duration {
-    deadtime.max(Duration::from_secs(2))
-}
 
 /// The state of an address, as found by the master process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -121,8 +117,12 @@ impl Leases {
         let is_last = self.asked_at.is_some() && renewing;
         // Without leases, have the master remove any lease that remains from before a reload.
         let settled = |a: &Leased| self.found.get(a).is_some_and(|f| *f != Found::Gone);
+        let is_at_work = |group: &Group| renewing && group.is_busy() && !group.is_abandoned();
         let is_watched = cluster.standing.as_ref().is_some_and(|standing| standing.runs)
-            || cluster.groups.iter().any(Group::is_claimed_again);
+            || cluster
+                .groups
+                .iter()
+                .any(|group| group.is_claimed_again() || is_at_work(group));
         if !is_watched && (addresses.is_empty() && !is_last || !renewing && addresses.iter().all(settled)) {
             return self.forget_renewals();
         }
@@ -363,7 +363,14 @@ mod tests {
                 now: at(0),
             };
             let (addresses, down) = (Vec::new(), Vec::new());
-            node.groups.observed(at(0), AddressEvent::Stranded { addresses, down });
+            node.groups.observed(
+                at(0),
+                AddressEvent::Stranded {
+                    addresses,
+                    down,
+                    bare: Vec::new(),
+                },
+            );
             let active = ClusterEvent::Status {
                 node: me,
                 status: NodeStatus::Active,
@@ -426,6 +433,7 @@ mod tests {
                             | Task::Remember { .. }
                             | Task::LoadEdit { .. }
                             | Task::Abort { .. }
+                            | Task::Ping
                             | Task::Reset,
                         )
                         | GroupOrder::Stopped => {}

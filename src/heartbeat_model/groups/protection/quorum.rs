@@ -143,7 +143,6 @@ fn self_fence(cluster: &mut Cluster) {
         group.stop_times.has_self_fenced = true;
         group.abort_start(&mut cluster.scripts);
         group.release(&mut cluster.scripts, SELF_FENCING);
-        group.place.wants_failback = group.spec.node == cluster.me;
     }
 }
 

@@ -6,6 +6,7 @@ use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::candidates;
 use crate::groups::selection::replication::lag;
 use crate::groups::state::cluster::{Cluster, Phase};
+use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
 use crate::groups::state::fitness::Fitness;
 use crate::groups::state::group::{Group, Motive, Provider, is_service};
@@ -42,7 +43,15 @@ fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
         let has_failed = |provider: &Provider| peer.failure(cluster.groups[provider.line].key()).is_some();
         cluster.is_informed_by(peer) && files::lists(cluster, peer, group) && !group.providers.iter().any(has_failed)
     };
-    let has_target = || candidates::failover_target(cluster, group).is_some_and(is_able);
+    // A recorded failure of the peer counts only if the reset would interrupt something.
+    let is_serving = |line: &Group| line.may_answer() || (line.is_running() && line.spec.node != group.spec.node);
+    let is_last_resort =
+        |peer: &Peer, fitness: Fitness| fitness <= Fitness::Doubtful && files::lists(cluster, peer, group);
+    let has_target = || {
+        candidates::failover_target(cluster, group).is_some_and(is_able)
+            || (!cluster.groups.iter().any(is_serving)
+                && candidates::best(cluster, &[group], Lag::Dependent, is_last_resort).is_some())
+    };
     let is_spare = cluster.standing.as_ref().is_none_or(|standing| !standing.is_essential);
     let has_only_copy = |line: &Group| !line.is_stopped() && lag::needs_this_machine(cluster, line);
     !group.removed && !cluster.groups.iter().any(has_only_copy) && (cluster.has_rival() || (is_spare && has_target()))
@@ -119,6 +128,10 @@ pub(crate) fn hung_at(cluster: &Cluster, group: &Group) -> Option<Instant> {
     Some(group.stop_times.stopping_since + limit)
 }
 
+fn is_hung(cluster: &Cluster, group: &Group) -> bool {
+    hung_at(cluster, group).is_some_and(|at| cluster.clock.has_passed(at))
+}
+
 /// Warns of the families whose last release was too slow for self-fencing. Their lines stop one after another.
 pub(crate) fn slow_releases(cluster: &Cluster) -> Vec<Problem> {
     let mut notices = Vec::new();
@@ -152,6 +165,7 @@ impl Resets {
             if !is_replacement && group.is_stopped() {
                 group.failures.record(now, "it could not be stopped".to_owned());
                 group.date_failure_after(now.wall.0);
+                group.place.sent_away = true;
             }
         }
         Self {
@@ -174,7 +188,7 @@ impl Resets {
             && !is_harmless(cluster, group)
             && group.claim().is_some_and(|claim| claim.holds())
             && (!self.culprits.contains(group.key()) || self.current.as_ref() == Some(group.key()))
-            && !has_never_run(group)
+            && (!has_never_run(group) || (!group.is_blocked() && is_hung(cluster, group)))
             && could_run_elsewhere(cluster, group)
     }
 
@@ -209,8 +223,7 @@ impl Resets {
             return;
         }
         let is_culprit = |group: &Group| {
-            let is_hung = || hung_at(cluster, group).is_some_and(|at| cluster.clock.has_passed(at));
-            (group.cannot_stop() || is_hung()) && self.would_reset(cluster, fencing, group)
+            (group.cannot_stop() || is_hung(cluster, group)) && self.would_reset(cluster, fencing, group)
         };
         let Some(i) = cluster.groups.iter().position(is_culprit) else {
             return;

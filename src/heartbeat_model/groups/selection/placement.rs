@@ -218,6 +218,8 @@ struct Record<'a> {
     /// The stamp of the newest failure.
     failure: Option<u64>,
     is_ready: bool,
+    /// It will start none of the lines.
+    is_barred: bool,
     /// It takes its turn in the retries.
     retries: bool,
 }
@@ -226,23 +228,24 @@ fn own_record<'a>(cluster: &'a Cluster, lines: &[&Group]) -> Record<'a> {
     let failed = lines
         .iter()
         .filter(|line| line.claims_failure() && !line.is_merely_unready());
+    let is_barred = |line: &&Group| Fitness::here(line) == Fitness::Barred;
     Record {
         node: &cluster.me,
         failure: failed.filter_map(|line| line.claim()).map(|claim| claim.stamp).max(),
         is_ready: !lines.iter().any(|line| line.is_merely_unready()),
-        retries: lines.iter().all(|line| Fitness::here(line) != Fitness::Barred),
+        is_barred: lines.iter().all(is_barred),
+        retries: !lines.iter().any(is_barred),
     }
 }
 
 fn peer_record<'a>(cluster: &Cluster, peer: &'a Peer, lines: &[&Group]) -> Record<'a> {
-    let is_barred = lines
-        .iter()
-        .any(|line| Fitness::of_peer(cluster, peer, line.key()) == Fitness::Barred);
+    let is_barred = |line: &&Group| Fitness::of_peer(cluster, peer, line.key()) == Fitness::Barred;
     Record {
         node: &peer.name,
         failure: lines.iter().filter_map(|line| peer.failure(line.key())).max(),
         is_ready: !lines.iter().any(|line| peer.unready.contains(line.key())),
-        retries: peer.fitness.is_some() && !is_barred,
+        is_barred: lines.iter().all(is_barred),
+        retries: peer.fitness.is_some() && !lines.iter().any(is_barred),
     }
 }
 
@@ -269,6 +272,7 @@ fn choose_among(
             records.push(peer_record(cluster, peer, lines));
         }
     }
+    records.retain(|record| !record.is_barred);
     let without_failure = |is_ready: bool| {
         let matching = records
             .iter()

@@ -131,7 +131,6 @@ pub(crate) fn leave_to_host(cluster: &mut Cluster, i: usize) -> bool {
     log::info!("group {}: leaving this new line to node {node}", group.key());
     let place = &mut cluster.groups[i].place;
     place.moving = Some((node, cluster.clock.now() + MOVING_FOR));
-    place.wants_failback = false;
     place.next_owner = None;
     true
 }

@@ -13,7 +13,7 @@ pub struct Cables {
     without_carrier: Map<String, Instant>,
     /// Each virtual IP with its interface.
     interfaces: Vec<(String, String)>,
-    /// Those whose interface is down or has no carrier.
+    /// Those whose interface is down, has no carrier, or is bare.
     unplugged: Vec<(String, String)>,
     /// The interfaces on which this node is cut off, whatever their carrier.
     lost_networks: Vec<String>,
@@ -21,6 +21,8 @@ pub struct Cables {
     stranded: Map<String, (String, Instant)>,
     /// Those of their interfaces that are administratively down.
     down: Vec<String>,
+    /// Those that have lost the node's own address.
+    bare: Vec<String>,
     /// The lookout process has reported the state of the interfaces.
     are_known: bool,
     /// The MAC addresses of the interfaces with virtual IPs, separated by spaces.
@@ -36,6 +38,8 @@ pub struct LinkFault {
     state: &'static str,
     /// It is administratively down or does not exist.
     pub is_down: bool,
+    /// It has only lost the node's own address, so neighbours still reach the virtual IP.
+    pub is_bare: bool,
     /// The address in haresources names the interface.
     pub is_named: bool,
     pub since: Instant,
@@ -53,9 +57,16 @@ impl Cables {
         self.without_carrier = interfaces.iter().map(|name| (name.clone(), since(name))).collect();
     }
 
-    pub fn set_stranded(&mut self, now: Instant, addresses: Vec<(String, String)>, down: Vec<String>) {
+    pub fn set_stranded(
+        &mut self,
+        now: Instant,
+        addresses: Vec<(String, String)>,
+        down: Vec<String>,
+        bare: Vec<String>,
+    ) {
         self.are_known = true;
         self.down = down;
+        self.bare = bare;
         self.unplugged = addresses;
         self.find_stranded(now);
     }
@@ -123,6 +134,11 @@ impl Cables {
     fn describe(&self, interface: &String) -> (&'static str, &'static str) {
         if self.down.contains(interface) {
             ("is down", "bring it up")
+        } else if self.bare.contains(interface) {
+            (
+                "has lost the node's own address",
+                "configure it again, or restart heartbeat if it needs none",
+            )
         } else if self.is_faulty(interface) {
             ("has no carrier", "check the cable")
         } else {
@@ -148,6 +164,7 @@ impl Cables {
             interface: interface.clone(),
             state: self.describe(interface).0,
             is_down: self.down.contains(interface),
+            is_bare: self.bare.contains(interface),
             is_named: AddressFields::of(address).device() == Some(interface),
             since: *since,
         })

@@ -8,6 +8,7 @@ use super::group::Group;
 use super::hb3::Ability;
 use super::inspection::Inspection;
 use super::marks::{Marks, Replica};
+use super::master::Master;
 use super::pace::Pace;
 use super::peer::{ClaimState, Peer};
 use super::service_files;
@@ -73,6 +74,7 @@ pub(crate) struct Cluster {
     pub serving_since: Instant,
     /// `None` unless the quorum protocol is in force.
     pub standing: Option<Standing>,
+    pub master: Master,
     pub marks: Replica,
     /// See [`crate::groups::ownership::stored_pauses`]. It is `None` once that text has been used.
     pub stored_pauses: Option<String>,
@@ -129,6 +131,7 @@ impl Cluster {
             phase: Phase::Waiting,
             serving_since: now.mono,
             standing: None,
+            master: Master::default(),
             marks: Replica::of(Marks::default()),
             stored_pauses: None,
             is_in_standby: false,

@@ -4,7 +4,7 @@
 //! nodes retry in turn ([`crate::groups::selection::placement`]). Each pauses between its attempts, for longer each time, and a change of
 //! circumstances ends the pause.
 //!
-//! The record is cleared by `hb_takeover`, `hb_monitor --clear`, a reload, its expiry time, the end of the partition that
+//! The record is cleared by `hb_takeover`, `hb_monitor --clear`, a reload, its expiry time, a check that passes again, the end of the partition that
 //! caused the failure, or an owner that cannot serve the group either.
 
 use super::bequest::FailedGroup;
@@ -64,8 +64,6 @@ pub struct Failures {
     pending: Option<String>,
     /// The times of restarts in place, oldest first.
     restarts: Vec<Instant>,
-    /// There has been one since the group last worked.
-    has_restarted: bool,
     /// The reason for the last repair request that was not carried out.
     unrepaired: Option<String>,
 }
@@ -141,17 +139,6 @@ impl Failures {
         self.only_failure().is_some() && self.awaits_first_retry(clock)
     }
 
-    /// The group has been working, and now fails a check or has lost a link.
-    pub fn begin_trouble(&mut self, now: Instant) {
-        self.has_restarted = false;
-        self.forget_retries_if_quiet(now);
-    }
-
-    /// Whether a restart in place has not helped, and the repair rule has refused another one since.
-    pub fn has_futile_restart(&self) -> bool {
-        self.unrepaired.is_some() && self.has_restarted
-    }
-
     /// The group has been released because it does not work here.
     pub fn record(&mut self, at: Now, why: String) {
         self.current = Some(Failure { at, why });
@@ -196,17 +183,29 @@ impl Failures {
     pub fn count_retry(&mut self, now: Instant) {
         self.forget_retries_if_quiet(now);
         self.retries = self.retries.saturating_add(1);
-        self.due = now + pause(self.retries);
+        self.due = self.next_attempt(now);
     }
 
     /// This node is acquiring the group.
     pub fn begin_attempt(&mut self, now: Instant) {
         self.forget_retries_if_quiet(now);
         self.is_hearsay = false;
-        (self.current, self.without, self.due) = (None, None, now + pause(self.retries));
+        self.current = None;
+        self.without = None;
+        self.due = self.next_attempt(now);
     }
 
-    fn forget_retries_if_quiet(&mut self, now: Instant) {
+    /// Attempts that were brought forward do not lengthen the pause, so it is limited by the age of the failure.
+    fn next_attempt(&self, now: Instant) -> Instant {
+        let longest = match self.series {
+            Series::Recent(first, _) => now - first + pause(1),
+            Series::None | Series::Old => LONGEST_PAUSE,
+        };
+        now + pause(self.retries).min(longest)
+    }
+
+    /// Call this before an attempt, and when a group that has been working fails a check or loses a link.
+    pub fn forget_retries_if_quiet(&mut self, now: Instant) {
         if now >= self.due + QUIET {
             self.retries = 0;
             self.has_moved_family &= self.series != Series::None;
@@ -261,7 +260,6 @@ impl Failures {
         }
         self.restarts.retain(is_recent);
         self.restarts.push(now);
-        self.has_restarted = true;
         (self.unrepaired, self.pending, self.expires_after) = (None, None, rule.forget);
         Ok(())
     }

@@ -30,7 +30,7 @@ use super::readiness::Unready;
 use crate::groups::execution::clock::Clock;
 use crate::groups::execution::job::Job;
 use crate::groups::execution::kinds::leased_address;
-use crate::groups::execution::member::{Cause, Member, Task};
+use crate::groups::execution::member::{Cause, Member, Script, Task};
 use crate::groups::execution::members::Members;
 use crate::groups::execution::scripts::ScriptQueue;
 use crate::groups::execution::sequencer::{Ordering, Wait};
@@ -143,7 +143,7 @@ pub struct Group {
     pub edited: bool,
     /// Why one of the resources of this stopped group may be running in another group.
     pub held_back: Option<Obstacle>,
-    /// A resource that could not be started or stopped after a reload, and why.
+    /// A resource that could not be started after a reload, and why.
     pub change_failure: Option<(ResourceSpec, String)>,
     due_check: Option<DueCheck>,
     /// That check waits until this time.
@@ -437,9 +437,14 @@ impl Group {
         }
     }
 
-    /// Restores an address that has disappeared from an idle group.
+    /// Restores an address that has disappeared from a group which has no work. A blocked group cannot fail over, so its
+    /// addresses are merely added again.
     pub fn restore(&mut self, _: Permit, scripts: &mut ScriptQueue, address: &str) {
-        self.maintain(scripts, |members| members.restore(address));
+        if self.is_blocked() {
+            self.restore_addresses();
+        } else {
+            self.maintain(scripts, |members| members.restore(address));
+        }
     }
 
     /// Lets `plan` give tasks to the resources of an idle group.
@@ -479,6 +484,12 @@ impl Group {
 
     pub fn is_acquiring(&self) -> bool {
         matches!(self.state, State::Acquiring)
+    }
+
+    /// Whether the group is being acquired, and none of its resources can be running yet.
+    pub fn has_started_nothing(&self) -> bool {
+        let may_run = |member: &Member| member.may_have_users() || member.script == Some(Script::Start);
+        self.is_acquiring() && !self.members.all().iter().any(may_run)
     }
 
     pub fn is_releasing(&self) -> bool {
@@ -547,7 +558,7 @@ impl Group {
 
     /// The addresses that are present according to their scripts.
     pub fn addresses_set(&self) -> impl Iterator<Item = &str> {
-        let is_served = self.is_idle() || self.is_busy();
+        let is_served = self.is_idle() || self.is_busy() || self.stuck().is_some_and(|stuck| !stuck.is_rivalled);
         self.leased(self.members.expected().take_while(move |_| is_served))
     }
 

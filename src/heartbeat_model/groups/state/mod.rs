@@ -6,7 +6,7 @@
 //! * `peer`: a peer's claims; `peer_file`, `layout`: its haresources; `hb3`: the adapter for heartbeat 3.0.6 peers
 //! * `fitness`, `disks`, `inspection`, `common_settings`, `service_files`: how the nodes compare
 //! * `marks`: what all nodes store
-//! * `cables`, `contact`: the interfaces of this node, and whether it is cut off
+//! * `cables`, `contact`: the interfaces of this node, and whether it is cut off; `master`: whether it can run scripts
 //! * `bequest`: what the next core or daemon learns
 
 pub mod bequest;
@@ -25,6 +25,7 @@ pub mod inspection;
 pub mod layout;
 pub mod links;
 pub mod marks;
+pub mod master;
 pub mod obstacle;
 pub mod pace;
 pub mod peer;

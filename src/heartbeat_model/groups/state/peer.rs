@@ -166,6 +166,8 @@ pub struct Peer {
     pub its_time: u64,
     /// We have asked the node to repeat its claims as a sign of life, and it has not done so yet.
     pub is_probed: bool,
+    /// When it last did.
+    pub answered_at: Option<Instant>,
     pub claims: Claims,
     /// The groups that it is not ready for. Its claims list them as failed.
     pub unready: Set<ResourceName>,
@@ -219,6 +221,7 @@ impl Peer {
             newest_at: Instant::default(),
             its_time: 0,
             is_probed: false,
+            answered_at: None,
             claims: Claims::new(),
             unready: Set::new(),
             fitness: None,

@@ -77,16 +77,12 @@ pub struct Placement {
     pub promised_to: Option<NodeName>,
     /// What the current release accepts of the next owner's disk.
     pub accepted_lag: Lag,
-    /// The group prefers this node, which has just become ready for it.
-    pub wants_failback: bool,
-    /// A command has moved the group away from this node.
+    /// A command, a failure or an edit has left the group on another node, so it does not fail back.
     pub sent_away: bool,
     /// The group failed here, and has not been offered to a peer that cannot read our claims.
     pub is_unoffered: bool,
     /// A reload has added the line, and it has not run yet.
     pub is_new: bool,
-    /// A reload has added the line to a running family, which does not fail back on its account.
-    pub joins_siblings: bool,
     /// This node has started it as an unowned group, and has not had its whole family since.
     pub awaits_family: bool,
     /// The group is down, and a start on this node would be a retry rather than a failover.
@@ -105,10 +101,9 @@ impl Placement {
     /// This node has claimed the group.
     pub fn claimed(&mut self, at: Option<Instant>) {
         (self.moving, self.next_owner, self.claimed_at) = (None, None, at);
-        (self.sent_away, self.wants_failback) = (false, false);
+        self.sent_away = false;
         self.is_requested = false;
         self.accepted_lag = Lag::None;
-        self.joins_siblings = false;
         self.awaits_family = false;
     }
 

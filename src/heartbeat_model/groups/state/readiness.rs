@@ -1,11 +1,11 @@
 //! Whether this node could serve a group that another node has, according to hb_monitor's standby checks. Dead
-//! interfaces and conflicting files also count.
+//! interfaces, conflicting files and a blocked master also count.
 //!
 //! The peers see an unready node as one where the group has failed, with an extra field that marks the difference. It
 //! gets an unowned group only if no ready node can take it, but before the nodes where the start really failed. An owner
 //! compares it with itself ([`super::fitness`]). The node is ready again as soon as the check passes or hb_monitor stops
-//! reporting it. A group that prefers the node then fails back according to `auto_failback`, unless a command has moved it
-//! away.
+//! reporting it. A check that passes again also clears a recorded failure. A group that prefers the node then fails back
+//! according to `auto_failback`, unless a command or a failure has moved it away.
 
 use super::cluster::Cluster;
 use super::fitness::Fitness;
@@ -24,6 +24,8 @@ pub const READY: &str = "hb_ready";
 const GROUP: &str = "group";
 /// In milliseconds.
 const FOR: &str = "for";
+/// A field that says that no check has run yet.
+const UNCHECKED: &str = "unchecked";
 /// hb_monitor starts when the node becomes active, and runs its checks immediately.
 const FIRST_CHECK: Duration = Duration::from_secs(3);
 
@@ -36,12 +38,19 @@ pub fn message(key: &ResourceName, why: Option<(&str, Duration)>) -> Message {
     }
 }
 
+/// The same for a node that is still waiting for the first results.
+pub fn unchecked(key: &ResourceName, holds: Duration) -> Message {
+    message(key, Some(("the standby checks have not run yet", holds))).with(UNCHECKED, "1")
+}
+
 /// The sources of a node's unreadiness, in the order in which they are reported.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Cause {
+    /// The master process is not responding.
+    Master,
     /// The haresources files of the nodes differ.
     Files,
-    /// A service interface is down or has no carrier.
+    /// A service interface is down, has no carrier, or has lost the node's own address.
     Link,
     /// A standby check of hb_monitor fails.
     Check,
@@ -55,13 +64,15 @@ pub struct Unready {
     pub since: Wall,
     /// [`Cause::Check`] expires at this time unless hb_monitor repeats it.
     until: Instant,
+    /// That cause is the result of a check, and not merely the lack of one.
+    has_failed_check: bool,
 }
 
 impl Unready {
     /// The links are judged by [`crate::groups::ownership::carrier`].
     pub(crate) fn fitness(&self) -> Fitness {
         let of_cause = |cause: &Cause| match cause {
-            Cause::Files => Fitness::Barred,
+            Cause::Master | Cause::Files => Fitness::Barred,
             Cause::Link => Fitness::Ready,
             Cause::Check => Fitness::Doubtful,
         };
@@ -78,11 +89,18 @@ pub(crate) fn reported(cluster: &mut Cluster, message: &Message) {
         return;
     };
     let Some(why) = message.get(fields::INFO) else {
+        // A check that has failed and now passes shows that the node has been repaired.
+        let group = &mut cluster.groups[i];
+        let has_recovered = group.unready.as_ref().is_some_and(|unready| unready.has_failed_check);
+        if has_recovered && !group.is_kept_down() && group.failures.forget_for_retry() {
+            cluster.ask_whether_forgotten();
+        }
         return clear(cluster, i, Cause::Check, HEARD_WITHIN);
     };
     set(cluster, i, Cause::Check, why);
     if let Some(unready) = &mut cluster.groups[i].unready {
         unready.until = cluster.clock.now() + Duration::from_millis(message.dec(FOR).unwrap_or(0));
+        unready.has_failed_check |= message.get(UNCHECKED).is_none();
     }
 }
 
@@ -96,16 +114,18 @@ pub(crate) fn set(cluster: &mut Cluster, i: usize, cause: Cause, why: &str) {
         causes: Map::new(),
         since: cluster.clock.wall(),
         until: Instant::NEVER,
+        has_failed_check: false,
     });
     if unready.causes.insert(cause, why.clone()).as_ref() == Some(&why) {
         return;
     }
     let key = group.key().clone();
-    if cause == Cause::Files {
-        log::warn!("group {key}: this node is {why}; run `ha_propagate haresources` on the node with the correct file");
-    } else {
-        log::warn!("group {key}: this node is {why}; it will take the group only if no other node can");
-    }
+    let sequel = match cause {
+        Cause::Master => "it cannot take the group",
+        Cause::Files => "run `ha_propagate haresources` on the node with the correct file",
+        Cause::Link | Cause::Check => "it will take the group only if no other node can",
+    };
+    log::warn!("group {key}: this node is {why}; {sequel}");
     cluster.note(true, Kind::Group, &key, format!("this node is {why}"));
 }
 
@@ -116,6 +136,7 @@ pub(crate) fn clear(cluster: &mut Cluster, i: usize, cause: Cause, pause: Durati
     unready.causes.remove(&cause);
     if cause == Cause::Check {
         unready.until = Instant::NEVER;
+        unready.has_failed_check = false;
     }
     if group.unready.take_if(|u| u.causes.is_empty()).is_none() || !group.is_stopped() {
         return;
@@ -123,7 +144,6 @@ pub(crate) fn clear(cluster: &mut Cluster, i: usize, cause: Cause, pause: Durati
     let key = group.key().clone();
     log::info!("group {key}: this node is ready for it again");
     group.failures.end_pause(cluster.clock.now());
-    group.place.wants_failback = group.spec.node == cluster.me && !group.place.sent_away && !group.has_failed();
     // Another node may be starting it at this moment, since this one was not ready.
     group.place.transit.postpone(cluster.clock.now() + pause);
     cluster.note(false, Kind::Group, &key, "this node is ready for it again".to_owned());

@@ -36,6 +36,8 @@ record! {
         Drop { addresses: Vec<String> },
         /// A request for the lookout process.
         Lookout { ask: AddressRequest },
+        /// The reply is a [`crate::Event::Pong`], from the thread that runs the scripts.
+        Ping,
     }
 }
 

@@ -92,6 +92,7 @@ impl Bed {
                         };
                         self.groups.job_ended(self.now, job, &outcome);
                     }
+                    GroupOrder::Do(Task::Ping) => self.groups.master_replied(self.now),
                     GroupOrder::Stopped => self.stopped = true,
                     GroupOrder::Tell(_) | GroupOrder::SendAside(_) | GroupOrder::Do(_) => {}
                 }

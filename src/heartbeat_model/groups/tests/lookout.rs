@@ -66,8 +66,14 @@ impl Node {
             reset: None,
         };
         let (addresses, down) = (Vec::new(), Vec::new());
-        node.groups
-            .observed(node.now, AddressEvent::Stranded { addresses, down });
+        node.groups.observed(
+            node.now,
+            AddressEvent::Stranded {
+                addresses,
+                down,
+                bare: Vec::new(),
+            },
+        );
         node.status("b", NodeStatus::Active);
         node.b_has("10.0.0.1 running f4240");
         node.status("a", NodeStatus::Active);
@@ -147,6 +153,7 @@ impl Node {
                         words.push(format!("{} {}", command.verb.as_str(), command.resource.name));
                         self.groups.job_ended(self.now, job, &good("stopped"));
                     }
+                    GroupOrder::Do(Task::Ping) => self.groups.master_replied(self.now),
                     GroupOrder::Do(Task::Lookout { ask }) => words.extend(self.lookout(ask)),
                     GroupOrder::Send(message) if message.kind() == "ask_resources" => words.push("gives".into()),
                     GroupOrder::Do(Task::Fence { job, command }) => {

@@ -49,6 +49,9 @@ impl Sim {
             self.push(self.now + hit, What::FenceHits { node });
         }
         let end = self.now + took;
+        if target.is_some() {
+            self.device_busy_until = self.device_busy_until.max(end);
+        }
         self.observe(|watch, world| watch.progress.device_request(world, by, target, end, fails));
         let exit = match fails {
             false => Exit::Code(0),

@@ -75,6 +75,7 @@ impl Sim {
             Fault::Replication { is_cut } => self.drbd.iter_mut().for_each(|drbd| drbd.is_cut = is_cut),
             Fault::Crash { group } => self.crash_everywhere(script_of(self.last_resource(group).as_str())),
             Fault::Dies { script } => self.crash_everywhere(&script),
+            Fault::DiesOn { node, script } => self.crash(node, &script),
             Fault::Unstartable { node, group, fails } => {
                 let name = self.last_resource(group);
                 let defects = &mut self.machines[node].defects;

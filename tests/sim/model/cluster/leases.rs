@@ -86,6 +86,7 @@ impl Sim {
             AddressEvent::Stranded {
                 addresses,
                 down: Vec::new(),
+                bare: Vec::new(),
             },
             AddressEvent::Placed { addresses: placed },
             AddressEvent::Cards { macs, unplugged },

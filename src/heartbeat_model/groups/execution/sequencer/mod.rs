@@ -60,6 +60,7 @@ pub struct Line<'a> {
     pub is_frozen: bool,
     /// A sibling is blocked, and it is undecided whether this line stays with it.
     pub may_stay: bool,
+    /// It has a script, or may not begin one yet.
     pub is_in_script: bool,
     pub may_check: bool,
     /// The gate allows its next start.

@@ -1,5 +1,6 @@
-//! The moves of `auto_failback on`. The owner returns the groups of a node that has joined. A node that has become ready
-//! for a group later requests it.
+//! The moves of `auto_failback on`. The owner returns the groups of a node that has joined. A node also requests
+//! every family that prefers it, as soon as it is ready for that family. That follows from the file and the claims,
+//! unless a command, a failure or an edit has left the family where it is.
 
 use super::giving::is_blocked_for;
 use super::{Move, Request, refusal};
@@ -16,7 +17,7 @@ use crate::groups::state::hb3::{self, Ability};
 use crate::groups::state::peer::{Hears, Peer};
 use crate::groups::state::peer_file::has_other_file;
 use crate::groups::state::set::Set;
-use ha_conf::AutoFailback;
+use ha_conf::{AutoFailback, ResourceSpec};
 
 /// Whether a line that would fail back to the peer has another form in its file.
 fn awaits_reload(cluster: &Cluster, peer: &Peer) -> bool {
@@ -77,41 +78,50 @@ fn is_at_rest(cluster: &Cluster, group: &Group) -> bool {
     })
 }
 
-pub fn to_this_node(cluster: &mut Cluster, fencing: &Fencing) -> Option<Request> {
+/// Whether the owner would refuse to return these lines, or has already failed to stop one.
+fn is_kept_by(cluster: &Cluster, owner: &Peer, lines: &[&Group]) -> bool {
+    let (lag, _) = lag::between(&owner.disks.replicas, &cluster.disks.replicas, lines[0]);
+    let was_kept = |line: &&Group| owner.reason(line).is_some_and(|reason| reason.was_kept == Some(true));
+    let is_in_lines = |resource: &ResourceSpec| lines.iter().any(|line| line.spec.resources.contains(resource));
+    let shares_with_paused = |other: &Group| other.is_paused && other.spec.resources.iter().any(is_in_lines);
+    lag != Lag::None
+        || drift::objection(cluster, owner, lines).is_some()
+        || lines.iter().any(was_kept)
+        || cluster.groups.iter().any(shares_with_paused)
+}
+
+/// The families that prefer this node, and that are running elsewhere although nothing keeps them away.
+pub fn to_this_node(cluster: &Cluster, fencing: &Fencing) -> Option<Request> {
     // The owner of a group may not know yet that it prefers this node.
     let is_uninformed = |p: &Peer| {
         (p.alive && p.hears != Hears::Us) || has_other_file(cluster, p) || cluster.marks.standbys_differ_on(p)
     };
+    let is_away = |g: &Group| cluster.is_local(g) && g.is_stopped() && cluster.peers.values().any(|peer| peer.runs(g));
     if cluster.mode != AutoFailback::On
         || cluster.is_in_standby
         || !cluster.takers_can(Ability::MoveSingleGroups)
         || cluster.peers.values().any(is_uninformed)
         || refusal(cluster, fencing).is_some()
+        || !cluster.groups.iter().any(|g| !g.place.sent_away && is_away(g))
     {
         return None;
     }
-    let is_away = |g: &Group| g.is_stopped() && cluster.peers.values().any(|peer| peer.runs(g));
-    let is_ready = |g: &&Group| {
-        !g.is_paused && g.unready.is_none() && !g.has_failed() && cluster.clock.has_passed(g.carrier.stable_from())
+    let is_ready = |g: &Group| {
+        !g.place.sent_away
+            && g.unready.is_none()
+            && !g.has_failed()
+            && cluster.clock.has_passed(g.carrier.stable_from())
     };
-    let wants_failback = |g: &Group| g.place.wants_failback && !g.place.joins_siblings;
-    if !cluster.groups.iter().any(wants_failback) {
-        return None;
-    }
-    let mut lists = families::together(cluster, is_away);
-    lists.retain(|groups| is_at_rest(cluster, groups[0]) && !groups.iter().any(|g| g.place.sent_away));
-    lists.retain(|groups| {
-        let mut owners = cluster.peers.values().filter(|peer| peer.runs(groups[0]));
-        owners.all(|owner| {
-            let (lag, _) = lag::between(&owner.disks.replicas, &cluster.disks.replicas, groups[0]);
-            lag == Lag::None && drift::objection(cluster, owner, groups).is_none()
-        })
-    });
-    lists.retain(|groups| groups.iter().any(|g| wants_failback(g)) && groups.iter().all(is_ready));
-    let keys: Vec<_> = lists.iter().flatten().map(|g| g.key().clone()).collect();
-    for key in &keys {
-        let i = cluster.group_index(Some(key.as_str()))?;
-        cluster.groups[i].place.wants_failback = false;
+    let mut keys = Vec::new();
+    for lines in families::together(cluster, is_away) {
+        let family = families::family_of(cluster, lines[0]);
+        let mut owners = cluster.peers.values().filter(|peer| peer.runs(lines[0]));
+        if is_at_rest(cluster, lines[0])
+            && families::members(cluster, &family).all(|line| !line.is_stopped() || is_ready(line))
+            && !owners.any(|owner| is_kept_by(cluster, owner, &lines))
+        {
+            keys.extend(lines.iter().map(|line| line.key().clone()));
+        }
     }
     (!keys.is_empty()).then(|| Request::of_failback(keys))
 }

@@ -252,6 +252,7 @@ impl Giving {
         }
         for group in cluster.groups.iter_mut().filter(|group| self.includes(group.key())) {
             group.plan_release(self.request.motive());
+            group.place.sent_away |= self.request.is_command;
         }
         let batches = BatchedRelease::begin(cluster, self.keys.clone(), format!("handed over to {to}"));
         (self.step, self.until) = (Step::Releasing(batches), cluster.clock.now() + MOVE_WITHIN);

@@ -56,6 +56,8 @@ const CALM_WITHIN: Duration = Duration::from_secs(20);
 const UNDONE_FOR: Duration = Duration::from_secs(20);
 /// The delay before retrying a move that was not requested.
 const AUTOMATIC_AGAIN: Duration = Duration::from_secs(5);
+/// The delay before repeating a request for a failback that the owner has refused.
+const FAILBACK_AGAIN: Duration = Duration::from_secs(300);
 
 /// Groups that this node is to give away.
 #[derive(Debug)]
@@ -82,6 +84,7 @@ pub(crate) struct Moves {
     queue: VecDeque<(Move, Instant)>,
     takeovers: Takeovers,
     automatic_at: Instant,
+    failback_at: Instant,
 }
 
 impl Moves {
@@ -314,6 +317,9 @@ impl Moves {
         accepted_lag: Lag,
         why: &str,
     ) {
+        for group in cluster.groups.iter_mut().filter(|group| keys.contains(group.key())) {
+            group.place.sent_away = true;
+        }
         let request = Request {
             accepted_lag,
             is_failover: true,
@@ -359,10 +365,18 @@ impl Moves {
         }
     }
 
-    /// Requests the groups that this node has become ready for.
+    /// Requests the groups that prefer this node. A request that has had no effect is repeated only after a long pause.
     pub fn fail_back_when_ready(&mut self, cluster: &mut Cluster, fencing: &Fencing) {
-        if let Some(request) = failback::to_this_node(cluster, fencing) {
-            self.takeover(cluster, fencing, request);
+        if self.is_busy() || self.is_requesting() {
+            return;
+        }
+        match failback::to_this_node(cluster, fencing) {
+            None => self.failback_at = Instant::default(),
+            Some(request) if cluster.clock.has_passed(self.failback_at) => {
+                self.failback_at = cluster.clock.now() + FAILBACK_AGAIN;
+                self.takeover(cluster, fencing, request);
+            }
+            Some(_) => {}
         }
     }
 
@@ -473,9 +487,7 @@ impl Moves {
                         taking.waive_storage(cluster);
                     }
                     self.takeovers.report_move(cluster, Progress::Releasing, from);
-                    let say = taking.say("other");
                     self.role = Role::Taking(taking);
-                    return Some(say);
                 }
             }
             (Some("other"), Role::Giving(giving)) if is_partner => return giving.release(cluster),
@@ -488,6 +500,14 @@ impl Moves {
             (other, _) => log::warn!("node {from}: unknown standby message {other:?}; ignored"),
         }
         None
+    }
+
+    /// The master has shown that it can run scripts.
+    pub fn master_replied(&mut self) -> Option<Say> {
+        match &mut self.role {
+            Role::Taking(taking) => taking.answer(),
+            Role::Giving(_) | Role::Idle => None,
+        }
     }
 
     /// Returns true if the peer's standby request can be accepted now. If both nodes ask simultaneously, the one with the

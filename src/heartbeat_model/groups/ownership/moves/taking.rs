@@ -1,10 +1,12 @@
-//! The taker's side of a planned move. It answers `me` with `other`, and sends `done` when everything is running.
+//! The taker's side of a planned move. It answers `me` with `other` once its master has shown that it can run scripts, and
+//! sends `done` when everything is running.
 
 use super::MOVE_WITHIN;
 use crate::groups::selection::needs;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::fitness::Fitness;
 use crate::groups::state::hb3::{self, Ability, Event};
+use crate::groups::state::master;
 use crate::groups::state::peer::{Claim, ClaimState, Peer};
 use crate::groups::state::say::{Say, names};
 use crate::groups::state::set::Set;
@@ -19,6 +21,8 @@ pub struct Taking {
     /// As seen from the giver.
     set: Set,
     keys: Vec<ResourceName>,
+    /// `other` has been sent.
+    has_answered: bool,
     /// The giver has released everything.
     is_acquiring: bool,
     until: Instant,
@@ -50,6 +54,7 @@ impl Taking {
                 }
             }
         }
+        master::ping(cluster);
         let name = set.as_str();
         log::info!("standby: node {from} is handing over its {name} resources; ready to take them");
         let text = format!("node {from} is handing it over to this node");
@@ -58,6 +63,7 @@ impl Taking {
             from: from.clone(),
             set,
             keys,
+            has_answered: false,
             is_acquiring: false,
             until: cluster.clock.now() + MOVE_WITHIN,
         }
@@ -70,6 +76,7 @@ impl Taking {
             from: from.clone(),
             set,
             keys: members.map(|g| g.key().clone()).collect(),
+            has_answered: true,
             is_acquiring,
             until: cluster.clock.now() + MOVE_WITHIN,
         }
@@ -95,7 +102,13 @@ impl Taking {
         self.is_acquiring
     }
 
-    pub fn say(&self, step: &'static str) -> Say {
+    /// Handles the master's reply.
+    pub fn answer(&mut self) -> Option<Say> {
+        let had_answered = std::mem::replace(&mut self.has_answered, true);
+        (!had_answered).then(|| self.say("other"))
+    }
+
+    fn say(&self, step: &'static str) -> Say {
         let (set, to, keys, accepts) = (self.set, self.from.clone(), Vec::new(), Fitness::Ready);
         Say::Standby {
             step,

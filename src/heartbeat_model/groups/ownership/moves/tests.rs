@@ -50,6 +50,7 @@ fn after(events: &str) -> String {
             (ms, _) => cluster.set_time(at(ms.parse().unwrap())),
         }
         says.extend([
+            moves.master_replied(),
             moves.go_on_giving(cluster),
             moves.go_on_taking(cluster),
             moves.begin_next(cluster, true),

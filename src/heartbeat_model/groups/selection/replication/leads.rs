@@ -190,7 +190,6 @@ pub fn rejoin_placement(cluster: &mut Cluster) {
         return;
     }
     for group in cluster.groups.iter_mut().filter(|group| !group.family_disks.is_empty()) {
-        group.place.wants_failback = group.spec.node == cluster.me && group.is_stopped() && !group.place.sent_away;
         group.place.transit.postpone(cluster.clock.now() + HEARD_WITHIN);
     }
     cluster.ask_again(|peer| !peer.leaving && peer.can(Ability::SendClaims));

@@ -126,7 +126,8 @@ impl Group {
 
     /// Call this before a release that the group may be able to do without.
     pub fn plan_release(&mut self, motive: Motive) {
-        let is_working = self.is_wanted_here() && self.trouble.is_none() && self.carrier.fitness() == Fitness::Ready;
+        let is_up = self.is_wanted_here() && !self.members.is_stopping();
+        let is_working = is_up && self.trouble.is_none() && self.carrier.fitness() == Fitness::Ready;
         self.motive = if is_working { motive } else { Motive::Fault };
         self.stop_times.has_hung &= motive != Motive::Command;
     }

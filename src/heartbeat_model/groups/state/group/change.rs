@@ -1,7 +1,7 @@
 //! Changing the resources of a group after a reload, while the rest of it keeps running.
 
-use super::{Group, Permit, ScriptQueue, State};
-use crate::groups::execution::member::{Cause, Task};
+use super::{Group, Motive, Permit, ScriptQueue, State, is_service};
+use crate::groups::execution::member::{Cause, Member, Task};
 use crate::groups::execution::members::Members;
 use ha_base::time::Instant;
 use ha_conf::haresources::Role;
@@ -55,6 +55,8 @@ impl Group {
     pub fn redefine(&mut self, spec: GroupSpec) {
         self.edited |= self.removed || spec.node != self.spec.node || spec.resources != self.spec.resources;
         self.removed = false;
+        // A reload moves nothing.
+        self.place.sent_away |= spec.node != self.spec.node && self.is_stopped();
         if self.is_wanted_here() {
             self.members.relist(&spec.resources);
         }
@@ -64,7 +66,12 @@ impl Group {
         // What has failed is tried again.
         self.change_failure = None;
         self.stop_times.has_hung &= !(self.edited && self.is_wanted_here());
+        let was_shrinking = self.is_blocked() && self.is_meant_to_keep_running() && self.change().is_pending();
         self.spec = spec;
+        // The edit has been reverted, so the failed stop is undone like that of a move.
+        if was_shrinking && self.change().outgoing().next().is_none() {
+            self.motive = Motive::Command;
+        }
     }
 
     /// Claims a new line whose family is leaving, so that [`Self::release_additions`] covers it.
@@ -90,14 +97,6 @@ impl Group {
             members: &self.members,
             listed: self.listed_resources(),
         }
-    }
-
-    /// Whether the group keeps running with a resource that a reload could not stop.
-    pub fn has_failed_removal(&self) -> bool {
-        let Some((resource, _)) = &self.change_failure else {
-            return false;
-        };
-        self.is_idle() && !self.listed_resources().contains(resource)
     }
 
     /// The resource that a reload could not start, if it is all that keeps the change from continuing.
@@ -129,6 +128,14 @@ impl Group {
     /// Stops the outgoing resources.
     pub fn stop_outgoing(&mut self, scripts: &ScriptQueue) {
         let stops: Vec<bool> = self.change().stops().collect();
+        let change = self.change();
+        let is_replacement =
+            |new: &&ResourceSpec| is_service(new) && change.outgoing().any(|old| old.script == new.script);
+        self.members.replacements = change
+            .incoming()
+            .filter(is_replacement)
+            .map(|new| new.name.clone())
+            .collect();
         self.shrink(scripts, |at| stops[at]);
     }
 
@@ -164,6 +171,12 @@ impl Group {
         })
     }
 
+    /// Whether this addition is the line's only service, and was running under other arguments.
+    pub(super) fn is_replaced_service(&self, added: &ResourceSpec) -> bool {
+        let is_other_service = |member: &Member| member.role == Role::Service && member.has_run();
+        self.members.replacements.contains(&added.name) && !self.members.all().iter().any(is_other_service)
+    }
+
     /// Whether the group cannot run without a resource that a reload adds, because its services rely on that, or on an
     /// addition that has to follow it.
     pub(super) fn is_indispensable(&self, added: &ResourceSpec) -> bool {
@@ -172,15 +185,5 @@ impl Group {
         let later = self.spec.resources.iter().skip_while(|resource| *resource != added);
         let mut on_new_storage = later.skip_while(|resource| !is_new_storage(resource));
         on_new_storage.any(|resource| Role::of(resource) == Role::Service) || self.has_waiting_service()
-    }
-
-    /// Whether the group can keep running although a stop that a reload has planned for this member keeps failing.
-    pub(super) fn can_keep_unremoved(&self, at: usize) -> bool {
-        let task = self.members.all()[at].task;
-        let is_for_reload = matches!(task, Some(Task::Stop | Task::Restart(Cause::Replacement)));
-        self.is_wanted_here()
-            && is_for_reload
-            && self.change().outgoing().next().is_some()
-            && !self.has_waiting_service()
     }
 }

@@ -90,6 +90,7 @@ impl Group {
     pub fn inherit_failure(&mut self, failed: &FailedGroup) {
         self.failures = Failures::inherited(failed);
         self.place.needs_retry = true;
+        self.place.sent_away = true;
         (self.stamp, self.last) = (failed.wall, format!("failed: {}", failed.why));
     }
 }

@@ -109,7 +109,13 @@ impl Group {
             Script::Start => Verb::Start,
             Script::Stop => Verb::Stop,
         };
-        let mut job = Job::new(scripts.order_within(&member.spec, verb, self.stop_times.limit));
+        let mut job = Job::new(
+            if verb == Verb::Start && member.role == Role::Address && member.has_run() {
+                scripts.order_restoration(&member.spec)
+            } else {
+                scripts.order_within(&member.spec, verb, self.stop_times.limit)
+            },
+        );
         match &mut self.state {
             State::Blocked(stuck) if script == Script::Stop && stuck.resource == member.spec.name => {
                 job.stopping = std::mem::take(&mut stuck.stopping)
@@ -282,7 +288,10 @@ impl Group {
                 starting::verdict(Cause::Repair, &member.spec, verb, outcome, around.is_alone)
             }
             starting::Verdict::GiveUp(_, why) if around.is_alone && around.is_needed => starting::Verdict::Limp(why),
-            starting::Verdict::NotAdded(why) if self.is_indispensable(&member.spec) => {
+            starting::Verdict::NotAdded(why)
+                if self.is_indispensable(&member.spec)
+                    || (!around.is_alone && self.is_replaced_service(&member.spec)) =>
+            {
                 starting::Verdict::GiveUp(Finding::Nothing, why)
             }
             verdict => verdict,
@@ -419,18 +428,6 @@ impl Group {
             }
             stopping::Verdict::Verify => self.continue_stop(scripts),
             stopping::Verdict::Retry(why) => self.pause(now, why),
-            stopping::Verdict::Stuck { why, .. } if self.can_keep_unremoved(at) => {
-                log::error!(
-                    "group {}: cannot remove a resource: {why}; stop it manually, then move the group",
-                    self.key()
-                );
-                self.members.cancel_tasks(Task::stops);
-                let member = self.members.at(at);
-                member.script = None;
-                member.is_added = false;
-                self.change_failure = Some((member.spec.clone(), why));
-                return self.end_job(scripts.now);
-            }
             stopping::Verdict::Stuck { why, is_running } => return self.block(now, at, why, is_running),
         }
         None
@@ -481,6 +478,7 @@ impl Group {
         };
         self.failures.record(now, why.clone());
         self.place.needs_retry = true;
+        self.place.sent_away = true;
         // The stamp tells the other nodes when it failed.
         self.stamp = now.wall.0;
         self.last = format!("failed: {why}");

@@ -52,7 +52,8 @@ impl Machine {
 
     fn take_order(&mut self, had_permit: bool) {
         for (_, command) in std::mem::take(&mut self.scripts.orders) {
-            assert!(command.verb != Verb::Start || (had_permit && self.group.is_wanted_here()));
+            let is_restored = self.group.is_blocked() && command.resource.address().is_some();
+            assert!(command.verb != Verb::Start || (had_permit && (self.group.is_wanted_here() || is_restored)));
             assert_eq!(self.script.replace(command), None, "two scripts at once");
         }
     }
