@@ -35,6 +35,12 @@ def schedules(program: str, test: str, firsts: range) -> list[Test]:
     return [Test(program, test, {"SIM_FIRST": first, "SIM_COUNT": firsts.step}) for first in firsts]
 
 
+def ordinary_pairs(program: str) -> list[Test]:
+    """For a simulator. Each piece runs the pairs of incidents at the sites with one protection."""
+    test = "ordinary::every_pair_of_incidents_is_survived"
+    return [Test(program, test, {"SIM_ONLY": f"{protection}:"}) for protection in ("Witness", "Quorum", "Devices", "None")]
+
+
 def seed_ranges(program: str, test: str, count: int, size: int, load: float = Test.load) -> list[Test]:
     """For a test that runs HA_TEST_COUNT consecutive seeds, beginning with HA_TEST_SEED."""
     return [Test(program, test, {"HA_TEST_SEED": first, "HA_TEST_COUNT": size}, load) for first in range(0, count, size)]
@@ -171,6 +177,9 @@ def all_forms() -> list[Form]:
               for manager in ("haresources", "crm")]),
         Form("spin", "the quorum protocol and DRBD fencing in the spin model checker",
              list(map(spin_job, spin_variants())), ("spin",)),
+        Form("ordinary", "every ordinary incident, and every pair of them, in both simulators",
+             [piece for program in ("sim", "controller")
+              for piece in (Test(program, "ordinary::every_single_incident_is_survived"), *ordinary_pairs(program))]),
         Form("month", "a simulated month on an unreliable network",
              [Test("sim", "seeds::a_month_of_two_and_of_three_nodes_on_a_bad_network")]),
         Form("simulated-disks", "1,000 schedules of planned work on a simulated DRBD, and 1,000 of overlapping faults",

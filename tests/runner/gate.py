@@ -42,6 +42,7 @@ def gate_parts() -> list[Form]:
     return [
         Form("seeds", "a service that runs twice, without its storage, or not at all",
              unused_seeds("sim", "judge::selected_seeds") + unused_seeds("controller", "selected_seeds")),
+        joined("ordinary", "an ordinary incident, or a pair of them, that is not survived", long["ordinary"]),
         Form("spin", "two owners or lost rows despite a witness", list(map(spin_job, SPIN_VARIANTS)), ("spin",)),
         joined("upgrades", "an outage in a rolling upgrade, or a stored file that cannot be read",
                long["upgrades"], Form("", "", [database("from-0.4.0")], long["database"].needs)),

@@ -3,6 +3,7 @@
 //! This module lists the sites and the incidents. Each simulator turns them into schedules by implementing [`Ordinary`].
 
 use super::{Failure, Schedule, known, parallel, variable};
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -193,17 +194,28 @@ fn singles<S: Ordinary>() -> impl Iterator<Item = Case<S>> + Send {
     })
 }
 
-fn pairs_after<S: Ordinary>(first: &Case<S>) -> Vec<Case<S>> {
+/// The pairs that begin with a single incident, and whose titles are chosen.
+fn pairs_after<S: Ordinary>(first: &Case<S>, is_chosen: impl Fn(&str) -> bool) -> Vec<Case<S>> {
     let site = first.site;
-    let moments = first.schedule.moments();
+    let moments = LazyCell::new(|| first.schedule.moments());
     let mut pairs = Vec::new();
     for second in incidents(site) {
-        for (moment, after) in [("reacting", moments.reacting), ("settled", moments.settled)] {
+        for moment in ["reacting", "settled"] {
+            let title = format!("{}, {moment}, {second}", first.title);
+            if !is_chosen(&title) {
+                continue;
+            }
+            let after = if moment == "reacting" {
+                moments.reacting
+            } else {
+                moments.settled
+            };
             if let Some(schedule) = first.schedule.followed_by(site, second, after) {
+                let kinds = format!("{}, then {:?}", first.kinds, second.kind);
                 pairs.push(Case {
                     site,
-                    kinds: format!("{}, then {:?}", first.kinds, second.kind),
-                    title: format!("{}, {moment}, {second}", first.title),
+                    kinds,
+                    title,
                     schedule,
                 });
             }
@@ -212,20 +224,31 @@ fn pairs_after<S: Ordinary>(first: &Case<S>) -> Vec<Case<S>> {
     pairs
 }
 
+/// `SIM_ONLY` selects the cases whose titles contain each of its parts, which are separated by commas.
+fn is_selected(title: &str) -> bool {
+    let only = std::env::var("SIM_ONLY").unwrap_or_default();
+    only.split(',').all(|part| title.contains(part))
+}
+
 /// Runs every incident alone, and panics if one of them is not survived.
 pub fn run_singles<S: Ordinary>() {
-    run("single incidents", singles::<S>());
+    run(
+        "single incidents",
+        singles::<S>().filter(|case| is_selected(&case.title)),
+    );
 }
 
 /// The same for one in `one_in` of the pairs. The choice depends only on the title of each pair.
 pub fn run_pairs<S: Ordinary>(one_in: u64) {
     let one_in = variable("SIM_ONE_IN").unwrap_or(one_in);
-    let is_chosen = |case: &Case<S>| {
+    let is_chosen = |title: &str| {
         let hash = |sum: u64, byte: u8| (sum.rotate_left(23) ^ u64::from(byte)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        (case.title.bytes().fold(0, hash) >> 16).is_multiple_of(one_in)
+        (title.bytes().fold(0, hash) >> 16).is_multiple_of(one_in) && is_selected(title)
     };
-    let pairs = singles::<S>().flat_map(|first| pairs_after(&first));
-    run("pairs of incidents", pairs.filter(is_chosen));
+    run(
+        "pairs of incidents",
+        singles::<S>().flat_map(|first| pairs_after(&first, is_chosen)),
+    );
 }
 
 /// The failures that have the same violation and the same kinds of incident.
@@ -235,16 +258,13 @@ struct Group {
     example: String,
 }
 
-/// `SIM_ONLY` selects the cases whose titles have all of its words.
 fn run<S: Ordinary>(what: &str, cases: impl Iterator<Item = Case<S>> + Send) {
     let began = Instant::now();
-    let only = std::env::var("SIM_ONLY").unwrap_or_default();
-    let selected = cases.filter(|case| only.split_whitespace().all(|word| case.title.contains(word)));
     let mut count = 0;
     let mut sites = BTreeSet::new();
     let mut groups: BTreeMap<String, Group> = BTreeMap::new();
     let judge = |case: Case<S>| (case.schedule.run().err(), case);
-    parallel(selected, judge, |(failure, case)| {
+    parallel(cases, judge, |(failure, case)| {
         count += 1;
         sites.insert(case.site);
         if let Some(failure) = failure {

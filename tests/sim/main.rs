@@ -22,6 +22,7 @@ mod moves;
 mod needless;
 mod node_changes;
 mod ordering;
+mod ordinary;
 mod quorum;
 mod quorum_settings;
 mod regressions;
