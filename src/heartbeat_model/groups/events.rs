@@ -256,12 +256,11 @@ impl Groups {
         // Under the quorum protocol, the master refuses a start that was waiting for it.
         let is_protected = self.cluster.standing.is_some();
         for group in &mut self.cluster.groups {
-            let has_addresses = group.addresses_maybe_up().next().is_some() && !group.is_abandoned();
-            if has_addresses
+            let can_be_left = group.addresses_maybe_up().next().is_some()
                 || group.has_started_nothing()
-                || group.is_claimed_again()
-                || (is_protected && !group.is_stopped())
-            {
+                || (is_protected && !group.is_stopped());
+            // Abandoning a group for a second time would postpone the takeover.
+            if (can_be_left && !group.is_abandoned()) || group.is_claimed_again() {
                 group.lose(&mut self.cluster.scripts, until);
             }
         }

@@ -54,9 +54,9 @@ pub struct Failures {
     pub has_moved_family: bool,
     /// The end of the pause after the last attempt.
     due: Instant,
-    /// The same for the starts that have failed while the group stayed here, and their number.
+    /// The same for the starts that have failed while the group stayed here, and the time of the first.
     due_in_place: Instant,
-    failures_in_place: u32,
+    failing_in_place_since: Option<Instant>,
     expires_after: Option<Duration>,
     /// The node that was unreachable during the last failed attempt. A partition may have been the cause.
     without: Option<NodeName>,
@@ -98,7 +98,7 @@ impl Failures {
 
     pub fn end_series(&mut self) {
         self.series = Series::None;
-        self.failures_in_place = 0;
+        self.failing_in_place_since = None;
     }
 
     pub fn has_retried_twice(&self) -> bool {
@@ -145,10 +145,11 @@ impl Failures {
         self.count_failure(at.mono);
     }
 
-    /// A start has failed in a group that stays on this node.
+    /// A start has failed in a group that stays on this node. The pause grows with the age of the failure, so that
+    /// attempts that were brought forward do not lengthen it.
     pub fn record_in_place(&mut self, now: Instant) {
-        self.due_in_place = now + pause(self.failures_in_place);
-        self.failures_in_place = self.failures_in_place.saturating_add(1);
+        let age = now - *self.failing_in_place_since.get_or_insert(now);
+        self.due_in_place = now + (age + FIRST_PAUSE).min(LONGEST_PAUSE);
     }
 
     pub fn is_retry_in_place_due(&self, clock: &Clock) -> bool {
@@ -156,7 +157,8 @@ impl Failures {
     }
 
     pub fn awaits_first_retry_in_place(&self, clock: &Clock) -> bool {
-        self.failures_in_place == 1 && !self.is_retry_in_place_due(clock)
+        let first_retry = self.failing_in_place_since.map(|since| since + FIRST_PAUSE);
+        first_retry == Some(self.due_in_place) && !self.is_retry_in_place_due(clock)
     }
 
     pub fn record_hearsay(&mut self, at: Now, why: String) {
@@ -333,6 +335,25 @@ mod tests {
             now += want;
         }
         assert_eq!(retry(&mut failures, now + 600), 16, "after a quiet time");
+    }
+
+    #[test]
+    fn the_pause_in_place_follows_the_age_of_the_failure() {
+        for (failed_at, pause) in [
+            (&[0][..], 8),
+            (&[0, 8], 16),
+            (&[0, 8, 24], 32),
+            (&[0, 1, 2, 3, 4, 5], 13),
+            (&[0, 1000], 300),
+        ] {
+            let mut failures = Failures::default();
+            for second in failed_at {
+                failures.record_in_place(at(second * 1000).mono);
+            }
+            let last = failed_at[failed_at.len() - 1];
+            let is_due = |s: &u64| failures.is_retry_in_place_due(&Clock::new(at((last + s) * 1000)));
+            assert_eq!((0..).find(is_due), Some(pause), "{failed_at:?}");
+        }
     }
 
     #[test]
