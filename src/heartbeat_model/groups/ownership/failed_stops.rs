@@ -121,8 +121,14 @@ fn may_serve(cluster: &Cluster, group: &Group, permitted: &[ResourceName]) -> bo
     permitted.contains(group.key()) && !is_rivalled(cluster, group)
 }
 
+/// Nothing is started that a reload has removed, or that the next attempt at the removal would stop again.
 fn can_undo(group: &Group) -> bool {
-    group.is_blocked() && !group.is_in_script() && group.change().outgoing().next().is_none()
+    let Some(stuck) = group.stuck() else { return false };
+    let change = group.change();
+    let can_stay = |resource: &ResourceSpec| {
+        resource.name == stuck.resource && !stuck.is_release() && !group.removed && !change.would_interrupt()
+    };
+    !group.is_in_script() && change.outgoing().all(can_stay)
 }
 
 /// Whether a service that cannot be stopped has lost its storage, so that clients must not reach it.

@@ -215,7 +215,9 @@ pub(crate) fn is_changeable(cluster: &Cluster, moves: &Moves, i: usize) -> bool 
     let group = &cluster.groups[i];
     // A queued move does not count, because the move before it may be waiting for this change.
     let is_disturbed = group.place.contested || moves.taker_of(group.key()).is_some();
-    group.change().is_pending() && group.can_change() && group.change_failure.is_none() && !is_disturbed
+    let is_due = group.change_failure.is_none()
+        || (group.has_failed_removal() && group.failures.is_retry_in_place_due(&cluster.clock));
+    group.change().is_pending() && group.can_change() && is_due && !is_disturbed
 }
 
 /// Stops the resources that have left the group's line, or else starts the new ones.
@@ -251,7 +253,7 @@ pub(crate) fn unapplied_lines(cluster: &Cluster, files: &Files) -> Vec<Problem> 
             (Some((_, why)), _) if group.failed_addition().is_some() => {
                 Some(problem(why).remedy("fix the cause, then run hb_monitor --clear"))
             }
-            (Some((_, why)), _) => Some(problem(why).remedy("fix the cause, then move the group")),
+            (Some((_, why)), _) => Some(problem(why).remedy("fix the cause, or stop the resource manually")),
             (None, false) => None,
             (None, true) => match files.obstacle(cluster, group, group.change().incoming())? {
                 Obstacle::FileConflict(why) => {

@@ -152,6 +152,11 @@ impl Failures {
         self.due_in_place = now + (age + FIRST_PAUSE).min(LONGEST_PAUSE);
     }
 
+    /// A reload could not stop a resource. The pause does not grow, because a peer may be waiting for that stop.
+    pub fn record_failed_removal(&mut self, now: Instant) {
+        self.due_in_place = now + FIRST_PAUSE;
+    }
+
     pub fn is_retry_in_place_due(&self, clock: &Clock) -> bool {
         clock.has_passed(self.due_in_place)
     }

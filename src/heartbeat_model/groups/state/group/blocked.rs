@@ -83,6 +83,10 @@ pub struct Stuck {
 }
 
 impl Stuck {
+    pub fn is_release(&self) -> bool {
+        matches!(self.sequel, Sequel::Release(_))
+    }
+
     /// Whether the group was being released although it had not failed.
     pub fn was_working(&self) -> bool {
         matches!(self.sequel, Sequel::Release(None))
@@ -317,6 +321,10 @@ impl Group {
         let earlier = self.undone.as_ref().filter(|_| !was_optional);
         let stay = earlier.map_or(FIRST_STAY, |undone| (undone.stay * 2).min(longest));
         self.last = format!("kept: {why}");
+        let outgoing = self.change().outgoing().next().cloned();
+        if let Some(resource) = outgoing {
+            self.note_failed_removal(now, resource, why.clone());
+        }
         self.undone = Some(Undone {
             why,
             at: now,

@@ -99,11 +99,20 @@ impl Group {
         }
     }
 
+    pub(super) fn note_failed_removal(&mut self, now: Instant, resource: ResourceSpec, why: String) {
+        self.change_failure = Some((resource, why));
+        self.failures.record_failed_removal(now);
+    }
+
+    /// Whether the group keeps running with a resource that a reload could not stop.
+    pub fn has_failed_removal(&self) -> bool {
+        self.change_failure.is_some() && self.change().outgoing().next().is_some()
+    }
+
     /// The resource that a reload could not start, if it is all that keeps the change from continuing.
     pub fn failed_addition(&self) -> Option<&ResourceSpec> {
         let (resource, _) = self.change_failure.as_ref()?;
-        let has_outgoing = self.change().outgoing().next().is_some();
-        (self.is_wanted_here() && !has_outgoing).then_some(resource)
+        (self.is_wanted_here() && !self.has_failed_removal()).then_some(resource)
     }
 
     /// Whether the group is running without a resource whose start has failed.
@@ -185,5 +194,19 @@ impl Group {
         let later = self.spec.resources.iter().skip_while(|resource| *resource != added);
         let mut on_new_storage = later.skip_while(|resource| !is_new_storage(resource));
         on_new_storage.any(|resource| Role::of(resource) == Role::Service) || self.has_waiting_service()
+    }
+
+    /// Whether the group can keep running although a stop that a reload has planned for this member keeps failing.
+    /// That is pointless if the line's only service is waiting to be replaced.
+    pub(super) fn can_keep_unremoved(&self, at: usize) -> bool {
+        let task = self.members.all()[at].task;
+        let is_for_reload = matches!(task, Some(Task::Stop | Task::Restart(Cause::Replacement)));
+        let is_kept_service =
+            |member: &Member| member.role == Role::Service && self.spec.resources.contains(&member.spec);
+        self.is_wanted_here()
+            && is_for_reload
+            && (self.members.replacements.is_empty() || self.members.all().iter().any(is_kept_service))
+            && self.change().outgoing().next().is_some()
+            && !self.has_waiting_service()
     }
 }

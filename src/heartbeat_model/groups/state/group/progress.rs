@@ -77,7 +77,11 @@ impl Group {
         self.members.doubted_at = now;
         self.members.at(at).note(Finding::Stopped, now);
         if self.is_wanted_here() {
+            let had_failed = self.has_failed_removal();
             self.members.drop_unlisted(&self.spec.resources);
+            if had_failed && !self.has_failed_removal() {
+                self.change_failure = None;
+            }
         }
     }
 
@@ -428,6 +432,17 @@ impl Group {
             }
             stopping::Verdict::Verify => self.continue_stop(scripts),
             stopping::Verdict::Retry(why) => self.pause(now, why),
+            // The rest of the line is still serving, so it must remain open to repairs and failovers.
+            stopping::Verdict::Stuck { why, .. } if self.can_keep_unremoved(at) => {
+                log::error!("group {}: cannot remove a resource: {why}", self.key());
+                self.members.cancel_tasks(Task::stops);
+                let member = self.members.at(at);
+                member.script = None;
+                member.is_added = false;
+                let resource = member.spec.clone();
+                self.note_failed_removal(now, resource, why);
+                return self.end_job(scripts.now);
+            }
             stopping::Verdict::Stuck { why, is_running } => return self.block(now, at, why, is_running),
         }
         None

@@ -548,24 +548,24 @@ fn names<'a>(resources: impl Iterator<Item = &'a ResourceSpec>) -> String {
 }
 
 #[test]
-fn a_stop_that_fails_during_a_reload_blocks_the_group() {
+fn a_stop_that_fails_during_a_reload_blocks_the_group_only_if_a_listed_service_is_down() {
     #[rustfmt::skip]
     let table = [
-        // new line            stuck   resources afterwards
-        (&["ip", "db", "web"][..], "mail", "ip db web mail"),
-        (&["ip", "web"],       "mail", "ip db web mail"),
-        (&["ip", "web"],       "web",  "ip db web"),
-        (&["ip", "web"],       "db",   "ip db web"),
-        (&["ip"],              "db",   "ip db"),
+        // new line            stuck   claim                resources afterwards
+        (&["ip", "db", "web"][..], "mail", ClaimState::Running, "ip db web mail"),
+        (&["ip", "web"],       "mail", ClaimState::Running, "ip db web mail"),
+        (&["ip", "web"],       "web",  ClaimState::Running, "ip db web"),
+        (&["ip", "web"],       "db",   ClaimState::Blocked, "ip db web"),
+        (&["ip"],              "db",   ClaimState::Running, "ip db"),
     ];
-    for (line, stuck, resources) in table {
+    for (line, stuck, claim, resources) in table {
         let (mut g, mut b) = running(&["ip", "db", "web", "mail"]);
         g.redefine(group(line).spec);
         g.stop_outgoing(&b);
         simulate(&mut g, &mut b, &[&format!("{stuck} stop"), &format!("{stuck} status")]);
         assert_eq!(
             (state(&g), names(g.resources()).as_str()),
-            (Some(ClaimState::Blocked), resources),
+            (Some(claim), resources),
             "{line:?} {stuck}"
         );
     }
@@ -623,23 +623,31 @@ fn under_the_quorum_protocol_a_missing_script_does_not_count_as_the_stop_of_what
 }
 
 #[test]
-fn a_resource_that_a_reload_failed_to_start_is_checked_again_and_never_forgotten() {
-    for is_released in [false, true] {
-        let (mut g, mut b) = running(&["ip"]);
-        g.redefine(group(&["ip", "web"]).spec);
-        g.start_incoming(Permit::unchecked(), &b);
-        simulate(&mut g, &mut b, &["web start"]);
-        g.redefine(group(&["ip", "web"]).spec);
-        assert!(g.change().is_pending() && g.change_failure.is_none());
-        let want = if is_released {
-            g.release(&mut b, "test");
-            ["web stop", "ip stop"]
-        } else {
-            g.start_incoming(Permit::unchecked(), &b);
-            ["web status", "web start"]
-        };
-        assert_eq!(simulate(&mut g, &mut b, &[]).0, want);
-        assert!(!g.change().is_pending());
+fn a_resource_that_a_reload_failed_to_start_or_stop_is_checked_again_and_never_forgotten() {
+    for (before, after, fails) in [
+        (&["ip"][..], &["ip", "web"][..], &["web start"][..]),
+        (&["ip", "web"], &["ip"], &["web stop", "web status"]),
+    ] {
+        for is_released in [false, true] {
+            let (mut g, mut b) = running(before);
+            g.redefine(group(after).spec);
+            match g.change().outgoing().count() {
+                0 => g.start_incoming(Permit::unchecked(), &b),
+                _ => g.stop_outgoing(&b),
+            }
+            simulate(&mut g, &mut b, fails);
+            g.redefine(group(&["ip", "web"]).spec);
+            assert!(g.change().is_pending() && g.change_failure.is_none());
+            let want = if is_released {
+                g.release(&mut b, "test");
+                ["web stop", "ip stop"]
+            } else {
+                g.start_incoming(Permit::unchecked(), &b);
+                ["web status", "web start"]
+            };
+            assert_eq!(simulate(&mut g, &mut b, &[]).0, want, "{fails:?}");
+            assert!(!g.change().is_pending());
+        }
     }
 }
 
