@@ -1,6 +1,7 @@
 //! System call wrappers. This is the only crate that uses `unsafe`, `libc::` or `nix::`.
 //!
-//! * processes: [`process`], [`child`] (scripts), [`program`] (clients), [`signals`], [`interrupt`], [`sections`];
+//! * processes: [`process`], [`child`] (scripts), [`program`] (clients), [`signals`], [`interrupt`], [`sections`],
+//!   [`dead_man`];
 //! * communication: [`mailbox`] (threads), [`pair`], [`fifo`], [`local`], [`mark`], [`slate`], [`poll`];
 //! * networking: [`udp`], [`icmp`], [`raw_ip`], [`packet`], [`ethernet`], [`tcp`], [`netlink`], [`inet_diag`],
 //!   [`namespace`];
@@ -16,6 +17,7 @@ pub mod attributes;
 pub mod block;
 pub mod child;
 pub mod clock;
+pub mod dead_man;
 pub mod disk;
 pub mod ethernet;
 pub mod fifo;

@@ -61,8 +61,6 @@ struct Machine {
     fencings: usize,
     /// The events that are waiting for the end of lrmd's stall.
     lrmd_backlog: Option<Vec<executor::Event>>,
-    /// While lrmd is blocked, the time until which the DC may be waiting for its last order.
-    lrmd_blocked: Option<u64>,
     frozen: Option<stalls::Frozen>,
     /// Heartbeat has been killed, and nothing starts it again.
     is_daemon_dead: bool,
@@ -100,6 +98,8 @@ enum Due {
     StartHeartbeat,
     ResumeCrmd(Life),
     ResumeLrmd(Life),
+    /// The kernel kills a stalled lrmd.
+    ExpireLrmd(Life),
     /// This happens only if the power is off.
     Boot,
 }
@@ -261,20 +261,19 @@ impl Cluster {
 
     pub fn is_agent_hanging(&self) -> bool {
         let mut agents = self.machines.iter().flat_map(|machine| machine.agents.values());
-        agents.any(|(.., call)| call.prevents_rest()) || self.is_order_unanswered()
+        agents.any(|(.., call)| call.prevents_rest())
     }
 
     /// Whether a one-shot agent or a fence device is at work, an agent is hanging, or a daemon is stalled.
     pub fn is_working(&self) -> bool {
-        self.is_order_unanswered()
-            || self.machines.iter().any(|machine| {
-                machine.fencings > 0
-                    || machine.is_stalled()
-                    || machine
-                        .agents
-                        .values()
-                        .any(|(.., call)| call.order.interval.is_zero() || call.hangs())
-            })
+        self.machines.iter().any(|machine| {
+            machine.fencings > 0
+                || machine.is_stalled()
+                || machine
+                    .agents
+                    .values()
+                    .any(|(.., call)| call.order.interval.is_zero() || call.hangs())
+        })
     }
 
     /// Runs until the condition holds, a rule is violated or `limit` milliseconds have passed. Returns the condition.
@@ -339,6 +338,7 @@ impl Cluster {
             Due::Vote(input) => self.vote(node, input),
             Due::ResumeCrmd(of) => self.resume_crmd(node, of),
             Due::ResumeLrmd(of) => self.resume_lrmd(node, of),
+            Due::ExpireLrmd(of) => self.expire_lrmd(node, of),
             Due::Wake => self.wake(node),
             Due::Watchdog => self.check_watchdog(node),
             Due::Standing(of, standing) if life == Some(of) => self.feed(node, Event::Standing(standing)),

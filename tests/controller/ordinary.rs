@@ -93,7 +93,8 @@ fn steps(site: Site, incident: Incident) -> Option<(Vec<Step>, Vec<Step>)> {
         Kind::DeadSwitchPort => return None,
         Kind::KilledDaemon if incident.is_repaired => (vec![KillCrmd(node, 50)], vec![]),
         Kind::KilledDaemon => (vec![KillDaemon(node)], vec![]),
-        Kind::StalledDaemon => (vec![BlockLrmd(node)], vec![UnblockLrmd(node), Cleanup]),
+        Kind::StalledDaemon if incident.is_repaired => (vec![StallLrmd(node, 30_000)], vec![]),
+        Kind::StalledDaemon => (vec![StallLrmd(node, u64::MAX)], vec![]),
         Kind::FrozenNode => (vec![Freeze(node)], vec![Thaw(node)]),
         Kind::StartFails => broken(service, Some(node)),
         Kind::StopFails => (
@@ -159,7 +160,14 @@ fn is_chosen(site: Site, first: Step, is_first_repaired: bool, second: Incident,
     let fits = |beginning: Step, is_repaired: bool, bit: u64| {
         let has_one_form = matches!(
             beginning,
-            Shutdown(_) | Reboot(_) | KillDaemon(_) | KillCrmd(..) | MoveFrom(..) | Crash(_) | ChangeParameter(_)
+            Shutdown(_)
+                | Reboot(_)
+                | KillDaemon(_)
+                | KillCrmd(..)
+                | StallLrmd(..)
+                | MoveFrom(..)
+                | Crash(_)
+                | ChangeParameter(_)
         );
         has_one_form || is_repaired == (choice & bit != 0)
     };

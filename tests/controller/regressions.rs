@@ -506,6 +506,12 @@ fn a_change_of_the_view_does_not_cut_a_long_shutdown_short() {
 }
 
 #[test]
+fn a_crash_is_recovered_although_lrmd_has_stalled_for_good() {
+    let steps = [(0, StallLrmd(Owner("app"), u64::MAX)), (0, Crash("app"))];
+    assert_eq!(run(&single("app"), 1, &steps), Ok(()));
+}
+
+#[test]
 fn a_resource_that_is_stopping_when_the_protocol_comes_into_force_is_held() {
     let site = single("vm1").with_preferences(&[("vm1", 0, 50)]).protect(90, false);
     let steps = [

@@ -101,8 +101,6 @@ pub enum Step {
     Thaw(Who),
     /// Unlike after [`Step::KillHeartbeat`], nothing starts the daemon again.
     KillDaemon(Who),
-    BlockLrmd(Who),
-    UnblockLrmd(Who),
     /// Every start of a resource fails on this node or on all, and it crashes if it is running there.
     Break(&'static str, Option<Who>),
     /// The disk of a resource hangs on the node, and so do its start and every other call while it is active there.
@@ -164,7 +162,6 @@ impl Step {
                 | Unmanage(..)
                 | WitnessOn
                 | Repair(..)
-                | UnblockLrmd(_)
         )
     }
 
@@ -176,7 +173,7 @@ impl Step {
             KillHeartbeat(_) | KillDaemon(_) | Freeze(_) | KillCrmd(..) | KillEveryCrmd => true,
             // A stop fails, or a failure or the administrator orders fencing.
             AgentFails("stop", _) | AgentHangs("stop", _) | StopsFail(..) | StopsHang(..) | Terminate(_) => true,
-            DiskHangs(..) | BlockLrmd(_) => true,
+            DiskHangs(..) => true,
             AgentFails(..) | AgentHangs(..) | Crash(_) | Expire => {
                 let is_severe = |line: &String| line.contains("on-fail=fence") || line.contains("on-fail=block");
                 site.objects.iter().any(is_severe)
@@ -230,7 +227,6 @@ impl Step {
                 | Unplug(_)
                 | Freeze(_)
                 | KillDaemon(_)
-                | BlockLrmd(_)
                 | DiskHangs(..)
         )
     }
@@ -240,10 +236,8 @@ impl Step {
         match self {
             // These count when they take effect.
             Rest | DeviceFails | AgentFails(..) | AgentHangs(..) | StopsFail(..) | StopsHang(..) => None,
-            BlockLrmd(_) | DiskHangs(..) | Repair(..) => None,
-            Crash(_) | Expire | KillLrmd(_) | UnblockLrmd(_) | Break(..) | TestFailover(_) => {
-                Some(Disturbance::Resource)
-            }
+            DiskHangs(..) | Repair(..) => None,
+            Crash(_) | Expire | KillLrmd(_) | Break(..) | TestFailover(_) => Some(Disturbance::Resource),
             MoveFrom(..) | TestMove(_) => Some(Disturbance::Operator),
             StallCrmd(..) | StallLrmd(..) | Move(..) | Unmove(_) | Cleanup | Refresh(_) | Standby(..)
             | NodeMaintenance(..) | Switch(..) | Disable(..) | ChangeParameter(_) | ChangeInstance(_) | Tune(_)
@@ -499,8 +493,6 @@ impl Cluster {
             Step::Freeze(who) => self.freeze(self.resolve(who)),
             Step::Thaw(who) => self.thaw(self.resolve(who)),
             Step::KillDaemon(who) => self.kill_daemon(self.resolve(who)),
-            Step::BlockLrmd(who) => self.block_lrmd(self.resolve(who)),
-            Step::UnblockLrmd(who) => self.unblock_lrmd(self.resolve(who)),
             Step::Break(rsc, on) => self.break_resource(rsc, on.map(|who| self.resolve(who))),
             Step::DiskHangs(rsc, who) => self.add_defect(rsc, "disk", Some(self.resolve(who)), true, u64::MAX),
             Step::Repair(rsc, op, on) => {

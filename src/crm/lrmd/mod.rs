@@ -24,13 +24,14 @@ use ha_base::msg::{Message, fields};
 use ha_base::paths;
 use ha_base::time::Instant;
 use ha_conf::access::OWN_USER;
-use ha_crm_model::agents::executor::{Action, Event, Executor};
+use ha_crm_model::agents::executor::{Action, Event, Executor, LONGEST_STALL};
 use ha_crm_model::agents::protocol::{PREFIX, Report, Request};
 use ha_ipc::{Server, ServerEvent, place, relay};
 use ha_scripts::job::log_output;
 use ha_scripts::left::Notes;
 use ha_scripts::status::{NOT_RUNNING, OK, PROMOTED};
 use ha_scripts::surroundings::Surroundings;
+use ha_sys::dead_man::DeadMan;
 use ha_sys::fifo;
 use ha_sys::interrupt::Interrupts;
 use ha_sys::poll::{Ready, Want, wait};
@@ -91,8 +92,11 @@ pub fn run() -> Result<(), End> {
     }
     let mut program = Lrmd::begin(&dir)?;
     log_relay::begin(NAME).map_err(|e| End::Os("log thread".into(), e))?;
+    let timer_error = |e| End::Os("timer".into(), e);
+    let mut dead_man = DeadMan::new().map_err(timer_error)?;
     let mut stopping = false;
     loop {
+        dead_man.kill_after(LONGEST_STALL).map_err(timer_error)?;
         program.turn();
         if stopping && program.executor.running() == 0 && program.calls.running() == 0 {
             break;
@@ -104,7 +108,8 @@ pub fn run() -> Result<(), End> {
             // Poll it only until the first signal, because it stays readable.
             wants.push(Want::read(interrupt.fd()));
         }
-        let ready = wait(&wants, program.deadline()).map_err(|e| End::Os("events".into(), e))?;
+        let deadline = program.deadline().min(ha_sys::now() + LONGEST_STALL / 10);
+        let ready = wait(&wants, deadline).map_err(|e| End::Os("events".into(), e))?;
         program.serve(&ready[..of_server]);
         if !stopping && ready.last().is_some_and(|r| r.read) {
             log::info!("exiting; agents still running: {}", program.executor.running());

@@ -18,6 +18,9 @@ use std::collections::BTreeMap;
 mod agenda;
 mod resource;
 
+/// An lrmd that has not handled its events for this long is killed and replaced. It runs no monitors meanwhile, and
+/// nothing else would notice that.
+pub const LONGEST_STALL: Duration = Duration::from_secs(60);
 /// Twice the size of the largest cluster measured.
 const MOST_RESOURCES: usize = 10_000;
 /// Per resource. A transition requests one operation at a time.

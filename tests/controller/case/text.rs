@@ -178,8 +178,6 @@ written_form!(Step:
     Freeze(node: Node),
     Thaw(node: Node),
     KillDaemon(node: Node),
-    BlockLrmd(node: Node),
-    UnblockLrmd(node: Node),
     Break(rsc: Text, node: Node),
     DiskHangs(rsc: Text, node: Node),
     Repair(rsc: Text, op: Text, node: Node),

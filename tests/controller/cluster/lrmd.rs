@@ -23,7 +23,6 @@ impl Cluster {
     pub(super) fn start_lrmd(&mut self, node: usize) {
         self.machines[node].lrmd = Some((self.number(), Executor::default()));
         self.machines[node].lrmd_backlog = None;
-        self.machines[node].lrmd_blocked = None;
         let left: Vec<String> = self.machines[node]
             .agents
             .values()
@@ -112,9 +111,6 @@ impl Cluster {
     }
 
     pub(super) fn feed_lrmd(&mut self, node: usize, event: executor::Event) {
-        if let executor::Event::Order(order) = &event {
-            self.note_unanswered_order(node, order);
-        }
         if let Some(backlog) = &mut self.machines[node].lrmd_backlog {
             return backlog.push(event);
         }
@@ -181,7 +177,6 @@ impl Cluster {
     pub(super) fn agent_ends(&mut self, node: usize, id: u64) {
         let (lrmd, job, call) = self.machines[node].agents.remove(&id).expect("it is running");
         let rc = self.world.end(&call);
-        self.note_unanswered_order(node, &call.order);
         let rsc = call.order.rsc.clone();
         if call.order.interval.is_zero() {
             trace(self.now, node, &format!("{rsc} {} ends with {rc}", call.order.op));

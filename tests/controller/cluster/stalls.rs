@@ -7,14 +7,14 @@ use super::voting::Input;
 use super::{Cluster, Crmd, Due, Life, Machine};
 use crate::judge::Disturbance;
 use crate::network::DEADTIME;
-use ha_crm_model::agents::LrmOrder;
-use ha_crm_model::agents::executor::Executor;
+use ha_crm_model::agents::executor::{self, Executor};
 
-/// The default of `cluster-delay`, for which the DC waits in addition to an action's timeout.
-const CLUSTER_DELAY: u64 = 60_000;
+/// The milliseconds after which the kernel kills an lrmd that is not running.
+const LONGEST_STALL: u64 = executor::LONGEST_STALL.as_millis() as u64;
 
 /// The processes of a frozen node, and what has become due on it.
 pub(super) struct Frozen {
+    since: u64,
     crmd: Option<Crmd>,
     lrmd: Option<(Life, Executor)>,
     postponed: Vec<Due>,
@@ -31,7 +31,7 @@ impl Frozen {
 impl Machine {
     pub(super) fn is_stalled(&self) -> bool {
         self.crmd.as_ref().is_some_and(|crmd| crmd.backlog.is_some())
-            || self.lrmd.is_some() && self.lrmd_backlog.is_some() && self.lrmd_blocked.is_none()
+            || self.lrmd.is_some() && self.lrmd_backlog.is_some()
     }
 }
 
@@ -69,7 +69,11 @@ impl Cluster {
             && machine.lrmd_backlog.is_none()
         {
             machine.lrmd_backlog = Some(Vec::new());
-            self.at(self.now + duration, node, Due::ResumeLrmd(life));
+            if duration < LONGEST_STALL {
+                self.at(self.now + duration, node, Due::ResumeLrmd(life));
+            } else {
+                self.at(self.now + LONGEST_STALL, node, Due::ExpireLrmd(life));
+            }
         }
     }
 
@@ -82,48 +86,18 @@ impl Cluster {
         }
     }
 
-    /// A stall without an end. Unlike a short one, it does not suspend the time limits.
-    pub fn block_lrmd(&mut self, node: usize) {
-        let machine = &mut self.machines[node];
-        if machine.lrmd.is_some() && machine.lrmd_backlog.is_none() {
-            machine.lrmd_backlog = Some(Vec::new());
-            machine.lrmd_blocked = Some(0);
+    pub(super) fn expire_lrmd(&mut self, node: usize, life: Life) {
+        if self.machines[node].lrmd.as_ref().is_some_and(|lrmd| lrmd.0 == life) {
+            self.disturb(Disturbance::Resource);
+            self.kill_lrmd(node);
         }
-    }
-
-    pub fn is_lrmd_blocked(&self, node: usize) -> bool {
-        self.machines[node].lrmd_blocked.is_some()
-    }
-
-    pub fn unblock_lrmd(&mut self, node: usize) {
-        let machine = &mut self.machines[node];
-        if machine.lrmd_blocked.take().is_some()
-            && let Some((life, _)) = machine.lrmd
-        {
-            self.resume_lrmd(node, life);
-        }
-    }
-
-    /// An order whose result a blocked lrmd withholds is as good as a hanging agent.
-    pub(super) fn note_unanswered_order(&mut self, node: usize, order: &LrmOrder) {
-        let Some(until) = &mut self.machines[node].lrmd_blocked else {
-            return;
-        };
-        *until = (self.now + order.limit().as_millis() as u64 + CLUSTER_DELAY + DEADTIME).max(*until);
-        self.world.note_lost_order(order, node);
-        self.disturb(Disturbance::Resource);
-    }
-
-    pub(super) fn is_order_unanswered(&self) -> bool {
-        self.machines
-            .iter()
-            .any(|machine| machine.lrmd_blocked > Some(self.now))
     }
 
     pub fn freeze(&mut self, node: usize) {
         let machine = &mut self.machines[node];
         if machine.boot.is_some() && machine.frozen.is_none() {
             machine.frozen = Some(Frozen {
+                since: self.now,
                 crmd: machine.crmd.take(),
                 lrmd: machine.lrmd.take(),
                 postponed: Vec::new(),
@@ -142,6 +116,9 @@ impl Cluster {
         for due in frozen.postponed {
             self.at(self.now, node, due);
         }
+        if self.now - frozen.since >= LONGEST_STALL {
+            self.kill_lrmd(node);
+        }
     }
 
     /// All processes of heartbeat die, and nothing starts them again. The resources and the watchdog keep running.
@@ -154,7 +131,6 @@ impl Cluster {
         machine.is_daemon_dead = true;
         machine.crmd = None;
         machine.lrmd = None;
-        machine.lrmd_blocked = None;
         machine.then = None;
         self.world.lrmd_has_died(node);
         self.world.crmd_has_died(node);
@@ -164,7 +140,6 @@ impl Cluster {
     pub fn revive_all(&mut self) {
         for node in 0..self.site.nodes {
             self.thaw(node);
-            self.unblock_lrmd(node);
             if std::mem::take(&mut self.machines[node].is_daemon_dead) {
                 self.start_daemons(node);
             }

@@ -261,7 +261,6 @@ impl Cluster {
             || intent.standby.contains(&node)
             || intent.is_in_maintenance(node)
             || self.is_leaving(node)
-            || self.is_lrmd_blocked(node)
             || self.has_odd_settings(node)
             || self.voters[node].lacks_watchdog
             || self.world.has_effect(Effect::Evict, None, Some(node)))

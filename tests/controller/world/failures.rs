@@ -1,8 +1,7 @@
 //! The failures that have happened, and what the configuration lets the cluster conclude from them.
 
-use super::{Place, Role, World, name_of};
+use super::{Place, Role, World};
 use crate::site::{CLONES, STORAGE};
-use ha_crm_model::agents::LrmOrder;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Effect {
@@ -30,16 +29,6 @@ impl World {
     pub(super) fn fail(&mut self, rsc: &str, node: usize, op: &str) {
         self.mark_broken(rsc, node);
         self.note_failure(rsc, node, op);
-    }
-
-    /// The DC will record a timeout for an order that no agent receives.
-    pub fn note_lost_order(&mut self, order: &LrmOrder, node: usize) {
-        self.has_failures = true;
-        if order.rsc == "st" {
-            self.condemn(node);
-        } else if order.op != "notify" {
-            self.fail(&order.rsc, node, name_of(order));
-        }
     }
 
     /// A failure is reported to the cluster.

@@ -1,6 +1,7 @@
 //! Failure handling: the effect of each `on-fail` value, and the expiry of old failures.
 
 use crate::crm::{Crm, TWO, vip};
+use std::time::Duration;
 
 /// A dummy resource whose monitor has this `on-fail` value. Each node has its own /run.
 fn dummy(id: &str, on_fail: &str) -> String {
@@ -150,4 +151,23 @@ fn on_fail_standby_empties_the_node_and_a_stop_that_fails_blocks_without_fencing
     crm.access("node2").cleanup(None, None).expect("cleaned up");
     crm.wait_holders(&["node1"]);
     crm.wait_runs("stuck", &["node1"]);
+}
+
+#[test]
+fn a_crash_is_repaired_although_lrmd_is_hanging() {
+    let Some(crm) = Crm::started("crm-hung-lrmd", &TWO) else {
+        return;
+    };
+    crm.create("node1", "resources", &[&dummy("app", "restart")]);
+    crm.create("node1", "constraints", &[&prefers("app", "node1")]);
+    crm.wait_runs("app", &["node1"]);
+    crm.wait_idle("node1");
+    let idle_lrmd = || crm.c.shell("node2", "pgrep -x lrmd").good("pgrep");
+    let before = idle_lrmd();
+    crm.c.shell("node1", "kill -STOP $(pgrep -x lrmd)").good("kill");
+    break_it(&crm, "node1", "app");
+    let is_running = || crm.c.shell("node1", "ls /run").good("ls").contains("app.state");
+    crm.c
+        .wait_within(Duration::from_secs(120), "app is restarted", is_running);
+    assert_eq!(idle_lrmd(), before, "an idle lrmd is not hanging");
 }
