@@ -2,7 +2,7 @@
 //!
 //! While a serial line is still sending the previous message, changes of the claims are collected for the next one.
 
-use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, RESETTING, UNHEARD, UNREADY};
+use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, PINGING, RESETTING, UNHEARD, UNREADY};
 use super::{changes, holdings};
 use crate::groups::configuration::files::{DIGEST, Files, LAYOUT, LINES, MAX_MESSAGE};
 use crate::groups::ownership::by_name::GROUPS;
@@ -271,6 +271,9 @@ impl Announcer<'_> {
         }
         if cluster.is_resetting {
             message.set(RESETTING, "1");
+        }
+        if cluster.master.owes_report {
+            message.set(PINGING, "1");
         }
         if let Some(macs) = self.leased_at {
             message.set(LEASED, macs);

@@ -13,6 +13,7 @@ use crate::groups::state::hb3::{self, Dialect};
 use crate::groups::state::inspection::Inspection;
 use crate::groups::state::layout::ResourceId;
 use crate::groups::state::marks::MARKS;
+use crate::groups::state::master;
 use crate::groups::state::peer::{ClaimState, Claims, Hears, read_claims};
 use crate::groups::state::say::Say;
 use crate::groups::state::set::Set;
@@ -44,8 +45,10 @@ pub(crate) const RESETTING: &str = "hb_resetting";
 pub(crate) const UNREADY: &str = "hb_unready";
 /// Extension field: the nodes that are silent at the sender, if it uses fencing.
 pub(crate) const UNHEARD: &str = "hb_unheard";
-/// Extension field: the nodes that the sender is waiting for. They report their groups immediately.
+/// Extension field: the nodes that the sender is waiting for. They report their groups once their master has replied.
 pub(crate) const AWAITS: &str = "hb_awaits";
+/// Extension field: the sender is waiting for that reply, so this message answers no probe.
+pub(crate) const PINGING: &str = "hb_pinging";
 /// Extension field of `starting`: the sender replaces a core whose groups were moved away, and wants no failback.
 pub(crate) const NO_FAILBACK: &str = "hb_no_failback";
 
@@ -130,7 +133,7 @@ pub(crate) fn take_claims(
     peer.claimed_in = Some(number.0);
     peer.newest_at = cluster.clock.now();
     peer.its_time = message.hex(fields::TS).unwrap_or(0);
-    if std::mem::take(&mut peer.is_probed) {
+    if message.get(PINGING).is_none() && std::mem::take(&mut peer.is_probed) {
         peer.answered_at = Some(cluster.clock.now());
     }
     let me = cluster.me.as_str();
@@ -140,9 +143,7 @@ pub(crate) fn take_claims(
             .is_some_and(|names| names.split(' ').any(|n| n == me))
     };
     peer.may_fence_us = names_us(UNHEARD);
-    if names_us(AWAITS) {
-        cluster.tell_at = cluster.clock.now();
-    }
+    let is_awaited = names_us(AWAITS);
     // Right after a partition or a stall, both nodes still report each other as silent.
     let had_time = peer.newest_at - peer.silent_since >= cluster.deadtime / 2;
     peer.hears = match message.get(HEARS).filter(|_| had_time) {
@@ -167,6 +168,9 @@ pub(crate) fn take_claims(
     peer.has_reported = true;
     if message.get(fields::INFO) == Some("shutdown") {
         peer.leaving = true;
+    }
+    if is_awaited {
+        master::report_after_ping(cluster);
     }
     files.compare(cluster, from, message);
     fitness::end_pauses_if_reconnected(cluster, from, fitness_before.unwrap_or_default());

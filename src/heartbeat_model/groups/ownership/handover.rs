@@ -2,8 +2,8 @@
 //! use the messages of heartbeat 3.0.6 instead; see [`super::moves`].
 //!
 //! Nothing is stopped before the other nodes have answered. The fault that has caused the move may have taken one of them too,
-//! and that is not declared dead before deadtime. The family would be down meanwhile, and would then return. A target
-//! whose master has only just stalled still answers, but abandons the lines after deadtime.
+//! and that is not declared dead before deadtime. The family would be down meanwhile, and would then return. A node
+//! answers only when it knows whether its master can run scripts.
 
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families;

@@ -1,8 +1,8 @@
 //! Whether the master process can run scripts.
 //!
 //! The core keeps sending heartbeats while its master is blocked, so the peers cannot tell. It therefore pings the master
-//! once per deadtime, and before it accepts a move. While a reply is overdue, this node is barred from every group that it
-//! does not hold. [`crate::groups::protection::lease`] decides what becomes of those that it holds.
+//! once per deadtime, and before it answers a peer that may give it a family. While a reply is overdue, this node is barred
+//! from every group that it does not hold. [`crate::groups::protection::lease`] decides what becomes of those that it holds.
 
 use super::cluster::Cluster;
 use super::place::HEARD_WITHIN;
@@ -16,6 +16,8 @@ pub(crate) struct Master {
     /// When the first of the unanswered pings was sent.
     awaited_since: Option<Instant>,
     is_overdue: bool,
+    /// A peer is waiting for our report.
+    pub owes_report: bool,
 }
 
 /// How long the master has to reply. Unlike a heartbeat, its work needs the kernel's RTNL lock, which any process that
@@ -31,6 +33,23 @@ pub(crate) fn ping(cluster: &mut Cluster) {
     cluster.task(Task::Ping);
 }
 
+/// Reports our groups as soon as the master has replied, or is overdue.
+pub(crate) fn report_after_ping(cluster: &mut Cluster) {
+    cluster.master.owes_report = true;
+    if cluster.master.is_overdue {
+        report_if_owed(cluster);
+    } else {
+        ping(cluster);
+    }
+}
+
+fn report_if_owed(cluster: &mut Cluster) {
+    if std::mem::take(&mut cluster.master.owes_report) {
+        cluster.tell_at = cluster.clock.now();
+        cluster.touch();
+    }
+}
+
 /// Call this with each heartbeat, so that an idle node needs no further timer.
 pub(crate) fn watch(cluster: &mut Cluster) {
     let now = cluster.clock.now();
@@ -40,6 +59,7 @@ pub(crate) fn watch(cluster: &mut Cluster) {
         for i in 0..cluster.groups.len() {
             readiness::set(cluster, i, Cause::Master, "its master process is not responding");
         }
+        report_if_owed(cluster);
         cluster.touch();
     }
     if now >= cluster.master.next_ping && !cluster.groups.is_empty() {
@@ -49,6 +69,7 @@ pub(crate) fn watch(cluster: &mut Cluster) {
 
 pub(crate) fn replied(cluster: &mut Cluster) {
     cluster.master.awaited_since = None;
+    report_if_owed(cluster);
     if std::mem::take(&mut cluster.master.is_overdue) {
         for i in 0..cluster.groups.len() {
             readiness::clear(cluster, i, Cause::Master, HEARD_WITHIN);
