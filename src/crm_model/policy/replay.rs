@@ -113,6 +113,8 @@ impl Replay<'_> {
             "start" => {
                 self.here.role = self.here.role.max(self.started);
                 self.here.recurring.clear();
+                // This entry has replaced that of the stop which ended the failure.
+                self.end_failure();
             }
             "promote" => self.here.role = Role::Master,
             "migrate_to" => {
@@ -145,8 +147,14 @@ impl Replay<'_> {
             "demote" => self.done(e) && self.here.on_fail == Some(OnFail::Demote),
             _ => self.done(e),
         };
-        self.is_spared &= !clears;
-        if clears && self.here.on_fail <= Some(OnFail::Block) {
+        if clears {
+            self.end_failure();
+        }
+    }
+
+    fn end_failure(&mut self) {
+        self.is_spared = false;
+        if self.here.on_fail <= Some(OnFail::Block) {
             self.here.on_fail = None;
             self.here.unfit = false;
         }
