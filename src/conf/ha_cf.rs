@@ -21,6 +21,7 @@ pub use quorum::{Quorum, Witness};
 
 use super::access::{Accounts, ApiAuth};
 use super::{Complaints, Parsed};
+use crate::haresources::LineRules;
 use ha_base::ids::{LinkName, NodeName};
 use ha_base::record;
 use ha_base::time::Duration;
@@ -270,6 +271,8 @@ pub struct HaCf {
     pub has_lease_filter: bool,
     /// Not a directive: every resource in haresources is an address that gets a lifetime from the start.
     pub has_only_addresses: bool,
+    /// Not a directive: the scripts of haresources that the site has put into resource.d.
+    pub own_scripts: Vec<String>,
     /// Extension: whether this node may start unowned groups when it can reach neither a peer nor a ping node.
     pub isolated_takeover: bool,
     /// `isolated_takeover on` is written in the file, so it also applies to a node whose interfaces are all dead.
@@ -301,6 +304,13 @@ pub struct HaCf {
 }
 
 impl HaCf {
+    pub fn line_rules(&self) -> LineRules {
+        LineRules {
+            are_independent: self.independent_groups,
+            own_scripts: self.own_scripts.clone(),
+        }
+    }
+
     /// The interface and the destination of each medium that [is routed](MediumSpec::is_routed).
     pub fn routed(&self) -> impl Iterator<Item = (&str, &str)> {
         self.media

@@ -7,7 +7,7 @@ mod dependencies;
 mod partial;
 
 pub use address_fields::AddressFields;
-pub use dependencies::{Entry, Role, dependencies};
+pub use dependencies::{Entry, LineRules, Role, dependencies};
 pub use partial::{changed_families, partial_edit};
 
 use super::call::{self, Call, With};
@@ -79,6 +79,13 @@ impl ResourceSpec {
             ("Filesystem", [_, directory, ..]) => Some(directory),
             _ => None,
         }
+    }
+
+    /// The same, or that of the agent Filesystem.
+    pub fn directory(&self) -> Option<&str> {
+        let is_agent = self.script == "OCF" && self.is_storage();
+        let of_agent = self.args.iter().find_map(|word| word.strip_prefix("directory="));
+        self.mount_point().or(of_agent.filter(|_| is_agent))
     }
 
     /// What this acts on, without its options: an address, or else a script or an agent with its device or first argument.

@@ -139,6 +139,7 @@ fn cf() -> HaCf {
         if_answered: Default::default(),
         has_lease_filter: false,
         has_only_addresses: false,
+        own_scripts: Vec::new(),
         isolated_takeover: true,
         serves_without_carrier: false,
         tickle: false,

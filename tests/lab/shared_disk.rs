@@ -157,6 +157,38 @@ fn a_service_waits_for_a_late_disk() {
 }
 
 #[test]
+fn the_retries_of_a_line_leave_a_file_system_inside_its_own_alone() {
+    let file = "hello VIP Filesystem::none::/run/data::tmpfs web\n\
+                hello 10.77.0.101 Filesystem::/run/disk::/run/data/inner::ext4 db\n";
+    let Some(site) = Site::new("nested", file) else { return };
+    let web = "#!/bin/sh\ncase $1 in start) mkdir -p /run/data/inner; echo >>/run/attempts; exit 1 ;; status) exit 3 ;; esac\n";
+    for node in NODES {
+        let db = DB.replace("/run/data", "/run/data/inner");
+        for (name, script) in [("db", db.as_str()), ("web", web)] {
+            site.cluster
+                .lab
+                .script(node, &format!("ha.d/resource.d/{name}"), script)
+                .expect("a script");
+        }
+    }
+    site.attach();
+    site.cluster.start("hello");
+    site.cluster
+        .wait_within(Duration::from_secs(40), "web is retried beside db", || {
+            site.cluster
+                .shell("hello", "[ $(wc -l </run/attempts) -ge 2 ] && [ -e /run/db.pid ]")
+                .code
+                == Some(0)
+        });
+    site.cluster.stable(&["hello"]);
+    let rows = site.run(
+        "hello",
+        "[ /proc/$(cat /run/db.pid)/cwd -ef /run/data/inner ] && cat /run/data/inner/rows",
+    );
+    assert_eq!(rows, "hello\n");
+}
+
+#[test]
 fn an_undone_standby_returns_the_disk_with_its_service() {
     let Some(site) = Site::started("undone", TWO_LINES) else {
         return;

@@ -73,14 +73,8 @@ fn a_late_disk_ends_up_beneath_its_database() {
     for seconds in [6, 20, 40] {
         let mut sim = Sim::started(1, config(&TWO_LINES));
         set_unstartable(&mut sim, Some("disk"));
-        expect(&mut sim, 6, "db", &[]);
-        run(&mut sim, (seconds - 6) * 1000);
+        expect(&mut sim, seconds, "db", &[]);
         set_unstartable(&mut sim, None);
-        // After the first retry, db is running without the disk, and only the administrator may stop it.
-        if seconds > 6 {
-            expect(&mut sim, 60, "disk", &[]);
-            sim.fault(Fault::ClearFailures);
-        }
         expect_together(&mut sim, 60, "disk");
     }
 }
@@ -106,8 +100,8 @@ fn an_address_waits_for_the_retry_of_an_earlier_service_only_if_storage_does() {
     let cases: [(&[GroupLine], &[usize]); 4] = [
         (&[(0, &["web"]), (0, &["10.0.0.1"])], &[1]),
         (&[(0, &["web"]), (0, &["db"]), (0, &["10.0.0.1"])], &[1]),
-        (&[(0, &["web"]), (0, &["Filesystem"]), (0, &["10.0.0.1"])], &[]),
-        (&[(0, &["web"]), (0, &["Filesystem", "db"]), (0, &["10.0.0.1"])], &[]),
+        (&[(0, &["web"]), (0, &["Filesystem", "db"]), (0, &["10.0.0.1"])], &[1]),
+        (&[(0, &["web", "Filesystem"]), (0, &["10.0.0.1"])], &[]),
     ];
     for (lines, expected) in cases {
         let mut sim = settled(1, config(lines));
@@ -115,7 +109,7 @@ fn an_address_waits_for_the_retry_of_an_earlier_service_only_if_storage_does() {
         sim.fault(Fault::PowerOff(0));
         let deadtime = sim.config.deadtime.as_secs();
         expect(&mut sim, deadtime + 3, "10.0.0.1", expected);
-        expect(&mut sim, 30, "10.0.0.1", &[1]);
+        expect(&mut sim, 30, "10.0.0.1", expected);
     }
 }
 
@@ -237,6 +231,35 @@ fn a_resume_or_a_repair_starts_no_service_on_a_file_system_that_was_unmounted_du
         sim.fault(Fault::Resume { by: 0, group });
         expect_together(&mut sim, 10, "Filesystem");
     }
+}
+
+#[test]
+fn resumed_storage_is_started_only_if_the_paused_database_has_been_stopped_too() {
+    for (lines, storage) in [(TWO_LINES, "disk"), (KNOWN_STORAGE, "Filesystem")] {
+        for is_stopped in [false, true] {
+            let mut sim = settled(1, config(&lines));
+            (0..2).for_each(|group| sim.fault(Fault::Pause { by: 0, group }));
+            run(&mut sim, 1000);
+            if is_stopped {
+                sim.lose_resource(0, "db");
+            }
+            sim.lose_resource(0, storage);
+            sim.fault(Fault::Resume { by: 0, group: 0 });
+            expect(&mut sim, 10, storage, if is_stopped { &[0] } else { &[] });
+            assert_eq!(sim.has_copy(0, "db"), !is_stopped);
+            sim.fault(Fault::Resume { by: 0, group: 1 });
+            expect_together(&mut sim, 10, storage);
+        }
+    }
+}
+
+#[test]
+fn a_service_is_not_down_while_a_separate_one_is_slow_to_stop() {
+    let mut sim = settled(1, config(&[(0, &["10.0.0.1", "db"]), (0, &["10.0.0.2", "web"])]));
+    sim.set_stop_time(0, Duration::from_secs(5));
+    sim.fault(Fault::Standby(0, Set::ALL));
+    expect(&mut sim, 4, "web", &[0]);
+    expect(&mut sim, 30, "web", &[1]);
 }
 
 #[test]

@@ -181,6 +181,7 @@ fn one_schedule() {
         log::set_max_level(log::LevelFilter::Trace);
     }
     let schedule: Schedule = known::select(&std::env::var("SIM_SCHEDULE").expect("SIM_SCHEDULE is set"));
+    let schedule = schedule.varied(crate::schedules::variable("SIM_VARIATION").unwrap_or(0));
     eprint!("{schedule}");
     match schedule.simulate(|_| ()) {
         (sim, Ok(())) => eprintln!("{} steps, hash {:x}{}", sim.steps(), sim.hash(), sim.state()),

@@ -22,7 +22,7 @@ fn expect_uninterrupted(sim: &mut Sim, node: usize, storage: &str) {
     expect_together(sim, 0, storage);
 }
 
-/// The second node has the older claim of the database, but its disk was still reserved by the frozen node.
+/// The disk was still reserved by the frozen node, so the second node could not start it.
 #[test]
 fn after_a_split_brain_the_node_with_the_disk_keeps_the_database() {
     let config = Config {
@@ -34,7 +34,7 @@ fn after_a_split_brain_the_node_with_the_disk_keeps_the_database() {
     sim.set_unstartable(1, Some("disk"));
     sim.fault(Fault::Freeze(0));
     run(&mut sim, 200_000);
-    assert!(sim.has_copy(1, "db"));
+    assert!(!sim.has_copy(1, "db"));
     sim.fault(Fault::Thaw(0));
     expect_uninterrupted(&mut sim, 0, "disk");
 }

@@ -1,4 +1,4 @@
-//! Lines with the same preferred node start in order, stop in reverse, and stay together.
+//! Lines with the same preferred node take turns, and stay together.
 
 use crate::model::plan::{Config, Victim};
 use crate::model::{Fault, Sim};
@@ -53,7 +53,7 @@ fn is_said_to_be_apart(sim: &Sim, node: usize) -> bool {
 }
 
 #[test]
-fn no_line_ever_runs_without_the_earlier_lines() {
+fn no_line_ever_runs_without_the_storage_of_an_earlier_one() {
     for seed in 0..60 {
         let (mut random, nodes) = (Random::new(seed), 2 + seed as usize % 2);
         let config = Config {

@@ -62,6 +62,7 @@ impl Draft {
             if_answered: super::IfAnswered::Fence,
             has_lease_filter: false,
             has_only_addresses: false,
+            own_scripts: Vec::new(),
             isolated_takeover: true,
             serves_without_carrier: false,
             tickle: false,

@@ -1,17 +1,25 @@
-//! What depends on what in haresources. A dependency is what restarts a running service, or keeps one down. The order of
-//! the file does neither.
+//! Which resources of haresources need each other. What needs a resource is down while that resource is down, so a retry
+//! has nothing to stop. Everything else is order: a line waits for the first attempt of an earlier one, and for nothing more.
 //!
-//! Addresses and notifications have no dependencies in either direction. For all other resources of a family:
+//! Addresses and notifications need nothing, and nothing needs them. Any other resource needs those before it on its line.
+//! From the earlier lines of its family, it needs only what may hold its data:
 //!
-//! 1. A resource depends on those before it on its line.
-//! 2. Two lines are separate services if each has an address, or if each begins with drbddisk and ends with a service. The later one
-//!    depends only on the storage of the earlier one, and not even on that if it has storage of its own.
-//! 3. Otherwise, the later one depends on all of the earlier one.
-//! 4. A resource on several lines depends on what precedes it on each of them. It has an [`Entry`] for each line.
+//! * known storage, unless the lines are separate services and the later one has storage of its own;
+//! * the file system whose directory contains one on its own line;
+//! * the site's own scripts, because they may be mounts, if the lines are parts of one service.
+//!
+//! Two lines are separate services if each has an address, or if each begins with drbddisk and ends with a service. Lines that
+//! end with the same script, but with other arguments, are instances, and do not need that script from each other. A resource on
+//! several lines has an [`Entry`] for each.
+
+mod shared;
+mod stop_order;
 
 use super::{GroupSpec, ResourceSpec};
-use ha_base::ids::{NodeName, ResourceName};
+use ha_base::ids::NodeName;
 use ha_base::sorted::{Map, Set};
+use std::ops::Range;
+use std::path::Path;
 
 /// Scripts that add an address, or announce one.
 const ADDRESS_SCRIPTS: [&str; 4] = ["IPaddr", "IPaddr2", "IPv6addr", "SendArp"];
@@ -23,7 +31,6 @@ pub enum Role {
     /// This includes the other supplied scripts that neither use storage nor serve clients.
     Notification,
     Storage,
-    /// Any other script. It may provide storage too.
     Service,
 }
 
@@ -56,24 +63,38 @@ pub struct Entry<'a> {
     /// Its place in the order of its family's starts. That is the order of the file, except that a resource on several
     /// lines follows everything that it depends on.
     pub rank: usize,
+    /// The highest is stopped first.
+    pub stop_rank: usize,
     pub needs: Vec<usize>,
     /// For an address or a notification that begins a line: what has to be up on earlier lines before the line is begun.
     /// An address would otherwise lead clients to a service that lacks its storage.
     pub awaits: Vec<usize>,
+    /// It is on several lines, and needs something that needs it.
+    pub is_circular: bool,
+}
+
+/// What decides the dependencies besides the file.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct LineRules {
+    pub are_independent: bool,
+    /// The scripts that the site has put into resource.d.
+    pub own_scripts: Vec<String>,
 }
 
 /// The entries of all lines, in the order of the file. A resource that is repeated on its line has only one.
-pub fn dependencies(lines: &[GroupSpec], are_independent: bool) -> Vec<Entry<'_>> {
+pub fn dependencies<'a>(lines: &'a [GroupSpec], rules: &LineRules) -> Vec<Entry<'a>> {
     let mut entries = Vec::new();
     let mut families: Map<(&NodeName, usize), Family> = Map::new();
     for (number, line) in lines.iter().enumerate() {
-        let own = if are_independent { number } else { 0 };
+        let own = if rules.are_independent { number } else { 0 };
         let family = families.entry((&line.node, own)).or_default();
-        family.add_line(&mut entries, number, line);
+        family.add_line(&mut entries, number, line, &rules.own_scripts);
     }
     for family in families.values() {
         if family.has_shared_resource(&entries) {
-            rank_shared_resources(&mut entries, &family.entries);
+            shared::rank(&mut entries, &family.entries);
+        } else {
+            stop_order::rank(&mut entries, family);
         }
         add_waits(&mut entries, family);
     }
@@ -81,17 +102,37 @@ pub fn dependencies(lines: &[GroupSpec], are_independent: bool) -> Vec<Entry<'_>
 }
 
 #[derive(Default)]
-struct Family {
+struct Family<'a> {
     entries: Vec<usize>,
-    /// The entries that others can depend on, and the shapes of their lines.
-    providers: Vec<(usize, Shape)>,
+    lines: Vec<Line<'a>>,
+    /// The entries that others can need, each with the position of its line in `lines`.
+    providers: Vec<(usize, usize)>,
 }
 
 /// What shows whether a line is a service of its own.
-#[derive(Clone, Copy)]
-struct Shape {
+struct Line<'a> {
+    entries: Range<usize>,
     has_address: bool,
     is_self_contained: bool,
+    /// Its last resource that has dependencies.
+    last: Option<&'a ResourceSpec>,
+}
+
+impl Line<'_> {
+    fn is_separate_from(&self, other: &Self) -> bool {
+        (self.has_address && other.has_address) || (self.is_self_contained && other.is_self_contained)
+    }
+
+    fn is_instance_beside(&self, other: &Self) -> bool {
+        let lasts = self.last.zip(other.last);
+        lasts.is_some_and(|(ours, theirs)| !ours.is_storage() && are_instances(ours, theirs))
+    }
+}
+
+/// Whether two resources run the same script or agent with other arguments.
+fn are_instances(one: &ResourceSpec, other: &ResourceSpec) -> bool {
+    let is_adapter = ["OCF", "systemd"].contains(&one.script.as_str());
+    one != other && one.script == other.script && (!is_adapter || one.args.first() == other.args.first())
 }
 
 impl GroupSpec {
@@ -111,18 +152,32 @@ impl GroupSpec {
     }
 }
 
-impl Family {
-    fn add_line<'a>(&mut self, entries: &mut Vec<Entry<'a>>, number: usize, line: &'a GroupSpec) {
-        let shape = Shape {
+impl<'a> Family<'a> {
+    fn add_line(&mut self, entries: &mut Vec<Entry<'a>>, number: usize, line: &'a GroupSpec, own_scripts: &[String]) {
+        let mut added = Line {
+            entries: entries.len()..entries.len(),
             has_address: line.has_address(),
             is_self_contained: line.is_self_contained(),
+            last: (line.resources.iter()).rfind(|resource| Role::of(resource).has_dependencies()),
         };
         let has_storage = line.resources.iter().any(ResourceSpec::is_storage);
+        let directories: Vec<&str> = line.resources.iter().filter_map(ResourceSpec::directory).collect();
+        let contains_ours = |storage: &ResourceSpec| {
+            let outer = storage.directory();
+            outer.is_some_and(|outer| directories.iter().any(|inner| Path::new(inner).starts_with(outer)))
+        };
         let mut needs = Vec::new();
-        for &(provider, earlier) in &self.providers {
-            let is_separate =
-                (shape.has_address && earlier.has_address) || (shape.is_self_contained && earlier.is_self_contained);
-            if !is_separate || (entries[provider].role == Role::Storage && !has_storage) {
+        for &(provider, at) in &self.providers {
+            let (Entry { role, resource, .. }, earlier) = (&entries[provider], &self.lines[at]);
+            let is_needed = if *role == Role::Storage {
+                !has_storage || !added.is_separate_from(earlier) || contains_ours(resource)
+            } else {
+                let has_own_instance = || line.resources.iter().any(|ours| are_instances(ours, resource));
+                own_scripts.contains(&resource.script)
+                    && !added.is_separate_from(earlier)
+                    && !(added.is_instance_beside(earlier) && has_own_instance())
+            };
+            if is_needed {
                 needs.push(provider);
             }
         }
@@ -136,17 +191,21 @@ impl Family {
                 resource,
                 role: Role::of(resource),
                 rank: id,
+                stop_rank: id,
                 needs: Vec::new(),
                 awaits: Vec::new(),
+                is_circular: false,
             };
             if entry.role.has_dependencies() {
                 entry.needs.clone_from(&needs);
                 needs.push(id);
-                self.providers.push((id, shape));
+                self.providers.push((id, self.lines.len()));
             }
             self.entries.push(id);
             entries.push(entry);
         }
+        added.entries.end = entries.len();
+        self.lines.push(added);
     }
 
     fn has_shared_resource(&self, entries: &[Entry]) -> bool {
@@ -156,72 +215,11 @@ impl Family {
     }
 }
 
-/// A resource of a family that is waiting for its rank.
-#[derive(Default)]
-struct Unranked {
-    entries: Vec<usize>,
-    /// How many of its dependencies and its predecessors on a line have no rank yet.
-    unranked_needs: usize,
-    /// The same, but without the services of other lines.
-    unranked_essentials: usize,
-    /// The resources that count this one, and whether it is essential to them.
-    followers: Vec<(usize, bool)>,
-}
-
-/// Ranks every resource after its dependencies. Rule 4 can make them circular, as in `FS0 nfs` / `FS1 nfs`, where FS1 would
-/// also depend on nfs. The dependencies on the services of other lines are then dropped first.
-fn rank_shared_resources(entries: &mut [Entry], family: &[usize]) {
-    let mut resources: Vec<Unranked> = Vec::new();
-    let mut shared: Map<&ResourceName, usize> = Map::new();
-    let mut resource_of: Map<usize, usize> = Map::new();
-    for &id in family {
-        let entry = &entries[id];
-        let mut at = resources.len();
-        if entry.role.has_dependencies() {
-            at = *shared.entry(&entry.resource.name).or_insert(at);
-        }
-        if at == resources.len() {
-            resources.push(Unranked::default());
-        }
-        resources[at].entries.push(id);
-        resource_of.insert(id, at);
-        let predecessor = id.checked_sub(1).filter(|earlier| entries[*earlier].line == entry.line);
-        for need in entry.needs.iter().copied().chain(predecessor) {
-            let provider = *resource_of.get(&need).expect("a need precedes its user");
-            let is_essential = entries[need].line == entry.line || entries[need].role == Role::Storage;
-            if provider != at {
-                resources[provider].followers.push((at, is_essential));
-                resources[at].unranked_needs += 1;
-                resources[at].unranked_essentials += usize::from(is_essential);
-            }
-        }
-    }
-    let mut waiting: Vec<usize> = (0..resources.len()).collect();
-    let mut ranks = family.iter();
-    while !waiting.is_empty() {
-        let ready = waiting.iter().position(|at| resources[*at].unranked_needs == 0);
-        let nearly_ready = || waiting.iter().position(|at| resources[*at].unranked_essentials == 0);
-        let at = waiting.remove(ready.or_else(nearly_ready).unwrap_or(0));
-        for (id, rank) in resources[at].entries.iter().zip(&mut ranks) {
-            entries[*id].rank = *rank;
-        }
-        for (follower, is_essential) in std::mem::take(&mut resources[at].followers) {
-            resources[follower].unranked_needs -= 1;
-            resources[follower].unranked_essentials -= usize::from(is_essential);
-        }
-    }
-    for &id in family {
-        let mut needs = std::mem::take(&mut entries[id].needs);
-        needs.retain(|need| entries[*need].rank < entries[id].rank && entries[*need].resource != entries[id].resource);
-        entries[id].needs = needs;
-    }
-}
-
 /// A line begins when its first service could. A line without one may belong to any storage that has no address of its own.
 fn add_waits(entries: &mut [Entry], family: &Family) {
     let mut unaddressed_storage = Vec::new();
-    for &(id, shape) in &family.providers {
-        if entries[id].role == Role::Storage && !shape.has_address {
+    for &(id, at) in &family.providers {
+        if entries[id].role == Role::Storage && !family.lines[at].has_address {
             unaddressed_storage.push(id);
         }
     }
@@ -254,6 +252,13 @@ mod tests {
         super::super::parse("f".as_ref(), &file, &[]).value.unwrap().groups
     }
 
+    fn rules() -> LineRules {
+        LineRules {
+            are_independent: false,
+            own_scripts: ["mymount", "kvm", "nfs"].map(str::to_owned).to_vec(),
+        }
+    }
+
     fn name(entry: &Entry) -> String {
         let name = entry.resource.name.as_str().replace("Filesystem::", "FS");
         name.replace("10.0.0.1", "V").replace("10.0.0.2", "W")
@@ -281,24 +286,72 @@ mod tests {
             ("V web / W FS0 db",                          "",                       ""),
             ("drbddisk::r0 FS0 V / drbddisk::r1 FS1 W",   "",                       ""),
             ("V FS0 db / W web",                          "web: FS0",               "W: FS0"),
-            ("V FS0 db / app",                            "app: FS0 db",            ""),
+            ("V FS0 db / app",                            "app: FS0",               ""),
+            ("V firewall / vpn / dhcpd",                  "",                       ""),
+            ("FS0 / kvm::a / kvm::b",                     "kvm::a: FS0; kvm::b: FS0", ""),
+            ("mymount kvm::a / kvm::b",                   "kvm::b: mymount",        ""),
+            ("mymount nfs / db nfs",                      "db: mymount; nfs: mymount", ""),
+            ("mymount::a / mymount::b db",                "mymount::b: mymount::a; db: mymount::a", ""),
+            ("V mymount db / W web",                      "",                       ""),
+            ("V FS0::/a web / W FS1::/a/b ftpd",          "FS1::/a/b: FS0::/a; ftpd: FS0::/a", "W: FS0::/a"),
+            ("V FS0::/a web / W FS1::/ab ftpd",           "",                       ""),
             ("FS0 / V db",                                "db: FS0",                "V: FS0"),
             ("mymount / V db",                            "db: mymount",            "V: mymount"),
             ("drbddisk::r0 vm0 / drbddisk::r1 vm1",       "",                       ""),
             ("drbddisk::r0 / drbddisk::r1 db",            "drbddisk::r1: drbddisk::r0; db: drbddisk::r0", ""),
-            ("V FS0 db / FS1 app",                        "FS1: FS0 db; app: FS0 db", ""),
+            ("V FS0 db / FS1 app",                        "FS1: FS0; app: FS0",     ""),
             ("MailTo::root / V db MailTo::dba",           "",                       ""),
             ("FS0 db / V",                                "",                       "V: FS0"),
             ("V FS0 db / W",                              "",                       ""),
             ("FS0 nfs / FS1 nfs",                         "FS1: FS0; nfs: FS0",     ""),
-            ("V FS0 web / app / W FS0 db",                "app: FS0 web; db: app",  ""),
+            ("V FS0 web / app / W FS0 db",                "app: FS0",               ""),
         ];
         for (file, needs, awaits) in table {
             let lines = lines(file);
-            let entries = dependencies(&lines, false);
+            let entries = dependencies(&lines, &rules());
             assert_eq!(across_lines(&entries, |entry| &entry.needs), needs, "{file}");
             assert_eq!(across_lines(&entries, |entry| &entry.awaits), awaits, "{file}");
-            assert_eq!(across_lines(&dependencies(&lines, true), |entry| &entry.needs), "");
+            let independent = LineRules {
+                are_independent: true,
+                ..rules()
+            };
+            assert_eq!(
+                across_lines(&dependencies(&lines, &independent), |entry| &entry.needs),
+                ""
+            );
+        }
+    }
+
+    #[test]
+    fn separate_services_stop_in_the_order_of_the_file_and_the_parts_of_one_in_reverse() {
+        for (file, order) in [
+            ("V db / W web", "db V web W"),
+            ("V FS0 db / app", "app db FS0 V"),
+            ("V / FS0 / db", "db FS0 V"),
+            ("V FS0 db / web W", "db W web FS0 V"),
+            ("FS0 / kvm::a / kvm::b", "kvm::a kvm::b FS0"),
+            ("systemd::db / systemd::app", "systemd::app systemd::db"),
+            ("V db / W web / app", "app db V web W"),
+            ("FS0 nfs V / FS1 nfs W", "W V nfs nfs FS1 FS0"),
+        ] {
+            let lines = lines(file);
+            let mut entries = dependencies(&lines, &rules());
+            entries.sort_by_key(|entry| std::cmp::Reverse(entry.stop_rank));
+            assert_eq!(entries.iter().map(name).collect::<Vec<_>>().join(" "), order);
+        }
+    }
+
+    #[test]
+    fn only_a_circle_that_no_order_can_satisfy_is_marked() {
+        for (file, is_circular) in [
+            ("FS0 nfs / FS1 nfs", false),
+            ("V FS0 nfs / W FS1 nfs", false),
+            ("V nfs FS0 / FS1 nfs", true),
+            ("V a b / W b a", true),
+        ] {
+            let lines = lines(file);
+            let entries = dependencies(&lines, &rules());
+            assert_eq!(entries.iter().any(|entry| entry.is_circular), is_circular, "{file}");
         }
     }
 
@@ -311,7 +364,7 @@ mod tests {
             ("V a b / W b a", "V W a a b b"),
         ] {
             let lines = lines(file);
-            let mut entries = dependencies(&lines, false);
+            let mut entries = dependencies(&lines, &rules());
             for entry in &entries {
                 assert!(
                     entry.needs.iter().all(|need| entries[*need].rank < entry.rank),

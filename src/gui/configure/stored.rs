@@ -137,7 +137,7 @@ fn checked(new: &[u8], status: &Json) -> Result<Plan, String> {
     let loaded = files.load(&check::node_name().map_err(|e| e.to_string())?);
     let mut all = [loaded.complaints.clone(), loaded.misused()].concat();
     all.extend(check::stops_all(!status.get("groups").items().is_empty(), &loaded));
-    all.extend(check::pauses::expected_refusal(&loaded));
+    all.extend(check::edits::expected_refusal(&loaded));
     all.extend(check::monitors::complaints(
         loaded.cf.as_ref(),
         loaded.haresources.as_ref(),

@@ -1,22 +1,25 @@
 //! What `heartbeat -t` shows about the dependencies between the lines of haresources.
 
 use ha_base::secret;
-use ha_base::sorted::Map;
-use ha_conf::haresources::{Entry, dependencies};
-use ha_conf::{HaCf, Haresources};
+use ha_base::sorted::{self, Map};
+use ha_conf::haresources::{Entry, LineRules, Role, dependencies};
+use ha_conf::{Complaint, Haresources, Severity};
+use std::path::Path;
 
-/// The maximum number of dependencies that are named for one resource. The nearest ones are chosen.
+/// The maximum number of resources that are named in one list. The nearest ones are chosen.
 const MAX_NAMED: usize = 4;
 
-/// One sentence for each resource that depends on another line. A resource on several lines of a family has one for all.
-pub fn describe(file: &Haresources, cf: Option<&HaCf>) -> Vec<String> {
-    let are_independent = cf.is_some_and(|cf| cf.independent_groups);
-    let entries = dependencies(&file.groups, are_independent);
+/// One sentence for each resource that needs or follows another line. A resource on several lines of a family has one for all.
+pub fn describe(file: &Haresources, rules: &LineRules) -> Vec<String> {
+    let entries = dependencies(&file.groups, rules);
+    let family = |entry: &Entry| {
+        let own_line = if rules.are_independent { entry.line } else { 0 };
+        (&file.groups[entry.line].node, own_line)
+    };
     let mut resources: Vec<Vec<&Entry>> = Vec::new();
     let mut positions = Map::new();
-    for entry in &entries {
-        let own_line = if are_independent { entry.line } else { 0 };
-        let key = (&file.groups[entry.line].node, own_line, &entry.resource.name);
+    for entry in entries.iter().filter(|entry| entry.role.has_dependencies()) {
+        let key = (family(entry), &entry.resource.name);
         let at = *positions.entry(key).or_insert(resources.len());
         if at == resources.len() {
             resources.push(Vec::new());
@@ -24,29 +27,46 @@ pub fn describe(file: &Haresources, cf: Option<&HaCf>) -> Vec<String> {
         resources[at].push(entry);
     }
     let mut sentences = Vec::new();
-    for occurrences in resources {
-        let is_shared = occurrences.len() > 1;
-        let mut needs: Vec<usize> = Vec::new();
-        for entry in &occurrences {
-            needs.extend(
-                entry
-                    .needs
-                    .iter()
-                    .filter(|need| is_shared || entries[**need].line != entry.line),
-            );
-        }
-        ha_base::sorted::sort(&mut needs);
+    for (at, occurrences) in resources.iter().enumerate() {
+        let first = occurrences[0];
+        let mut needs: Vec<usize> = occurrences.iter().flat_map(|entry| entry.needs.clone()).collect();
+        needs.retain(|need| occurrences.len() > 1 || entries[*need].line != first.line);
+        sorted::sort(&mut needs);
         needs.dedup();
-        if !needs.is_empty() {
-            let providers: Vec<&Entry> = needs.iter().map(|need| &entries[*need]).collect();
-            sentences.push(format!(
-                "{} depends on {}",
-                name(occurrences[0]),
-                list(file, &providers)
-            ));
+        let needed: Vec<&Entry> = needs.iter().map(|need| &entries[*need]).collect();
+        let is_followed = |other: &&Entry| {
+            let is_earlier = other.line != first.line && other.rank < first.rank && family(other) == family(first);
+            is_earlier && first.role == Role::Service && other.role == Role::Service
+        };
+        let mut followed: Vec<&Entry> = resources[..at].iter().map(|all| all[0]).filter(is_followed).collect();
+        followed.retain(|other| needed.iter().all(|need| need.resource != other.resource));
+        let clauses = [("needs", needed), ("merely follows", followed)];
+        let clauses = clauses.iter().filter(|(_, others)| !others.is_empty());
+        let clauses: Vec<String> = clauses
+            .map(|(verb, others)| format!("{verb} {}", list(file, others)))
+            .collect();
+        if !clauses.is_empty() {
+            sentences.push(format!("{} {}", name(first), clauses.join("; it ")));
         }
     }
     sentences
+}
+
+/// A warning about the first resource that needs something which needs it.
+pub(super) fn circle(path: &Path, file: &Haresources, rules: &LineRules) -> Option<Complaint> {
+    let entries = dependencies(&file.groups, rules);
+    let entry = entries.iter().find(|entry| entry.is_circular)?;
+    Some(Complaint {
+        file: path.to_owned(),
+        line: file.groups[entry.line].line,
+        severity: Severity::Warning,
+        message: format!(
+            "{} is on several lines, and needs a resource that needs it; list all storage before it, and list shared \
+             services in the same order on each line",
+            name(entry)
+        ),
+        is_risk: true,
+    })
 }
 
 fn name(entry: &Entry) -> String {
@@ -69,18 +89,23 @@ mod tests {
     use ha_conf::haresources;
 
     #[test]
-    fn only_the_dependencies_on_other_lines_are_described() {
+    fn what_a_resource_needs_or_follows_on_other_lines_is_described() {
         #[rustfmt::skip]
-        let table: [(&str, &[&str]); 5] = [
-            ("a 10.0.0.1 web\na 10.0.0.2 LVM db",  &[]),
+        let table: [(&str, &[&str]); 6] = [
+            ("a 10.0.0.1 web\na 10.0.0.2 LVM db",  &["db merely follows web (line 1)"]),
+            ("a mymount\na db",                    &["db needs mymount (line 1)"]),
             ("a LVM\nb db",                        &[]),
-            ("a 10.0.0.1 LVM db\n\na app",         &["app depends on LVM (line 1), db (line 1)"]),
-            ("a LVM nfs 10.0.0.1\na ZFS nfs 10.0.0.2", &["nfs depends on LVM (line 1), ZFS (line 2)"]),
-            ("a b c d e f\na g",                   &["g depends on c (line 1), d (line 1), e (line 1), f (line 1), and 1 more"]),
+            ("a 10.0.0.1 LVM db\n\na app",         &["app needs LVM (line 1); it merely follows db (line 1)"]),
+            ("a LVM nfs 10.0.0.1\na ZFS nfs 10.0.0.2", &["nfs needs LVM (line 1), ZFS (line 2)"]),
+            ("a b c d e f\na g",                   &["g merely follows c (line 1), d (line 1), e (line 1), f (line 1), and 1 more"]),
         ];
         for (text, sentences) in table {
             let file = haresources::parse("f".as_ref(), text, &[]).value.unwrap();
-            assert_eq!(describe(&file, None), sentences, "{text}");
+            let rules = LineRules {
+                are_independent: false,
+                own_scripts: vec!["mymount".to_owned()],
+            };
+            assert_eq!(describe(&file, &rules), sentences, "{text}");
         }
     }
 }

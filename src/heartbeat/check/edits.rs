@@ -1,11 +1,11 @@
 //! Differences between the files on disk and those that the running daemon has loaded.
 
-use super::{Files, Texts, machine, quorum, read};
+use super::{Files, Loaded, Texts, dependencies, machine, pauses, quorum, read};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted::{self, Map, Set};
 use ha_base::{paths, secret};
 use ha_conf::haresources::{self, Entry};
-use ha_conf::{GroupSpec, HaCf, Haresources, Severity};
+use ha_conf::{Complaint, GroupSpec, HaCf, Haresources, Severity};
 use ha_ipc::pid_file;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -122,12 +122,12 @@ pub fn changes<'a>(old: &'a Haresources, new: &'a Haresources) -> Vec<Change<'a>
 
 /// The [`changes`], and the restarts that they cause.
 pub fn effects<'a>(old: &'a Haresources, new: &'a Haresources, cf: Option<&HaCf>) -> Vec<Change<'a>> {
-    let is_independent = cf.is_some_and(|cf| cf.independent_groups);
+    let rules = cf.map(HaCf::line_rules).unwrap_or_default();
     let mut effects = changes(old, new);
     let mut restarted = Set::new();
     for (file, other) in [(new, old), (old, new)] {
         let other = groups_by_resource(other);
-        let entries = haresources::dependencies(&file.groups, is_independent);
+        let entries = haresources::dependencies(&file.groups, &rules);
         let stays = |entry: &Entry| {
             let keys = other.get(&entry.resource.name);
             keys.is_some_and(|keys| keys.contains(&file.groups[entry.line].key()))
@@ -161,6 +161,25 @@ pub fn effects<'a>(old: &'a Haresources, new: &'a Haresources, cf: Option<&HaCf>
     effects
 }
 
+/// Why a reload is refused. `old` is the file of the running daemon, and `marks` is the text of its marks.
+pub fn refusal(old: &Haresources, marks: &str, new: &Loaded) -> Option<Complaint> {
+    let (file, cf) = new.haresources.as_ref().zip(new.cf.as_ref())?;
+    let is_edited = haresources::digest(old) != haresources::digest(file);
+    let circle = dependencies::circle(&paths::haresources(), file, &cf.line_rules()).filter(|_| is_edited);
+    let circle = circle.map(|warning| Complaint {
+        severity: Severity::Error,
+        message: "a reload cannot apply circular dependencies".to_owned(),
+        ..warning
+    });
+    circle.or_else(|| pauses::refusal(old, marks, new))
+}
+
+/// The same for a command, which reads the daemon's files.
+pub fn expected_refusal(new: &Loaded) -> Option<Complaint> {
+    let marks = std::fs::read_to_string(paths::marks()).unwrap_or_default();
+    refusal(&loaded_haresources()?, &marks, new)
+}
+
 fn parse(file: &Path) -> Option<Haresources> {
     parse_text(&read::text(file, "haresources", &mut Vec::new())?)
 }
@@ -184,7 +203,8 @@ pub fn usable_haresources(loaded: &Texts, cf: &HaCf) -> Option<String> {
     read::together(sizes, &mut complaints);
     machine::haresources(&file, &groups, &mut complaints);
     quorum::witness_address(&file, cf, &groups, &mut complaints);
-    let has_errors = complaints.iter().any(|complaint| complaint.severity == Severity::Error);
+    let has_errors = complaints.iter().any(|complaint| complaint.severity == Severity::Error)
+        || dependencies::circle(&file, &groups, &cf.line_rules()).is_some();
     // The nodes would first have to agree on new quorum settings, which a lost node cannot do.
     let changes_quorum = quorum::has_only_addresses(cf, &groups) != cf.has_only_addresses;
     if has_errors || changes_quorum || groups.groups.is_empty() || cf.autojoin_conflict(&groups).is_some() {

@@ -29,8 +29,7 @@ fn disturbed<'a>(
         })
 }
 
-/// `old` is the file of the running daemon, and `marks` is the text of its marks.
-pub fn refusal(old: &Haresources, marks: &str, new: &Loaded) -> Option<Complaint> {
+pub(super) fn refusal(old: &Haresources, marks: &str, new: &Loaded) -> Option<Complaint> {
     let marks = Marks::parse(marks)?;
     let key = disturbed(old, new.haresources.as_ref()?, new.cf.as_ref(), &marks)?;
     let key = secret::hide(key.as_str());
@@ -41,12 +40,6 @@ pub fn refusal(old: &Haresources, marks: &str, new: &Loaded) -> Option<Complaint
         message: format!("the edit affects the paused group {key}; run `hb_maintenance resume {key}` first"),
         is_risk: false,
     })
-}
-
-/// The same for a command, which reads the daemon's files.
-pub fn expected_refusal(new: &Loaded) -> Option<Complaint> {
-    let marks = std::fs::read_to_string(paths::marks()).ok()?;
-    refusal(&edits::loaded_haresources()?, &marks, new)
 }
 
 #[cfg(test)]

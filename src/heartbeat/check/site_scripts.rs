@@ -1,6 +1,7 @@
 //! Finds the site's own scripts in /etc/ha.d, which ha_propagate copies and the nodes compare.
 
 use ha_base::{paths, sorted, text};
+use ha_conf::Haresources;
 use ha_scripts::packages;
 use std::fs::{self, File, Metadata};
 use std::io::Read;
@@ -68,6 +69,22 @@ pub fn is_valid_name(name: &str) -> bool {
         && !is_backup(name)
         && !name.contains(text::is_unsafe)
         && name.split('/').all(|part| !part.is_empty() && !part.starts_with('.'))
+}
+
+/// The scripts of these lines that the site has put into resource.d. A link to an init script is still an init script.
+pub fn of_resources(file: &Haresources) -> Vec<String> {
+    let init_d = fs::canonicalize(paths::init_d());
+    let is_own = |script: &String| {
+        let target = fs::canonicalize(paths::resource_d().join(script));
+        let is_init_script = |target: &Path| init_d.as_ref().is_ok_and(|init_d| target.starts_with(init_d));
+        is_valid_name(&format!("resource.d/{script}")) && target.is_ok_and(|target| !is_init_script(&target))
+    };
+    let resources = file.groups.iter().flat_map(|line| &line.resources);
+    let mut scripts: Vec<String> = resources.map(|resource| resource.script.clone()).collect();
+    sorted::sort(&mut scripts);
+    scripts.dedup();
+    scripts.retain(is_own);
+    scripts
 }
 
 pub fn find() -> Found {

@@ -37,7 +37,7 @@ pub(super) fn preview(old: &Haresources, new: &Haresources, cf: Option<&HaCf>) -
 }
 
 pub(super) fn dependencies(file: &Haresources, cf: Option<&HaCf>) -> String {
-    let sentences = crate::check::dependencies::describe(file, cf);
+    let sentences = crate::check::dependencies::describe(file, &cf.map(HaCf::line_rules).unwrap_or_default());
     if sentences.is_empty() {
         return String::new();
     }

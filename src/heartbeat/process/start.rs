@@ -222,7 +222,7 @@ pub fn reload(is_forced: bool) -> ExitCode {
     };
     let mut loaded = check::load(&me);
     loaded.complaints.extend(check::stops_all(runs_groups(), &loaded));
-    loaded.complaints.extend(check::pauses::expected_refusal(&loaded));
+    loaded.complaints.extend(check::edits::expected_refusal(&loaded));
     if !is_forced {
         loaded.complaints.extend(bad_replacements(&loaded));
     }
@@ -331,7 +331,7 @@ pub fn test_files(json: bool, hb3: bool, as_at_start: bool, check_cib: fn() -> V
     }
     if pid_file::running().is_some() {
         loaded.complaints.extend(check::stops_all(runs_groups(), &loaded));
-        loaded.complaints.extend(check::pauses::expected_refusal(&loaded));
+        loaded.complaints.extend(check::edits::expected_refusal(&loaded));
     }
     if let Some(cf) = &loaded.cf {
         loaded

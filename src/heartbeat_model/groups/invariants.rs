@@ -4,7 +4,7 @@
 use super::execution::member::Script;
 use super::manager::Groups;
 use super::state::families;
-use super::state::group::{Bond, Group};
+use super::state::group::Group;
 use ha_base::ids::NodeName;
 use ha_conf::ResourceSpec;
 
@@ -49,7 +49,7 @@ impl Groups {
         if !is_beginning || !service.role.has_dependencies() || self.files.is_unsettled() {
             return None;
         }
-        let providers = group.providers.iter().filter(|provider| provider.bond == Bond::Storage);
+        let providers = group.providers.iter().filter(|provider| !provider.is_for_addresses);
         let lines = providers.map(|provider| &cluster.groups[provider.line]);
         let lines = lines.filter(|line| !group.place.waived.contains(line.key()));
         let own = group.resources().take_while(|resource| **resource != service.spec);

@@ -64,7 +64,6 @@ impl Groups {
             may_stay: failed_stops::may_stay(cluster, group),
             may_start: group.has_work() && gate::permit(self, group, Intent::Script).is_ok(),
             awaits_retry: group.takes_turns() && needs::delays_shared_service(cluster, group),
-            is_given_up: !group.takes_turns() || needs::is_given_up(cluster, group),
             has_stray: group.takes_turns() && with_strays.contains(&group.key()),
             is_in_script: group.is_in_script() || handover::is_pending(cluster, group),
             ..group.as_line()

@@ -30,6 +30,8 @@ record! {
         pub rc_scripts: Vec<String>,
         /// See [`HaCf::has_only_addresses`], which depends on the scripts in resource.d.
         pub has_only_addresses: bool,
+        /// See [`HaCf::own_scripts`].
+        pub own_scripts: Vec<String>,
         /// See [`HaCf::set_interfaces`].
         pub interfaces: Vec<String>,
     }
@@ -79,6 +81,7 @@ impl Configuration {
         cf.accounts = Accounts::read(&self.accounts);
         cf.has_lease_filter = has_lease_filter;
         cf.has_only_addresses = self.has_only_addresses;
+        cf.own_scripts.clone_from(&self.own_scripts);
         cf.set_interfaces(&self.interfaces);
         let nodes: Vec<NodeName> = cf.normal_nodes().cloned().collect();
         let haresources = match cf.crm {

@@ -14,7 +14,7 @@ pub(super) mod stall;
 use self::quorum::{drifted, undrifted};
 use super::defect::Defect;
 use super::drbd::Drbd;
-use super::layout::Layouts;
+use super::layout::{Layouts, OWN_MOUNT};
 use super::machine::Machine;
 use super::net::Net;
 use super::plan::{Config, Fault, Plan, Victim};
@@ -206,6 +206,7 @@ impl Sim {
                         }
                         HaCf {
                             has_lease_filter: config.has_lease_filter,
+                            own_scripts: vec![OWN_MOUNT.to_owned()],
                             ..cf
                         }
                     })

@@ -165,10 +165,7 @@ impl<'a> Demand<'a> {
     /// Its own resources, and the storage without which it must not start.
     fn essentials(self) -> impl Iterator<Item = &'a Member> {
         let awaited = self.awaited_lines().flat_map(|line| {
-            let last_storage = line
-                .members
-                .iter()
-                .rposition(|member| member.role == Role::KnownStorage);
+            let last_storage = line.members.iter().rposition(|member| member.role.is_storage());
             &line.members[..last_storage.map_or(0, |at| at + 1)]
         });
         awaited.chain(&self.line.members)
@@ -263,19 +260,23 @@ impl<'a> Demand<'a> {
         others.all(|other| self.can_be_freed(other, node, tied.iter().copied()) && self.can_family_move(other, node))
     }
 
-    /// A retry must not stop a service that is running without the line, and nothing but a release may stop a paused one.
+    /// A retry must not stop a service that is running without something that it needs, and nothing but a release may stop a
+    /// paused one.
     fn would_disturb(self, node: usize, line: &'a Line) -> bool {
+        let machine = &self.world.machines[node];
         let record = self.history.of(line);
         let shares = |other: &&Line| {
             let mut members = other.members.iter();
             members.any(|member| self.layout.sharers(other, member).any(|sharer| sharer.id == line.id))
         };
+        let lacks_need = |other: &&Line| other.needs.iter().any(|need| !machine.works(&need.instance));
         self.layout
             .dependents(line)
+            .filter(lacks_need)
             .chain(self.layout.family(line).filter(shares))
             .filter(|dependent| dependent.id != self.line.id)
             .any(|dependent| {
-                let is_running = self.world.machines[node].has_part_of(dependent);
+                let is_running = machine.has_part_of(dependent);
                 (!record.failed_starts.is_empty() && is_running)
                     || ((record.is_failing || is_running) && self.world.is_paused_anywhere(dependent))
             })

@@ -193,7 +193,7 @@ impl Harm {
     ) -> bool {
         let machine = &world.machines[node];
         world.layout(node).providers(line).any(|provider| {
-            // An automatic retry must not stop a service that is running without its provider.
+            // An automatic retry must not stop a service that `--force` has started without its provider.
             let is_retry = history.of(provider).failed_starts.contains(&node);
             if provider.has(Role::KnownStorage) != is_storage || (is_retry && !is_storage) {
                 return false;

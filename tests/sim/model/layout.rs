@@ -5,8 +5,8 @@
 //! 1. A resource needs those before it on its line.
 //! 2. Two lines of a family that each have an address are separate services. The later one needs only the known storage of
 //!    the earlier one, and not even that if it has known storage of its own.
-//! 3. If either line has no address, the later one needs all of the earlier one. The exception for two DRBD devices does not
-//!    arise, because the model has only one.
+//! 3. If either line has no address, the later one needs the known storage and the site's own scripts of the earlier one. It
+//!    merely follows the rest. The model has only one DRBD device, no nested mounts, and no instances of its own script.
 //! 4. A resource on several lines needs what precedes it on each of them.
 
 use super::machine::{instance, script_of};
@@ -15,7 +15,7 @@ use ha_conf::{Haresources, ResourceSpec};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// A mount script of the site. The daemon cannot know that it provides storage.
+/// A mount script of the site. It is the only script in resource.d.
 pub const OWN_MOUNT: &str = "disk";
 const KNOWN_STORAGE: [&str; 6] = ["Filesystem", "LVM", "Raid1", "ZFS", "drbddisk", "iscsi"];
 const NOTIFICATIONS: [&str; 2] = ["MailTo", "SendArp"];
@@ -126,9 +126,9 @@ impl Line {
         let is_separate = self.has(Role::Address) && earlier.has(Role::Address);
         let has_own_storage = self.has(Role::KnownStorage);
         earlier.members.iter().filter(move |member| match member.role {
-            Role::Address | Role::Notification => false,
+            Role::Address | Role::Notification | Role::Service => false,
             Role::KnownStorage => !(is_separate && has_own_storage),
-            Role::OwnMount | Role::Service => !is_separate,
+            Role::OwnMount => !is_separate,
         })
     }
 }

@@ -23,7 +23,7 @@ pub struct Config {
     pub groups: Vec<GroupLine>,
     /// `independent_groups on`.
     pub is_independent: bool,
-    /// Each group needs the earlier ones with the same preferred node on its machine, at all times.
+    /// Each group needs the storage of the earlier ones with the same preferred node on its machine, at all times.
     pub is_chained: bool,
     /// The variants of haresources, if they are not derived from `groups`.
     pub files: Vec<String>,

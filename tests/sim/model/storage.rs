@@ -6,9 +6,7 @@
 //! * The administrator has moved its line away from the storage with `--force`.
 //! * The storage was lost after a script had found it up for this start. No check can close that gap.
 //! * The node is still following an earlier file, and the service has the storage of that file.
-//! * The storage is a site's own script, so the daemon cannot know its purpose, and its line can start nowhere.
 
-use super::demand::can_take;
 use super::evidence::{Check, Evidence};
 use super::history::History;
 use super::layout::{Layout, Line, Member, Role, is_storage};
@@ -237,14 +235,9 @@ fn is_waived(
     else {
         return false;
     };
-    let record = history.of(provider);
     let is_named = layout
         .tied_to(line)
         .iter()
         .any(|other| other.id != provider.id && history.of(other).is_forced);
-    let is_forced = is_named && !world.machines[node].serves(provider);
-    let may_start =
-        |other: usize| can_take(world, other) && world.are_in_contact(node, other) && !record.doubtful.contains(&other);
-    let is_hopeless = record.is_failing && !world.nodes().any(may_start);
-    is_forced || (storage.role == Role::OwnMount && is_hopeless)
+    is_named && !world.machines[node].serves(provider)
 }

@@ -318,7 +318,8 @@ fn check_chain(world: &World) -> Result<(), Violation> {
     let lacks = |machine: &Machine, line: &Line| {
         let present = line.members.iter().find(|member| machine.occupies(&member.instance))?;
         let earlier = layout.family(line).take_while(|earlier| earlier.id != line.id);
-        let mut needed = earlier.flat_map(|earlier| &earlier.members);
+        let earlier = earlier.flat_map(|earlier| &earlier.members);
+        let mut needed = earlier.filter(|member| member.role.is_storage());
         let missing = needed.find(|member| !machine.runs(&instance(&member.name)))?;
         Some(format!("has {} without {}", present.name, missing.name))
     };

@@ -27,6 +27,7 @@ fn every_message_round_trips() {
         accounts: "group b 2 3\n".into(),
         rc_scripts: vec!["status".into()],
         has_only_addresses: true,
+        own_scripts: vec!["mymount".to_owned()],
         interfaces: vec!["eth0".into()],
     };
     let key: ResourceName = "10.0.0.1/24".parse().unwrap();

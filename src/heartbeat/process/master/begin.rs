@@ -212,6 +212,7 @@ pub(super) fn configuration(cf: &HaCf, texts: Texts) -> Configuration {
         accounts: access::accounts(&cf.apiauth).to_string(),
         rc_scripts: rc::installed(),
         has_only_addresses: cf.has_only_addresses,
+        own_scripts: cf.own_scripts.clone(),
         interfaces: cf.routed().map(|(name, _)| name.to_owned()).collect(),
     }
 }

@@ -34,7 +34,7 @@ impl Master {
             .value
             .unwrap_or_default();
         let refusal = check::stops_all(running.has_groups(), &loaded)
-            .or_else(|| check::pauses::refusal(&old, &checkpoint.groups.marks, &loaded));
+            .or_else(|| check::edits::refusal(&old, &checkpoint.groups.marks, &loaded));
         let Some(cf) = loaded.cf.filter(|_| usable) else {
             log::error!(target: &Condition::ReloadRefused.raise(""), "reload: the files have errors; keeping the running configuration");
             return;
@@ -75,6 +75,7 @@ impl Master {
         let mut configuration = self.supervisor.checkpoint().configuration.clone();
         configuration.texts.haresources = part.unwrap_or(text);
         configuration.texts.learn_secrets();
+        configuration.own_scripts = check::site_scripts::of_resources(&configuration.texts.groups(false));
         let clients = self.cf.clients.clone();
         self.feed(Input::Reload { configuration, clients });
         self.publish_files();

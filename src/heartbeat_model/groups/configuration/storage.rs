@@ -4,7 +4,7 @@
 use crate::groups::execution::kinds::service_name;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families;
-use crate::groups::state::group::{Bond, Group};
+use crate::groups::state::group::Group;
 use crate::groups::state::layout::ResourceId;
 use crate::groups::state::peer::{ClaimState, Peer};
 use crate::groups::state::peer_file::{has_other_file, other_names};
@@ -25,7 +25,7 @@ fn needed_by<'a>(
     line: &'a Group,
 ) -> impl Iterator<Item = (&'a ResourceSpec, &'a [ResourceSpec])> {
     let listed = line.listed_resources();
-    let providers = line.providers.iter().filter(|provider| provider.bond == Bond::Storage);
+    let providers = line.providers.iter().filter(|provider| !provider.is_for_addresses);
     let earlier = providers.flat_map(|provider| cluster.groups[provider.line].listed_resources());
     let own = listed
         .iter()

@@ -125,6 +125,7 @@ pub struct Member {
     pub is_occupied: bool,
     /// When a script last found it running.
     pub seen_at: Instant,
+    pub probed_at: Instant,
 }
 
 impl Member {
@@ -142,6 +143,7 @@ impl Member {
             is_full: false,
             is_occupied: false,
             seen_at: Instant::default(),
+            probed_at: Instant::default(),
         }
     }
 
@@ -180,6 +182,12 @@ impl Member {
     pub fn is_settled(&self) -> bool {
         let is_started = self.actual == Actual::Up || (self.is_added && self.may_be_up());
         is_started && self.task.is_none() && self.fault.is_none()
+    }
+
+    /// Whether it is down after a fault, and no script is due for it. A service that a reload could not add is not missed.
+    pub fn is_missing(&self) -> bool {
+        let is_unadded_storage = self.role == Role::Storage && !self.is_added && self.may_be_up() && !self.has_run();
+        self.task.is_none() && (self.fault.is_some() || is_unadded_storage)
     }
 
     /// Whether it has been running, and has not failed since.

@@ -372,11 +372,9 @@ impl Members {
         self.select(|m| m.has_run() && m.is_kept()).any(|r| r.name == *name)
     }
 
-    /// Whether some storage is down, and no script is due for it.
-    pub fn lacks_storage(&self) -> bool {
-        let is_given_up = |m: &Member| m.fault.is_some() || (!m.is_added && m.may_be_up() && !m.has_run());
-        self.all
-            .iter()
-            .any(|m| m.role == Role::Storage && m.task.is_none() && is_given_up(m))
+    /// The resource, and what it needs on this line.
+    pub fn up_to(&self, name: &ResourceName) -> impl Iterator<Item = &Member> {
+        let count = self.position(name).map_or(self.all.len(), |at| at + 1);
+        self.all[..count].iter().filter(|member| member.role.has_dependencies())
     }
 }

@@ -8,7 +8,7 @@ use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::{candidates, needs};
 use crate::groups::state::cluster::{Cluster, GroupOrder};
 use crate::groups::state::families;
-use crate::groups::state::group::{Bond, Group};
+use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::say::names;
 use ha_base::ids::{NodeName, ResourceName};
@@ -88,7 +88,7 @@ fn providers_left_behind<'a>(cluster: &'a Cluster, keys: &[ResourceName], takes:
         .filter_map(|key| cluster.group(key))
         .filter(|line| line.is_stopped() == takes)
     {
-        for provider in line.providers.iter().filter(|provider| provider.bond != Bond::Address) {
+        for provider in line.providers.iter().filter(|provider| !provider.is_for_addresses) {
             let provider = &cluster.groups[provider.line];
             if !keys.contains(provider.key()) && !is_at_target(provider) && !lines.contains(&provider.key()) {
                 lines.push(provider.key());

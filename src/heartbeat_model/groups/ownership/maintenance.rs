@@ -8,7 +8,7 @@ use super::moves::{Progress, Request};
 use super::{by_name, split_brain};
 use crate::groups::configuration::files;
 use crate::groups::state::cluster::{Cluster, Phase};
-use crate::groups::state::group::{Bond, Group};
+use crate::groups::state::group::Group;
 use crate::groups::state::marks::{self, Marks, Switch};
 use crate::groups::state::peer::{Claim, ClaimState, Peer};
 use crate::groups::state::peer_file;
@@ -201,11 +201,11 @@ fn repeat_failures(cluster: &mut Cluster) {
     }
 }
 
-/// Whether the group or its storage has failed on a peer, and no node has it.
+/// Whether the group or a line that it needs has failed on a peer, and no node has it.
 fn is_reported_down(cluster: &Cluster, group: &Group) -> bool {
     let is_down = |line: &Group| has_failed_elsewhere(&cluster.peers, line) && !files::is_held(cluster, line.key());
-    let mut storage = group.providers.iter().filter(|provider| provider.bond != Bond::Service);
-    is_down(group) || storage.any(|provider| is_down(&cluster.groups[provider.line]))
+    let mut providers = group.providers.iter();
+    is_down(group) || providers.any(|provider| is_down(&cluster.groups[provider.line]))
 }
 
 fn is_on(switches: &[Switch], name: &str) -> bool {

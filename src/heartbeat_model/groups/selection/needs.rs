@@ -6,16 +6,16 @@ use crate::groups::execution::sequencer::Wait;
 use crate::groups::execution::sequencer::graph::Item;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families;
-use crate::groups::state::group::{Bond, Group, Provider};
+use crate::groups::state::group::{Group, Provider};
 use crate::groups::state::place::Candidate;
 use ha_base::ids::ResourceName;
 use ha_conf::ResourceSpec;
 use ha_conf::haresources::Role;
 
-/// The earlier lines that the group needs, unless it may do without them.
-fn providers<'a>(cluster: &'a Cluster, group: &'a Group) -> impl Iterator<Item = (&'a Group, Bond)> {
+/// The earlier lines that the group needs, except those that `--force` has waived.
+fn providers<'a>(cluster: &'a Cluster, group: &'a Group) -> impl Iterator<Item = (&'a Group, &'a Provider)> {
     let lines = group.providers.iter();
-    let lines = lines.map(|Provider { line, bond }| (&cluster.groups[*line], *bond));
+    let lines = lines.map(|provider| (&cluster.groups[provider.line], provider));
     lines.filter(|(line, _)| !group.place.waived.contains(line.key()))
 }
 
@@ -32,18 +32,6 @@ fn is_elsewhere(cluster: &Cluster, line: &Group) -> bool {
     is_for_peer || cluster.peers.values().any(|peer| peer.alive && peer.holds(line.key()))
 }
 
-/// Any script might provide storage, so a failed line gets one retry before others start without it.
-fn awaits_first_retry(cluster: &Cluster, line: &Group) -> bool {
-    if line.is_stopped() {
-        line.has_failed() && !line.place.is_new && line.failures.awaits_first_retry(&cluster.clock)
-    } else if line.is_giving_up() {
-        !line.place.is_new
-    } else {
-        let is_retried = !line.is_paused && line.failed_resources().next().is_some();
-        is_retried && line.failures.awaits_first_retry_in_place(&cluster.clock)
-    }
-}
-
 /// Line `i` has failed. Once a service that it shares with its siblings is running, no retry may stop that, so it waits for
 /// one quick retry.
 pub(crate) fn hurry_for_shared_service(cluster: &mut Cluster, i: usize) {
@@ -58,51 +46,32 @@ pub(crate) fn hurry_for_shared_service(cluster: &mut Cluster, i: usize) {
 
 /// Whether a shared service has to wait for that retry.
 pub(crate) fn delays_shared_service(cluster: &Cluster, line: &Group) -> bool {
-    awaits_first_retry(cluster, line) && (!line.is_stopped() || line.failures.awaits_hurried_retry(&cluster.clock))
+    let is_retry_near = line.is_stopped() && line.has_failed() && line.failures.awaits_hurried_retry(&cluster.clock);
+    !line.place.is_new && (line.is_giving_up() || is_retry_near)
 }
 
-/// Whether the services of the line that are down can start nowhere.
-pub(crate) fn is_given_up(cluster: &Cluster, line: &Group) -> bool {
+/// Whether a failure of the line keeps down what needs this part of it.
+fn has_failed_for(cluster: &Cluster, line: &Group, need: &Provider) -> bool {
     if !line.is_stopped() {
-        return !awaits_first_retry(cluster, line);
+        return line.members().up_to(&need.up_to).any(Member::is_missing);
     }
-    let has_failed = line.has_failed() || line.is_kept_down();
-    has_failed
-        && line.place.missing_line.is_none()
-        && !awaits_first_retry(cluster, line)
-        && !is_elsewhere(cluster, line)
-}
-
-/// Whether a failure of the line keeps down those that have this bond with it.
-fn has_failed_for(cluster: &Cluster, line: &Group, bond: Bond) -> bool {
-    if !line.is_stopped() {
-        return bond != Bond::Service && line.lacks_storage();
-    }
-    let has_failed = line.has_failed() || line.is_kept_down();
-    let is_missing = has_failed && (bond != Bond::Service || awaits_first_retry(cluster, line));
-    (is_missing || line.place.missing_line.is_some()) && !runs_on_peer(cluster, line)
+    let is_missing = line.has_failed() || line.is_kept_down() || line.place.missing_line.is_some();
+    is_missing && !runs_on_peer(cluster, line)
 }
 
 /// Records the failed line for which each line stays down.
 pub(crate) fn note_failures(cluster: &mut Cluster) {
-    let mut has_failure = false;
     for i in 0..cluster.groups.len() {
-        let group = &cluster.groups[i];
-        let mut missing = None;
-        if has_failure {
-            let failed = providers(cluster, group).find(|(line, bond)| has_failed_for(cluster, line, *bond));
-            missing = failed.map(|(line, _)| line.key().clone());
-        }
-        has_failure |= group.has_failed() || group.is_kept_down() || group.lacks_storage();
-        cluster.groups[i].place.missing_line = missing;
+        let failed = providers(cluster, &cluster.groups[i]).find(|(line, need)| has_failed_for(cluster, line, need));
+        cluster.groups[i].place.missing_line = failed.map(|(line, _)| line.key().clone());
     }
 }
 
-/// The earlier line that the group needs, and that is not going to be on this node. A line that is placed here although a
-/// peer is running its provider has been separated on purpose, which only known storage forbids.
+/// The earlier line that the group needs, and that is not going to be on this node. A line of addresses that is placed here
+/// although a peer is running the storage has been separated on purpose.
 pub(crate) fn missing_line<'a>(cluster: &'a Cluster, group: &'a Group) -> Option<&'a ResourceName> {
-    let is_absent = |(line, bond): &(&Group, Bond)| {
-        let is_separated = *bond != Bond::Storage && group.is_stopped() && runs_on_peer(cluster, line);
+    let is_absent = |(line, need): &(&Group, &Provider)| {
+        let is_separated = need.is_for_addresses && group.is_stopped() && runs_on_peer(cluster, line);
         is_elsewhere(cluster, line) && !is_separated
     };
     let absent = || providers(cluster, group).find(is_absent).map(|(line, _)| line.key());
@@ -112,7 +81,7 @@ pub(crate) fn missing_line<'a>(cluster: &'a Cluster, group: &'a Group) -> Option
 /// Group `i` is about to be acquired.
 pub(crate) fn accept_separation(cluster: &mut Cluster, i: usize) {
     let separated = providers(cluster, &cluster.groups[i]);
-    let separated = separated.filter(|(line, bond)| *bond != Bond::Storage && runs_on_peer(cluster, line));
+    let separated = separated.filter(|(line, need)| need.is_for_addresses && runs_on_peer(cluster, line));
     let keys: Vec<ResourceName> = separated.map(|(line, _)| line.key().clone()).collect();
     cluster.groups[i].place.waived.extend(keys);
 }
@@ -176,10 +145,8 @@ pub(crate) fn add_tied_lines(cluster: &Cluster, keys: &mut Vec<ResourceName>, na
             .group(&key)
             .into_iter()
             .flat_map(|line| providers(cluster, line));
-        let needed = needed.filter(|(line, bond)| match bond {
-            Bond::Address => false,
-            Bond::Storage | Bond::Service => next >= named || line.ends_with_storage(),
-        });
+        let needed =
+            needed.filter(|(line, need)| !need.is_for_addresses && (next >= named || line.ends_with_storage()));
         for line in cluster
             .groups
             .iter()
@@ -205,7 +172,7 @@ pub(crate) fn is_needed(cluster: &Cluster, i: usize) -> bool {
         has_failed_to_stop && line.providers.iter().any(|provider| provider.line == i)
     };
     users.any(|(line, member)| line.key() != group.key() && member.is_working())
-        || provides_storage(cluster, i)
+        || is_provider(cluster, i)
         || cluster.groups.iter().any(is_stuck_on_it)
 }
 
@@ -226,16 +193,11 @@ pub(crate) fn paused_dependent<'a>(cluster: &'a Cluster, lines: &[&'a Group]) ->
     lines.iter().flat_map(stopped).find(|other| stays(other))
 }
 
-/// Whether a line that may still be started here needs storage that the group has up.
-fn provides_storage(cluster: &Cluster, i: usize) -> bool {
-    let mut storage = cluster.groups[i].members().all().iter();
-    if !storage.clone().any(|member| member.role == Role::Storage)
-        || storage.any(|member| member.role == Role::Storage && !member.is_settled())
-    {
-        return false;
-    }
-    let is_for_storage = |provider: &Provider| provider.line == i && provider.bond != Bond::Service;
-    let needs_it = |line: &Group| line.providers.iter().any(is_for_storage);
+/// Whether group `i` has everything up that another line needs from it, and that line may still be started here.
+fn is_provider(cluster: &Cluster, i: usize) -> bool {
+    let members = cluster.groups[i].members();
+    let is_met = |need: &Provider| need.line == i && members.up_to(&need.up_to).all(Member::is_settled);
+    let needs_it = |line: &Group| line.providers.iter().any(is_met);
     let may_run_here = |line: &Group| {
         line.is_wanted_here() || (line.is_stopped() && !line.is_kept_down() && !is_elsewhere(cluster, line))
     };
@@ -289,7 +251,8 @@ pub(crate) fn interrupted_by_restart<'a>(
         .filter(move |line| !is_left_running(line, restarts_storage))
 }
 
-/// A running service that an attempt to start these resources of the group would stop.
+/// A running service that an attempt to start these resources of the group would stop. Only a service that is on another
+/// line too, or that `--force` has started, runs without what it needs.
 pub(crate) fn disturbed_by_retry<'a, 'b>(
     cluster: &'a Cluster,
     group: &Group,

@@ -111,7 +111,7 @@ pub(crate) fn obstacle(cluster: &Cluster, awaited: &[ResourceName], group: &Grou
     let mut awaited = awaited.iter().filter_map(|key| cluster.group(key));
     // A later line that has arrived waits for this one, and the next move waits for that line.
     let is_waiting = |g: &Group| g.is_acquiring() && g.spec.node == group.spec.node && g.spec.line > group.spec.line;
-    if !cluster.has_independent_groups && awaited.any(is_leaving) && !cluster.groups.iter().any(is_waiting) {
+    if !cluster.line_rules.are_independent && awaited.any(is_leaving) && !cluster.groups.iter().any(is_waiting) {
         return Some(Obstacle::SiblingsMoving);
     }
     // This is evaluated for every unowned group, and the search for the host is expensive.

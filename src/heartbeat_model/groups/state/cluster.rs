@@ -24,6 +24,7 @@ use ha_base::msg::Message;
 use ha_base::quorum::Standing;
 use ha_base::sorted::{self, Map};
 use ha_base::time::{Duration, Instant, Now};
+use ha_conf::haresources::LineRules;
 use ha_conf::{AutoFailback, HaCf};
 use std::sync::Arc;
 
@@ -95,7 +96,7 @@ pub(crate) struct Cluster {
     pub peers: Map<NodeName, Peer>,
     /// In the order of haresources.
     pub groups: Vec<Group>,
-    pub has_independent_groups: bool,
+    pub line_rules: LineRules,
     /// See [`super::group::Position`].
     pub has_old_order: bool,
     /// Every listed group is in one of these.
@@ -145,7 +146,7 @@ impl Cluster {
             order: Vec::new(),
             peers: Map::new(),
             groups: Vec::new(),
-            has_independent_groups: cf.independent_groups,
+            line_rules: cf.line_rules(),
             has_old_order: false,
             families: Vec::new(),
             graph: Graph::default(),
@@ -165,11 +166,11 @@ impl Cluster {
 
     pub fn configure(&mut self, cf: &HaCf) {
         (self.mode, self.deadtime, self.initdead) = (cf.auto_failback, cf.deadtime, cf.initdead);
-        if self.has_independent_groups != cf.independent_groups {
+        if self.line_rules.are_independent != cf.independent_groups {
             // The peers place the lines by the old rule until they learn of this.
             self.ask_again(|peer| peer.can(Ability::SendClaims));
         }
-        self.has_independent_groups = cf.independent_groups;
+        self.line_rules = cf.line_rules();
         self.deadping = cf.deadping;
         self.settings.configure(cf);
         self.scripts.limit = cf.resource_timeout;

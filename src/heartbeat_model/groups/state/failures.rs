@@ -13,10 +13,9 @@ use ha_base::ids::{NodeName, ResourceName};
 use ha_base::time::{Duration, Instant, Now, Wall};
 use ha_conf::Repair;
 
-/// The time from the beginning of one attempt to the next. It doubles with each retry. The attempts do not coincide with
-/// those of a version 0.2.0 peer, which retries after 30 and 60 s without taking turns.
+/// The time from the beginning of one attempt to the next. It doubles with each retry.
 const FIRST_PAUSE: Duration = Duration::from_secs(8);
-/// The same if a service of other lines is waiting for the result.
+/// The same if a shared service is waiting for the result.
 const SHORT_PAUSE: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 /// The retries are no longer counted if none has been needed for this long.
@@ -111,15 +110,6 @@ impl Failures {
         self.has_moved_family = true;
     }
 
-    /// Whether the first retry is near. One that has followed the failure immediately does not count.
-    pub fn awaits_first_retry(&self, clock: &Clock) -> bool {
-        let Series::Recent(first, last) = self.series else {
-            return false;
-        };
-        let latest = last + pause(1);
-        last < first + FIRST_PAUSE / 2 && self.due <= latest && !clock.has_passed(latest)
-    }
-
     /// When the group failed, if it has done so only once since it last ran.
     fn only_failure(&self) -> Option<Instant> {
         match self.series {
@@ -136,7 +126,7 @@ impl Failures {
 
     /// Whether that retry has yet to take place.
     pub fn awaits_hurried_retry(&self, clock: &Clock) -> bool {
-        self.only_failure().is_some() && self.awaits_first_retry(clock)
+        self.only_failure().is_some_and(|at| !clock.has_passed(at + pause(1)))
     }
 
     /// The group has been released because it does not work here.
@@ -159,11 +149,6 @@ impl Failures {
 
     pub fn is_retry_in_place_due(&self, clock: &Clock) -> bool {
         clock.has_passed(self.due_in_place)
-    }
-
-    pub fn awaits_first_retry_in_place(&self, clock: &Clock) -> bool {
-        let first_retry = self.failing_in_place_since.map(|since| since + FIRST_PAUSE);
-        first_retry == Some(self.due_in_place) && !self.is_retry_in_place_due(clock)
     }
 
     pub fn record_hearsay(&mut self, at: Now, why: String) {

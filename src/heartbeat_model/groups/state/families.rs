@@ -45,11 +45,7 @@ pub(crate) fn find_families(cluster: &mut Cluster) {
     families.retain(|family| !family.is_empty());
     sorted::sort_by_key(&mut families, |family| family[0]);
     cluster.families = families.into_iter().map(Family::from).collect();
-    cluster.graph = find_dependencies(
-        &mut cluster.groups,
-        cluster.has_old_order,
-        cluster.has_independent_groups,
-    );
+    cluster.graph = find_dependencies(&mut cluster.groups, cluster.has_old_order, &cluster.line_rules);
 }
 
 /// Adopts the order of the loaded file when the stops of a reload are complete.
@@ -68,7 +64,7 @@ pub(crate) fn end_old_order(cluster: &mut Cluster) {
 fn divide(cluster: &Cluster, node_of: fn(&Group) -> &NodeName) -> Vec<Vec<usize>> {
     let mut families: Map<(&NodeName, usize), Vec<usize>> = Map::new();
     for (i, group) in cluster.groups.iter().enumerate() {
-        let own = if cluster.has_independent_groups { i } else { 0 };
+        let own = if cluster.line_rules.are_independent { i } else { 0 };
         families.entry((node_of(group), own)).or_default().push(i);
     }
     families.values().cloned().collect()
@@ -86,7 +82,7 @@ pub(crate) fn members<'a>(cluster: &'a Cluster, family: &'a [usize]) -> impl Ite
 /// The listed siblings of a group, and the group itself.
 pub(crate) fn family_of(cluster: &Cluster, group: &Group) -> Family {
     let is_theirs = |family: &&Family| cluster.groups[family[0]].spec.node == group.spec.node;
-    if cluster.has_independent_groups || group.removed {
+    if cluster.line_rules.are_independent || group.removed {
         cluster.group_index(Some(group.key().as_str())).into_iter().collect()
     } else {
         cluster.families.iter().find(is_theirs).cloned().unwrap_or_default()

@@ -18,7 +18,7 @@ mod providers;
 pub use self::blocked::{Motive, Rivalry, Stuck, Undone};
 pub use self::position::Position;
 pub use self::progress::Circumstances;
-pub use self::providers::{Bond, Provider, find_dependencies};
+pub use self::providers::{Provider, find_dependencies};
 pub use crate::groups::execution::kinds::{ADDRESS_SCRIPTS, is_address_script, is_service};
 
 use super::failures::Failures;

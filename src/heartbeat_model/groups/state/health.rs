@@ -4,11 +4,13 @@
 use super::cluster::Cluster;
 use super::group::Group;
 use super::peer::{ClaimState, Peer};
+use crate::groups::execution::member::Member;
 use crate::transitions::Kind;
 use ha_base::json::{Json, Typed};
 use ha_base::msg::Message;
 use ha_base::time::Wall;
 use ha_base::{json_structs, secret, words};
+use ha_conf::haresources::Role;
 
 /// A message from hb_monitor: the checks of `group`, or of all groups, are passing.
 pub const HEALTHY: &str = "hb_healthy";
@@ -145,7 +147,9 @@ pub(crate) fn healthy(cluster: &mut Cluster, message: &Message) {
         let group = &mut cluster.groups[i];
         let is_meant = only.is_none_or(|key| *group.key() == *key) && group.is_running();
         // The administrator may have started what had failed, or the storage that other lines are waiting for.
-        let is_partly_down = group.failed_resources().next().is_some() || group.lacks_storage();
+        let lacks_storage = |member: &Member| member.role == Role::Storage && member.is_missing();
+        let is_partly_down =
+            group.failed_resources().next().is_some() || group.members().all().iter().any(lacks_storage);
         if is_meant && only.is_some() && is_partly_down {
             group.plan_full_check(cluster.clock.now());
         }

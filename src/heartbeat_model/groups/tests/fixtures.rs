@@ -77,7 +77,7 @@ pub fn run(cluster: &mut Cluster, i: usize) {
 
 /// Takes the sequencer's next step for a group that has no siblings, behind a gate whose only rule is the grant.
 pub fn advance(group: &mut Group, scripts: &mut ScriptQueue) -> Option<Done> {
-    let graph = find_dependencies(std::slice::from_mut(group), true, false);
+    let graph = find_dependencies(std::slice::from_mut(group), true, &Default::default());
     let decisions = sequencer::decide(&graph, &[group.as_line()], &|_| false);
     for step in decisions.steps {
         group.take_step(scripts, step, Some(Permit::unchecked()));

@@ -162,6 +162,7 @@ impl Sim {
         };
         Configuration {
             has_only_addresses: self.config.has_only_addresses(variant),
+            own_scripts: vec![crate::model::layout::OWN_MOUNT.to_owned()],
             texts,
             ..Configuration::default()
         }

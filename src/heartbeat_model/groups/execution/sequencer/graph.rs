@@ -5,7 +5,7 @@
 
 use ha_base::ids::ResourceName;
 use ha_base::sorted::Map;
-use ha_conf::haresources::{Role, dependencies};
+use ha_conf::haresources::{LineRules, Role, dependencies};
 use ha_conf::{GroupSpec, ResourceSpec};
 use std::rc::Rc;
 
@@ -50,29 +50,29 @@ pub struct Version {
 }
 
 impl Graph {
-    pub fn new(group_count: usize, listed: &Version, previous: &Version, are_independent: bool) -> Self {
+    pub fn new(group_count: usize, listed: &Version, previous: &Version, rules: &LineRules) -> Self {
         let mut graph = Self {
             items: Vec::new(),
             lines: vec![Vec::new(); group_count],
         };
         let mut ids = Vec::new();
-        for entry in dependencies(&previous.lines, are_independent) {
+        for entry in dependencies(&previous.lines, rules) {
             let id = graph.add(previous.groups[entry.line], entry.resource);
             ids.push(id);
             let item = &mut graph.items[id];
-            item.stop_rank = entry.rank;
+            item.stop_rank = entry.stop_rank;
             item.needs = entry.needs.iter().map(|need| ids[*need]).collect();
             item.awaits = entry.awaits.iter().map(|need| ids[*need]).collect();
         }
-        graph.add_listed(listed, are_independent);
+        graph.add_listed(listed, rules);
         graph.link();
         graph
     }
 
-    fn add_listed(&mut self, listed: &Version, are_independent: bool) {
+    fn add_listed(&mut self, listed: &Version, rules: &LineRules) {
         let old_count = self.items.len();
         let mut ids = Vec::new();
-        for entry in dependencies(&listed.lines, are_independent) {
+        for entry in dependencies(&listed.lines, rules) {
             let id = self.add(listed.groups[entry.line], entry.resource);
             ids.push(id);
             let item = &mut self.items[id];
@@ -80,7 +80,7 @@ impl Graph {
             item.start_rank = entry.rank + 1;
             let is_old = id < old_count;
             if !is_old {
-                item.stop_rank = old_count + entry.rank;
+                item.stop_rank = old_count + entry.stop_rank;
             }
             for (relations, listed) in [(&mut item.needs, &entry.needs), (&mut item.awaits, &entry.awaits)] {
                 let others = listed.iter().map(|other| ids[*other]);

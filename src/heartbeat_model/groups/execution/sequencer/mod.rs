@@ -4,8 +4,8 @@
 //! 1. Stop the last resource that is unwanted, or that depends on one that must change (`stops`).
 //! 2. Otherwise, start the first wanted resource whose dependencies are up on this node (`starts`, `supply`).
 //!
-//! Each family is started in the order of the file and stopped in reverse, but only a dependency makes one line disturb
-//! another. A paused or blocked resource freezes what it depends on, and nothing else, but a pause does not hold up a release. Families meet only in a resource that
+//! The lines of a family take turns, in the orders that [`ha_conf::haresources::dependencies`] gives, but only a need makes
+//! one line disturb another. A paused or blocked resource freezes what it depends on, and nothing else, but a pause does not hold up a release. Families meet only in a resource that
 //! several of them list, which keeps running while any of its lines wants it.
 
 pub mod graph;
@@ -67,10 +67,8 @@ pub struct Line<'a> {
     pub may_start: bool,
     /// A reload is going to add the resources that it lacks.
     pub is_changing: bool,
-    /// It has failed, and its first retry is near.
+    /// It has failed, and a shared service waits for its quick retry.
     pub awaits_retry: bool,
-    /// Its services that are down can start nowhere, so others do not wait for them.
-    pub is_given_up: bool,
     /// The lines on other nodes without which it may start.
     pub waived: &'a [ResourceName],
     /// A copy of one of its services is being stopped here, although this node does not hold the line.

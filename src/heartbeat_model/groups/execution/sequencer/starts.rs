@@ -1,4 +1,6 @@
 //! Rule 2: start the first wanted resource whose dependencies are up on this node.
+//!
+//! Lines that arrive together take turns, and so do those that are restarted for the same resource.
 
 use super::stops::{Change, Way};
 use super::{Action, Held, Ordering, Presence, Queue, Sequencer, Wait};
@@ -6,6 +8,10 @@ use crate::groups::execution::member::{Cause, Task};
 use ha_base::ids::NodeName;
 use ha_base::sorted::{self, Map};
 use ha_conf::haresources::Role;
+
+fn cause(head: Held) -> Option<Cause> {
+    head.member.task?.cause()
+}
 
 impl<'a> Sequencer<'a> {
     pub(super) fn plan_starts(&mut self) {
@@ -19,18 +25,20 @@ impl<'a> Sequencer<'a> {
         }
         sorted::sort_by_key(&mut turns, |(rank, number, _)| (*rank, *number));
         let unaddressed = self.unsettled_storage_without_address();
-        let mut queue = Queue::default();
+        let mut acquisitions = Queue::default();
+        let mut restarts = Queue::default();
         for (_, number, head) in turns {
             let line = &self.lines[number];
+            let is_arriving = line.presence == Presence::Acquiring || line.is_expected;
+            let is_restarting = matches!(head.and_then(cause), Some(Cause::Repair | Cause::Interruption));
+            let queue = if is_arriving { &mut acquisitions } else { &mut restarts };
             let way = match head {
                 None => Way::Soon,
-                Some(head) => self.start_in_turn(head, &queue, unaddressed.get(&line.family).copied()),
+                Some(head) => self.start_in_turn(head, queue, unaddressed.get(&line.family).copied()),
             };
             match way {
                 Way::Barred(wait) => self.decisions.waits.push((number, wait)),
-                Way::Clear | Way::Soon if line.presence == Presence::Acquiring || line.is_expected => {
-                    queue.add(line.family, number, line.ordering);
-                }
+                Way::Clear | Way::Soon if is_arriving || is_restarting => queue.add(line.family, number, line.ordering),
                 Way::Clear | Way::Soon => {}
             }
         }
@@ -55,7 +63,7 @@ impl<'a> Sequencer<'a> {
             self.order(head, Action::Check);
             return Way::Soon;
         }
-        if line.presence == Presence::Acquiring
+        if (line.presence == Presence::Acquiring || task.cause() == Some(Cause::Interruption))
             && let Some(earlier) = queue.ahead_of(line.family, line.ordering)
         {
             let wait = Wait::Turn(self.lines[earlier].key.clone());

@@ -115,7 +115,10 @@ impl<'a> Sequencer<'a> {
 
     /// Takes the next step towards a state in which nothing is running that depends on the item.
     pub(super) fn stop_users(&mut self, id: usize, change: Change) -> Way {
-        let users = self.find_users(id, change);
+        let mut users = self.find_users(id, change);
+        if change == Change::Start {
+            self.drop_stopped_paused_users(id, &mut users);
+        }
         // A service that has failed is repaired even if one of its users cannot be stopped. That user may need the others.
         let is_to_start = |twin: Held| twin.member.task.and_then(Task::cause).is_some();
         let is_repair = self.graph.items[id].role == Role::Service && self.twins(id).any(is_to_start);
@@ -145,6 +148,22 @@ impl<'a> Sequencer<'a> {
                 Way::Soon
             }
             None => Way::Clear,
+        }
+    }
+
+    /// The administrator may have stopped a paused user. Only a probe for this start can show that.
+    fn drop_stopped_paused_users(&self, id: usize, users: &mut Users<'a>) {
+        let due_at = self
+            .twins(id)
+            .map(|twin| self.lines[twin.line].members.doubted_at)
+            .max();
+        for user in std::mem::take(&mut users.serving) {
+            let is_paused = self.is_frozen(user) && self.lines[user.line].presence == Presence::Running;
+            if is_paused && Some(user.member.probed_at) < due_at {
+                users.unprobed.push(user);
+            } else if !is_paused || user.member.may_have_users() {
+                users.serving.push(user);
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! Whether the dependencies of a resource are up on this node.
 //!
-//! A dependency on known storage is never waived, except by `--force`. Any other is waived if the resource can start nowhere.
+//! A need is waived only by `--force`. During a reload, a resource is not needed before it has replaced its predecessor, nor is
+//! a service that has never started.
 
 use super::{Held, Presence, Sequencer};
 use crate::groups::execution::member::{Cause, Task};
@@ -127,12 +128,9 @@ impl<'a> Sequencer<'a> {
         }
         let is_added = held.is_some_and(|held| held.member.is_added());
         match line.presence {
-            Presence::Absent if line.is_expected => false,
-            Presence::Absent if self.lines[user_line].waived.contains(line.key) => true,
+            Presence::Absent => !line.is_expected && self.lines[user_line].waived.contains(line.key),
             Presence::Leftover | Presence::Releasing | Presence::Blocked => false,
-            _ if item.role == Role::Storage => false,
-            Presence::Acquiring | Presence::Running if !is_added => !line.is_changing,
-            Presence::Absent | Presence::Acquiring | Presence::Running => line.is_given_up,
+            Presence::Acquiring | Presence::Running => item.role != Role::Storage && !is_added && !line.is_changing,
         }
     }
 

@@ -32,7 +32,6 @@ impl Group {
             may_start: self.awaited_grant().is_none(),
             is_changing: self.change_failure.is_none() && !self.is_paused,
             awaits_retry: false,
-            is_given_up: true,
             waived: &self.place.waived,
             has_stray: false,
         }
@@ -65,11 +64,6 @@ impl Group {
 
     pub fn drbd_resources(&self) -> impl Iterator<Item = &str> {
         self.spec.resources.iter().filter_map(ResourceSpec::drbd_resource)
-    }
-
-    /// Whether some of the line's storage is down here after a fault.
-    pub fn lacks_storage(&self) -> bool {
-        self.members.lacks_storage()
     }
 
     /// Whether the line has storage after its last service. That is meant for the later lines.

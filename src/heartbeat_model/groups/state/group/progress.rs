@@ -224,6 +224,7 @@ impl Group {
             }
             Script::Probe => {
                 let is_usage = outcome.output.to_ascii_lowercase().contains("usage");
+                member.probed_at = scripts.now.mono;
                 member.end_probe(starting::finding(outcome), outcome.exit == Exit::Code(0) && !is_usage);
                 self.end_job(scripts.now)
             }

@@ -2,42 +2,38 @@
 
 use super::Group;
 use crate::groups::execution::sequencer::graph::{Graph, Version};
+use ha_base::ids::ResourceName;
 use ha_base::sorted::{self, Map};
 use ha_conf::GroupSpec;
-use ha_conf::haresources::Role;
+use ha_conf::haresources::LineRules;
 
-/// What a line needs from an earlier one.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Bond {
-    /// The line has no service, but its addresses may lead to the storage of the earlier one.
-    Address,
-    Service,
-    Storage,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// An earlier line that a line needs.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Provider {
-    /// The position of the earlier line among the groups.
+    /// Its position among the groups.
     pub line: usize,
-    pub bond: Bond,
+    /// The last of its resources that is needed. That one needs those before it.
+    pub up_to: ResourceName,
+    /// The later line has no service, but its addresses may lead to this storage.
+    pub is_for_addresses: bool,
 }
 
 /// Gives each group its providers according to the loaded file, and returns the graph for the sequencer. With
 /// `has_old_order`, that also covers the lines as they were started.
-pub fn find_dependencies(groups: &mut [Group], has_old_order: bool, are_independent: bool) -> Graph {
+pub fn find_dependencies(groups: &mut [Group], has_old_order: bool, rules: &LineRules) -> Graph {
     let mut listed = Version::default();
     for (i, group) in groups.iter().enumerate().filter(|(_, group)| !group.removed) {
         listed.lines.push(group.spec.clone());
         listed.groups.push(i);
     }
-    let graph = Graph::new(groups.len(), &listed, &Version::default(), are_independent);
+    let graph = Graph::new(groups.len(), &listed, &Version::default(), rules);
     for (i, group) in groups.iter_mut().enumerate() {
         group.providers = providers(&graph, i);
     }
     if !has_old_order {
         return graph;
     }
-    Graph::new(groups.len(), &listed, &as_started(groups), are_independent)
+    Graph::new(groups.len(), &listed, &as_started(groups), rules)
 }
 
 fn as_started(groups: &[Group]) -> Version {
@@ -56,21 +52,20 @@ fn as_started(groups: &[Group]) -> Version {
 
 /// The earlier lines that a line needs, except for resources that it has itself.
 fn providers(graph: &Graph, line: usize) -> Vec<Provider> {
-    let mut bonds: Map<usize, Bond> = Map::new();
+    let mut last_needs: Map<usize, usize> = Map::new();
     let items = || graph.of_line(line).map(|id| &graph.items[id]);
-    let has_service = items().any(|item| item.role.has_dependencies());
-    for need in items().flat_map(|item| item.needs.iter().chain(&item.awaits)) {
-        let need = &graph.items[*need];
-        let (Some(provider), None) = (need.line, graph.find(line, &need.resource.name)) else {
-            continue;
-        };
-        let bond = match need.role {
-            _ if !has_service => Bond::Address,
-            Role::Storage => Bond::Storage,
-            Role::Service | Role::Address | Role::Notification => Bond::Service,
-        };
-        let strongest = bonds.entry(provider).or_insert(bond);
-        *strongest = bond.max(*strongest);
+    let is_for_addresses = !items().any(|item| item.role.has_dependencies());
+    for &id in items().flat_map(|item| item.needs.iter().chain(&item.awaits)) {
+        let need = &graph.items[id];
+        if let (Some(provider), None) = (need.line, graph.find(line, &need.resource.name)) {
+            let last = last_needs.entry(provider).or_insert(id);
+            *last = id.max(*last);
+        }
     }
-    bonds.into_iter().map(|(line, bond)| Provider { line, bond }).collect()
+    let provider = |(line, id): (usize, usize)| Provider {
+        line,
+        up_to: graph.items[id].resource.name.clone(),
+        is_for_addresses,
+    };
+    last_needs.into_iter().map(provider).collect()
 }
