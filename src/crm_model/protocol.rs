@@ -58,7 +58,6 @@ pub enum Request {
     /// Reads the CIB text from this byte offset. Offset 0 takes a snapshot, from which later parts are served.
     Cib {
         offset: usize,
-        /// An older crmd ignores this and sends the whole CIB.
         part: Part,
     },
     /// One part of a list of edits (see [`wire`]). The last part is answered once all members have applied them.
@@ -237,7 +236,6 @@ impl Request {
             Self::Cleanup { .. } => "crm-cleanup",
             Self::Refresh { .. } => "crm-refresh",
             Self::Fail { .. } => "crm-fail",
-            // An older crmd would take the missing value for a deletion.
             Self::Attribute(a) if a.delay == Delay::Later => "crm-attr-delay",
             Self::Attribute(_) => "crm-attr",
             Self::Unwritten { .. } => "crm-attr-values",

@@ -77,8 +77,8 @@ json_structs! {
         pub status: Option<Status>,
         /// What [`Status::monitors`] will be when hb_monitor has read the files on disk.
         pub checks: String,
-        /// The files and directories that must not be replaced. Version 0.3.0, which copies no scripts, omits this.
-        pub kept: Option<Vec<String>>,
+        /// The files and directories that must not be replaced.
+        pub kept: Vec<String>,
         /// Those of them that are scripts, but too large.
         pub too_large: Vec<String>,
         /// For [`Verb::Restore`]: the files that have been added since.

@@ -52,7 +52,7 @@ pub fn sample(change: impl FnOnce(&mut Status)) -> Status {
         active: true,
         rsc_hold: "local".into(),
         auto_failback: "on".into(),
-        independent_groups: Some(false),
+        independent_groups: false,
         keepalive_ms: 1000,
         deadtime_ms: 5000,
         nodes: vec![

@@ -2,7 +2,7 @@
 
 use crate::messaging::quorum::Quorum;
 use crate::{Action, Daemon};
-use ha_base::json::{Json, Typed};
+use ha_base::json::Typed;
 use ha_base::msg::request::{self, field};
 use ha_base::msg::{Message, fields};
 use ha_base::time::{Instant, Now};
@@ -71,14 +71,9 @@ impl Daemon {
 
     pub(crate) fn send_standing(&mut self, now: Now) {
         if self.messaging.cf().crm {
-            let mut standing = self.standing.to_json();
-            if let Json::Object(members) = &mut standing {
-                // A crmd of version 0.2.0 that has outlived its daemon ignores a standing without this.
-                members.push(("is_enforced".into(), true.to_json()));
-            }
             let event = Message::new(request::STANDING)
                 .with(fields::TO_ID, "crmd")
-                .with(field::JSON, standing.to_string())
+                .with(field::JSON, self.standing.to_json().to_string())
                 .with(field::LOST_NETWORKS, self.lost_networks.join(" "));
             self.tell_clients(now, &event);
         }

@@ -41,7 +41,7 @@ use ha_base::msg::request::{self, Kind, field};
 use ha_base::msg::stream::StreamReader;
 use ha_base::msg::{Message, MsgError, Value, classic, fields};
 use ha_base::paths;
-use ha_base::problem::{self, Effect};
+use ha_base::problem;
 use ha_base::time::{Duration, Instant};
 use ha_sys::fifo::{self, Access};
 use ha_sys::files;
@@ -274,7 +274,7 @@ impl Drop for Pair {
 #[doc(hidden)]
 pub fn open_register(state: &Path) -> Result<(OwnedFd, PathBuf), ClientError> {
     let register = state.join("register");
-    place::open(&register).map_err(|e| ClientError::from_open(&place::name(&register), e))
+    place::open(&register).map_err(|e| ClientError::from_open(&place::of(&register), e))
 }
 
 /// A connection to the local daemon.
@@ -440,12 +440,6 @@ impl Client {
     /// Builds the request for a log record. See [`ha_base::problem`] for `target`.
     #[doc(hidden)]
     pub fn line(level: log::Level, target: &str, text: &str) -> Message {
-        // An older daemon would log an empty line.
-        let level = if Effect::is_clear(level, target) {
-            log::Level::Debug
-        } else {
-            level
-        };
         let mut line = request::of(request::LOG)
             .with(field::LEVEL, level.as_str())
             .with(field::TEXT, text.replace('\n', " "));

@@ -115,7 +115,7 @@ pub fn send_command_to(path: &Path, message: &Message) -> Result<(), ClientError
     if bytes.len() > fifo::ATOMIC {
         return Err(ClientError::TooLong { len: bytes.len() });
     }
-    let (fd, _) = place::open(path).map_err(|e| ClientError::from_open(&place::name(path), e))?;
+    let (fd, _) = place::open(path).map_err(|e| ClientError::from_open(&place::of(path), e))?;
     match fifo::write(fd.as_fd(), &bytes) {
         Ok(_) => Ok(()),
         Err(e) if e.kind() == io::ErrorKind::WouldBlock => Err(ClientError::Busy),

@@ -44,35 +44,21 @@ fn moved(path: &Path) -> Option<PathBuf> {
     (new != path).then_some(new)
 }
 
-/// Whether a legacy directory is one of our symbolic links, rather than a real directory from an older daemon. The link
-/// points to the current location, or to another node's if the disk was cloned. The state directory itself is excluded,
-/// because the administrator may have made it a link.
+/// Whether a legacy directory is one of our symbolic links. The state directory itself is excluded, because the administrator
+/// may have made it a link.
 pub(crate) fn is_link(directory: &Path) -> bool {
     directory != paths::state() && directory.is_symlink()
 }
 
-/// Opens a daemon's FIFO for writing, and also returns its path. Falls back to the legacy location, which older daemons
-/// use.
-pub(crate) fn open(path: &Path) -> io::Result<(OwnedFd, PathBuf)> {
-    let Some(new) = moved(path) else {
-        return fifo::open_fifo(path, Access::Write).map(|(fd, _)| (fd, path.to_owned()));
-    };
-    match fifo::open_fifo(&new, Access::Write) {
-        Ok((fd, _)) => Ok((fd, new)),
-        Err(e) if e.kind() == io::ErrorKind::PermissionDenied || path.parent().is_some_and(is_link) => Err(e),
-        Err(e) => match fifo::open_fifo(path, Access::Write) {
-            Ok((fd, _)) => Ok((fd, path.to_owned())),
-            // If the legacy FIFO does not exist, the first error is more informative.
-            Err(old) if old.kind() == io::ErrorKind::NotFound => Err(e),
-            Err(old) => Err(old),
-        },
-    }
+/// The location of a FIFO or a directory that is named by its legacy path.
+pub(crate) fn of(path: &Path) -> PathBuf {
+    moved(path).unwrap_or_else(|| path.to_owned())
 }
 
-/// Returns the path to show for a FIFO in messages.
-pub(crate) fn name(path: &Path) -> PathBuf {
-    let new = moved(path).filter(|new| new.symlink_metadata().is_ok());
-    new.unwrap_or_else(|| path.to_owned())
+/// Opens a daemon's FIFO for writing, and also returns its path.
+pub(crate) fn open(path: &Path) -> io::Result<(OwnedFd, PathBuf)> {
+    let path = of(path);
+    fifo::open_fifo(&path, Access::Write).map(|(fd, _)| (fd, path))
 }
 
 /// Checks that a daemon is reading this FIFO.
@@ -81,22 +67,13 @@ pub fn served(path: &Path) -> io::Result<()> {
     open(path).map(drop)
 }
 
-/// Returns the FIFO directory in use by the daemon whose legacy directory is `directory`.
-pub(crate) fn of(directory: &Path) -> PathBuf {
-    match moved(directory) {
-        Some(new) if is_link(directory) || new.join("register").symlink_metadata().is_ok() => new,
-        Some(_) | None => directory.to_owned(),
-    }
-}
-
-/// Creates and returns a daemon's FIFO directory. Falls back to the legacy directory if the current one cannot be
-/// created, which happens under a master of an older version.
+/// Creates and returns a daemon's FIFO directory.
 #[doc(hidden)]
 pub fn make(directory: &Path) -> PathBuf {
-    match moved(directory) {
-        Some(new) if new.is_dir() || fs::create_dir_all(&new).is_ok() => new,
-        Some(_) | None => directory.to_owned(),
-    }
+    let directory = of(directory);
+    // The creation of the first FIFO reports a failure.
+    let _ = fs::create_dir_all(&directory);
+    directory
 }
 
 /// Replaces the legacy directory with a link to the current one, if the disk is writable.
@@ -146,7 +123,7 @@ pub fn old_end(old: &Path) -> io::Result<OwnedFd> {
     })
 }
 
-/// Removes heartbeat's FIFOs and links from both locations on a clean shutdown, so that an older version can start.
+/// Removes heartbeat's FIFOs and links from both locations on a clean shutdown.
 pub fn remove() {
     for name in ["fifo", "register", "crm/register"] {
         let old = paths::state().join(name);

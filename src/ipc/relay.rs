@@ -92,12 +92,6 @@ pub fn last_words(name: &str, why: &dyn Display) {
         Ok(mut client) => drop(flush(&mut client).and_then(|()| client.signoff())),
         // lrmd's logging thread is already signed on, and delivers the lines.
         Err(ClientError::NameTaken(_)) => settle(),
-        // An older heartbeat does not answer a named sign-on while its send queue is full. Use a casual client.
-        Err(ClientError::NoAnswer(_)) => {
-            if let Ok(mut client) = Client::connect(LAST_LINES_WITHIN) {
-                let _ = client.log(Level::Error, &format!("{name}: exiting: {why}"));
-            }
-        }
         Err(_) => {}
     }
 }

@@ -97,14 +97,13 @@ class Mistakes(Faults):
         wait_for(f'the end of "{words}"', has_ended, timeout=MINUTE)
 
     def upgrade_heartbeat(self) -> None:
-        """Follows hb_operations(7)."""
+        """Follows hb_upgrade(7) for a version that needs a full stop."""
         self.guests.check(CLIENT, f"{DPKG} new/heartbeat-witness_*.deb && systemctl restart hb_witness")
         for node in (self.standby, self.owner):
-            self.cluster.await_recovery()
             self.cluster.report(f"  upgrading node{node}")
-            wait_for("the standby", lambda: self.guests.run(node, "hb_maintenance standby").returncode == 0)
-            self.guests.check(node, f"{DPKG} new/heartbeat-core_*.deb && systemctl restart heartbeat")
-            wait_for("the end of the standby", lambda: self.guests.run(node, "hb_maintenance online").returncode == 0)
+            self.guests.check(node, f"systemctl stop heartbeat && {DPKG} new/heartbeat-core_*.deb")
+        for node in (self.owner, self.standby):
+            self.guests.check(node, "systemctl start heartbeat")
         self.cluster.await_recovery()
         self.find_owner()
 

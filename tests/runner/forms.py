@@ -103,9 +103,11 @@ def all_forms() -> list[Form]:
     sites = "differential::generated_sites_are_never_down_for_longer_than_with_hb3"
     cases = "execution::generated_cases_are_carried_out_as_by_pacemaker"
     responses = "execution::maintenance_and_every_response_to_a_failure_are_handled_as_by_pacemaker"
-    upgrades = [f"releases::{mode}_upgrades_from_each_release" for mode in ("haresources", "the_crm", "hb_vrrp")]
+    upgrades = [f"releases::{mode}_upgrades_one_node_at_a_time" for mode in ("haresources", "the_crm", "hb_vrrp")]
     upgrades.append("releases::a_cluster_with_a_witness_upgrades_one_host_at_a_time")
-    upgrades.append("releases::a_large_family_stays_together_beside_each_release")
+    upgrades.append("releases::a_large_family_stays_together_beside_the_last_release")
+    upgrades.append("releases::an_outdated_peer_is_named_and_leaves_no_second_copy")
+    upgrades.append("releases::the_identity_and_the_cib_of_each_release_are_read")
     upgrades.append("releases::a_standby_of_each_released_hb_vrrp_survives_the_upgrade")
     upgrades.append("releases::what_each_release_has_stored_is_obeyed_after_a_reboot")
     handlers = [f"fence_peer::the_handler_of_{version}_places_and_removes_its_constraint" for version in (8, 9)]
@@ -255,7 +257,7 @@ def all_forms() -> list[Form]:
         # These tests share a directory of stripped programs, so their load makes them run one at a time.
         Form("install", "install.sh over earlier installations, and with lib64",
              [Test("install", test, load=MAX_LOAD) for test in installations], ("lab",)),
-        Form("upgrades", "rolling upgrades and stored files from each release",
+        Form("upgrades", "rolling upgrades from the last release, and the stored files of each",
              [Test("lab", test) for test in upgrades], ("lab", "releases")),
         Form("ipvs", "IPVS direct routing, weights and settings compared with keepalived",
              [Test("vm", test) for test in ipvs], ("lab", "vm", "keepalived")),

@@ -22,7 +22,7 @@ pub struct Opened {
     pub message: Message,
     /// Whether one of the signatures was made with the local active key.
     pub by_active: bool,
-    /// Whether the sender signs with all of its keys. Older versions sign with only one.
+    /// Whether the sender signs with all of its keys. Heartbeat 3.0.6 signs with only one.
     pub by_all: bool,
 }
 

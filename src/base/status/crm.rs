@@ -20,7 +20,7 @@ json_structs! {
         pub dc: Option<String>,
         pub quorum: bool,
         pub maintenance: bool,
-        /// Whether lost nodes are fenced. An older crmd does not report it.
+        /// Whether lost nodes are fenced. `None` until crmd has reported.
         pub fencing: Option<bool>,
         /// A partition without quorum stops its resources.
         pub needs_quorum: bool,

@@ -98,8 +98,7 @@ json_structs! {
         pub active: bool,
         pub rsc_hold: String,
         pub auto_failback: String,
-        /// Unknown for an older daemon, whose groups are always independent.
-        pub independent_groups: Option<bool>,
+        pub independent_groups: bool,
         pub keepalive_ms: u64,
         pub deadtime_ms: u64,
         /// Empty on a host that runs only hb_vrrp.
@@ -152,6 +151,8 @@ json_structs! {
         pub packets_missed: u64,
         pub links: Vec<Link>,
         pub haresources_differ: Vec<String>,
+        /// It runs a version that is too old for a mixed cluster.
+        pub is_outdated: bool,
         pub settings_differ: Vec<String>,
         pub scripts_differ: Vec<String>,
         pub packaged_scripts_differ: Vec<String>,

@@ -158,6 +158,13 @@ impl Problem {
         Self::new(true, kind, object, detail)
     }
 
+    /// A peer runs a version from which no rolling upgrade is supported.
+    pub fn outdated(node: &str) -> Self {
+        let text = format!("node {node} runs a version older than 0.5.0, which cannot share a cluster with this one");
+        let problem = Self::bad(ProblemKind::Configuration, "version", text).on(node);
+        problem.remedy("stop heartbeat there, upgrade it, and start it again; see hb_upgrade(7)")
+    }
+
     pub fn warning(kind: ProblemKind, object: impl Display, detail: impl Into<String>) -> Self {
         Self::new(false, kind, object, detail)
     }

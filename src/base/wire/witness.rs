@@ -107,7 +107,7 @@ pub enum Wish {
     Vote = 2,
 }
 
-/// Who is asking. It travels in the high bits of the node's stamp, which a witness of version 0.2.0 returns unread.
+/// Who is asking. It travels in the high bits of the node's stamp.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Asker {
     /// A hash of the node's UUID.
@@ -164,7 +164,7 @@ pub enum Conflict {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Request {
-    /// Nodes of version 0.2.0 do not send this.
+    /// The probe of `heartbeat -t` does not send this.
     pub asker: Option<Asker>,
     /// Whether the sender is the second of the two nodes in alphabetical order.
     pub is_second: bool,
@@ -195,7 +195,6 @@ pub struct Reply {
 struct Body {
     is_second: bool,
     flag: u8,
-    /// Version 0.2.0 sends 0, and ignores it.
     extra: u8,
     node_stamp: Stamp,
     witness_stamp: Stamp,

@@ -29,6 +29,7 @@ const MOST: usize = 16;
 struct Subject {
     version: Version,
     unreachable: Vec<String>,
+    outdated: Vec<ha_base::ids::NodeName>,
     urgent_stops: Vec<Reported>,
     fencings: Vec<Fenced>,
 }
@@ -74,6 +75,9 @@ impl ToldProblems {
             found.push(Problem::of_setting(text).urgent().reported(None));
         }
         found.extend_from_slice(&subject.urgent_stops);
+        for node in &subject.outdated {
+            found.push(Problem::outdated(node.as_str()).reported(None));
+        }
         found
     }
 
@@ -92,6 +96,7 @@ impl ToldProblems {
         let subject = Subject {
             version: controller.cib().version(),
             unreachable: controller.unreachable(),
+            outdated: controller.outdated_nodes(),
             urgent_stops: controller.urgent_stops(),
             fencings: ha_crm_model::fencing::open(controller.fencing_history())
                 .cloned()
@@ -171,12 +176,7 @@ fn message(disk: Option<&disk::Problem>, problems: &[Reported], summary: &Json) 
         let problem = Problem::new(omitted[0].bad, ProblemKind::Other, Problem::OMITTED, text);
         all.push(problem.remedy("see crm status").reported(None));
     }
-    // An older heartbeat that is still running after an upgrade supports only a single text.
-    let texts: Vec<&str> = all.iter().map(|p| p.text.as_str()).collect();
-    let bad = all.iter().any(|p| p.bad);
     request::of(request::PROBLEM)
-        .with(field::TEXT, texts.join("; "))
-        .with(field::BAD, if bad { "1" } else { "0" })
         .with(field::JSON, all.to_json().to_string())
         .with(field::CRM, summary.to_string())
 }

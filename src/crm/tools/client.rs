@@ -312,8 +312,8 @@ impl Access {
             Ok(text) => Ok(Element::parse(&text)
                 .map_err(|e| AccessError::Spoilt(e.to_string()))?
                 .children),
-            // Neither a file nor an older crmd has any.
-            Err(AccessError::NeedsCluster { .. } | AccessError::Refused { code: code::USAGE, .. }) => Ok(Vec::new()),
+            // A file has none.
+            Err(AccessError::NeedsCluster { .. }) => Ok(Vec::new()),
             Err(e) => Err(e),
         }
     }
@@ -330,7 +330,7 @@ impl Access {
 
     /// Applies the edits that declare a node down, and adds that to the fencing history, which the DLM depends on.
     pub fn confirm_down(&mut self, node: String, edits: &[Edit]) -> Result<(), AccessError> {
-        // Other errors do not matter: a file has no history, and an older crmd does not know the request.
+        // Other errors do not matter, because a file has no history.
         if let Err(refusal @ AccessError::Refused { code: code::UNSAFE, .. }) =
             self.order(&Request::Confirmed { node }, ANSWER, "fencing")
         {

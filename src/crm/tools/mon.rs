@@ -226,7 +226,7 @@ fn check(m: &ArgMatches, access: &mut Access, out: &mut Output) -> Result<(), Fa
 fn once(access: &mut Access, options: Options) -> Result<String, Failure> {
     let cib = access.cib().map_err(no_connection)?.for_display();
     let mut text = layout::status(&cib, options, ha_sys::wall(), &date);
-    // An older crmd has no fencing history.
+    // The status is shown even if crmd cannot supply the history.
     text += &fencing::summary(&access.fenced(None).unwrap_or_default(), &date);
     Ok(text)
 }

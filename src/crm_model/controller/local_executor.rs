@@ -568,8 +568,6 @@ impl LocalExecutor {
         self.compare_with_last_sight(&mut record);
         self.note_address(&agent, &record);
         self.agents.insert(finished.rsc, agent);
-        // An earlier version of lrmd does not report this.
-        record.moved = record.moved.or_else(|| ours.as_ref()?.moved());
         log_result(&record);
         if ours.is_some() || record.interval.is_zero() {
             self.note_end(

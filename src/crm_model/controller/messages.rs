@@ -27,8 +27,7 @@ pub struct Reply {
     /// The transition number, or 0 for a request from a tool.
     pub number: u64,
     pub id: u64,
-    /// The DC's term, as in transition keys. It is empty in replies to tools and from older nodes, and is then not
-    /// compared.
+    /// The DC's term, as in transition keys. It is empty in replies to tools, and is then not compared.
     pub run: String,
     pub good: bool,
 }

@@ -220,6 +220,11 @@ impl Controller {
         self.quorum.protection.unreachable()
     }
 
+    /// The peers whose version is too old for a mixed cluster.
+    pub fn outdated_nodes(&self) -> Vec<NodeName> {
+        self.membership.outdated_nodes().cloned().collect()
+    }
+
     /// The stops in progress whose failure would reset this node.
     pub fn urgent_stops(&self) -> Vec<Reported> {
         let running = (self.quorum.urgent_stops.iter()).filter(|(rsc, _)| self.local.is_stopping(rsc));

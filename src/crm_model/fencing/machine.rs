@@ -168,7 +168,7 @@ impl Fencer {
         self.fencings_of(node).any(is_done)
     }
 
-    /// The attempts to switch off the last known life of a node. Earlier releases do not report the life.
+    /// The attempts to switch off the last known life of a node. A record without a life counts for any.
     pub(super) fn fencings_of<'a>(&'a self, node: &'a NodeName) -> impl Iterator<Item = &'a Fenced> {
         let life = self.lives.get(node).copied();
         let is_meant =

@@ -8,7 +8,7 @@ const ORDER: &str = "crmd-fence";
 const REPORT: &str = "crmd-fenced";
 /// Replies to other orders use the same type.
 const REPLY: &str = "crmd-done";
-/// The `run` field of our orders. Earlier releases put the DC's term there.
+/// The `run` field of our orders.
 const RUN: &str = "fence";
 
 /// Identifies an order. The reply repeats it.

@@ -9,7 +9,7 @@ use ha_base::ids::NodeName;
 use ha_base::time::{Duration, Instant};
 use std::collections::VecDeque;
 
-/// A member must report the start of the operation within this time. Some earlier releases ignore the order.
+/// A member must report the start of the operation within this time.
 const BEGINS_WITHIN: Duration = Duration::from_secs(5);
 /// A node that was fenced may still be a member for this many seconds.
 const RECENT: u64 = 60;

@@ -18,8 +18,6 @@ pub(super) struct Candidate {
     pub lineage: Option<u64>,
     /// The member's last view had quorum.
     pub quorum: bool,
-    /// The member accepts any interval between checksums. The first release expects one in every 64 commits.
-    pub takes_fewer_sums: bool,
     /// The number of the member's last change, if that had not been answered when the view began.
     pub unanswered: Option<u64>,
     /// Nodes outside the view, and the time since this member was last in a view with each.
@@ -37,9 +35,6 @@ impl Candidate {
             message.set("lineage", Value::hex(lineage));
         }
         message.set("quorum", if self.quorum { "1" } else { "0" });
-        if self.takes_fewer_sums {
-            message.set("fewer-sums", "1");
-        }
         if let Some(number) = self.unanswered {
             message.set("unanswered", number.to_string());
         }
@@ -68,7 +63,6 @@ impl Candidate {
             fingerprint: message.get("fingerprint")?.to_owned(),
             lineage: message.hex("lineage"),
             quorum: message.get("quorum") == Some("1"),
-            takes_fewer_sums: message.get("fewer-sums").is_some(),
             unanswered: message.dec("unanswered"),
             apart: apart.collect(),
             down: down.filter_map(|name| name.parse().ok()).collect(),
@@ -108,7 +102,6 @@ mod tests {
             fingerprint: String::new(),
             lineage: None,
             quorum: false,
-            takes_fewer_sums: true,
             unanswered: None,
             apart: vec![],
             down: BTreeSet::new(),

@@ -196,16 +196,16 @@ pub(super) fn check_sum(cib: &Cib, configuration: bool) -> String {
     document::digest(if configuration { cib.configuration() } else { cib.root() })
 }
 
-/// Whether this status change gets a checksum. With `fewer`, the interval grows with the number of histories, which
+/// Whether this status change gets a checksum. The interval grows with the number of histories, which
 /// keeps the cost per change constant.
-pub(super) fn is_sum_due(cib: &Cib, fewer: bool) -> bool {
+pub(super) fn is_sum_due(cib: &Cib) -> bool {
     const SHORTEST_PAUSE: usize = 64;
     let lists = cib
         .status()
         .children
         .iter()
         .filter_map(|s| s.child("lrm")?.child("lrm_resources"));
-    let histories: usize = lists.filter(|_| fewer).map(|list| list.children.len()).sum();
+    let histories: usize = lists.map(|list| list.children.len()).sum();
     let pause = (histories / 4).next_power_of_two().max(SHORTEST_PAUSE);
     cib.version().num_updates.is_multiple_of(pause as u64)
 }
@@ -233,8 +233,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_large_status_gets_fewer_sums_unless_a_member_of_the_first_release_expects_them() {
-        for (histories, fewer, want) in [(10, true, 16), (2000, true, 2), (2000, false, 16)] {
+    fn a_large_status_gets_fewer_sums() {
+        for (histories, want) in [(10, 16), (2000, 2)] {
             let list = "<lrm_resource/>".repeat(histories);
             let text = format!(
                 "<cib><status><node_state><lrm><lrm_resources>{list}</lrm_resources></lrm></node_state></status></cib>"
@@ -242,9 +242,9 @@ mod tests {
             let mut cib = Cib::parse(&text).unwrap();
             let due = (0..1024).filter(|_| {
                 cib.set_version(cib.version().next_update());
-                is_sum_due(&cib, fewer)
+                is_sum_due(&cib)
             });
-            assert_eq!(due.count(), want, "{histories} {fewer}");
+            assert_eq!(due.count(), want, "{histories}");
         }
     }
 }

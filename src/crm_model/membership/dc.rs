@@ -446,7 +446,6 @@ impl Membership {
             coordinator.recorded_down = n;
         }
         let kept = std::mem::take(&mut coordinator.kept);
-        let fewer_sums = coordinator.candidates.values().all(|c| c.takes_fewer_sums);
         if let Some(id) = id.clone() {
             coordinator.settle(id, n, configuration, outcome);
         }
@@ -457,7 +456,7 @@ impl Membership {
             .with("n", n.to_string())
             .with("version", after.to_string());
         change.write_to(&mut message);
-        if configuration || is_sum_due(&self.cib, fewer_sums) {
+        if configuration || is_sum_due(&self.cib) {
             message.set("sum", check_sum(&self.cib, configuration));
         }
         if let Some(id) = &id {
@@ -519,9 +518,8 @@ impl Membership {
         if round != Some(coordinator.round) || !coordinator.is_open() || n > coordinator.n {
             return;
         }
-        // Older nodes acknowledge only what they have stored on disk.
         let written = coordinator.written.entry(from).or_insert(0);
-        *written = message.dec("disk").unwrap_or(n).max(*written);
+        *written = message.dec("disk").unwrap_or(0).max(*written);
         let opened = coordinator.opened;
         let disks = coordinator.written.values().filter(|w| **w >= opened.max(1)).count();
         if let Some(acked) = coordinator.acked.get_mut(&from).filter(|a| **a < n) {

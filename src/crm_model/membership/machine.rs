@@ -180,6 +180,10 @@ impl Membership {
         self.outsiders.awaited().map(|node| self.nodes.name(node))
     }
 
+    pub fn outdated_nodes(&self) -> impl Iterator<Item = &NodeName> {
+        self.nodes.outdated()
+    }
+
     pub fn handle(&mut self, now: Instant, event: Event) -> Vec<Action> {
         if self.woken && now - self.now > self.nodes.silence() {
             let slept = (now - self.now).as_millis();

@@ -471,7 +471,6 @@ impl Membership {
             fingerprint: fingerprint(&self.cib, &self.recent),
             lineage: self.lineage.filter(|_| self.complete),
             quorum: self.had_quorum,
-            takes_fewer_sums: true,
             unanswered: self.pending.back().map(|p| p.number),
             apart: apart.collect(),
             down: self.down_nodes(members),

@@ -401,6 +401,12 @@ impl Nodes {
         members(self.heard).filter_map(report).collect()
     }
 
+    /// Those of them whose version is too old for a mixed cluster.
+    pub fn outdated(&self) -> impl Iterator<Item = &NodeName> {
+        let is_outdated = |node: &usize| self.peers[*node].row.is_some_and(|row| row.is_incumbent.is_none());
+        members(self.heard).filter(is_outdated).map(|node| self.name(node))
+    }
+
     fn hears(&self, now: Instant, node: usize) -> bool {
         let peer = &self.peers[node];
         node != self.me

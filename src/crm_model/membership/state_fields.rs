@@ -12,7 +12,7 @@ pub(super) struct Row {
     pub hears: Set,
     /// The node has shut down cleanly.
     pub left: bool,
-    /// Whether its view is a majority. Version 0.4.0 neither reports nor relays this.
+    /// Whether its view is a majority. `None` marks a version that is too old for a mixed cluster.
     pub is_incumbent: Option<bool>,
 }
 

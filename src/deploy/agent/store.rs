@@ -114,7 +114,7 @@ pub fn state() -> Result<State, String> {
         in_effect: on_disk.clone(),
         checks: check::monitors::revision(),
         on_disk,
-        kept: Some([scripts.foreign, scripts.too_large.clone()].concat()),
+        kept: [scripts.foreign, scripts.too_large.clone()].concat(),
         too_large: scripts.too_large,
         ..State::default()
     };

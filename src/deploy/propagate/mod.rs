@@ -142,15 +142,11 @@ fn distribute(targets: &mut [Target], is_copied: impl Fn(&&str) -> bool) {
     let names: BTreeSet<&str> = source.files.names().chain(NAMES).filter(is_copied).collect();
     for Target { session, files, .. } in others {
         for name in &names {
-            let obstacle = match &session.before.kept {
-                None if !NAMES.contains(name) => Some("that node has an older version of heartbeat"),
-                Some(kept) if kept.iter().any(|kept| Path::new(name).starts_with(kept)) => {
-                    Some("it is a link, a packaged file or not a script there")
-                }
-                _ => None,
-            };
-            if let Some(why) = obstacle {
-                terminal::complain(&format!("{}: {name} is not copied, because {why}", session.name()));
+            if session.before.kept.iter().any(|kept| Path::new(name).starts_with(kept)) {
+                terminal::complain(&format!(
+                    "{}: {name} is not copied, because it is a link, a packaged file or not a script there",
+                    session.name()
+                ));
             } else if files.get(name) != source.files.get(name) {
                 files.set(name, source.files.get(name).cloned());
                 source.must_reload |= is_script(name) && source.is_running();

@@ -22,7 +22,7 @@ fn roots(target: &mut Target) -> Vec<String> {
     Vec::from_json(&reply.unwrap_or(Json::Null))
 }
 
-/// Describes the differences from the first target, with the command that removes them. A node with an older version is
+/// Describes the differences from the first target, with the command that removes them. A file that cannot be read is
 /// omitted.
 pub fn differences(targets: &mut [Target]) -> Vec<String> {
     let mut names: BTreeSet<String> = BTreeSet::new();

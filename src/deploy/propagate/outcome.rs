@@ -44,7 +44,7 @@ pub fn rejected_check(status: &Status) -> Option<String> {
     Some(format!("{}: {}", status.node, problem.text))
 }
 
-/// Whether the checks of the file with this digest work. Version 0.3.0 has no digest.
+/// Whether the checks of the file with this digest work.
 pub fn of_checks(digest: &str, status: &Status) -> Outcome {
     if !has_monitor(status) {
         Outcome::Done

@@ -155,7 +155,7 @@ function sheetBody(m) {
   const idle = chosen?.moves && plan && !plan.moves.length;
   const name = (service) => m.services.find((x) => x.key === service)?.name || service;
   const row = (word, text) => text && [el("dt", {}, word), el("dd", {}, text)];
-  // A node of an older release does not report its reasons.
+  // Heartbeat 3.0.6 does not report its reasons.
   const failed = s && (s.failed.findLast((f) => f.why) || s.failed.at(-1));
   return el("div", { class: sheet.draft ? "sheet broad" : "sheet" },
     el("div", { class: "top" }, el("h2", { id: "sheet-title" }, s?.name || n?.name || (sheet.draft ? editor.chosen : sheet.split ? "Split brain" : "Maintenance")),

@@ -213,12 +213,12 @@ pub fn usable_haresources(loaded: &Texts, cf: &HaCf) -> Option<String> {
     Some(text)
 }
 
-/// The haresources of the running daemon. Only root can read the copy, and earlier releases do not write one.
+/// The haresources of the running daemon. Only root can read the copy.
 pub fn loaded_haresources() -> Option<Haresources> {
     parse(&paths::loaded_haresources())
 }
 
-/// All files as the running daemon has loaded them. Only root can read them, and version 0.2.0 does not publish them.
+/// All files as the running daemon has loaded them. Only root can read them.
 pub fn loaded_texts() -> Option<Texts> {
     Texts::from_json(&std::fs::read_to_string(paths::loaded_files()).ok()?)
 }

@@ -26,7 +26,7 @@ use crate::groups::strays::{CHECKED, checked_scripts};
 use crate::tools::host_status;
 use ha_address::resident::Resident;
 use ha_base::ids::ResourceName;
-use ha_base::msg::request::{self, field};
+use ha_base::msg::request;
 use ha_base::msg::{Message, fields};
 use ha_base::problem::Condition;
 use ha_base::status::GroupState;
@@ -207,8 +207,7 @@ impl Monitor {
     }
 
     fn message(&mut self, message: &Message) -> Result<(), ClientError> {
-        // An older daemon does not know HEALTHY.
-        if message.kind() == request::ANSWER && message.get(field::MSGTYPE) != Some(HEALTHY) {
+        if message.kind() == request::ANSWER {
             let why = message.get(fields::INFO).unwrap_or("");
             log::error!("heartbeat refused a message: {why}");
             return Ok(());

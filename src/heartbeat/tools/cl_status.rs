@@ -565,11 +565,7 @@ impl Asking {
             }
             other => other?,
         };
-        // A daemon of an earlier release sends only the second field.
-        let set = answer
-            .get(field::RSCSTATUS)
-            .or(answer.get(fields::RSC_HOLD))
-            .unwrap_or("");
+        let set = answer.get(field::RSCSTATUS).unwrap_or("");
         match line.sentences {
             true => self.say(format!("This node is holding {set} resources.")),
             false => self.say(set),

@@ -146,14 +146,7 @@ fn check(client: &mut Client, node: &str) -> Result<Option<(String, bool)>, Fail
         return Ok(None);
     };
     let state = found.get("fencing").get("state").text();
-    let (name, quorum) = (found.get("name").text(), status.get("quorum"));
-    let is_awaited = quorum
-        .get("awaited")
-        .items()
-        .iter()
-        .any(|a| a.get("node").text() == name);
-    // A daemon of version 0.2.0 lists no voters.
-    let waits =
-        (is_awaited && found.get("status").text() == "dead") || matches!(state, "needed" | "running" | "failed");
+    let name = found.get("name").text();
+    let waits = matches!(state, "needed" | "running" | "failed");
     Ok(Some((name.to_owned(), waits)))
 }

@@ -9,6 +9,7 @@ use super::ownership::{maintenance, reload, repair, split_brain};
 use super::selection::replication::{self, lag};
 use super::selection::siblings;
 use super::state::cluster::Cluster;
+use super::state::common_settings;
 use super::state::disks::Lag;
 use super::state::group::Group;
 use super::state::marks;
@@ -81,6 +82,7 @@ pub fn node(groups: &Groups, name: &NodeName) -> status::Node {
     status::Node {
         drbd: replicas.to_vec(),
         haresources_differ: peer.map(|p| p.differs.clone()).unwrap_or_default(),
+        is_outdated: running.is_some_and(common_settings::is_outdated) && !cluster.groups.is_empty(),
         settings_differ: running.map(|p| cluster.settings.differences(p)).unwrap_or_default(),
         scripts_differ: running.map(|p| cluster.inspection.differences(p)).unwrap_or_default(),
         packaged_scripts_differ: running

@@ -37,7 +37,7 @@ impl Messaging {
     pub fn room_for_clients(&mut self, now: Now) -> usize {
         let unacked = match self.acked_by_all(now.mono) {
             Some(acked) => self.history.newest().0.saturating_sub(acked.0),
-            // An old peer sends no acknowledgements, so there is nothing to wait for.
+            // A peer may send no acknowledgements, so there is nothing to wait for.
             None => 0,
         };
         let bytes = self

@@ -7,7 +7,7 @@ use ha_base::ids::LinkName;
 use ha_base::msg::Message;
 use ha_base::time::Instant;
 
-/// The heartbeat field of a node that reaches the third host. Version 0.4.0 sends it only while it has a dead link.
+/// The heartbeat field of a node that reaches the third host.
 pub(super) const CONNECTED: &str = "hb_connected";
 /// A heartbeat field with `NODE/LINK` for each link on which the sender is not receiving from a live peer.
 pub(super) const MISSED: &str = "hb_missed";

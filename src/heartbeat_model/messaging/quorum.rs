@@ -704,7 +704,6 @@ impl Quorum {
             would_self_fence: self.would_self_fence(),
             says_goodbye,
             has_waiver: self.record.waiver == Waiver::Goodbye,
-            is_changing: false,
             is_shutting_down: self.is_shutting_down,
             has_retired: self.leaving.is_final() && !self.holds() && !self.has_witness(),
             reaches_witness: self.witness_responds(now),

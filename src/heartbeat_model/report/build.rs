@@ -43,7 +43,7 @@ impl Daemon {
                 AutoFailback::Legacy => "legacy",
             }
             .to_owned(),
-            independent_groups: Some(cf.independent_groups),
+            independent_groups: cf.independent_groups,
             keepalive_ms: millis(cf.keepalive),
             deadtime_ms: millis(cf.deadtime),
             nodes: (messaging.nodes().iter().map(|n| node(messaging, groups, n, now.mono))).collect(),

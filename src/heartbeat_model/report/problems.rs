@@ -54,7 +54,7 @@ impl Found {
     }
 }
 
-/// Version 0.4.0 names no objects, and its daemons keep running after an upgrade.
+/// A problem without an object is identified by its text.
 fn object_or_digest(object: &str, text: &str) -> String {
     match object {
         "" => ha_base::text::digest(text),

@@ -11,8 +11,6 @@ use std::path::{Path, PathBuf};
 
 /// systemd applies drop-ins in the order of their names, and this one must follow `override.conf`.
 const WHILE_RUNNING: &str = "zz-heartbeat.conf";
-/// The same file, for a unit that version 0.3.0 has started.
-const OLD_NAME: &str = "50-heartbeat.conf";
 /// The environment variable that marks the process of [`give_back_later`].
 pub const DEFERRED: &str = "HA_UNIT_DEFERRED";
 /// A repair starts its unit within this time after the stop.
@@ -92,9 +90,9 @@ fn reference(unit: &Unit) -> String {
 
 /// The files that [`take_charge`] may have written.
 fn files(family: &Family) -> impl Iterator<Item = PathBuf> {
-    let of_unit = |unit: &Unit| [WHILE_RUNNING, OLD_NAME].map(|name| directory(&unit.id).join(name));
+    let of_unit = |unit: &Unit| directory(&unit.id).join(WHILE_RUNNING);
     let of_heartbeat = directory(HEARTBEAT).join(reference(family.named()));
-    family.services().flat_map(of_unit).chain([of_heartbeat])
+    family.services().map(of_unit).chain([of_heartbeat])
 }
 
 /// Whether ordering the unit before heartbeat would close a cycle, which systemd would break by deleting some job.

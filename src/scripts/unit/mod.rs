@@ -20,8 +20,6 @@ use ha_base::time::Duration;
 use ha_sys::patience::Patience;
 use state::{Active, Kind, Unit};
 use std::io::Write;
-use std::os::unix::process::CommandExt;
-use std::process::Command;
 use systemctl::Systemd;
 
 pub const USAGE: &str = "\
@@ -69,8 +67,6 @@ pub fn main(args: &[String]) -> u8 {
             return u8::from(drop_in::give_back_unless_restarted(name).is_err());
         }
         ["-h"] => (OK, USAGE.trim_end().to_owned()),
-        // The lrmd of version 0.2.0 asks this, and it keeps running after an upgrade.
-        ["is-active", ..] => failed(Command::new(systemctl::program()).args(args).exec().to_string()),
         [verb, word] | [verb, "--", word] if ACTIONS.contains(&verb) => match act(verb, word) {
             Ok(()) if verb == "status" => (OK, format!("INFO:  Running OK: {word}")),
             Ok(()) => return 0,

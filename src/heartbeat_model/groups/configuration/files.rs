@@ -11,13 +11,13 @@ use super::additions::Additions;
 use super::edit::{EDITED, Edit};
 use super::storage::{self, STORAGE};
 use crate::groups::state::cluster::{Cluster, Phase};
+use crate::groups::state::families;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::layout::{Layout, ResourceId};
 use crate::groups::state::obstacle::Obstacle;
 use crate::groups::state::peer::{Claim, ClaimState, Hears, Peer};
 use crate::groups::state::peer_file::{PeerFile, has_other_file};
-use crate::groups::state::{common_settings, families};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::Message;
 use ha_base::problem::IN_STATE;
@@ -100,7 +100,7 @@ impl Files {
         };
         for peer in cluster.peers.values_mut().filter(|p| p.can(Ability::ShareState)) {
             peer.file.unconfirmed = Some(cluster.clock.now());
-            // An older release sends no layout, but we know the file that it has.
+            // It has sent no layout, because our files were the same.
             if old == peer.file.digest {
                 peer.file.layout.listed.clone_from(&self.layout.listed);
             }
@@ -160,9 +160,9 @@ impl Files {
     }
 
     /// Whether a peer's file differs only in the order of lines that prefer different nodes, which has no effect.
-    fn has_same_families(&self, cluster: &Cluster, from: &NodeName, lines: &str) -> bool {
+    fn has_same_families(&self, cluster: &Cluster, lines: &str) -> bool {
         let theirs: Vec<&str> = lines.split_ascii_whitespace().collect();
-        if theirs.len() != self.lines.len() || !cluster.peers.get(from).is_some_and(common_settings::is_after_0_4) {
+        if theirs.len() != self.lines.len() {
             return false;
         }
         let positions: Map<&str, usize> = theirs.into_iter().zip(0..).collect();
@@ -178,7 +178,7 @@ impl Files {
         let (Some(digest), Some(lines)) = (message.get(DIGEST), message.get(LINES)) else {
             return;
         };
-        let is_equivalent = digest != cluster.digest && self.has_same_families(cluster, from, lines);
+        let is_equivalent = digest != cluster.digest && self.has_same_families(cluster, lines);
         let digest = if is_equivalent {
             cluster.digest.clone()
         } else {

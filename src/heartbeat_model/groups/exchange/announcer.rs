@@ -231,7 +231,7 @@ impl Announcer<'_> {
         self.say(Say::Message(message));
     }
 
-    /// A request names its `keys` if they fit. Heartbeat 3.0.6 and version 0.2.0 read only the set.
+    /// A request names its `keys` if they fit. Heartbeat 3.0.6 reads only the set.
     fn standby(&self, step: &str, set: Set, to: &NodeName, keys: &[ResourceName]) -> Message {
         let mut message = Message::new("ask_resources")
             .with(fields::RSC_HOLD, set.as_str())

@@ -1,6 +1,6 @@
 //! Moves of individually named groups, and dry runs: `hb_standby web`, `hb_takeover --dry-run`.
 //!
-//! These use a separate message type, so that an older daemon cannot misread them as a request to move everything.
+//! These use a separate message type, so that heartbeat 3.0.6 cannot misread them as a request to move everything.
 
 use super::moves::{Progress, Request, refusal, restarts};
 use crate::groups::execution::kinds::service_name;

@@ -72,7 +72,7 @@ fn deciding_line<'a>(cluster: &'a Cluster, peer: &Peer, group: &'a Group) -> &'a
 
 /// The node that is serving the line's family while the other is still starting it. Both nodes get the same result.
 fn only_server<'a>(cluster: &'a Cluster, peer: &'a Peer, line: &Group) -> Option<&'a NodeName> {
-    if !common_settings::is_after_0_4(peer) {
+    if !peer.can(Ability::Negotiate) {
         return None;
     }
     let family = families::family_of(cluster, line);
@@ -103,8 +103,12 @@ fn peer_keeps(cluster: &Cluster, files: &Files, peer: &Peer, line: &Group) -> bo
     let Some(mine) = line.claim().filter(is_kept) else {
         return true;
     };
+    // Its rule for this may differ from ours, and then both nodes might keep the line.
+    if common_settings::is_outdated(peer) {
+        return true;
+    }
     // Another form of the line may prefer another node.
-    let is_disputed = common_settings::is_after_0_4(peer) && !files.is_line_on(peer, line);
+    let is_disputed = peer.can(Ability::Negotiate) && !files.is_line_on(peer, line);
     let fails_back =
         cluster.mode != AutoFailback::Off && !is_disputed && !replication::is_preferred_suspect(cluster, peer, line);
     let favourite = only_server(cluster, peer, line).or(fails_back.then_some(&line.spec.node));

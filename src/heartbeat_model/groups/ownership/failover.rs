@@ -190,7 +190,7 @@ fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
             && lag::of_peer(cluster, peer, line) <= Lag::Dependent
             && lines
                 .iter()
-                .all(|line| Fitness::of_peer(cluster, peer, line.key()) <= Fitness::Doubtful)
+                .all(|line| Fitness::of_peer(peer, line.key()) <= Fitness::Doubtful)
     };
     let newest_failure = |peer: &Peer| lines.iter().filter_map(|line| peer.failure(line.key())).max();
     let hopeful = cluster.peers.values().filter(is_hopeful);

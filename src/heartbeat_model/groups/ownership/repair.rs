@@ -45,8 +45,6 @@ pub const FROM: &str = "from";
 pub const PASSED: &str = "passed";
 /// A field with the [`Symptom`].
 const SYMPTOM: &str = "symptom";
-/// Version 0.4.0 has this field instead, for a check that has timed out.
-const TIMED_OUT: &str = "timed_out";
 /// A field that says that the failure is only to be shown, for now.
 pub const POSTPONED: &str = "postponed";
 pub const RESTARTS: &str = "restarts";
@@ -75,16 +73,16 @@ pub fn request(key: &ResourceName, from: &ResourceName, rule: &Repair, why: &str
 
 pub fn set_symptom(request: &mut Message, symptom: Symptom) {
     request.set(SYMPTOM, symptom.as_str());
-    match symptom {
-        Symptom::Timeout => request.set(TIMED_OUT, "1"),
-        Symptom::Starting => request.set(POSTPONED, "1"),
-        _ => {}
+    if symptom == Symptom::Starting {
+        request.set(POSTPONED, "1");
     }
 }
 
 fn symptom(message: &Message) -> Symptom {
-    let of_older_version = message.get(TIMED_OUT).map(|_| Symptom::Timeout);
-    (message.get(SYMPTOM).and_then(Symptom::parse).or(of_older_version)).unwrap_or(Symptom::Failure)
+    message
+        .get(SYMPTOM)
+        .and_then(Symptom::parse)
+        .unwrap_or(Symptom::Failure)
 }
 
 fn rule(message: &Message) -> Repair {

@@ -52,7 +52,7 @@ fn host_to_join(cluster: &Cluster, lines: &[&Group]) -> Option<NodeName> {
             Some(_) => replication::lag::of_peer(cluster, peer, line) <= Lag::Dependent,
             None => !replication::is_behind(&peer.disks.replicas, line),
         };
-        has_data && Fitness::of_peer(cluster, peer, line.key()) == Fitness::Ready
+        has_data && Fitness::of_peer(peer, line.key()) == Fitness::Ready
     };
     let is_ready = peer.can_serve()
         && peer.can(Ability::ReadClaims)

@@ -21,7 +21,7 @@ pub(crate) fn best<'a>(
     let peers = cluster.order.iter().filter_map(|node| cluster.peers.get(node));
     let able = peers.filter(|p| p.can_serve() && !groups.iter().any(|g| keeps_away(cluster, p, g)));
     let current = able.filter(|p| groups.iter().all(|g| lag::of_peer(cluster, p, g) <= accepted_lag));
-    let rated = current.filter_map(|p| Some((p, groups.iter().map(|g| Fitness::of_peer(cluster, p, g.key())).max()?)));
+    let rated = current.filter_map(|p| Some((p, groups.iter().map(|g| Fitness::of_peer(p, g.key())).max()?)));
     let suitable = rated.filter(|(p, fitness)| *fitness != Fitness::Barred && is_suitable(p, *fitness));
     let best = suitable.min_by_key(|(p, fitness)| (*fitness, p.name != groups[0].spec.node));
     best.map(|(peer, _)| peer)
@@ -54,12 +54,7 @@ pub(crate) fn why_no_successor(cluster: &Cluster, groups: &[&Group]) -> String {
         Some(peer) => (Some(peer), "; use --force to move it anyway"),
         None => (cluster.peers.values().find(is_unfit), ""),
     };
-    let worst = |p| {
-        groups
-            .iter()
-            .rev()
-            .max_by_key(|g| Fitness::of_peer(cluster, p, g.key()))
-    };
+    let worst = |p| groups.iter().rev().max_by_key(|g| Fitness::of_peer(p, g.key()));
     let Some((peer, group)) = peer.and_then(|p| Some((p, worst(p)?))) else {
         let why = cluster.peers.values().find_map(why_unable);
         return why.map_or(NONE.to_owned(), |why| format!("{NONE}: {why}"));
@@ -88,15 +83,13 @@ fn lag_of_failover(group: &Group) -> Lag {
 }
 
 /// A node where the line has failed would decline it.
-fn accepts(cluster: &Cluster, peer: &Peer, line: &Group) -> bool {
-    Fitness::of_peer(cluster, peer, line.key()) < Fitness::Dark && peer.failure(line.key()).is_none()
+fn accepts(peer: &Peer, line: &Group) -> bool {
+    Fitness::of_peer(peer, line.key()) < Fitness::Dark && peer.failure(line.key()).is_none()
 }
 
 /// The best node for a line, whatever becomes of its siblings.
 fn for_line<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer> {
-    best(cluster, &[line], lag_of_failover(line), |peer, _| {
-        accepts(cluster, peer, line)
-    })
+    best(cluster, &[line], lag_of_failover(line), |peer, _| accepts(peer, line))
 }
 
 /// The node that a released group is reserved for.
@@ -104,7 +97,7 @@ pub(crate) fn after_release<'a>(cluster: &'a Cluster, group: &Group) -> Option<&
     let is_chosen = |peer: &Peer| matches!(&group.place.next_owner, Some(NextOwner::Peer(to)) if *to == peer.name);
     let lag = lag_of_failover(group);
     let chosen = best(cluster, &[group], lag, |peer, _| {
-        is_chosen(peer) && accepts(cluster, peer, group)
+        is_chosen(peer) && accepts(peer, group)
     });
     if chosen.is_some() {
         return chosen;
@@ -115,16 +108,15 @@ pub(crate) fn after_release<'a>(cluster: &'a Cluster, group: &Group) -> Option<&
     }
     // The lines of a family must not choose different peers. A declined line follows the others as an orphan.
     let lines: Vec<&Group> = families::members(cluster, &family).collect();
-    let accepts_all = |peer: &Peer, _| lines.iter().all(|line| accepts(cluster, peer, line));
+    let accepts_all = |peer: &Peer, _| lines.iter().all(|line| accepts(peer, line));
     let peer = best(cluster, &lines, lag, accepts_all).or_else(|| best(cluster, &lines, lag, |_, _| true))?;
-    accepts(cluster, peer, group).then_some(peer)
+    accepts(peer, group).then_some(peer)
 }
 
 /// The node that would get a single group that does not work here.
 pub(crate) fn failover_target<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
     let is_promising = |peer: &&Peer| {
-        Fitness::of_peer(cluster, peer, group.key()) <= Fitness::ANY_DEGRADED
-            || group.failures.is_worth_a_risk(&cluster.clock)
+        Fitness::of_peer(peer, group.key()) <= Fitness::ANY_DEGRADED || group.failures.is_worth_a_risk(&cluster.clock)
     };
     let target = after_release(cluster, group).or_else(|| for_line(cluster, group));
     target.filter(is_promising)

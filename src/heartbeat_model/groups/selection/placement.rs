@@ -2,8 +2,8 @@
 //! on the claims.
 //!
 //! A line goes to the node that holds its family. If there is none, one node is chosen for the whole family. While the files
-//! differ, the edited lines follow those that every node has. Beside a peer that places single lines, as
-//! version 0.3.0 does, every line counts as a family.
+//! differ, the edited lines follow those that every node has. Beside a peer that places single lines, every
+//! line counts as a family.
 
 use super::replication;
 use crate::groups::configuration::files::{self, Files, has_regrouped};
@@ -238,8 +238,8 @@ fn own_record<'a>(cluster: &'a Cluster, lines: &[&Group]) -> Record<'a> {
     }
 }
 
-fn peer_record<'a>(cluster: &Cluster, peer: &'a Peer, lines: &[&Group]) -> Record<'a> {
-    let is_barred = |line: &&Group| Fitness::of_peer(cluster, peer, line.key()) == Fitness::Barred;
+fn peer_record<'a>(peer: &'a Peer, lines: &[&Group]) -> Record<'a> {
+    let is_barred = |line: &&Group| Fitness::of_peer(peer, line.key()) == Fitness::Barred;
     Record {
         node: &peer.name,
         failure: lines.iter().filter_map(|line| peer.failure(line.key())).max(),
@@ -269,7 +269,7 @@ fn choose_among(
         };
         let is_able = cluster.will_serve(peer) && !hb3::leaves_orphans(cluster, peer);
         if is_able && !lines.iter().any(|line| has_regrouped(cluster, peer, line)) {
-            records.push(peer_record(cluster, peer, lines));
+            records.push(peer_record(peer, lines));
         }
     }
     records.retain(|record| !record.is_barred);

@@ -121,7 +121,7 @@ pub(crate) fn obstacle(cluster: &Cluster, awaited: &[ResourceName], group: &Grou
 }
 
 /// This node is entitled to start the new line `i`. If it has a [`host`], it is reserved for that peer instead, but only once.
-/// The nodes need not agree on that, so it also works beside earlier releases. Returns true if it was reserved.
+/// The nodes need not agree on that. Returns true if it was reserved.
 pub(crate) fn leave_to_host(cluster: &mut Cluster, i: usize) -> bool {
     let group = &cluster.groups[i];
     let Some(peer) = host(cluster, group).filter(|peer| !peer.failed(group.key())) else {

@@ -15,10 +15,10 @@ pub const MONITORS: &str = "monitors";
 /// Another such field, which also covers the scripts of the checks.
 pub const REVISION: &str = "revision";
 
-/// Not a setting of ha.cf. Version 0.3.0 does not send it, and so does not compare it.
+/// Not a setting of ha.cf.
 const PLACES_FAMILIES: &str = "placement=families";
 
-/// Nor is this one, which version 0.4.0 does not send. Its value never changes.
+/// Nor is this one, which marks the supported versions. Its value never changes.
 const AFTER_0_4: &str = "after=0.4";
 
 fn has_setting(peer: &Peer, wanted: &str) -> bool {
@@ -30,9 +30,9 @@ pub(crate) fn places_families(peer: &Peer) -> bool {
     has_setting(peer, PLACES_FAMILIES)
 }
 
-/// Whether the peer ranks conflicting claims and compares files as this version does. Both nodes must use the same rules.
-pub(crate) fn is_after_0_4(peer: &Peer) -> bool {
-    has_setting(peer, AFTER_0_4)
+/// Whether the peer runs a version of this program that is too old for a mixed cluster.
+pub(crate) fn is_outdated(peer: &Peer) -> bool {
+    peer.can(Ability::ShareState) && !has_setting(peer, AFTER_0_4)
 }
 
 #[derive(Debug, Default)]

@@ -7,7 +7,6 @@
 use super::cluster::Cluster;
 use super::group::Group;
 use super::peer::Peer;
-use super::peer_file::has_other_file;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::Message;
 use ha_base::sorted::Map;
@@ -54,7 +53,7 @@ impl Fitness {
         request.get(ACCEPTS).and_then(Self::parse).unwrap_or_default()
     }
 
-    /// What a claim says by itself. Version 0.2.0 sends nothing else.
+    /// What a claim says by itself.
     fn implied(claims_failure: bool, is_unready: bool) -> Self {
         match (claims_failure, is_unready) {
             (false, _) => Self::Ready,
@@ -79,13 +78,9 @@ impl Fitness {
         group.carrier.fitness().max(unready)
     }
 
-    pub(crate) fn of_peer(cluster: &Cluster, peer: &Peer, key: &ResourceName) -> Self {
+    pub(crate) fn of_peer(peer: &Peer, key: &ResourceName) -> Self {
         let listed = peer.fitness.as_ref().and_then(|all| all.get(key)).copied();
-        match Self::implied(peer.failed(key), peer.unready.contains(key)) {
-            // Version 0.2.0 does not say whether the files are the cause.
-            Self::Dark if peer.fitness.is_none() && has_other_file(cluster, peer) => Self::Barred,
-            implied => listed.unwrap_or(implied),
-        }
+        listed.unwrap_or(Self::implied(peer.failed(key), peer.unready.contains(key)))
     }
 }
 
@@ -105,7 +100,7 @@ impl fmt::Display for Fitness {
 /// A peer whose link has returned may be waiting for this node to take its turn. `before` is the peer's previous list.
 pub(crate) fn end_pauses_if_reconnected(cluster: &mut Cluster, node: &NodeName, before: Map<ResourceName, Fitness>) {
     for (key, _) in before.iter().filter(|(_, fitness)| **fitness == Fitness::Dark) {
-        let has_link = |peer| Fitness::of_peer(cluster, peer, key) < Fitness::Dark;
+        let has_link = |peer| Fitness::of_peer(peer, key) < Fitness::Dark;
         if cluster.peers.get(node).is_some_and(has_link)
             && let Some(i) = cluster.group_index(Some(key.as_str()))
         {

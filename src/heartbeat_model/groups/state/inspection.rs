@@ -24,7 +24,7 @@ json_structs! {
         /// Why a failover would not work, each with its remedy.
         pub faults: Vec<String>,
         pub scripts: Vec<Script>,
-        /// The scripts of packages that have been edited. Version 0.4.0 does not look for them.
+        /// The scripts of packages that have been edited. `None` before the first inspection.
         pub edited: Option<Vec<Script>>,
         /// The data of a mirrored service that is not on its mirror, each with its remedy.
         pub unmirrored: Vec<String>,

@@ -171,7 +171,7 @@ pub struct Peer {
     pub claims: Claims,
     /// The groups that it is not ready for. Its claims list them as failed.
     pub unready: Set<ResourceName>,
-    /// Its fitness where its claims do not imply that. `None` if it predates this list, and so does not retry in turn.
+    /// Its fitness where its claims do not imply that. `None` for heartbeat 3.0.6, which does not retry in turn.
     pub fitness: Option<Map<ResourceName, Fitness>>,
     pub reasons: Vec<super::health::Reason>,
     /// See [`crate::groups::ownership::strays`].

@@ -24,7 +24,7 @@ pub struct PeerFile {
     pub was_out_of_contact: bool,
     /// When they were last out of contact.
     pub out_of_contact_at: Option<Instant>,
-    /// Since when we have been waiting for the peer to confirm our file. Older releases never do.
+    /// Since when we have been waiting for the peer to confirm our file.
     pub unconfirmed: Option<Instant>,
 }
 

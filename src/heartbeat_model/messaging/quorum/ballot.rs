@@ -19,12 +19,10 @@ pub struct Flags {
     /// The sender has stopped everything and stored its leave marker.
     pub says_goodbye: bool,
     pub has_waiver: bool,
-    /// The sender runs version 0.2.0, and stops obeying its settings as soon as its peers have heard this.
-    pub is_changing: bool,
     pub is_shutting_down: bool,
     /// The sender holds nothing, and this daemon will start nothing again.
     pub has_retired: bool,
-    /// Version 0.4.0 sets neither of these. They never count as a vote.
+    /// These never count as a vote.
     pub reaches_witness: bool,
     pub misses_witness: bool,
 }
@@ -107,12 +105,16 @@ impl Ballot {
             would_self_fence,
             says_goodbye,
             has_waiver,
-            is_changing,
+            false,
             is_shutting_down,
             has_retired,
             reaches_witness,
             misses_witness,
-        ] = parse_flags(flags)?;
+        ] = parse_flags(flags)?
+        else {
+            // The eighth flag is reserved. A node that sets it is not relied on.
+            return None;
+        };
         let (stamp, round) = parse_stamp(stamp)?;
         Some(Self {
             settings: parse_number(settings)?,
@@ -124,7 +126,6 @@ impl Ballot {
                 would_self_fence,
                 says_goodbye,
                 has_waiver,
-                is_changing,
                 is_shutting_down,
                 has_retired,
                 reaches_witness,
@@ -148,7 +149,7 @@ impl fmt::Display for Ballot {
             self.flags.would_self_fence,
             self.flags.says_goodbye,
             self.flags.has_waiver,
-            self.flags.is_changing,
+            false,
             self.flags.is_shutting_down,
             self.flags.has_retired,
             self.flags.reaches_witness,

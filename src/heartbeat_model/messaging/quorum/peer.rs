@@ -127,7 +127,7 @@ impl Peer {
         self.is_different = !matches!(heartbeat, Heartbeat::SameSettings(_));
         self.is_unreliable = match heartbeat {
             Heartbeat::NoBallot => true,
-            Heartbeat::SameSettings(flags) => flags.is_changing || (flags.holds && !flags.would_self_fence),
+            Heartbeat::SameSettings(flags) => flags.holds && !flags.would_self_fence,
             // An empty node is outvoted by a majority of the nodes, but one of two could get a vote from its own witness.
             Heartbeat::OtherSettings(flags) => has_witness || flags.holds || !flags.would_self_fence,
         };

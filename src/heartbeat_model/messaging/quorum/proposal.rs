@@ -1,6 +1,6 @@
 //! The settings that this node wants: those in ha.cf, or their form for a cluster of leased addresses alone.
 //!
-//! That form is wanted only if every voter reports that it has nothing else. Older releases never do.
+//! That form is wanted only if every voter reports that it has nothing else.
 
 use super::agreement::{Agreement, Terms};
 use ha_base::ids::NodeName;

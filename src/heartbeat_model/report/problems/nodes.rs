@@ -53,6 +53,7 @@ fn differences(node: &Node, found: &mut Found) {
     };
     let settings = [&node.settings_differ[..], &node.scripts_differ].concat();
     let all = [
+        node.is_outdated.then(|| Problem::outdated(&node.name)),
         differ("haresources", &node.haresources_differ),
         differ("service files", &node.service_files_differ),
         differ("packaged scripts", &node.packaged_scripts_differ),

@@ -52,7 +52,7 @@ pub(crate) const WAIVES_STORAGE: &str = "hb_waives_storage";
 const MOVE_WITHIN: Duration = Duration::from_secs(3600);
 /// How long a move waits for a taker that is busy with a move of its own.
 const CALM_WITHIN: Duration = Duration::from_secs(20);
-/// How long a peer's requests are ignored after a move has been undone. Version 0.4.0 repeats a request for 30 s.
+/// How long a peer's requests are ignored after a move has been undone.
 const UNDONE_FOR: Duration = Duration::from_secs(20);
 /// The delay before retrying a move that was not requested.
 const AUTOMATIC_AGAIN: Duration = Duration::from_secs(5);
@@ -274,7 +274,7 @@ impl Moves {
         let is_named = selects(message);
         let mut keys =
             cluster.keys_held(|g| set.holds(g.spec.node == *from) && is_named(g.key()) && !is_on_its_way(g.key()));
-        // An earlier release may name a line without the lines that it needs.
+        // The requester may have another file, or may be heartbeat 3.0.6.
         if message.get(WAIVES_STORAGE).is_none() {
             needs::add_tied_lines(cluster, &mut keys, 0);
             keys.retain(|key| cluster.group(key).is_some_and(|g| !g.is_stopped()) && !is_on_its_way(key));

@@ -144,7 +144,7 @@ impl Request {
         let unready = group.unready.as_ref().filter(|_| group.place.unserved.is_none())?;
         let owners = cluster.peers.values().filter(|p| p.runs(group));
         let worst = owners
-            .map(|p| Fitness::of_peer(cluster, p, group.key()))
+            .map(|p| Fitness::of_peer(p, group.key()))
             .fold(self.accepts, Fitness::max);
         match Fitness::after_clearing(group) {
             Fitness::Barred => Some(unready.why().to_owned()),

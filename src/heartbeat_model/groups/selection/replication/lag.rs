@@ -33,7 +33,7 @@ fn has_unmirrored_writes(replica: &Replica) -> bool {
     replica.lead > 0 && !replica.state.is_connected()
 }
 
-/// The worst lag among the group's resources, and that resource. An older release reports no replicas.
+/// The worst lag among the group's resources, and that resource. Heartbeat 3.0.6 reports no replicas.
 pub fn between<'a>(owner: &'a [Replica], taker: &'a [Replica], group: &'a Group) -> (Lag, &'a str) {
     let unknown = Replica::default();
     let mut worst = (Lag::None, "");
