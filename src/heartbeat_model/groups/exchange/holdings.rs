@@ -38,7 +38,8 @@ fn set_of(cluster: &Cluster, is_held: impl Fn(&Group) -> bool) -> Set {
 
 /// No group is being moved or about to be.
 pub(crate) fn is_stable(cluster: &Cluster, moves: &Moves) -> bool {
-    let is_settled = |g: &Group| !g.is_busy() || g.is_running();
+    // The release of an abandoned group may never end, and the other nodes do not wait for it.
+    let is_settled = |g: &Group| !g.is_busy() || g.is_running() || (g.is_abandoned() && g.claims_failure());
     // A node with many groups releases them in batches when it shuts down.
     let still_gives =
         |p: &Peer| p.alive && p.leaving && p.can(Ability::ReadUpdates) && p.claims.values().any(Claim::holds);

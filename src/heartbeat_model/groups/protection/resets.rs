@@ -43,8 +43,14 @@ fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
         let has_failed = |provider: &Provider| peer.failure(cluster.groups[provider.line].key()).is_some();
         cluster.is_informed_by(peer) && files::lists(cluster, peer, group) && !group.providers.iter().any(has_failed)
     };
+    let is_silent = |line: &Group| {
+        let family = families::family_of(cluster, line);
+        troubles(cluster, &family).any(|trouble| matches!(trouble.symptom, Symptom::Timeout | Symptom::HungDisk))
+    };
     // A recorded failure of the peer counts only if the reset would interrupt something.
-    let is_serving = |line: &Group| line.may_answer() || (line.is_running() && line.spec.node != group.spec.node);
+    let is_serving = |line: &Group| {
+        (line.may_answer() || (line.is_running() && line.spec.node != group.spec.node)) && !is_silent(line)
+    };
     let is_last_resort =
         |peer: &Peer, fitness: Fitness| fitness <= Fitness::Doubtful && files::lists(cluster, peer, group);
     let has_target = || {

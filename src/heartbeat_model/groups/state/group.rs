@@ -272,9 +272,11 @@ impl Group {
     /// Undoes a voluntary release. If the group `is_needed` by a line that cannot stop, its release cannot end, and is
     /// undone even after a failure.
     pub fn cancel_release(&mut self, now: Instant, why: &str, is_needed: bool) {
-        if !(self.can_stay() || (is_needed && self.is_giving_up() && self.could_run())) {
+        let has_failed = self.is_giving_up() || (self.is_releasing() && self.is_claimed_again());
+        if !(self.can_stay() || (is_needed && has_failed && self.could_run())) {
             return;
         }
+        self.lease = AddressLease::Renewed;
         log::warn!("group {}: keeping it ({why})", self.key());
         self.last = format!("kept: {why}");
         self.place.claimed(Some(now));

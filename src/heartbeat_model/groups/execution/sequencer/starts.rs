@@ -4,7 +4,7 @@
 
 use super::stops::{Change, Way};
 use super::{Action, Held, Ordering, Presence, Queue, Sequencer, Wait};
-use crate::groups::execution::member::{Cause, Task};
+use crate::groups::execution::member::{Cause, Fault, Task};
 use ha_base::ids::NodeName;
 use ha_base::sorted::{self, Map};
 use ha_conf::haresources::Role;
@@ -100,6 +100,11 @@ impl<'a> Sequencer<'a> {
         };
         if matches!(task, Task::Check(_)) {
             return Way::Clear;
+        }
+        // A shared service that has failed on a paused line is left to the administrator.
+        let has_failed = |twin: &Held| self.lines[twin.line].is_frozen && twin.member.fault == Some(Fault::StartFailed);
+        if let Some(twin) = head.item.and_then(|id| self.twins(id).find(has_failed)) {
+            return Way::Barred(Wait::Frozen(self.lines[twin.line].key.clone()));
         }
         if !self.lines[head.line].may_start {
             return Way::Soon;
