@@ -52,7 +52,8 @@ pub fn run(sim: &mut Sim, seed: u64, ends: Vec<Fault>) -> Result<(), String> {
 }
 
 /// Waits until the cluster has dealt with what has happened. That includes the lease of a lost node, before whose end nothing
-/// may be started, a request to a fencing device, and a script that is still hanging although its cause has ended.
+/// may be started, a node's initdead, a request to a fencing device, and a script that is still hanging although its cause has
+/// ended.
 pub fn settle(sim: &mut Sim) -> Result<(), String> {
     let begin = sim.now();
     quiet_period(sim, Vec::new())?;
@@ -66,6 +67,11 @@ pub fn settle(sim: &mut Sim) -> Result<(), String> {
         let mut repaired = sim.machines.iter().filter(|machine| machine.defects.is_empty());
         repaired.any(|machine| machine.has_slow_script(sim.now(), &sim.config))
     };
+    let is_joining = |sim: &Sim| sim.machines.iter().any(|machine| machine.listens() && !machine.active);
+    let joined_by = begin + sim.config.initdead * 2;
+    while is_joining(sim) && sim.now() < joined_by {
+        quiet_period(sim, Vec::new())?;
+    }
     while (has_old_script(sim) || sim.now() < sim.device_busy_until) && sim.now() < begin + MAX_QUIET {
         quiet_period(sim, Vec::new())?;
     }

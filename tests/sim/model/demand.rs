@@ -330,10 +330,18 @@ impl<'a> Demand<'a> {
         if !is_staying || held.clone().next().is_none() {
             return true;
         }
-        let is_promising = self
+        // Nothing is at stake for a sibling whose only service is the one that is down.
+        let is_down_too = |line: &Line| {
+            let mut services = line.members.iter().filter(|member| member.role == Role::Service);
+            let is_ours = |member: &Member| self.line.member(&member.name).is_some();
+            line.has(Role::Service)
+                && services.all(|member| is_ours(member) && !world.machines[host].works(&member.instance))
+        };
+        let is_untried = self
             .family()
-            .all(|line| !self.history.of(line).doubtful.contains(&node))
-            && world.dark_addresses(node, self.family()).0 == 0;
+            .all(|line| !self.history.of(line).doubtful.contains(&node));
+        let is_promising =
+            (is_untried || held.clone().all(is_down_too)) && world.dark_addresses(node, self.family()).0 == 0;
         let can_follow = |line: &'a Line| {
             let sibling = Self { line, ..self };
             !world.is_paused_anywhere(line) && sibling.essentials().all(|member| self.can_start(node, member))

@@ -237,7 +237,12 @@ fn keep_siblings(cluster: &mut Cluster, i: usize) {
     let mut needed: Vec<usize> = blocked.providers.iter().map(|provider| provider.line).collect();
     let graph = &cluster.graph;
     let stuck = blocked.stuck().and_then(|stuck| graph.find(i, &stuck.resource));
-    needed.extend(stuck.into_iter().flat_map(|id| graph.twins(id)).filter_map(|twin| twin.line));
+    needed.extend(
+        stuck
+            .into_iter()
+            .flat_map(|id| graph.twins(id))
+            .filter_map(|twin| twin.line),
+    );
     for (j, line) in cluster.groups.iter_mut().enumerate() {
         if line.position.family == node && tied.as_ref().is_none_or(|tied| tied.contains(line.key())) {
             line.cancel_release(cluster.clock.now(), &why, needed.contains(&j));

@@ -169,8 +169,16 @@ fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
     let moving = with_siblings(cluster, line);
     let lines: Vec<&Group> = families::members(cluster, &moving).collect();
     let has_siblings = lines.len() > 1;
-    let mut siblings = lines.iter().filter(|other| other.key() != line.key());
     let has = |line: &Group, role: Role| line.resources().any(|resource| Role::of(resource) == role);
+    // A sibling whose services have all failed has nothing to lose.
+    let is_down = |other: &Group| {
+        let members = other.members().all().iter();
+        let mut services = members.filter(|member| member.role == Role::Service);
+        has(other, Role::Service) && services.all(|member| member.fault.is_some())
+    };
+    let mut siblings = lines
+        .iter()
+        .filter(|other| other.key() != line.key() && !is_down(other));
     let would_stop_service = siblings.clone().any(|other| has(other, Role::Service));
     // If the line has an address of its own, another one leads elsewhere.
     let would_interrupt =

@@ -210,13 +210,16 @@ pub(crate) fn release_removed_followers(cluster: &mut Cluster) {
     }
 }
 
-/// Whether a group that is held here is ready for the next step towards its new line.
+/// Whether a group that is held here is ready for the next step towards its new line. A removal that has failed is
+/// repeated only if that interrupts no service.
 pub(crate) fn is_changeable(cluster: &Cluster, moves: &Moves, i: usize) -> bool {
     let group = &cluster.groups[i];
     // A queued move does not count, because the move before it may be waiting for this change.
     let is_disturbed = group.place.contested || moves.taker_of(group.key()).is_some();
     let is_due = group.change_failure.is_none()
-        || (group.has_failed_removal() && group.failures.is_retry_in_place_due(&cluster.clock));
+        || (group.has_failed_removal()
+            && group.failures.is_retry_in_place_due(&cluster.clock)
+            && !needs::have_working_user(cluster, group, group.change().outgoing()));
     group.change().is_pending() && group.can_change() && is_due && !is_disturbed
 }
 
@@ -250,10 +253,7 @@ pub(crate) fn unapplied_lines(cluster: &Cluster, files: &Files) -> Vec<Problem> 
             Problem::bad(ProblemKind::Other, format!("{} line", group.key()), text)
         };
         match (&group.change_failure, group.change().is_pending() && !group.removed) {
-            (Some((_, why)), _) if group.failed_addition().is_some() => {
-                Some(problem(why).remedy("fix the cause, then run hb_monitor --clear"))
-            }
-            (Some((_, why)), _) => Some(problem(why).remedy("fix the cause, or stop the resource manually")),
+            (Some((_, why)), _) => Some(problem(why).remedy("fix the cause, then run hb_monitor --clear")),
             (None, false) => None,
             (None, true) => match files.obstacle(cluster, group, group.change().incoming())? {
                 Obstacle::FileConflict(why) => {

@@ -235,6 +235,16 @@ pub(crate) fn dependents<'a, 'b>(
     serving.map(|(line, _)| line).filter(|line| line.key() != group.key())
 }
 
+/// Whether the stop of these resources of the group would interrupt a running service, on its own line or on another.
+pub(crate) fn have_working_user<'a>(
+    cluster: &Cluster,
+    group: &Group,
+    resources: impl Iterator<Item = &'a ResourceSpec>,
+) -> bool {
+    let mut users = users(cluster, group, resources);
+    users.any(|(line, member)| member.is_working() && line.listed_resources().contains(&member.spec))
+}
+
 /// A blocked line is left running when a resource that it depends on is restarted, unless it would lose its storage.
 fn is_left_running(line: &Group, restarts_storage: bool) -> bool {
     line.is_blocked() && !line.is_paused && !restarts_storage

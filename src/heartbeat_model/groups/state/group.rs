@@ -394,11 +394,9 @@ impl Group {
         self.enter(now, State::Restarting);
     }
 
-    /// The administrator has asked for that retry, and for one of a failed addition, whatever they have to stop.
+    /// The administrator has asked for that retry, and for one of a failed change, whatever they have to stop.
     pub fn retry_now(&mut self, now: Instant) {
-        if self.failed_addition().is_some() {
-            self.change_failure = None;
-        }
+        self.change_failure = None;
         self.retry(now);
     }
 

@@ -207,6 +207,5 @@ impl Group {
             && is_for_reload
             && (self.members.replacements.is_empty() || self.members.all().iter().any(is_kept_service))
             && self.change().outgoing().next().is_some()
-            && !self.has_waiting_service()
     }
 }

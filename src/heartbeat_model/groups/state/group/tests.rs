@@ -548,14 +548,14 @@ fn names<'a>(resources: impl Iterator<Item = &'a ResourceSpec>) -> String {
 }
 
 #[test]
-fn a_stop_that_fails_during_a_reload_blocks_the_group_only_if_a_listed_service_is_down() {
+fn a_stop_that_fails_during_a_reload_leaves_the_group_running() {
     #[rustfmt::skip]
     let table = [
         // new line            stuck   claim                resources afterwards
         (&["ip", "db", "web"][..], "mail", ClaimState::Running, "ip db web mail"),
         (&["ip", "web"],       "mail", ClaimState::Running, "ip db web mail"),
         (&["ip", "web"],       "web",  ClaimState::Running, "ip db web"),
-        (&["ip", "web"],       "db",   ClaimState::Blocked, "ip db web"),
+        (&["ip", "web"],       "db",   ClaimState::Running, "ip db web"),
         (&["ip"],              "db",   ClaimState::Running, "ip db"),
     ];
     for (line, stuck, claim, resources) in table {
