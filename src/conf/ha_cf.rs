@@ -271,7 +271,7 @@ pub struct HaCf {
     pub has_lease_filter: bool,
     /// Not a directive: every resource in haresources is an address that gets a lifetime from the start.
     pub has_only_addresses: bool,
-    /// Not a directive: the scripts of haresources that the site has put into resource.d.
+    /// Not a directive: the scripts that the site has put into resource.d.
     pub own_scripts: Vec<String>,
     /// Extension: whether this node may start unowned groups when it can reach neither a peer nor a ping node.
     pub isolated_takeover: bool,

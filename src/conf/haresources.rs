@@ -81,11 +81,19 @@ impl ResourceSpec {
         }
     }
 
-    /// The same, or that of the agent Filesystem.
-    pub fn directory(&self) -> Option<&str> {
-        let is_agent = self.script == "OCF" && self.is_storage();
-        let of_agent = self.args.iter().find_map(|word| word.strip_prefix("directory="));
-        self.mount_point().or(of_agent.filter(|_| is_agent))
+    /// The same, or that of the agent Filesystem or of a mount unit.
+    pub fn directory(&self) -> Option<String> {
+        match self.script.as_str() {
+            "OCF" if self.is_storage() => {
+                let directory = self.args.iter().find_map(|word| word.strip_prefix("directory="));
+                directory.map(str::to_owned)
+            }
+            "systemd" => {
+                let path = self.args.first()?.strip_suffix(".mount")?;
+                Some(format!("/{}", path.replace('-', "/").replace("\\x2d", "-")))
+            }
+            _ => self.mount_point().map(str::to_owned),
+        }
     }
 
     /// What this acts on, without its options: an address, or else a script or an agent with its device or first argument.

@@ -292,7 +292,7 @@ fn a_paused_disk_stays_mounted_when_an_earlier_line_returns() {
     // The paused disk depends on nginx, because its line has no address.
     site.cluster.wait("nginx waits for the pause", || {
         let status = site.cluster.shell("hello", "cl_status status --json");
-        status.out.contains("depends on it, and is paused")
+        status.out.contains("uses it, and is paused")
     });
     site.run(
         "hello",

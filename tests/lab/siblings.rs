@@ -174,6 +174,22 @@ fn deleting_the_line_of_one_guest_restarts_no_other() {
 }
 
 #[test]
+fn a_service_is_restarted_when_a_reload_removes_the_own_script_that_it_needs() {
+    let file = format!("hello mymount\nhello {VIP} db\n");
+    let Some(c) = with_scripts("unmount", &file, &["mymount"], &["db"]) else {
+        return;
+    };
+    c.wait("db starts", || is_up(&c, "hello", "db"));
+    for node in NODES {
+        let edited = file.replace("hello mymount\n", "");
+        c.lab.write(node, "ha.d/haresources", &edited).expect("written");
+        c.reload(node).good("reload");
+    }
+    c.wait("db is restarted", || starts(&c, "hello", "db") == 2);
+    assert!(!is_up(&c, "hello", "mymount"));
+}
+
+#[test]
 fn a_reload_refuses_storage_after_a_shared_service() {
     let file = format!("hello {VIP} nfs\nhello ZFS nfs\n");
     let Some(c) = with_scripts("circle", &file, &["ZFS", "iscsi"], &["nfs"]) else {

@@ -161,10 +161,10 @@ impl<'a> Family<'a> {
             last: (line.resources.iter()).rfind(|resource| Role::of(resource).has_dependencies()),
         };
         let has_storage = line.resources.iter().any(ResourceSpec::is_storage);
-        let directories: Vec<&str> = line.resources.iter().filter_map(ResourceSpec::directory).collect();
+        let directories: Vec<String> = line.resources.iter().filter_map(ResourceSpec::directory).collect();
         let contains_ours = |storage: &ResourceSpec| {
             let outer = storage.directory();
-            outer.is_some_and(|outer| directories.iter().any(|inner| Path::new(inner).starts_with(outer)))
+            outer.is_some_and(|outer| directories.iter().any(|inner| Path::new(inner).starts_with(&outer)))
         };
         let mut needs = Vec::new();
         for &(provider, at) in &self.providers {
@@ -294,6 +294,7 @@ mod tests {
             ("mymount::a / mymount::b db",                "mymount::b: mymount::a; db: mymount::a", ""),
             ("V mymount db / W web",                      "",                       ""),
             ("V FS0::/a web / W FS1::/a/b ftpd",          "FS1::/a/b: FS0::/a; ftpd: FS0::/a", "W: FS0::/a"),
+            ("V FS0::/a web / W systemd::a-b.mount",      "systemd::a-b.mount: FS0::/a", "W: FS0::/a"),
             ("V FS0::/a web / W FS1::/ab ftpd",           "",                       ""),
             ("FS0 / V db",                                "db: FS0",                "V: FS0"),
             ("mymount / V db",                            "db: mymount",            "V: mymount"),
@@ -331,6 +332,8 @@ mod tests {
             ("V FS0 db / web W", "db W web FS0 V"),
             ("FS0 / kvm::a / kvm::b", "kvm::a kvm::b FS0"),
             ("systemd::db / systemd::app", "systemd::app systemd::db"),
+            ("V LVM FS0 db / W FS1 web", "db FS0 web FS1 W LVM V"),
+            ("V drbddisk::r0 FS0 db / W FS1 web", "db FS0 drbddisk::r0 V web FS1 W"),
             ("V db / W web / app", "app db V web W"),
             ("FS0 nfs V / FS1 nfs W", "W V nfs nfs FS1 FS0"),
         ] {

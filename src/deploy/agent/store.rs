@@ -120,7 +120,8 @@ pub fn state() -> Result<State, String> {
     };
     if pid_file::running().is_some() {
         state.status = Some(status()?);
-        state.in_effect = in_effect(&state.on_disk).ok_or("heartbeat is still running an older version; restart it")?;
+        state.in_effect =
+            in_effect(&state.on_disk).ok_or("cannot read the files that heartbeat has loaded; restart it")?;
     }
     Ok(state)
 }

@@ -265,7 +265,7 @@ mod tests {
             ("a 10.0.0.1 web\na 10.0.0.2 db", "a 10.0.0.2 db", &["stop web in group 10.0.0.1", "stop 10.0.0.1"]),
             ("a ip MailTo db",     "a ip db",          &["stop MailTo in group ip"]),
             ("a ip db",            "a ip fs db",       &["start fs in group ip", "restart db in group ip"]),
-            ("a fs\na db\nb web",  "a db\nb web",      &["stop fs", "restart db in group db"]),
+            ("a LVM\na db\nb web", "a db\nb web",      &["stop LVM", "restart db in group db"]),
             ("a ip web",           "a  ip web # same", &[]),
             ("a ip web",           "a ip web db",      &["start db in group ip"]),
             ("a ip web db",        "a ip web",         &["stop db in group ip"]),

@@ -121,7 +121,7 @@ impl Files {
         }
         if let (Some(cf), Some(groups)) = (&mut cf, &groups) {
             cf.has_only_addresses = quorum::has_only_addresses(cf, groups);
-            cf.own_scripts = site_scripts::of_resources(groups);
+            cf.own_scripts = site_scripts::of_resources();
             complaints.extend(dependencies::circle(&self.haresources, groups, &cf.line_rules()));
             quorum::watchdog_line(&self.ha_cf, cf, &mut complaints);
             quorum::witness_address(&self.ha_cf, cf, groups, &mut complaints);

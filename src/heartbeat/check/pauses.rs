@@ -51,15 +51,15 @@ mod tests {
     fn only_an_edit_that_leaves_a_paused_group_alone_or_deletes_it_is_accepted() {
         let file = |text| haresources::parse("f".as_ref(), text, &[]).value.unwrap();
         let marks = Marks::parse(r#"{"paused":[{"name":"10.0.0.1","on":true,"time":1}]}"#).unwrap();
-        let old = file("a disk\na 10.0.0.1 db");
+        let old = file("a LVM\na 10.0.0.1 db");
         for (new, is_refused) in [
-            ("a disk\na 10.0.0.2 db", true),
-            ("a disk\na 10.0.0.2 db::new", true),
-            ("a disk\na 10.0.0.1 db web", true),
-            ("a disk::noatime\na 10.0.0.1 db", true),
-            ("a disk\na 10.0.0.1 db\na web", false),
-            ("b disk\nb 10.0.0.1 db", false),
-            ("a disk", false),
+            ("a LVM\na 10.0.0.2 db", true),
+            ("a LVM\na 10.0.0.2 db::new", true),
+            ("a LVM\na 10.0.0.1 db web", true),
+            ("a LVM::noatime\na 10.0.0.1 db", true),
+            ("a LVM\na 10.0.0.1 db\na web", false),
+            ("b LVM\nb 10.0.0.1 db", false),
+            ("a LVM", false),
         ] {
             assert_eq!(disturbed(&old, &file(new), None, &marks).is_some(), is_refused, "{new}");
         }

@@ -1,7 +1,6 @@
 //! Finds the site's own scripts in /etc/ha.d, which ha_propagate copies and the nodes compare.
 
 use ha_base::{paths, sorted, text};
-use ha_conf::Haresources;
 use ha_scripts::packages;
 use std::fs::{self, File, Metadata};
 use std::io::Read;
@@ -71,19 +70,21 @@ pub fn is_valid_name(name: &str) -> bool {
         && name.split('/').all(|part| !part.is_empty() && !part.starts_with('.'))
 }
 
-/// The scripts of these lines that the site has put into resource.d. A link to an init script is still an init script.
-pub fn of_resources(file: &Haresources) -> Vec<String> {
+/// The scripts that the site has put into resource.d. A link to an init script is still an init script.
+pub fn of_resources() -> Vec<String> {
+    let mut entries = Vec::new();
+    list(&paths::config(), "resource.d/", &mut entries);
     let init_d = fs::canonicalize(paths::init_d());
-    let is_own = |script: &String| {
-        let target = fs::canonicalize(paths::resource_d().join(script));
-        let is_init_script = |target: &Path| init_d.as_ref().is_ok_and(|init_d| target.starts_with(init_d));
-        is_valid_name(&format!("resource.d/{script}")) && target.is_ok_and(|target| !is_init_script(&target))
+    let is_init_script = |name: &str| {
+        let target = fs::canonicalize(paths::config().join(name));
+        target.is_ok_and(|target| init_d.as_ref().is_ok_and(|init_d| target.starts_with(init_d)))
     };
-    let resources = file.groups.iter().flat_map(|line| &line.resources);
-    let mut scripts: Vec<String> = resources.map(|resource| resource.script.clone()).collect();
+    let names = entries
+        .iter()
+        .map(|(name, _)| name)
+        .filter(|name| !is_init_script(name));
+    let mut scripts: Vec<String> = names.map(|name| name["resource.d/".len()..].to_owned()).collect();
     sorted::sort(&mut scripts);
-    scripts.dedup();
-    scripts.retain(is_own);
     scripts
 }
 

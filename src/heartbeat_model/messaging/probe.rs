@@ -113,7 +113,7 @@ impl Messaging {
     }
 
     /// Answers a probe: with an immediate heartbeat if the sender counts as dead, and otherwise with an
-    /// acknowledgement. `names` lists the probed nodes; the first release sends an empty list.
+    /// acknowledgement. `names` lists the probed nodes.
     pub(super) fn answer_probe(&mut self, now: Now, who: usize, names: &str) {
         let is_named = names.split_ascii_whitespace().any(|name| self.me == *name);
         if is_named {
@@ -123,7 +123,7 @@ impl Messaging {
         if self.nodes[who].is_dead() && rested && !self.probing.never {
             self.heartbeat(now);
         }
-        let answers = (is_named || names.is_empty()) && !self.nodes[who].is_dead();
+        let answers = is_named && !self.nodes[who].is_dead();
         if let Some(newest) = self.nodes[who].window.gap_free().filter(|_| answers) {
             self.show_life(now, who, newest);
         }

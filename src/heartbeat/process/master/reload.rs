@@ -75,7 +75,7 @@ impl Master {
         let mut configuration = self.supervisor.checkpoint().configuration.clone();
         configuration.texts.haresources = part.unwrap_or(text);
         configuration.texts.learn_secrets();
-        configuration.own_scripts = check::site_scripts::of_resources(&configuration.texts.groups(false));
+        configuration.own_scripts = check::site_scripts::of_resources();
         let clients = self.cf.clients.clone();
         self.feed(Input::Reload { configuration, clients });
         self.publish_files();

@@ -29,7 +29,7 @@ pub(crate) fn release_for(cluster: &mut Cluster, lines: &[usize], to: &NodeName,
     true
 }
 
-/// Whether the line's scripts wait for those answers, so that its family can still be stopped in reverse order.
+/// Whether the line's scripts wait for those answers, so that its family can still be stopped in order.
 pub(crate) fn is_pending(cluster: &Cluster, line: &Group) -> bool {
     line.takes_turns()
         && cluster.peers.values().any(|peer| peer.alive && peer.is_probed)

@@ -43,9 +43,13 @@ fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
         let has_failed = |provider: &Provider| peer.failure(cluster.groups[provider.line].key()).is_some();
         cluster.is_informed_by(peer) && files::lists(cluster, peer, group) && !group.providers.iter().any(has_failed)
     };
+    let has_timed_out = |line: &Group| {
+        let symptom = line.trouble.as_ref().map(|trouble| trouble.symptom);
+        matches!(symptom, Some(Symptom::Timeout | Symptom::HungDisk))
+    };
     let is_silent = |line: &Group| {
-        let family = families::family_of(cluster, line);
-        troubles(cluster, &family).any(|trouble| matches!(trouble.symptom, Symptom::Timeout | Symptom::HungDisk))
+        let mut providers = line.providers.iter().map(|provider| &cluster.groups[provider.line]);
+        has_timed_out(line) || providers.any(has_timed_out)
     };
     // A recorded failure of the peer counts only if the reset would interrupt something.
     let is_serving = |line: &Group| {

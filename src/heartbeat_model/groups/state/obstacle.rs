@@ -95,7 +95,7 @@ impl fmt::Display for Obstacle {
             Self::EarlierLine(key) => write!(f, "waiting for group {key}, which precedes it in haresources"),
             Self::Storage(name) => write!(f, "waiting for its storage {name} to be up on this node"),
             Self::Dependency(name) => write!(f, "waiting for {name}, on which it depends, to be up on this node"),
-            Self::Frozen(key) => write!(f, "group {key} depends on it, and is paused or blocked"),
+            Self::Frozen(key) => write!(f, "group {key} uses it, and is paused or blocked"),
             Self::Reloading => f.write_str("a reload is in progress"),
             Self::FileConflict(why) => f.write_str(why),
             Self::DiskPending => f.write_str("waiting for DRBD to come up"),

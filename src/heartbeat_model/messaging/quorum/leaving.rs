@@ -28,7 +28,7 @@ pub(super) enum Leaving {
         until: Instant,
     },
     Left {
-        /// A last heartbeat without the goodbye would make an older peer drop its waiver.
+        /// The last heartbeats repeat the goodbye.
         after_goodbye: bool,
     },
 }

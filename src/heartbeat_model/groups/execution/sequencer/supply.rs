@@ -1,7 +1,7 @@
 //! Whether the dependencies of a resource are up on this node.
 //!
 //! A need is waived only by `--force`. During a reload, a resource is not needed before it has replaced its predecessor, nor is
-//! a service that has never started.
+//! a service on the same line that has never started.
 
 use super::{Held, Presence, Sequencer};
 use crate::groups::execution::member::{Cause, Task};
@@ -122,23 +122,24 @@ impl<'a> Sequencer<'a> {
         let (Some(line), Some(user_line)) = (item.line, self.graph.items[user].line) else {
             return false;
         };
+        let may_be_storage = item.role == Role::Storage || line != user_line;
         let line = &self.lines[line];
-        if (self.is_added)(&item.resource) && self.has_old_dependency(user) {
+        if (self.is_added)(&item.resource) && self.has_old_dependencies(user) {
             return true;
         }
         let is_added = held.is_some_and(|held| held.member.is_added());
         match line.presence {
             Presence::Absent => !line.is_expected && self.lines[user_line].waived.contains(line.key),
             Presence::Leftover | Presence::Releasing | Presence::Blocked => false,
-            Presence::Acquiring | Presence::Running => item.role != Role::Storage && !is_added && !line.is_changing,
+            Presence::Acquiring | Presence::Running => !may_be_storage && !is_added && !line.is_changing,
         }
     }
 
-    /// Whether the resource still has a dependency that a reload is waiting to replace. It then follows the old file.
-    fn has_old_dependency(&self, user: usize) -> bool {
+    /// Whether the resource still has everything that a reload is waiting to replace. It then follows the old file.
+    fn has_old_dependencies(&self, user: usize) -> bool {
         let items = &self.graph.items;
         let relations = items[user].needs.iter().chain(&items[user].awaits);
-        let mut old = relations.filter(|need| !items[**need].is_listed);
-        old.any(|need| self.locate(*need).is_some_and(|held| held.member.is_settled()))
+        let mut old = relations.filter(|need| !items[**need].is_listed).peekable();
+        old.peek().is_some() && old.all(|need| self.locate(*need).is_some_and(|held| held.member.is_settled()))
     }
 }

@@ -197,7 +197,7 @@ impl Group {
     }
 
     /// Whether the group can keep running although a stop that a reload has planned for this member keeps failing.
-    /// That is pointless if the line's only service is waiting to be replaced.
+    /// That is pointless if the line's only service is waiting to be replaced, or if a service is waiting for an addition.
     pub(super) fn can_keep_unremoved(&self, at: usize) -> bool {
         let task = self.members.all()[at].task;
         let is_for_reload = matches!(task, Some(Task::Stop | Task::Restart(Cause::Replacement)));
@@ -207,5 +207,6 @@ impl Group {
             && is_for_reload
             && (self.members.replacements.is_empty() || self.members.all().iter().any(is_kept_service))
             && self.change().outgoing().next().is_some()
+            && !(self.has_waiting_service() && self.change().incoming().next().is_some())
     }
 }
