@@ -72,7 +72,9 @@ pub fn settle(sim: &mut Sim) -> Result<(), String> {
     while is_joining(sim) && sim.now() < joined_by {
         quiet_period(sim, Vec::new())?;
     }
-    while (has_old_script(sim) || sim.now() < sim.device_busy_until) && sim.now() < begin + MAX_QUIET {
+    while (has_old_script(sim) || sim.now() < sim.device_busy_until + sim.config.deadtime * 2)
+        && sim.now() < begin + MAX_QUIET
+    {
         quiet_period(sim, Vec::new())?;
     }
     Ok(())

@@ -145,9 +145,11 @@ impl<'a> Demand<'a> {
         let is_untrue = world.machines.iter().any(|m| m.is_stuck_with(self.line.key()));
         // A service on several lines is one process, so a pause of any of them leaves it to the administrator.
         let is_paused_with = |member: &Member| {
-            let is_broken = world.machines.iter().any(|m| m.is_silently_broken(member));
+            let is_broken = |line: &Line, m: &Machine| {
+                m.is_silently_broken(member) || (member.is_shared && m.has_part_of(line) && !m.works(&member.instance))
+            };
             let mut lines = self.layout.find(&member.name);
-            is_broken && lines.any(|(line, _)| world.is_paused_anywhere(line))
+            lines.any(|(line, _)| world.is_paused_anywhere(line) && world.machines.iter().any(|m| is_broken(line, m)))
         };
         is_untrue
             || self.line.members.iter().any(is_paused_with)

@@ -325,6 +325,9 @@ impl Machine {
     pub fn may_keep(&self, member: &Member) -> bool {
         let is_here =
             self.occupies(&member.instance) || self.stall.as_ref().is_some_and(|stall| stall.starts(&member.name));
+        // Only the master learns that a stop has succeeded, and unknown is not stopped.
+        let is_held = || self.held.iter().any(|held| held.resources.contains(&member.name));
+        let is_here = is_here || (self.stall.is_some() && member.role != Role::Address && is_held());
         // An address expires with its lease.
         let is_leased =
             member.role == Role::Address && self.resources.get(&member.instance).is_some_and(|r| r.lease.is_some());

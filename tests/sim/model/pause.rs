@@ -46,7 +46,12 @@ impl Pause {
             let what = format!("n{} {verb} {resource} although it is paused", node + 1);
             Err(Invariant::PausedStart.violated(what))
         };
-        if !world.is_paused(node, resource) {
+        let machine = &world.machines[node];
+        let lines = || world.layout(node).find(resource).map(|(line, _)| line);
+        // A line that is not paused must be retried, unless a paused one has the resource on this node too.
+        let is_for_other_line = lines().any(|line| !machine.has_paused(line.key()))
+            && !lines().any(|line| machine.has_paused(line.key()) && machine.has_part_of(line));
+        if !world.is_paused(node, resource) || is_for_other_line {
             return Ok(());
         }
         if is_left_down(world, harm, node, resource) {

@@ -170,11 +170,11 @@ fn ask_to_clear(cluster: &mut Cluster, i: usize) -> bool {
     let lines: Vec<&Group> = families::members(cluster, &moving).collect();
     let has_siblings = lines.len() > 1;
     let has = |line: &Group, role: Role| line.resources().any(|resource| Role::of(resource) == role);
-    // A sibling whose services have all failed has nothing to lose.
+    // A sibling that has failed too has nothing to lose.
     let is_down = |other: &Group| {
         let members = other.members().all().iter();
         let mut services = members.filter(|member| member.role == Role::Service);
-        has(other, Role::Service) && services.all(|member| member.fault.is_some())
+        has(other, Role::Service) && (other.trouble.is_some() || services.all(|member| member.fault.is_some()))
     };
     let mut siblings = lines
         .iter()

@@ -352,9 +352,9 @@ fn restart_or_fail_over(
     let (now, rule) = (cluster.clock.now(), rule(message));
     let why = report_trouble(cluster, i, message);
     let group = &cluster.groups[i];
-    // A start that has failed is not repeated at the expense of other lines.
+    // A start that has failed has its own retries, which do not count as restarts.
     let is_retry = group.failed_resources().next().is_some();
-    let restart = if is_retry && needs::interrupted_by_restart(cluster, group, from).next().is_some() {
+    let restart = if is_retry {
         Err(0)
     } else {
         cluster.groups[i].failures.restart(now, &rule)
