@@ -21,6 +21,13 @@ pub(crate) struct NewLines {
     lines: Vec<NewLine>,
     /// The resources of the old file.
     known: Set<ResourceId>,
+    storage: Vec<ResourceSpec>,
+}
+
+/// Storage with other options is still the old storage, and is stopped in its turn.
+fn is_same_storage(old: &ResourceSpec, new: &ResourceSpec) -> bool {
+    let directories = old.directory().zip(new.directory());
+    old.instance() == new.instance() && directories.is_none_or(|(old, new)| old == new)
 }
 
 fn keys_of<'a>(lines: impl IntoIterator<Item = &'a Group>) -> Option<Rc<[ResourceName]>> {
@@ -52,8 +59,9 @@ impl NewLines {
             });
         }
         let resources = cluster.groups.iter().flat_map(Group::resources);
-        let known = resources.map(ResourceId::of).collect();
-        Self { lines, known }
+        let known = resources.clone().map(ResourceId::of).collect();
+        let storage = resources.filter(|resource| resource.is_storage()).cloned().collect();
+        Self { lines, known, storage }
     }
 
     /// Adds a line to the keys of a move if its leaders are among them, apart from those that are down.
@@ -73,7 +81,10 @@ impl NewLines {
         if !cluster.groups.iter().any(Group::is_releasing) {
             return;
         }
-        let is_new = |resource: &ResourceSpec| !self.known.contains(&ResourceId::of(resource));
+        let is_new = |resource: &ResourceSpec| {
+            !self.known.contains(&ResourceId::of(resource))
+                && !self.storage.iter().any(|old| is_same_storage(old, resource))
+        };
         for line in &self.lines {
             let mut leaders = line.leaders.iter().filter_map(|key| cluster.group(key));
             if !leaders.clone().any(Group::is_wanted_here)
