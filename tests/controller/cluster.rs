@@ -260,7 +260,9 @@ impl Cluster {
     }
 
     pub fn is_agent_hanging(&self) -> bool {
-        let mut agents = self.machines.iter().flat_map(|machine| machine.agents.values());
+        // An agent on a frozen node does not even time out.
+        let thawed = self.machines.iter().filter(|machine| machine.frozen.is_none());
+        let mut agents = thawed.flat_map(|machine| machine.agents.values());
         agents.any(|(.., call)| call.prevents_rest())
     }
 

@@ -17,6 +17,7 @@ use crate::cib::{Cib, Edit, Element};
 use crate::policy;
 use crate::policy::history::Entry;
 use crate::policy::input::Input;
+use crate::policy::record::LAST_FAILURE;
 use crate::policy::record::Record;
 use crate::policy::unpack::unpack;
 use crate::protection::may_be_running;
@@ -444,6 +445,10 @@ impl LocalExecutor {
 
     /// Clears a resource's history. With `failures`, also clears its fail counts.
     pub(super) fn forget(&mut self, wall: Wall, cib: &Cib, rsc: &str, failures: bool) -> Vec<Out> {
+        // If a stop that is in progress fails, no probe follows, and only the history would show that this may be a master.
+        if self.running.values().any(|(_, o)| o.rsc == rsc) && self.has_failed_demotion(rsc) {
+            return vec![self.write(Vec::new())];
+        }
         let mut edits = history::cleared(cib, self.node(), rsc);
         // Running operations complete anyway, and their results count.
         let mut running = self.running.values().filter(|(_, o)| o.rsc == rsc).peekable();
@@ -465,6 +470,11 @@ impl LocalExecutor {
         let ended = self.ended.iter().rev().filter(|e| e.rsc == rsc).take(OF_ONE_PLAN);
         out.extend(ended.map(|e| Out::Reply(Reply::to_key(&e.key, e.good))));
         out
+    }
+
+    fn has_failed_demotion(&self, rsc: &str) -> bool {
+        let mut entries = self.histories().filter(|h| h.id() == rsc).flat_map(|h| &h.children);
+        entries.any(|entry| entry.id().ends_with(LAST_FAILURE) && entry.get("operation") == Some("demote"))
     }
 
     /// The reply arrives as [`Out::Meta`] with the returned id. Returns `None` if lrmd is not connected.

@@ -7,7 +7,7 @@
 
 use super::history::State;
 use super::input::{Input, NodeIndex, OnFail, ResourceIndex, Role, Verb};
-use super::links::NO_LINK;
+use super::links::{NO_LINK, dead_links};
 use super::place::place_with;
 use super::plan::plan;
 use super::record::LAST_FAILURE;
@@ -138,7 +138,16 @@ fn could_run_elsewhere(input: &Input, state: &State, r: ResourceIndex, n: NodeIn
     let tried = input.nodes.indices().filter(|m| is_exempt(input, r, *m));
     let bans: Vec<_> = tried.flat_map(|m| copies.iter().map(move |copy| (*copy, m))).collect();
     let places = place_with(input, state, &bans);
-    let runs = |copy: &ResourceIndex| places.node[*copy].is_some_and(|m| m != n) && places.managed(input, state, *copy);
+    // A node that has lost the clients' network gains nothing from the reset, and would give the resource back.
+    let dead = dead_links(input);
+    let has_link = |m: NodeIndex| {
+        !dead
+            .iter()
+            .any(|(other, on)| *on == m && input.top(*other) == input.top(r))
+    };
+    let runs = |copy: &ResourceIndex| {
+        places.node[*copy].is_some_and(|m| m != n && has_link(m)) && places.managed(input, state, *copy)
+    };
     copies.iter().any(runs)
 }
 
