@@ -117,7 +117,7 @@ fn answers_to_replayed_probes_are_rate_limited_and_only_for_dead_nodes() {
     let mut alive = messaging("a", 1);
     alive.receive(at(60), M, &heartbeat(3, 1));
     sent(&mut alive);
-    alive.receive(at(90), M, &packet(3, 0, "NS_hb_knock", &[]));
+    alive.receive(at(90), M, &packet(3, 0, "NS_hb_knock", &[("hb_unheard", "a")]));
     assert_eq!(kinds(&sent(&mut alive)), [(0, "NS_ackmsg".to_owned())]);
 }
 

@@ -227,7 +227,7 @@ fn a_probe_of_a_node_that_is_heard_is_answered_with_an_acknowledgement() {
     sent(&mut a);
     let mut acknowledged = 0;
     for ms in 60..160 {
-        a.receive(at(ms), M, &packet(3, 0, "NS_hb_knock", &[]));
+        a.receive(at(ms), M, &packet(3, 0, "NS_hb_knock", &[("hb_unheard", "a")]));
         for (_, bytes) in sent(&mut a) {
             let message = auth::open(&bytes, &keys("auth 1\n1 sha1 secret\n")).expect("its own");
             assert_eq!((message.kind(), message.get("ackseq")), ("NS_ackmsg", Some("7")));
