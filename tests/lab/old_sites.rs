@@ -427,6 +427,10 @@ fn the_network_configuration_is_restored_after_any_sequence_of_vip_events() {
                     let script =
                         format!("ip addr flush dev eth0; sleep 0.5; ip addr add {own}/24 brd + dev eth0 && {routes}");
                     c.shell("hello", &script).good(step);
+                    c.wait("hello has seen its own address return", || {
+                        let problems = crate::witness::status(&c, "hello").problems;
+                        !problems.iter().any(|problem| problem.text.contains("own address"))
+                    });
                 }
                 "frozen" => {
                     c.lab.freeze("hello").expect("frozen");

@@ -332,7 +332,7 @@ mod tests {
             ("V FS0 db / web W", "db W web FS0 V"),
             ("FS0 / kvm::a / kvm::b", "kvm::a kvm::b FS0"),
             ("systemd::db / systemd::app", "systemd::app systemd::db"),
-            ("V LVM FS0 db / W FS1 web", "db FS0 web FS1 W LVM V"),
+            ("V Raid1 FS0 db / W FS1 web", "db FS0 web FS1 W Raid1 V"),
             ("V drbddisk::r0 FS0 db / W FS1 web", "db FS0 drbddisk::r0 V web FS1 W"),
             ("V db / W web / app", "app db V web W"),
             ("FS0 nfs V / FS1 nfs W", "W V nfs nfs FS1 FS0"),
