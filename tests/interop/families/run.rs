@@ -78,7 +78,8 @@ pub fn run(site: &Site, events: &[Event], patience: Patience, is_hb3: bool) -> O
         wait::timed_out(&format!("{} is served", run.lab.plan.name), BOUND, &details);
     }
     for resource in site.resources().filter(|resource| resource.has_second_copy) {
-        run.shell(1, &format!("/etc/ha.d/resource.d/{} start", resource.script()));
+        let script = scripts::path(&run.lab, NODES[1], resource, is_hb3);
+        run.shell(1, &format!("{} start", script.display()));
         thread::sleep(PAUSE);
     }
     Outcome {
@@ -112,7 +113,7 @@ fn lab(site: &Site, is_hb3: bool) -> Lab {
 impl Run {
     fn new(site: &Site, is_hb3: bool) -> Self {
         let lab = lab(site, is_hb3);
-        scripts::install(&lab, site);
+        scripts::install(&lab, site, is_hb3);
         if is_hb3 {
             for node in NODES {
                 bed::write_messages_whole(&lab, node);

@@ -3,6 +3,7 @@
 use super::site::{Kind, NODES, Resource, Site};
 use ha::lab::Lab;
 use std::fs;
+use std::path::PathBuf;
 
 /// Filesystem kills the processes that use its mount, but it cannot kill these.
 const KERNEL_SERVERS: [&str; 2] = ["nfsd", "target"];
@@ -41,14 +42,29 @@ fn settings(site: &Site, resource: &Resource) -> String {
     text
 }
 
-pub fn install(lab: &Lab, site: &Site) {
-    let directory = &lab.plan.directory;
-    let script = include_str!("stand_in.sh").replace("@LAB@", &directory.to_string_lossy());
+/// Services are init scripts, unlike a site's own mount script. Heartbeat 3.0.6 treats both alike, and its init.d is the host's.
+fn directory(resource: &Resource, is_hb3: bool) -> &'static str {
+    if resource.kind == Kind::Process && !is_hb3 {
+        "init.d"
+    } else {
+        "ha.d/resource.d"
+    }
+}
+
+/// The script of a resource on this node.
+pub fn path(lab: &Lab, node: &str, resource: &Resource, is_hb3: bool) -> PathBuf {
+    let root = lab.files(node).root;
+    root.join(directory(resource, is_hb3)).join(resource.script())
+}
+
+pub fn install(lab: &Lab, site: &Site, is_hb3: bool) {
+    let shared = &lab.plan.directory;
+    let script = include_str!("stand_in.sh").replace("@LAB@", &shared.to_string_lossy());
     for resource in site.resources().filter(|resource| resource.kind != Kind::Address) {
-        let file = directory.join(format!("resource.{}", resource.name));
+        let file = shared.join(format!("resource.{}", resource.name));
         fs::write(file, settings(site, resource)).expect("a file");
         for node in NODES {
-            let path = format!("ha.d/resource.d/{}", resource.script());
+            let path = format!("{}/{}", directory(resource, is_hb3), resource.script());
             lab.script(node, &path, &script).expect("a script");
         }
     }
