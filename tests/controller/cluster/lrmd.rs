@@ -223,7 +223,7 @@ impl Cluster {
         {
             // A new score is a reason to abandon a move.
             self.observer.disturbances += 1;
-            self.observer.scored_at = self.now;
+            self.observer.reconsidered_at = self.now;
             let value = Some("10".to_owned());
             self.ask(
                 node,

@@ -186,8 +186,8 @@ impl Cluster {
             ("stop", Role::Running) | ("stop" | "demote", Role::Promoted) if !may_stop => {
                 if !may_move || !is_movable {
                     self.world.violate(self.diagnose_stop(rsc, node));
-                } else if self.now > self.observer.scored_at + KEEPALIVE && !may_turn_back {
-                    // The newest promotion score has reached the DC, so the move is final.
+                } else if self.now > self.observer.reconsidered_at + KEEPALIVE && !may_turn_back {
+                    // The newest score or change has reached the DC, so the move is final. An earlier order cannot be recalled.
                     harm.moving.insert(rsc, departure);
                 }
             }

@@ -39,8 +39,8 @@ pub struct Observer {
     pub has_lost_quorum: bool,
     /// The nodes on which `db` has not set its promotion score since crmd started.
     pub unscored: BTreeSet<usize>,
-    /// When it last set one.
-    pub scored_at: u64,
+    /// When it last set one, or a node last stored an operator's change. Either is a reason to abandon a move.
+    pub reconsidered_at: u64,
     pub symptoms: Symptoms,
     pub progress: Progress,
     pub harm: Harm,
@@ -65,6 +65,7 @@ impl Cluster {
     pub fn note_intent(&mut self, node: usize, intent: Intent) {
         if self.observer.intents.get(&node) != Some(&intent) {
             self.observer.intents.insert(node, intent);
+            self.observer.reconsidered_at = self.now;
             self.note_absences();
             self.disturb(Disturbance::Operator);
         }
