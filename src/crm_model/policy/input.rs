@@ -63,6 +63,14 @@ pub struct Settings {
     pub feature_set: String,
 }
 
+impl Settings {
+    /// Whether this partition may act for the cluster. Any other makes no edit of its own, because its CIB would then be the
+    /// newest, and would replace that of the majority.
+    pub fn acts_for_cluster(&self) -> bool {
+        self.quorate || self.without_quorum == WithoutQuorum::Ignore
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WithoutQuorum {
     Stop,

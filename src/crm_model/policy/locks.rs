@@ -1,7 +1,7 @@
 //! shutdown-lock: the resources of a node that was shut down wait for its return, unless that node fails.
 
 use super::history::State;
-use super::input::{Input, Node, NodeIndex, WithoutQuorum};
+use super::input::{Input, Node, NodeIndex};
 use crate::cib::{Edit, Element};
 use ha_base::time::Wall;
 
@@ -10,11 +10,6 @@ pub const WAITS: &str = "shutdown-lock-";
 
 fn has_failed(node: &Node) -> bool {
     node.vanished || node.unclean
-}
-
-/// A partition without quorum cannot tell a shutdown from a failure, and its edit would make its CIB the newest.
-fn may_unlock(input: &Input) -> bool {
-    input.settings.quorate || input.settings.without_quorum == WithoutQuorum::Ignore
 }
 
 pub(super) fn find(input: &Input, state: &mut State) {
@@ -52,7 +47,7 @@ pub(super) fn find(input: &Input, state: &mut State) {
         }
         let now = state.locked.get(&r).copied();
         for (n, _) in &written {
-            if now != Some(*n) && may_unlock(input) {
+            if now != Some(*n) && input.settings.acts_for_cluster() {
                 state.lock_changes.push((r, *n, false));
             }
         }

@@ -2,7 +2,7 @@
 //! starts are impossible.
 
 use super::history::State;
-use super::input::{Input, NodeIndex, ResourceIndex, Right, Role, Target, Verb, WithoutQuorum};
+use super::input::{Input, NodeIndex, ResourceIndex, Right, Role, Target, Verb};
 use super::place::Placer;
 use super::plan::{Plan, What};
 use crate::cib::Score;
@@ -92,7 +92,7 @@ pub fn of(input: &Input, state: &State, plan: &Plan, r: ResourceIndex) -> Vec<Re
     let starts_on = start.filter(|s| s.required && s.possible).and_then(|s| s.node);
     let is_maintained = settings.maintenance || rsc.maintenance;
     let lacks_device = settings.fencing && !settings.can_fence;
-    let needs_quorum = !settings.quorate && settings.without_quorum != WithoutQuorum::Ignore;
+    let needs_quorum = !settings.acts_for_cluster();
     let general = [
         (rsc.target == Target::Stopped, Reason::TargetRole),
         (is_maintained, Reason::Maintenance),

@@ -153,6 +153,9 @@ fn could_run_elsewhere(input: &Input, state: &State, r: ResourceIndex, n: NodeIn
 
 /// Records that a node is being reset for those of the `failed_stops` that are its own.
 pub fn record_all(input: &Input, failed_stops: &BTreeSet<(ResourceIndex, NodeIndex)>, n: NodeIndex) -> Vec<Edit> {
+    if !input.settings.acts_for_cluster() {
+        return Vec::new();
+    }
     let new = failed_stops
         .iter()
         .filter(|(r, on)| *on == n && !was_reset(input, *r, n));

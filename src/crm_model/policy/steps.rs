@@ -23,7 +23,7 @@ pub(super) struct Steps<'a> {
 /// Whether a node may be fenced. This requires a device and, unless the node is a member or quorum is ignored, quorum.
 pub fn may_fence(input: &Input, n: NodeIndex) -> bool {
     let settings = &input.settings;
-    let entitled = settings.quorate || settings.without_quorum == WithoutQuorum::Ignore || input.nodes[n].online;
+    let entitled = settings.acts_for_cluster() || input.nodes[n].online;
     settings.fencing && settings.can_fence && entitled
 }
 
