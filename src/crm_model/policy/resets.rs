@@ -136,18 +136,15 @@ fn could_run_elsewhere(input: &Input, state: &State, r: ResourceIndex, n: NodeIn
     let mut copies = input.primitives(input.top(r));
     copies.retain(|copy| input.resources[*copy].plain == rsc.plain);
     let tried = input.nodes.indices().filter(|m| is_exempt(input, r, *m));
-    let bans: Vec<_> = tried.flat_map(|m| copies.iter().map(move |copy| (*copy, m))).collect();
-    let places = place_with(input, state, &bans);
     // A node that has lost the clients' network gains nothing from the reset, and would give the resource back.
-    let dead = dead_links(input);
-    let has_link = |m: NodeIndex| {
-        !dead
-            .iter()
-            .any(|(other, on)| *on == m && input.top(*other) == input.top(r))
-    };
-    let runs = |copy: &ResourceIndex| {
-        places.node[*copy].is_some_and(|m| m != n && has_link(m)) && places.managed(input, state, *copy)
-    };
+    let dead = dead_links(input).into_iter();
+    let unplugged = dead.filter_map(|(other, m)| (input.top(other) == input.top(r)).then_some(m));
+    let useless = tried.chain(unplugged);
+    let bans: Vec<_> = useless
+        .flat_map(|m| copies.iter().map(move |copy| (*copy, m)))
+        .collect();
+    let places = place_with(input, state, &bans);
+    let runs = |copy: &ResourceIndex| places.node[*copy].is_some_and(|m| m != n) && places.managed(input, state, *copy);
     copies.iter().any(runs)
 }
 
