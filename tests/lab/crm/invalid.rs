@@ -64,6 +64,11 @@ fn an_invalid_cib_of_an_earlier_version_keeps_running_and_can_be_repaired() {
     c.wait_log("node1", &format!("cib.xml:2: {ERROR}"));
     let status = || c.run("node2", &["cl_status", "status"]).out;
     c.wait("the status names the element", || status().contains(ERROR));
+    // Every recorded result raises the CIB's version, and a copy from before that is refused as older.
+    c.wait("the monitor has run", || {
+        c.run("node2", &["cibadmin", "-Q"]).out.contains("vip_monitor_2000")
+    });
+    crm.wait_idle("node2");
 
     let repair = "cibadmin -Q | sed '/\"gone\"/d' >/run/cib.xml && cibadmin -R -x /run/cib.xml";
     c.shell("node2", repair).good("the repair");
