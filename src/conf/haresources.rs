@@ -1,14 +1,14 @@
 //! The haresources parser. Each line defines one resource group.
 //!
-//! The file must be the same on all nodes. The nodes verify this by exchanging [`digest`] and [`line_digests`].
+//! The file must have the same [`shape`] on all nodes.
 
 mod address_fields;
 mod dependencies;
-mod partial;
+mod shape;
 
 pub use address_fields::AddressFields;
 pub use dependencies::{Entry, LineRules, Role, dependencies};
-pub use partial::{changed_families, partial_edit};
+pub use shape::{line_identities, shape};
 
 use super::call::{self, Call, With};
 use super::{Complaints, Parsed, lines, saved};
@@ -239,11 +239,9 @@ pub fn digest(all: &Haresources) -> String {
     hex(&sha.finalize())
 }
 
-/// Returns each group's line number and eight hex digits of its SHA-1 digest, so that nodes can report which lines
-/// differ.
-pub fn line_digests(all: &Haresources) -> Vec<(usize, String)> {
-    let short = |group: &GroupSpec| hex(&Sha1::digest(group.canonical().as_bytes())[..4]);
-    all.groups.iter().map(|g| (g.line, short(g))).collect()
+/// Returns eight hex digits of a line's SHA-1 digest, so that nodes can report which lines differ.
+pub fn line_digest(line: &GroupSpec) -> String {
+    hex(&Sha1::digest(line.canonical().as_bytes())[..4])
 }
 
 fn hex(bytes: &[u8]) -> String {

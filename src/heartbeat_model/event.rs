@@ -19,6 +19,16 @@ use ha_conf::{HaCf, Haresources};
 use ha_scripts::job::Outcome;
 use std::sync::Arc;
 
+/// A haresources on disk that could be loaded by itself.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct EditedFile {
+    pub haresources: Haresources,
+    /// The number of reloads that have asked for it.
+    pub reloads: u64,
+    /// The nodes would have to agree on other quorum settings.
+    pub changes_quorum: bool,
+}
+
 #[derive(Clone, Debug)]
 pub enum Event {
     /// A raw datagram, or one message from a serial line.
@@ -85,8 +95,7 @@ pub enum Event {
     /// The configuration files that have been edited since they were loaded.
     Edited {
         files: Vec<String>,
-        /// The edited haresources, if it could be loaded by itself.
-        haresources: Option<Haresources>,
+        haresources: Option<EditedFile>,
     },
     Inspected {
         inspection: Inspection,

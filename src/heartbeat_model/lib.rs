@@ -44,7 +44,7 @@ use crate::messaging::quorum::Quorum;
 use crate::messaging::{Messaging, NodeStatus, PacketVerdict, Table};
 use crate::report::findings::Findings;
 use crate::transitions::{Kind, Transition, Transitions};
-pub use event::{Action, ClientReport, Event};
+pub use event::{Action, ClientReport, EditedFile, Event};
 use ha_base::ids::{ClientId, MediumId, NodeName};
 use ha_base::msg::request::{self, Identity, field};
 use ha_base::msg::{Message, fields};

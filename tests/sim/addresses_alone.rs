@@ -103,7 +103,7 @@ fn a_service_is_added_without_the_peer_once_that_is_known_to_be_off() {
         } else {
             Fault::Stop(1)
         });
-        wait(&mut sim, TAKEOVER / 2);
+        wait(&mut sim, TAKEOVER);
         sim.fault(Fault::ReloadOne(0, WITH_SERVICE));
         wait(&mut sim, TAKEOVER);
         if has_crashed {

@@ -310,7 +310,7 @@ fn a_removed_resource_that_cannot_be_stopped_leaves_the_rest_running() {
 
 /// Both nodes have the resource in a group of their own, and become active at about the same time.
 #[test]
-fn a_starting_node_with_the_newer_file_is_left_to_start_its_resources() {
+fn only_one_of_two_starting_nodes_with_different_files_starts_a_resource() {
     for seed in 0..20 {
         let config = Config {
             groups: Vec::new(),
@@ -332,25 +332,6 @@ fn a_starting_node_with_the_newer_file_is_left_to_start_its_resources() {
         sim.fault(Fault::Start(1));
         run(&mut sim, 30_000);
         assert_eq!(sim.running_on("db").len(), 1);
-    }
-}
-
-#[test]
-fn the_file_of_a_node_that_was_off_during_an_edit_is_not_newer_because_it_starts_later() {
-    for (owner, delay) in [0, 1].into_iter().flat_map(|n| [0, 1500, 5000].map(|delay| (n, delay))) {
-        let files = ["web db", "web"].map(|rest| format!("n{} 10.0.0.1 {rest}\n", owner + 1));
-        let mut sim = pair(&[&files[0], &files[1]], "");
-        sim.fault(Fault::PowerOff(1 - owner));
-        sim.fault(Fault::ReloadOne(owner, 1));
-        run(&mut sim, 30_000);
-        sim.fault(Fault::PowerOff(owner));
-        for node in [owner, 1 - owner] {
-            sim.fault(Fault::Start(node));
-            run(&mut sim, delay);
-        }
-        run(&mut sim, 60_000);
-        assert_on(&sim, "web", &[owner]);
-        assert_on(&sim, "db", &[]);
     }
 }
 

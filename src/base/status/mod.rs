@@ -151,6 +151,8 @@ json_structs! {
         pub packets_missed: u64,
         pub links: Vec<Link>,
         pub haresources_differ: Vec<String>,
+        /// A reload is waiting for it to get the new haresources.
+        pub lacks_edit: bool,
         /// It runs a version that is too old for a mixed cluster.
         pub is_outdated: bool,
         pub settings_differ: Vec<String>,

@@ -158,8 +158,8 @@ fn digests_cover_words_and_order_but_not_whitespace_or_comments() {
     assert_eq!(digest(&one), digest(&same));
     assert_ne!(digest(&one), digest(&other));
     assert_ne!(digest(&one), digest(&turned));
-    let (a, b) = (line_digests(&one), line_digests(&other));
-    assert_eq!((a[0].0, a[1].0, a[0].1.len()), (1, 2, 8));
+    let [a, b] = [&one, &other].map(|file| file.groups.iter().map(line_digest).collect::<Vec<_>>());
+    assert_eq!(a[0].len(), 8);
     assert_ne!(a[0], b[0]);
     assert_eq!(a[1], b[1]);
     assert_eq!(

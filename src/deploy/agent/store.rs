@@ -181,11 +181,22 @@ fn is_loaded(all: &Files) -> bool {
     pid_file::running().is_none() || in_effect(all).as_ref() == Some(all)
 }
 
+/// Whether all files but haresources are loaded, and that is waiting for another node to get it.
+fn awaits_other_node(all: &Files) -> bool {
+    let is_awaited = |status: Status| {
+        status
+            .nodes
+            .iter()
+            .any(|node| node.lacks_edit && node.name != status.node)
+    };
+    in_effect(all).is_some_and(|loaded| loaded.differing(all) == ["haresources"]) && status().is_ok_and(is_awaited)
+}
+
 fn reload(all: &Files, options: &[&str]) -> Result<(), String> {
     if pid_file::running().is_some() {
         run(paths::command("heartbeat"), options)?;
     }
-    match holds_within(DAEMON_WITHIN, &|| is_loaded(all)) {
+    match holds_within(DAEMON_WITHIN, &|| is_loaded(all) || awaits_other_node(all)) {
         true => Ok(()),
         false => Err("heartbeat has not loaded the files; see its log".to_owned()),
     }

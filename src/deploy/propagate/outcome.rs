@@ -97,7 +97,7 @@ pub fn of(before: &[Group], status: &Status) -> Outcome {
         }
     };
     let differs = (status.members())
-        .any(|n| n.is_running() && !(n.haresources_differ.is_empty() && n.settings_differ.is_empty()));
+        .any(|n| n.is_running() && (n.lacks_edit || !n.haresources_differ.is_empty() || !n.settings_differ.is_empty()));
     let agreement = match &status.quorum {
         Some(quorum) if quorum.outdated => {
             Outcome::Waiting("the new quorum settings are not in force; see cl_status status".to_owned())

@@ -267,7 +267,34 @@ pub fn settle(targets: &mut [Target], guard: &Guard, patience: Duration) -> Outc
     }
 }
 
-fn restore(targets: &mut [Target], begun: usize, mut report: String) -> Failure {
+/// The old haresources comes into force again only while all nodes have it on disk, so that is done before any node gets its
+/// edits back. A node that had the new file on disk may have loaded it along with the others.
+fn restore_haresources(targets: &mut [Target]) {
+    for target in targets.iter_mut().rev() {
+        let mut earlier = target.session.before.clone();
+        let old = earlier.in_effect.get("haresources").cloned();
+        let has_changed = |now: State| {
+            [now.on_disk, now.in_effect]
+                .iter()
+                .any(|files| files.get("haresources") != old.as_ref())
+        };
+        if target.session.state().is_ok_and(has_changed) {
+            earlier.on_disk.set("haresources", old);
+            // A failure shows again when the node is restored.
+            let _ = target.session.ask(Verb::Restore, earlier.to_json());
+        }
+    }
+}
+
+fn restore(targets: &mut [Target], mut begun: usize, mut report: String) -> Failure {
+    let has_loaded_haresources = |target: &mut Target| {
+        let now = target.session.state();
+        now.is_ok_and(|now| now.in_effect.get("haresources") != target.session.before.in_effect.get("haresources"))
+    };
+    if targets.iter_mut().any(has_loaded_haresources) {
+        restore_haresources(targets);
+        begun = targets.len();
+    }
     let mut is_complete = true;
     for (i, target) in targets.iter_mut().enumerate().rev() {
         let name = target.session.name().to_owned();

@@ -188,8 +188,15 @@ pub fn parse_text(text: &str) -> Option<Haresources> {
     haresources::parse(&paths::haresources(), text, &[]).value
 }
 
-/// The text of an edited haresources, if it could be loaded while the other files stay as they are.
-pub fn usable_haresources(loaded: &Texts, cf: &HaCf) -> Option<String> {
+/// An edited haresources that could be loaded while the other files stay as they are.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Usable {
+    pub text: String,
+    /// See [`HaCf::has_only_addresses`].
+    pub has_only_addresses: bool,
+}
+
+pub fn usable_haresources(loaded: &Texts, cf: &HaCf) -> Option<Usable> {
     let file = paths::haresources();
     let text = read::text(&file, "haresources", &mut Vec::new())?;
     if cf.crm || text == loaded.haresources {
@@ -203,14 +210,39 @@ pub fn usable_haresources(loaded: &Texts, cf: &HaCf) -> Option<String> {
     read::together(sizes, &mut complaints);
     machine::haresources(&file, &groups, &mut complaints);
     quorum::witness_address(&file, cf, &groups, &mut complaints);
+    let has_only_addresses = quorum::has_only_addresses(cf, &groups);
+    quorum::watchdog_line(
+        &file,
+        &HaCf {
+            has_only_addresses,
+            ..cf.clone()
+        },
+        &mut complaints,
+    );
     let has_errors = complaints.iter().any(|complaint| complaint.severity == Severity::Error)
         || dependencies::circle(&file, &groups, &cf.line_rules()).is_some();
-    // The nodes would first have to agree on new quorum settings, which a lost node cannot do.
-    let changes_quorum = quorum::has_only_addresses(cf, &groups) != cf.has_only_addresses;
-    if has_errors || changes_quorum || groups.groups.is_empty() || cf.autojoin_conflict(&groups).is_some() {
+    let is_emptied = groups.groups.is_empty() && !haresources::says_none(&text);
+    if has_errors || is_emptied || cf.autojoin_conflict(&groups).is_some() {
         return None;
     }
-    Some(text)
+    Some(Usable {
+        text,
+        has_only_addresses,
+    })
+}
+
+/// Takes a haresources of another shape out of the files of a reload, and puts the `running` one in its place. The nodes
+/// load a new shape together.
+pub fn hold_back(running: &Texts, texts: &mut Texts, cf: &mut HaCf) -> Option<Usable> {
+    let (old, new) = (parse_text(&running.haresources)?, parse_text(&texts.haresources)?);
+    if cf.crm || cf.autojoin_conflict(&old).is_some() || haresources::shape(&old) == haresources::shape(&new) {
+        return None;
+    }
+    let has_only_addresses = quorum::has_only_addresses(cf, &old);
+    Some(Usable {
+        text: std::mem::replace(&mut texts.haresources, running.haresources.clone()),
+        has_only_addresses: std::mem::replace(&mut cf.has_only_addresses, has_only_addresses),
+    })
 }
 
 /// The haresources of the running daemon. Only root can read the copy.

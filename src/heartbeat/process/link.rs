@@ -39,8 +39,9 @@ record! {
         Clients { clients: Vec<ClientReport> },
         /// Unwritable files and full disks, one sentence each.
         FileFaults { faults: Vec<String> },
-        /// The configuration files that have been edited since they were loaded, and the text of a usable haresources.
-        Edited { files: Vec<String>, haresources: Option<String> },
+        /// The configuration files that have been edited since they were loaded, and the parts of a
+        /// [`crate::EditedFile`].
+        Edited { files: Vec<String>, haresources: Option<String>, reloads: u64, changes_quorum: bool },
         Inspected { inspection: Inspection },
         ServiceFiles { entries: Vec<service_files::Entry> },
         /// The problems that are known only from the log.

@@ -238,7 +238,7 @@ impl Master {
         }
         let loaded = &self.supervisor.checkpoint().configuration.texts;
         if self.edits.check(&self.state_writer, loaded, &self.cf) {
-            self.children.tell_core(&self.edits.report());
+            self.children.tell_core(&self.edits.report(&self.cf));
         }
     }
 

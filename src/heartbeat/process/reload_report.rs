@@ -13,6 +13,8 @@ const MAX_LINES: usize = 20;
 /// `heartbeat -r` waits this long for the changes to take effect, and the second time while their scripts are running.
 const WAIT: Duration = Duration::from_secs(3);
 const WAIT_FOR_SCRIPTS: Duration = Duration::from_secs(60);
+/// A peer reports a file that has just been copied to it within this time.
+const PEERS_NOTICE_WITHIN: Duration = Duration::from_millis(700);
 const POLL: Duration = Duration::from_millis(100);
 
 fn indented(lines: Vec<String>) -> String {
@@ -60,6 +62,16 @@ pub(super) fn outcome(old: &Haresources, new: &Haresources, cf: Option<&HaCf>) -
     }
     let mut text = list("reloading haresources", &changes);
     let Some(status) = await_changes(new, &changes) else {
+        let nodes = ask_status().map(|status| status.nodes).unwrap_or_default();
+        let names: Vec<String> = nodes.into_iter().filter(|n| n.lacks_edit).map(|n| n.name).collect();
+        if !names.is_empty() {
+            return Ok(format!(
+                "{}heartbeat: nothing has changed yet, because the new haresources is not on {}; copy it there, or run \
+                 ha_propagate\n",
+                list("once all nodes have this haresources, the reload will", &changes),
+                names.join(", ")
+            ));
+        }
         return Ok(text + "heartbeat: the daemon has not confirmed the reload; see the log\n");
     };
     let (failed, waiting): (Vec<_>, Vec<_>) =
@@ -91,6 +103,8 @@ fn await_changes(new: &Haresources, changes: &[Change<'_>]) -> Option<Status> {
         std::thread::sleep(POLL);
         if edits::loaded_haresources().is_some_and(|loaded| edits::changes(&loaded, new).is_empty()) {
             status = ask_status();
+        } else if ha_sys::now() >= begun + PEERS_NOTICE_WITHIN && is_waiting_for_a_node() {
+            return None;
         }
         let patience = |(stage, _): (Stage, String)| match stage {
             Stage::Postponed => WAIT,
@@ -102,6 +116,10 @@ fn await_changes(new: &Haresources, changes: &[Change<'_>]) -> Option<Status> {
             return status;
         }
     }
+}
+
+fn is_waiting_for_a_node() -> bool {
+    ask_status().is_some_and(|status| status.nodes.iter().any(|node| node.lacks_edit))
 }
 
 pub(super) fn ask_status() -> Option<Status> {

@@ -150,7 +150,10 @@ fn unless_edited(cluster: &mut Cluster, files: &Files, request: Request, takes: 
         return Some(request);
     }
     let selects = |line: &Group| request.selects(&cluster.me, line);
-    let of_edit = files.edit().and_then(|edit| edit.objection(cluster, selects, takes));
+    let of_edit = files
+        .edit
+        .as_ref()
+        .and_then(|edit| edit.objection(cluster, selects, takes));
     let objection = of_edit.map(str::to_owned);
     let Some(why) = objection.or_else(|| drift::objection_to_command(cluster, selects, takes)) else {
         return Some(request);

@@ -165,7 +165,11 @@ impl Groups {
         if kind == YOU_ARE_DEAD || kind == ABORT_GIVEUP {
             return messages::follow_ipfail(cluster, from, kind);
         }
-        if !is_ours(kind) || !messages::take_claims(cluster, &mut self.files, from, number, message) {
+        if !is_ours(kind) {
+            return;
+        }
+        let message = &*messages::with_our_names(cluster, from, message);
+        if !messages::take_claims(cluster, &mut self.files, from, number, message) {
             return;
         }
         let mut say = None;
@@ -182,7 +186,7 @@ impl Groups {
                 messages::peer_left(cluster, from);
                 self.cancel_move(from, "it has stopped");
             }
-            "hb_takeover" => self.moves.peer_wants(cluster, self.files.edit(), from, message),
+            "hb_takeover" => self.moves.peer_wants(cluster, self.files.edit.as_ref(), from, message),
             "ip-request" => say = legacy::requested(cluster, from, message),
             "ip-request-resp" => legacy::replied(cluster, message),
             repair::CLEAR if message.get(fields::DEST) == Some(cluster.me.as_str()) => {

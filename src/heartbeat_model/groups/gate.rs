@@ -4,10 +4,9 @@
 //! The status shows that obstacle for a group that is down. A new safety rule is a function here and a row there. Rules
 //! have no side effects, and read only what events have recorded in [`Groups`].
 
-use super::configuration::files;
 use super::manager::Groups;
 use super::ownership::failover;
-use super::selection::{needs, placement, replication, siblings};
+use super::selection::{needs, placement, replication, shapes, siblings};
 use super::state::cluster::{Cluster, Phase};
 use super::state::families;
 use super::state::group::Group;
@@ -240,12 +239,13 @@ fn line_on_its_way(groups: &Groups, group: &Group) -> Option<Obstacle> {
     None
 }
 
-/// While the files differ, a resource may be running in another group.
+/// A resource may be running in a group of another file.
 fn other_files(groups: &Groups, group: &Group) -> Option<Obstacle> {
     if group.is_stopped() || group.is_leftover() {
         group.held_back.clone()
     } else {
-        groups.files.obstacle(&groups.cluster, group, group.change().incoming())
+        let (cluster, files) = (&groups.cluster, &groups.files);
+        shapes::obstacle_of_line(cluster, files, group).or_else(|| shapes::obstacle(cluster, files))
     }
 }
 
@@ -293,9 +293,6 @@ fn other_candidate(groups: &Groups, group: &Group) -> Option<Obstacle> {
     };
     match cluster.peers.get(node) {
         Some(peer) if group.has_failed() && peer.failure(group.key()).is_some() => Some(Obstacle::NoCandidate),
-        Some(peer) if files::lacks_group(cluster, peer, group) && *node != group.spec.node => {
-            Some(Obstacle::SiblingsNotReloaded(node.clone()))
-        }
         _ => Some(Obstacle::OtherCandidate(node.clone())),
     }
 }

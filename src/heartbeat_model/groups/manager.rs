@@ -4,8 +4,8 @@ use super::addresses::duplicates::Duplicates;
 use super::addresses::inquiry::Inquiries;
 use super::addresses::losses::Losses;
 use super::addresses::tickle::Connections;
-use super::configuration::edit::Edit;
-use super::configuration::files::{self, Digests, Files};
+use super::configuration::files::{self, Files};
+use super::configuration::removals::Removals;
 use super::exchange::announcer::{Announced, Announcer};
 use super::lookout::Lookout;
 use super::ownership::counts::Counts;
@@ -30,10 +30,12 @@ use super::state::hb3::{self, Event};
 use super::state::inspection::Inspection;
 use super::state::marks::{self, Marks, Replica};
 use super::state::peer::Peer;
+use super::state::peer_file::Version;
 use super::state::say::Say;
 use super::state::set::Set;
 use super::state::task::Task;
 use super::state::{families, readiness};
+use crate::event::EditedFile;
 use crate::transitions::Transition;
 use ha_base::ids::NodeName;
 use ha_base::quorum::Holdings;
@@ -109,7 +111,7 @@ impl Groups {
         if is_replacement {
             hb3::note_for_all(&mut groups.cluster, Event::FailbackOver);
         }
-        let digests = Digests::of(&haresources);
+        let version = Version::of(&haresources);
         inheritance::inherit(&mut groups.cluster, &inheritance, haresources);
         groups.cluster.marks = Replica::of(Marks::parse(&inheritance.marks).unwrap_or_default());
         maintenance::apply(&mut groups.cluster);
@@ -119,7 +121,8 @@ impl Groups {
             groups.moves.resume(&mut groups.cluster, open);
         }
         groups.remembered = inheritance;
-        groups.files.load(&mut groups.cluster, digests);
+        groups.files.removals = Removals::inherit(&groups.cluster);
+        groups.files.load(&mut groups.cluster, version);
         groups
     }
 
@@ -144,8 +147,8 @@ impl Groups {
     }
 
     /// Records the valid haresources that is on disk, if it has been edited.
-    pub fn set_edit(&mut self, file: Option<Haresources>) {
-        self.files.set_edit(file.and_then(|file| Edit::of(&self.cluster, file)));
+    pub fn set_edit(&mut self, file: Option<EditedFile>) {
+        self.files.set_edit(&self.cluster, file);
         self.cluster.touch();
     }
 
@@ -249,7 +252,7 @@ impl Groups {
         if let Some(cause @ CutOff::Unplugged) = self.contact.withdrawal() {
             self.moves.cancel_all(&mut self.cluster, &cause.to_string());
         }
-        self.quorum.obey(&mut self.cluster, &mut self.files);
+        self.quorum.obey(&mut self.cluster);
         orphans::watch_claims(&mut self.cluster);
         files::note_contact(&mut self.cluster, self.contact.withdrawal().is_some());
         match self.cluster.phase {
@@ -263,7 +266,6 @@ impl Groups {
             Phase::Serving => {
                 self.fencing.proceed(&mut self.cluster);
                 hb3::end_waits(&mut self.cluster);
-                conflicts::resolve_renamed(&mut self.cluster, &self.files, &self.contact);
                 conflicts::resolve(&mut self.cluster, &self.files, &self.contact);
                 cut_off::serve_again(&mut self.cluster, &mut self.contact);
                 stored_pauses::follow_renames(&mut self.cluster);
@@ -271,7 +273,7 @@ impl Groups {
                 self.start_groups();
                 self.move_groups();
                 self.connections.share(&mut self.cluster);
-                self.strays.poll(&mut self.cluster, &self.files);
+                self.strays.poll(&mut self.cluster);
             }
             Phase::Stopping | Phase::Leaving { .. } => {
                 // After a failed stop, this node may have to serve for a long time yet.
@@ -286,8 +288,10 @@ impl Groups {
                         self.retry_in_place();
                     }
                 }
-                let say = self.shutdown.proceed(&mut self.cluster);
-                self.say(say);
+                if !self.awaits_edit() {
+                    let say = self.shutdown.proceed(&mut self.cluster);
+                    self.say(say);
+                }
             }
         }
         self.resolve_failed_stops();

@@ -18,7 +18,7 @@
 //!
 //! 1. `execution`: the resources on this node, and the choice of their scripts
 //! 2. `state`: the groups and the peers
-//! 3. `configuration`: nodes whose files differ
+//! 3. `configuration`: the haresources that is in force
 //! 4. `selection`: which node should run a group
 //! 5. `protection`: fencing, quorum and leases
 //! 6. `addresses`: what the network shows about the virtual IPs

@@ -1,5 +1,6 @@
 //! The groups' part of the status.
 
+use super::configuration::files;
 use super::exchange::holdings;
 use super::execution::kinds::service_name;
 use super::gate::{self, Intent};
@@ -81,7 +82,8 @@ pub fn node(groups: &Groups, name: &NodeName) -> status::Node {
     };
     status::Node {
         drbd: replicas.to_vec(),
-        haresources_differ: peer.map(|p| p.differs.clone()).unwrap_or_default(),
+        haresources_differ: peer.map(|p| files::differences(cluster, p)).unwrap_or_default(),
+        lacks_edit: (*name == cluster.me || peer.is_some()) && groups.files.is_awaited_on(cluster, peer),
         is_outdated: running.is_some_and(common_settings::is_outdated) && !cluster.groups.is_empty(),
         settings_differ: running.map(|p| cluster.settings.differences(p)).unwrap_or_default(),
         scripts_differ: running.map(|p| cluster.inspection.differences(p)).unwrap_or_default(),
@@ -127,10 +129,12 @@ fn idle_marks(cluster: &Cluster) -> impl Iterator<Item = Problem> {
             text,
         ))
     });
-    let pauses = marks
-        .paused
-        .iter()
-        .filter(|s| s.on && cluster.group_index(Some(&s.name)).is_none());
+    let pauses = marks.paused.iter().filter(|s| {
+        s.on && cluster
+            .group_index(Some(&s.name))
+            .or(cluster.listed_as(&s.name))
+            .is_none()
+    });
     let pauses = pauses.map(|s| {
         let text = format!("paused group {} is not in haresources", s.name);
         Problem::warning(ProblemKind::Other, format!("{} pause", s.name), text)
@@ -163,7 +167,9 @@ fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
         key: group.key().to_string(),
         resources: group.resources().map(|r| r.name.to_string()).collect(),
         services: group.resources().filter_map(service_name).map(str::to_owned).collect(),
-        paused: marks::since(&cluster.marks.get().paused, group.key().as_str()),
+        paused: maintenance::pause_of(cluster, group.key().as_str())
+            .filter(|_| group.is_paused)
+            .map(|pause| pause.time),
         failovers: group.place.failovers,
         preferred: group.spec.node.to_string(),
         here: here.as_ref().map_or(GroupState::Stopped, state),

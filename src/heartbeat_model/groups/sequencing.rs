@@ -69,7 +69,9 @@ impl Groups {
             ..group.as_line()
         };
         let lines: Vec<Line> = cluster.groups.iter().map(describe).collect();
-        sequencer::decide(&cluster.graph, &lines, &|resource| self.files.is_added(resource))
+        sequencer::decide(&cluster.graph, &lines, &|resource| {
+            self.files.removals.is_added(resource)
+        })
     }
 
     /// Whether this node is about to acquire the group, so that its siblings should wait for it.

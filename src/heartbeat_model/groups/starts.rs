@@ -6,13 +6,14 @@ use super::manager::Groups;
 use super::ownership::failed_stops;
 use super::ownership::moves::Moves;
 use super::ownership::orphans::{LEFT_RUNNING, why_orphan};
-use super::ownership::{ended, failover, full_disks, maintenance, reload, repair, reunion};
-use super::selection::{needs, placement, siblings};
+use super::ownership::{ended, failover, full_disks, reload, repair, reunion};
+use super::selection::{needs, placement, shapes, siblings};
 use super::state::cluster::Cluster;
 use super::state::contact::CutOff;
 use super::state::group::{Done, Group};
 use super::state::hb3::Ability;
 use super::state::obstacle::{Obstacle, Permit};
+use super::state::task::Task;
 
 fn acquire(cluster: &mut Cluster, moves: &Moves, i: usize, permit: Permit, why: &str) {
     siblings::prepare_arrival(cluster, i);
@@ -36,16 +37,17 @@ impl Groups {
     /// Has the master load an [edit](super::configuration::edit) that is due, and returns true until it has answered.
     pub(super) fn awaits_edit(&mut self) -> bool {
         let may_take_over = self.may_take_over();
-        let Some(edit) = self.files.edit_mut() else {
+        let Some(edit) = &mut self.files.edit else {
             return false;
         };
-        if !edit.is_requested
-            && let Some(task) = edit.due_task(&self.cluster, may_take_over, |node| self.moves.is_offered(node))
-        {
-            edit.is_requested = true;
-            self.cluster.task(task);
+        let cluster = &mut self.cluster;
+        edit.note_peers(cluster);
+        if !edit.is_loading && edit.is_due(cluster, may_take_over, |node| self.moves.is_offered(cluster, node)) {
+            edit.is_loading = true;
+            let digest = edit.version.digest.clone();
+            cluster.task(Task::LoadEdit { digest });
         }
-        edit.is_requested
+        edit.is_loading
     }
 
     /// Takes the next steps of a reload, and holds back the groups that must not be started yet.
@@ -53,28 +55,29 @@ impl Groups {
         if !self.files.is_unsettled() {
             return;
         }
-        self.files.update_layout(&mut self.cluster);
-        maintenance::pass_on_pauses(&mut self.cluster);
+        self.files.removals.update(&self.cluster);
         reload::release_removed_followers(&mut self.cluster);
-        let confirmed = self.files.unconfirmed_peers(&self.cluster).next().is_none();
+        let of_shapes = shapes::obstacle(&self.cluster, &self.files);
         // Nothing is stopped for a replacement that could not be started.
-        let is_due = confirmed && (self.may_take_over() || !reload::has_additions(&self.cluster));
+        let has_additions = reload::has_additions(&self.cluster);
+        let is_due = of_shapes.is_none() && (self.may_take_over() || !has_additions);
         for i in 0..self.cluster.groups.len() {
             let group = &self.cluster.groups[i];
             if group.is_leftover() && group.change().outgoing().next().is_some() {
                 self.cluster.groups[i].release(&mut self.cluster.scripts, "its line has changed");
             } else if group.is_stopped() || group.is_leftover() {
-                let obstacle = self.files.obstacle(&self.cluster, group, group.resources());
-                reload::hold_back(&mut self.cluster, i, obstacle);
-            } else if is_due && group.removed {
-                reload::release_removed(&mut self.cluster, &self.files, i);
-            } else if is_due && reload::is_changeable(&self.cluster, &self.moves, i) {
+                let obstacle = shapes::obstacle_of_line(&self.cluster, &self.files, group);
+                reload::hold_back(&mut self.cluster, i, obstacle.or_else(|| of_shapes.clone()));
+            } else if !is_due || (group.is_paused && (has_additions || !group.removed)) {
+                // A restart or a move can load a file that changes a paused group. That change waits for the resume.
+            } else if group.removed {
+                reload::release_removed(&mut self.cluster, i);
+            } else if reload::is_changeable(&self.cluster, &self.moves, i) {
                 let permit = gate::permit(self, &self.cluster.groups[i], Intent::Extend);
-                reload::change(&mut self.cluster, &self.files, i, permit);
+                reload::change(&mut self.cluster, i, permit);
             }
-            self.cluster.groups[i].edited &= !confirmed;
         }
-        self.files.review(&self.cluster, confirmed);
+        self.files.review(&self.cluster);
     }
 
     /// Starts the groups that were released for this node, and the unowned groups for which it is the first candidate.
@@ -94,7 +97,7 @@ impl Groups {
             needs::end_waivers(&mut self.cluster);
         }
         needs::note_failures(&mut self.cluster);
-        placement::decide(&mut self.cluster, &self.files);
+        placement::decide(&mut self.cluster);
         for i in 0..self.cluster.groups.len() {
             let group = &self.cluster.groups[i];
             if !(group.is_stopped() || group.is_leftover()) || group.removed {

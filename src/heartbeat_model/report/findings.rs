@@ -32,13 +32,18 @@ impl Findings {
 
     pub fn add_to(&self, status: &mut Status, now: Now) {
         self.other_managers(status);
-        for file in &self.edited {
+        let is_waiting = status.nodes.iter().any(|node| node.lacks_edit);
+        for file in self
+            .edited
+            .iter()
+            .filter(|file| !is_waiting || !file.ends_with("haresources"))
+        {
             let problem = Problem::warning(
                 ProblemKind::Configuration,
                 file,
                 format!("{file} has been edited but not reloaded"),
             )
-            .remedy("run ha_propagate, or heartbeat -r for this node only");
+            .remedy("run ha_propagate, or heartbeat -r on each node");
             status.reported.push(Reported {
                 client: "heartbeat".to_owned(),
                 ..problem.reported(None)

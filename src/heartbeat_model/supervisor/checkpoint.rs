@@ -83,10 +83,10 @@ impl Configuration {
         cf.has_only_addresses = self.has_only_addresses;
         cf.own_scripts.clone_from(&self.own_scripts);
         cf.set_interfaces(&self.interfaces);
-        let nodes: Vec<NodeName> = cf.normal_nodes().cloned().collect();
+        // While a new haresources waits for a peer, the old one may prefer a node that has left ha.cf.
         let haresources = match cf.crm {
             true => Haresources::default(),
-            false => haresources::parse(Path::new("haresources"), &self.texts.haresources, &nodes).value?,
+            false => haresources::parse(Path::new("haresources"), &self.texts.haresources, &[]).value?,
         };
         let keys = authkeys::parse(Path::new("authkeys"), &self.texts.authkeys).value?;
         cf.autojoin_conflict(&haresources)

@@ -52,7 +52,7 @@ const RULES: [Rule; 7] = [
     },
     Rule {
         title: "Edited haresources",
-        // Heartbeat 3.0.6 does not apply an edit to a running group. Here, starts may wait for the second reload.
+        // Heartbeat 3.0.6 does not apply an edit to a running group. Here, it waits until both nodes have the file.
         steps: &[
             (Step::Fault(Fault::MountOptionAdded), UNLIMITED),
             (Step::Repair(Fault::MountOptionAdded), RESTART),

@@ -607,7 +607,7 @@ impl Sim {
             Task::Fence { job, command } => self.fence(node, job, &command),
             Task::Survey { job, to_bring_up, .. } => self.survey(node, job, !to_bring_up.is_empty()),
             Task::Remember { groups } => return self.tell_master(node, FromCore::Remember(groups)),
-            Task::LoadEdit { digest, part } => return self.load_edit(node, &digest, part),
+            Task::LoadEdit { digest } => return self.load_edit(node, &digest),
             Task::Renew { number, at, addresses } => return vec![self.renew(node, number, at, addresses)],
             Task::Ping => return vec![Event::Pong],
             Task::Keep { .. } => unreachable!("no client of the simulator has addresses"),

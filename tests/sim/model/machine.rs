@@ -158,8 +158,10 @@ pub struct Machine {
     /// The file of hb_maintenance.
     pub marks: Marks,
     pub pauses: String,
-    /// The haresources in force, if the daemon has loaded only a part of an edit.
-    pub partial: Option<(String, Haresources)>,
+    /// The variant of haresources that the master has loaded.
+    pub file: usize,
+    /// The number of reloads that have asked for the edited one.
+    pub reloads: u64,
     /// The quorum settings in ha.cf.
     pub settings: QuorumEdit,
     /// It has broken down, or the administrator has confirmed that it is off.
@@ -223,7 +225,8 @@ impl Machine {
             drbd_leads: String::new(),
             marks: Marks::default(),
             pauses: String::new(),
-            partial: None,
+            file: 0,
+            reloads: 0,
             settings: QuorumEdit::Original,
             is_kept_off: false,
             has_dead_watchdog: false,

@@ -19,7 +19,15 @@ use ha_scripts::job::{Exit, Verb};
 use std::fmt::Write;
 use std::path::Path;
 
-const FILES: [&str; 6] = ["table", "failures", "shared", "commands", "edits", "forgotten"];
+const FILES: [&str; 7] = [
+    "table",
+    "failures",
+    "shared",
+    "commands",
+    "edits",
+    "forgotten",
+    "shapes",
+];
 const SEPARATOR: &str = "----\n";
 const SCRIPT_TIME: Duration = Duration::from_millis(20);
 const RUNS_ON_FOR: Duration = Duration::from_secs(30);

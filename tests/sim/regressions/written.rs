@@ -336,7 +336,7 @@ fn survivors_with_different_files_do_not_both_replace_a_dead_owner() {
 }
 
 #[test]
-fn a_deaf_peer_with_another_file_delays_no_failover_of_unedited_lines() {
+fn a_deaf_peer_with_another_file_stops_no_line_that_both_files_have() {
     for reloads in ["node=n1 variant=1; ReloadOne node=n2 variant=1", "node=n3 variant=1"] {
         let text = format!(
             "nodes 3
@@ -351,8 +351,7 @@ fn a_deaf_peer_with_another_file_delays_no_failover_of_unedited_lines() {
             at 38s and on: Defect node=n3 script=db defect=StopFails is_present=true
             at 40s for 500s: Filter node=n3 outbound=false is_cut=true
             at 60s: ReloadOne {reloads}
-            at 120s for 400s: PowerOff node=n1
-            at 150s: Expect node=n2 script=web"
+            at 150s: Expect node=n1 script=web"
         );
         let mut sim = text.parse::<Schedule>().unwrap().prepare(|_| ());
         crate::unheard::run(&mut sim, 160_000);
@@ -453,9 +452,9 @@ fn a_core_that_was_replaced_late_ends_a_second_copy_under_another_name() {
         edit
         line n1 10.0.0.1 web
         line n2 10.0.0.2 db
-        at 64.349s: ReloadOne node=n1 variant=1
         at 98.105s: DaemonDies node=n1 back_after=30s
-        at 160s: Expect node=n2 script=db",
+        at 115s: ReloadOne node=n2 variant=1; ReloadOne node=n3 variant=1
+        at 160s: Expect node=n1 script=db",
     );
 }
 

@@ -1,6 +1,7 @@
 //! Handles the master's messages to the core.
 
 use super::{Driver, ask_for};
+use crate::EditedFile;
 use crate::Event;
 use crate::check::edits;
 use crate::groups::readiness;
@@ -70,8 +71,18 @@ impl Driver {
             }
             ToCore::Clients { clients } => self.feed(Event::Programs { clients }),
             ToCore::FileFaults { faults } => self.feed(Event::FileFaults { faults }),
-            ToCore::Edited { files, haresources } => {
+            ToCore::Edited {
+                files,
+                haresources,
+                reloads,
+                changes_quorum,
+            } => {
                 let haresources = haresources.and_then(|text| edits::parse_text(&text));
+                let haresources = haresources.map(|haresources| EditedFile {
+                    haresources,
+                    reloads,
+                    changes_quorum,
+                });
                 self.feed(Event::Edited { files, haresources });
             }
             ToCore::Inspected { inspection } => self.feed(Event::Inspected { inspection }),

@@ -1,6 +1,7 @@
 //! Detects configuration files that have been edited but not reloaded.
 
-use crate::check::{Files, Texts, edits};
+use crate::check::edits::{self, Usable};
+use crate::check::{Files, Texts};
 use crate::process::link::ToCore;
 use crate::process::state_writer::StateWriter;
 use ha_base::time::{Duration, Instant};
@@ -18,8 +19,9 @@ pub(super) struct EditWatch {
     watch: Option<DirectoryWatch>,
     due: Instant,
     files: Vec<PathBuf>,
-    /// The edited haresources, if it could be loaded by itself.
-    haresources: Option<String>,
+    haresources: Option<Usable>,
+    /// The number of reloads that have asked for that file.
+    reloads: u64,
 }
 
 impl EditWatch {
@@ -29,6 +31,7 @@ impl EditWatch {
             due: Instant::NEVER,
             files: Vec::new(),
             haresources: None,
+            reloads: 0,
         }
     }
 
@@ -40,9 +43,11 @@ impl EditWatch {
         self.due
     }
 
-    /// A reload has read the files, which may be newer than the last comparison.
-    pub fn forget(&mut self) {
-        self.haresources = None;
+    /// A reload has read the files, which may be newer than the last comparison. `held_back` is the haresources that it has
+    /// not loaded.
+    pub fn note_reload(&mut self, held_back: Option<Usable>) {
+        self.reloads = if held_back.is_some() { self.reloads + 1 } else { 0 };
+        self.haresources = held_back;
     }
 
     /// Makes the next [`Self::check`] compare the files.
@@ -69,23 +74,37 @@ impl EditWatch {
         });
         let is_watched = found.is_some() && self.watch.is_some();
         self.due = if is_watched { Instant::NEVER } else { now + POLL };
-        let Some(found) = found else { return false };
-        (self.files, self.haresources) = found;
+        let Some((files, haresources)) = found else {
+            return false;
+        };
+        let digest = |file: &Option<Usable>| file.as_ref().and_then(digest_of);
+        if digest(&haresources) != digest(&self.haresources) {
+            self.reloads = 0;
+        }
+        self.files = files;
+        self.haresources = haresources;
         true
     }
 
-    pub fn report(&self) -> ToCore {
+    pub fn report(&self, cf: &HaCf) -> ToCore {
+        let changes_quorum = |file: &Usable| cf.quorum.is_some() && file.has_only_addresses != cf.has_only_addresses;
         ToCore::Edited {
             files: self.files.iter().map(|file| file.display().to_string()).collect(),
-            haresources: self.haresources.clone(),
+            haresources: self.haresources.as_ref().map(|file| file.text.clone()),
+            reloads: self.reloads,
+            changes_quorum: self.haresources.as_ref().is_some_and(changes_quorum),
         }
     }
 
-    /// Returns the text of the edited haresources, if it still has this digest. It needs no disk.
-    pub fn haresources(&self, digest: &str) -> Option<String> {
-        let is_meant = |text: &String| edits::parse_text(text).is_some_and(|file| haresources::digest(&file) == digest);
+    /// Returns the edited haresources, if it still has this digest. It needs no disk.
+    pub fn haresources(&self, digest: &str) -> Option<Usable> {
+        let is_meant = |file: &Usable| digest_of(file).as_deref() == Some(digest);
         self.haresources.clone().filter(is_meant)
     }
+}
+
+fn digest_of(file: &Usable) -> Option<String> {
+    edits::parse_text(&file.text).map(|file| haresources::digest(&file))
 }
 
 fn watch_files() -> std::io::Result<DirectoryWatch> {

@@ -130,7 +130,7 @@ impl Master {
                 }
                 self.feed(Input::Core(FromCore::Remember(groups)));
             }
-            Task::LoadEdit { digest, part } => self.load_edit(&digest, part),
+            Task::LoadEdit { digest } => self.load_edit(&digest),
             Task::Abort { job } => {
                 self.orders.abort(job);
                 self.fences.abort(ha_sys::now(), job);

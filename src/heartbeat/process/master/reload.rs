@@ -35,7 +35,7 @@ impl Master {
             .unwrap_or_default();
         let refusal = check::stops_all(running.has_groups(), &loaded)
             .or_else(|| check::edits::refusal(&old, &checkpoint.groups.marks, &loaded));
-        let Some(cf) = loaded.cf.filter(|_| usable) else {
+        let Some(mut cf) = loaded.cf.filter(|_| usable) else {
             log::error!(target: &Condition::ReloadRefused.raise(""), "reload: the files have errors; keeping the running configuration");
             return;
         };
@@ -43,8 +43,10 @@ impl Master {
             log::error!(target: &Condition::ReloadRefused.raise(""), "reload: {refusal}; keeping the running configuration");
             return;
         }
-        let has_changed = loaded.texts != *running || cf.media != self.cf.media;
-        let (configuration, clients) = (begin::configuration(&cf, loaded.texts), cf.clients.clone());
+        let mut texts = loaded.texts;
+        let held_back = check::edits::hold_back(running, &mut texts, &mut cf);
+        let has_changed = texts != *running || cf.media != self.cf.media;
+        let (configuration, clients) = (begin::configuration(&cf, texts), cf.clients.clone());
         let types = configuration.rc_scripts.clone();
         let env = environment::script_env(&cf, &me);
         self.rc.reload(types.clone(), env.clone(), cf.resource_timeout);
@@ -54,28 +56,36 @@ impl Master {
             self.orders.set_env(environment::resource_env(&cf, &me));
             self.fences.set_env(env);
             self.apply(cf);
-        } else {
+        } else if held_back.is_none() {
             log::info!("Configuration unchanged.");
             self.inspector.run_now();
         }
         self.watch();
         self.feed(Input::Reload { configuration, clients });
+        if held_back.is_some() {
+            log::info!("reload: the new haresources takes effect when all running nodes have it");
+        }
+        self.edits.note_reload(held_back);
+        self.children.tell_core(&self.edits.report(&self.cf));
         if has_changed {
-            self.edits.forget();
             self.publish_files();
         }
+        self.edits.hurry();
     }
 
-    /// Loads the edited haresources for a takeover or a move. The other files stay as they were loaded.
-    pub(super) fn load_edit(&mut self, digest: &str, part: Option<String>) {
-        let Some(text) = self.edits.haresources(digest) else {
-            return self.children.tell_core(&self.edits.report());
+    /// Loads the edited haresources when the core finds it due. The other files stay as they were loaded.
+    pub(super) fn load_edit(&mut self, digest: &str) {
+        let Some(file) = self.edits.haresources(digest) else {
+            return self.children.tell_core(&self.edits.report(&self.cf));
         };
-        log::warn!("haresources: loading the edited lines of the groups that are changing nodes");
+        log::info!("haresources: loading the edited file");
         let mut configuration = self.supervisor.checkpoint().configuration.clone();
-        configuration.texts.haresources = part.unwrap_or(text);
+        configuration.texts.haresources = file.text;
         configuration.texts.learn_secrets();
+        configuration.has_only_addresses = file.has_only_addresses;
         configuration.own_scripts = check::site_scripts::of_resources();
+        self.cf.has_only_addresses = file.has_only_addresses;
+        self.edits.note_reload(None);
         let clients = self.cf.clients.clone();
         self.feed(Input::Reload { configuration, clients });
         self.publish_files();

@@ -1,11 +1,15 @@
-//! What is safe while the nodes have different haresources files.
+//! One haresources is in force. The nodes compare its *shape*, and load a new one together.
 //!
-//! * `files`: the exchange of the files, and their conflicts; `additions`: stop before start
-//! * `edit`: a file that has not been reloaded; `storage`: what the owner has and our file lacks
-//! * `drift`: the same question for the services' own files
+//! * `files`: what the nodes report about their files; `names`: a group that has another name on a peer
+//! * `edit`: when a file on disk comes into force; `removals`: what it adds waits for what it removes
+//! * `storage`: what the last owner had, and our file lacks
+//! * `drift`: differences between the services' own files
+//!
+//! [`super::selection::shapes`] decides between two shapes that are loaded at the same time.
 
-pub mod additions;
 pub mod drift;
 pub mod edit;
 pub mod files;
+pub mod names;
+pub mod removals;
 pub mod storage;

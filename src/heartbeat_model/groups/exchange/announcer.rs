@@ -4,7 +4,7 @@
 
 use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, PINGING, RESETTING, UNHEARD, UNREADY};
 use super::{changes, holdings};
-use crate::groups::configuration::files::{DIGEST, Files, LAYOUT, LINES, MAX_MESSAGE};
+use crate::groups::configuration::files::{Files, LINES, MAX_MESSAGE};
 use crate::groups::ownership::by_name::GROUPS;
 use crate::groups::ownership::moves::{Moves, WAIVES_STORAGE};
 use crate::groups::ownership::strays::Strays;
@@ -52,7 +52,7 @@ struct Summary {
     is_stable: bool,
     is_resetting: bool,
     leased_at: Option<String>,
-    files_revision: u64,
+    files: (u64, Option<String>, String),
     inspection: Arc<Inspection>,
     service_files: Arc<str>,
     disks: String,
@@ -176,7 +176,7 @@ impl Announcer<'_> {
             is_stable: holdings::is_stable(self.cluster, self.moves),
             is_resetting: self.cluster.is_resetting,
             leased_at: self.leased_at.map(str::to_owned),
-            files_revision: self.files.revision(),
+            files: self.files.summary(self.cluster),
             inspection: Arc::clone(&self.cluster.inspection),
             service_files: Arc::clone(&self.cluster.service_files_field),
             disks: disks::field(&self.cluster.disks.replicas),
@@ -258,8 +258,7 @@ impl Announcer<'_> {
         let heard = cluster.peers.values().filter(|p| p.alive);
         let mut message = message
             .with(CLAIMS, write_claims(claims(cluster).map(|(k, c)| (k, Cow::Owned(c)))))
-            .with(DIGEST, cluster.digest.as_str())
-            .with(LINES, self.files.line_digests())
+            .with(LINES, words(cluster.file.lines.iter().map(String::as_str)))
             .with(MARKS, cluster.marks.digests())
             .with(SETTINGS, cluster.settings.field())
             .with(HEARS, words(heard.map(|p| p.name.as_str())));
@@ -301,7 +300,7 @@ impl Announcer<'_> {
         self.files.add_to(cluster, &mut message, used);
         if let Some(summary) = self.announced.summary.as_ref().filter(|s| !s.reasons.is_empty()) {
             let reasons = summary.reasons.to_json().to_string();
-            if fits(&message, &[CLAIMS, LINES, HEARS, UNREADY, FITNESS, LAYOUT], &reasons) {
+            if text_size(&message) + reasons.len() <= MAX_MESSAGE {
                 message.set(REASONS, reasons);
             }
         }

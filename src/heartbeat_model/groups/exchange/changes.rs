@@ -7,7 +7,7 @@
 use super::messages::note_claims;
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::hb3::Ability;
-use crate::groups::state::peer::{Claim, ClaimState, Claims, read_claims, write_claims};
+use crate::groups::state::peer::{Claim, ClaimState, Claims, Peer, read_claims, write_claims};
 use crate::groups::state::say::words;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::msg::{Message, Value};
@@ -44,7 +44,9 @@ pub(crate) fn update(
     sent: &[(ResourceName, Claim)],
     claims: &[(ResourceName, Claim)],
 ) -> Option<Message> {
-    let all_read = (cluster.peers.values()).all(|p| !p.alive || (p.has_reported && p.can(Ability::ReadUpdates)));
+    // The checksum depends on the names of the groups.
+    let reads = |p: &Peer| p.has_reported && p.can(Ability::ReadUpdates) && p.file.loaded.digest == cluster.file.digest;
+    let all_read = cluster.peers.values().all(|p| !p.alive || reads(p));
     if cluster.groups.len() <= FEW || !all_read || matches!(cluster.phase, Phase::Leaving { .. }) {
         return None;
     }

@@ -1,8 +1,10 @@
 //! The reports of other resource managers. They are the messages of heartbeat 3.0.6, with our claims added.
 
 use super::changes;
-use crate::groups::configuration::drift;
 use crate::groups::configuration::files::{DIGEST, Files, LINES};
+use crate::groups::configuration::removals::WITHHELD;
+use crate::groups::configuration::{drift, names};
+use crate::groups::ownership::by_name::GROUPS;
 use crate::groups::ownership::repair;
 use crate::groups::ownership::strays::{OCCUPIED, STRAYS};
 use crate::groups::state::cluster::{Cluster, Phase};
@@ -10,11 +12,12 @@ use crate::groups::state::common_settings::SETTINGS;
 use crate::groups::state::disks::DRBD;
 use crate::groups::state::fitness::{self, FITNESS};
 use crate::groups::state::hb3::{self, Dialect};
+use crate::groups::state::health;
 use crate::groups::state::inspection::Inspection;
-use crate::groups::state::layout::ResourceId;
 use crate::groups::state::marks::MARKS;
 use crate::groups::state::master;
 use crate::groups::state::peer::{ClaimState, Claims, Hears, read_claims};
+use crate::groups::state::resource_id::ResourceId;
 use crate::groups::state::say::Say;
 use crate::groups::state::set::Set;
 use crate::transitions::Kind;
@@ -22,6 +25,7 @@ use ha_base::ids::{Generation, NodeName, Seq};
 use ha_base::msg::{Message, fields};
 use ha_base::problem::EVENT;
 use ha_conf::AutoFailback;
+use std::borrow::Cow;
 
 /// Extension field: the sender's claims. See `peer::write_claims`.
 pub const CLAIMS: &str = "hb_groups";
@@ -31,7 +35,7 @@ pub const OF_NODES: [&str; 7] = [
     FITNESS,
     DIGEST,
     LINES,
-    crate::groups::configuration::files::LAYOUT,
+    WITHHELD,
     changes::CHANGED,
     changes::DROPPED,
 ];
@@ -83,6 +87,30 @@ pub(crate) fn is_ours(kind: &str) -> bool {
             | MARKS
             | repair::CLEAR
     )
+}
+
+/// The message of a peer, with our names for its groups.
+pub(crate) fn with_our_names<'a>(cluster: &mut Cluster, from: &NodeName, message: &'a Message) -> Cow<'a, Message> {
+    let Some(peer) = cluster.peers.get_mut(from) else {
+        return Cow::Borrowed(message);
+    };
+    if message.get(CLAIMS).is_some() {
+        peer.file.names.clear();
+    }
+    let digest = message.get(DIGEST).unwrap_or(&peer.file.loaded.digest);
+    if digest.is_empty() || digest == cluster.file.digest {
+        return Cow::Borrowed(message);
+    }
+    let with_names = [
+        CLAIMS,
+        UNREADY,
+        FITNESS,
+        WITHHELD,
+        GROUPS,
+        fields::IPADDR,
+        health::GROUP,
+    ];
+    Cow::Owned(names::translate(cluster, from, message, &with_names))
 }
 
 /// Records the sender's claims. Returns false if a newer message has already been received. The message must then
@@ -172,7 +200,7 @@ pub(crate) fn take_claims(
     if is_awaited {
         master::report_after_ping(cluster);
     }
-    files.compare(cluster, from, message);
+    files.read(cluster, from, message);
     fitness::end_pauses_if_reconnected(cluster, from, fitness_before.unwrap_or_default());
     true
 }

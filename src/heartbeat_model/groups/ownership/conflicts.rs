@@ -1,8 +1,8 @@
 //! Groups that two nodes claim: one node keeps such a group, the other stops it.
 
 use super::split_brain;
-use crate::groups::configuration::files::{self, Files};
-use crate::groups::selection::{replication, siblings};
+use crate::groups::configuration::files::Files;
+use crate::groups::selection::{replication, shapes, siblings};
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::contact::Contact;
 use crate::groups::state::group::{Group, Rivalry};
@@ -59,7 +59,7 @@ fn reason(peer: &Peer, line: &Group) -> Option<Reason> {
 
 /// The line whose claims decide a conflict. Siblings may rely on each other, so one node has to keep them all.
 fn deciding_line<'a>(cluster: &'a Cluster, peer: &Peer, group: &'a Group) -> &'a Group {
-    let has_same_rule = common_settings::places_families(peer) && !peer_file::has_other_file(cluster, peer);
+    let has_same_rule = common_settings::places_families(peer) && !peer_file::has_other_shape(cluster, peer);
     if is_blocked_on(peer, group) || !has_same_rule || !group.takes_turns() {
         return group;
     }
@@ -77,7 +77,7 @@ fn only_server<'a>(cluster: &'a Cluster, peer: &'a Peer, line: &Group) -> Option
     }
     let family = families::family_of(cluster, line);
     let mut lines = vec![line];
-    if !peer_file::has_other_file(cluster, peer) {
+    if !peer_file::has_other_shape(cluster, peer) {
         lines.extend(families::members(cluster, &family));
     }
     let is_starting = |claim: &Claim| claim.state == ClaimState::Starting;
@@ -96,7 +96,7 @@ fn only_server<'a>(cluster: &'a Cluster, peer: &'a Peer, line: &Group) -> Option
     }
 }
 
-fn peer_keeps(cluster: &Cluster, files: &Files, peer: &Peer, line: &Group) -> bool {
+fn peer_keeps(cluster: &Cluster, peer: &Peer, line: &Group) -> bool {
     let Some(theirs) = peer.claims.get(line.key()).filter(|claim| is_kept(claim)) else {
         return false;
     };
@@ -108,7 +108,7 @@ fn peer_keeps(cluster: &Cluster, files: &Files, peer: &Peer, line: &Group) -> bo
         return true;
     }
     // Another form of the line may prefer another node.
-    let is_disputed = peer.can(Ability::Negotiate) && !files.is_line_on(peer, line);
+    let is_disputed = peer_file::has_other_shape(cluster, peer);
     let fails_back =
         cluster.mode != AutoFailback::Off && !is_disputed && !replication::is_preferred_suspect(cluster, peer, line);
     let favourite = only_server(cluster, peer, line).or(fails_back.then_some(&line.spec.node));
@@ -125,42 +125,63 @@ fn cannot_know(cluster: &Cluster, peer: &Peer) -> bool {
     }
 }
 
-/// A split brain while the files differ can leave a resource in a group of another name on each side, which the claims do
-/// not show. A node yields if it has stalled, or if the peer cannot. Otherwise, the node with the newer file does, because
-/// the other cannot tell which of the added resources have been started.
-pub(crate) fn resolve_renamed(cluster: &mut Cluster, files: &Files, contact: &Contact) {
-    let is_withdrawn = contact.withdrawal().is_some();
+/// Whether this node has to stop a line because, after a split brain, the peer may have its resources under another name.
+///
+/// Of two shapes, the one that is not in force yields everything. A node that has stalled, or whose peer cannot know about it,
+/// yields the lines that differ. A peer that has since loaded our shape stops what that no longer lists, unless it cannot.
+fn overlapping_lines(cluster: &Cluster, files: &Files, peer: &Peer, is_withdrawn: bool) -> Vec<usize> {
+    let is_rival = is_rival_shape(cluster, files, peer);
+    let must_yield = is_withdrawn || cannot_know(cluster, peer);
+    let yields_all = is_rival && peer.hears == Hears::Us && shapes::prevailing(cluster).is_some();
+    let is_stuck = peer.claims.values().any(|claim| claim.state == ClaimState::Blocked);
+    let yields = |line: &Group| {
+        let is_safe = || peer.file.loaded.has_line(&line.spec) && !peer.holds(line.key());
+        yields_all
+            || (is_rival && must_yield && !is_safe())
+            || (is_stuck && peer.file.withheld.contains(line.key().as_str()))
+    };
+    let lines = cluster.groups.iter().enumerate();
+    lines
+        .filter(|(_, line)| line.is_wanted_here() && yields(line))
+        .map(|(i, _)| i)
+        .collect()
+}
+
+fn resolve_files(cluster: &mut Cluster, files: &Files, is_withdrawn: bool) {
     let mut lost = Vec::new();
-    for peer in cluster.peers.values().filter(|peer| files::may_overlap(peer)) {
-        let is_weaker = is_withdrawn || cannot_know(cluster, peer) || !files.is_newer_on(cluster, peer);
-        // A peer with our file stops what that no longer lists, unless that stop fails.
-        let yields = is_weaker && peer_file::has_other_file(cluster, peer);
-        let prevails = |state: &ClaimState| *state == ClaimState::Blocked || (*state == ClaimState::Running && yields);
-        for (i, group) in cluster
-            .groups
-            .iter()
-            .enumerate()
-            .filter(|(_, group)| group.is_wanted_here())
-        {
-            let started = group.resources().filter(|resource| group.uses(&resource.name));
-            let mut copies =
-                started.filter_map(|resource| files.state_in_other_group(cluster, peer, group.key(), resource));
-            if copies.any(prevails) {
-                lost.push((i, split_brain::of_renamed(cluster, group, peer), peer.name.clone()));
-            }
+    for peer in cluster
+        .peers
+        .values()
+        .filter(|peer| peer.alive && peer.file.may_overlap)
+    {
+        for i in overlapping_lines(cluster, files, peer, is_withdrawn) {
+            let line = &cluster.groups[i];
+            let overlap = line
+                .may_be_running()
+                .then(|| split_brain::of_renamed(cluster, line, peer));
+            lost.push((i, overlap, peer.name.clone()));
         }
     }
+    let mut overlaps = Vec::new();
     for (i, overlap, node) in lost {
-        let why = format!("node {node} also has its resources, in a group of another haresources");
+        let why = format!("node {node} may also have its resources, in a group of another haresources");
         cluster.groups[i].release(&mut cluster.scripts, &why);
         siblings::release_later_lines(cluster, i);
-        split_brain::record(cluster, vec![overlap]);
+        overlaps.extend(overlap);
     }
+    split_brain::record(cluster, overlaps);
+}
+
+fn is_rival_shape(cluster: &Cluster, files: &Files, peer: &Peer) -> bool {
+    peer_file::has_other_shape(cluster, peer)
+        && peer.claims.values().any(is_kept)
+        && !shapes::is_converging(cluster, files, peer)
 }
 
 /// Stops each group that another node also claims and is entitled to keep.
 pub(crate) fn resolve(cluster: &mut Cluster, files: &Files, contact: &Contact) {
     let (mut overlaps, is_withdrawn) = (Vec::new(), contact.withdrawal().is_some());
+    resolve_files(cluster, files, is_withdrawn);
     let mut lost = Vec::new();
     let mut is_repeat_useful = false;
     let is_enforced = cluster.standing.is_some();
@@ -196,7 +217,8 @@ pub(crate) fn resolve(cluster: &mut Cluster, files: &Files, contact: &Contact) {
             let it_keeps = match peer.dialect.stance() {
                 Stance::Keeps => true,
                 Stance::Releases => false,
-                Stance::Negotiates => peer_keeps(cluster, files, peer, decider),
+                Stance::Negotiates if peer.file.may_overlap && is_rival_shape(cluster, files, peer) => false,
+                Stance::Negotiates => peer_keeps(cluster, peer, decider),
             };
             let is_leaving = theirs.state == ClaimState::Stopping && !is_blocked_on(peer, decider);
             if (cannot_know || it_keeps) && !is_leaving {

@@ -6,15 +6,14 @@
 
 use super::moves::{Progress, Request};
 use super::{by_name, split_brain};
-use crate::groups::configuration::files;
+use crate::groups::selection::placement;
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::group::Group;
 use crate::groups::state::marks::{self, Marks, Switch};
 use crate::groups::state::peer::{Claim, ClaimState, Peer};
-use crate::groups::state::peer_file;
 use crate::groups::state::place::HEARD_WITHIN;
 use crate::transitions::Kind;
-use ha_base::ids::{NodeName, ResourceName};
+use ha_base::ids::NodeName;
 use ha_base::msg::{Message, fields};
 use ha_base::problem::Condition;
 use ha_base::sorted::Map;
@@ -108,7 +107,10 @@ fn change(cluster: &Cluster, verb: Verb, object: &str) -> Result<(String, Marks)
                 .find(|node| node.as_str().eq_ignore_ascii_case(object));
             node.ok_or_else(|| format!("{object}: no such node"))?.to_string()
         }
-        Verb::Pause | Verb::Resume => by_name::find_one(cluster, object)?.to_string(),
+        Verb::Pause | Verb::Resume => {
+            let key = by_name::find_one(cluster, object)?;
+            pause_of(cluster, key.as_str()).map_or(key.to_string(), |pause| pause.name.clone())
+        }
     };
     let now = cluster.clock.wall();
     let mut new = Marks::default();
@@ -143,46 +145,6 @@ pub(crate) fn merge(cluster: &mut Cluster, marks: Marks) {
     apply(cluster);
 }
 
-/// A reload cannot rename a paused group, but a restart can. The pause then follows the group's resources.
-pub(crate) fn pass_on_pauses(cluster: &mut Cluster) {
-    if cluster.marks.get().paused.is_empty() {
-        return;
-    }
-    for i in 0..cluster.groups.len() {
-        let Some((time, old_key)) = pause_under_other_name(cluster, &cluster.groups[i]) else {
-            continue;
-        };
-        let has_failed = cluster.peers.values().any(|peer| peer.failure(old_key).is_some());
-        if has_failed && !files::is_held(cluster, old_key) {
-            cluster.groups[i].keep_down(cluster.scripts.now);
-        }
-        let name = cluster.groups[i].key().to_string();
-        let paused = vec![Switch { name, on: true, time }];
-        merge(
-            cluster,
-            Marks {
-                paused,
-                ..Marks::default()
-            },
-        );
-    }
-}
-
-/// The time and the name of such a pause, unless the group has had a later command of its own.
-fn pause_under_other_name<'a>(cluster: &'a Cluster, group: &'a Group) -> Option<(u64, &'a ResourceName)> {
-    let pauses = &cluster.marks.get().paused;
-    let own = pauses.iter().find(|switch| switch.name == group.key().as_str());
-    let peers = cluster
-        .peers
-        .values()
-        .filter(|peer| peer_file::has_other_file(cluster, peer));
-    let names = peers.flat_map(|peer| peer_file::other_names(peer, group));
-    let newest = names
-        .filter_map(|key| Some((marks::since(pauses, key.as_str())?, key)))
-        .max();
-    newest.filter(|(time, _)| own.is_none_or(|own| own.time < *time))
-}
-
 /// A node that has just started knows only from its peers that a paused group is down. It repeats their failure, so that they
 /// can be restarted too.
 fn repeat_failures(cluster: &mut Cluster) {
@@ -203,9 +165,19 @@ fn repeat_failures(cluster: &mut Cluster) {
 
 /// Whether the group or a line that it needs has failed on a peer, and no node has it.
 fn is_reported_down(cluster: &Cluster, group: &Group) -> bool {
-    let is_down = |line: &Group| has_failed_elsewhere(&cluster.peers, line) && !files::is_held(cluster, line.key());
+    let is_down = |line: &Group| has_failed_elsewhere(&cluster.peers, line) && placement::is_unowned(cluster, line);
     let mut providers = group.providers.iter();
     is_down(group) || providers.any(|provider| is_down(&cluster.groups[provider.line]))
+}
+
+/// The pause of a group, which has the name that the group has on the node where it was paused.
+pub(crate) fn pause_of<'a>(cluster: &'a Cluster, key: &str) -> Option<&'a Switch> {
+    let is_meant = |name: &str| {
+        let mut listed = cluster.listed_as(name).into_iter();
+        name == key || listed.any(|i| cluster.groups[i].key().as_str() == key)
+    };
+    let mut pauses = cluster.marks.get().paused.iter();
+    pauses.find(|pause| pause.on && is_meant(&pause.name))
 }
 
 fn is_on(switches: &[Switch], name: &str) -> bool {
@@ -231,6 +203,9 @@ pub(crate) fn apply(cluster: &mut Cluster) {
     if cluster.has_crm || (marks.standby.is_empty() && marks.paused.is_empty()) {
         return;
     }
+    let pauses = marks.paused.iter().filter(|pause| pause.on);
+    let lines = |pause: &Switch| [cluster.group_index(Some(&pause.name)), cluster.listed_as(&pause.name)];
+    let paused: Vec<usize> = pauses.flat_map(lines).flatten().collect();
     let is_in_force = why_no_standby(cluster).is_none();
     for peer in cluster.peers.values_mut() {
         peer.is_in_standby = is_in_force && is_on(&marks.standby, peer.name.as_str());
@@ -240,7 +215,7 @@ pub(crate) fn apply(cluster: &mut Cluster) {
     let is_back = was_in_standby && !cluster.is_in_standby;
     let mut resumed = Vec::new();
     for (i, group) in cluster.groups.iter_mut().enumerate() {
-        let is_paused = is_on(&marks.paused, group.key().as_str());
+        let is_paused = paused.contains(&i);
         if cluster.is_in_standby != was_in_standby {
             group.clear_undone_stop(cluster.clock.now());
         }

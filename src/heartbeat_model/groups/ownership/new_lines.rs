@@ -1,9 +1,9 @@
 //! What a reload adds to a family that is moving. It moves too, and whatever the administrator has already started of it is
 //! stopped first.
 
-use crate::groups::state::cluster::Cluster;
+use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::group::Group;
-use crate::groups::state::layout::ResourceId;
+use crate::groups::state::resource_id::ResourceId;
 use ha_base::ids::ResourceName;
 use ha_base::sorted::{Map, Set};
 use ha_conf::{Haresources, ResourceSpec};
@@ -78,7 +78,8 @@ impl NewLines {
 
     /// Extends the releases on this node to the new resources.
     pub fn join_releases(&self, cluster: &mut Cluster) {
-        if !cluster.groups.iter().any(Group::is_releasing) {
+        let is_stopping = cluster.phase == Phase::Stopping;
+        if !is_stopping && !cluster.groups.iter().any(Group::is_releasing) {
             return;
         }
         let is_new = |resource: &ResourceSpec| {
@@ -97,6 +98,11 @@ impl NewLines {
                 group.join_release(cluster.scripts.now.mono);
                 group.place.next_owner = next_owner;
                 group.place.sent_away = sent_away;
+            } else if let Some(i) = cluster.group_index(Some(line.key.as_str()))
+                && is_stopping
+                && cluster.is_local(&cluster.groups[i])
+            {
+                cluster.groups[i].join_release(cluster.scripts.now.mono);
             }
         }
         for group in &mut cluster.groups {

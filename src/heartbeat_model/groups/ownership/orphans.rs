@@ -132,11 +132,7 @@ pub(crate) fn note_servers(cluster: &mut Cluster) -> bool {
         {
             unreported.push((group.key().clone(), only.clone()));
         }
-        if server.is_some() && server != group.place.server {
-            group
-                .place
-                .owners_storage
-                .retain(|node, _| Some(node) == server.as_ref());
+        if server.is_some() {
             group.place.server = server;
         }
     }

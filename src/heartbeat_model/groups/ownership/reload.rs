@@ -1,31 +1,38 @@
 //! Applies an edited haresources to the groups of this node, resource by resource.
 //!
 //! A running group first stops the resources that have left it, and then starts the new ones. A resource that moves to
-//! another group is stopped with its old group and started with the new one. [`crate::groups::configuration::files`] says when that is safe.
+//! another group is stopped with its old group and started with the new one. [`crate::groups::configuration::removals`]
+//! says when that is safe.
 
 use super::moves::Moves;
-use crate::groups::configuration::files::{Digests, Files};
+use super::stored_pauses;
+use crate::groups::configuration::files::Files;
 use crate::groups::execution::sequencer::Wait;
-use crate::groups::selection::needs;
+use crate::groups::selection::{needs, shapes};
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families;
 use crate::groups::state::group::{Group, is_service};
-use crate::groups::state::layout::ResourceId;
 use crate::groups::state::obstacle::{Obstacle, Permit};
-use crate::groups::state::peer_file::has_other_file;
+use crate::groups::state::peer_file::Version;
 use crate::groups::state::place::{HEARD_WITHIN, NextOwner};
 use crate::groups::state::readiness::{self, Cause};
+use crate::groups::state::resource_id::ResourceId;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted::Set;
 use ha_base::status::{Problem, ProblemKind};
-use ha_base::time::{Duration, Instant};
+use ha_base::time::Instant;
 use ha_conf::{GroupSpec, Haresources};
 
 const REMOVED: &str = "it is no longer in haresources";
 
 /// Gives the groups their new lines.
 pub(crate) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Haresources) {
-    let digests = Digests::of(&haresources);
+    let version = Version::of(&haresources);
+    stored_pauses::note_before_edit(cluster);
+    files.removals.note_edit(cluster, &haresources);
+    let is_unchanged = |spec: &&GroupSpec| cluster.group(spec.key()).is_some_and(|old| !old.differs_from(spec));
+    let unchanged = haresources.groups.iter().filter(is_unchanged);
+    let unchanged: Set<ResourceName> = unchanged.map(GroupSpec::key).cloned().collect();
     let keys: Set<&ResourceName> = haresources.groups.iter().map(GroupSpec::key).collect();
     let vanished: Vec<Vanished> = cluster
         .groups
@@ -35,7 +42,6 @@ pub(crate) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Hares
         .collect();
     match_groups(cluster, haresources, |spec, now| {
         let mut group = Group::new(spec, now);
-        group.edited = true;
         let ids: Vec<ResourceId> = group.spec.resources.iter().map(ResourceId::of).collect();
         let mut candidates = vanished.iter().filter(|old| old.spec.node == group.spec.node);
         let renamed = candidates.clone().find(|old| old.has_any(&ids));
@@ -47,10 +53,10 @@ pub(crate) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Hares
         }
         group
     });
-    files.load(cluster, digests);
+    files.load(cluster, version);
     let mut forgotten = false;
     for i in 0..cluster.groups.len() {
-        if keeps_failures(cluster, &cluster.groups[i]) {
+        if keeps_failures(cluster, &cluster.groups[i], &unchanged) {
             cluster.groups[i].failures.end_pause(cluster.clock.now());
         } else {
             forgotten |= cluster.groups[i].failures.forget();
@@ -62,13 +68,15 @@ pub(crate) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Hares
 }
 
 /// A reload must not stop or move running lines for an unchanged one that is down.
-fn keeps_failures(cluster: &Cluster, group: &Group) -> bool {
+fn keeps_failures(cluster: &Cluster, group: &Group, unchanged: &Set<ResourceName>) -> bool {
     if group.is_kept_down() {
         return true;
     }
     let is_down = group.has_failed() && group.place.unserved.is_some();
     let family = families::family_of(cluster, group);
-    is_down && !group.edited && families::members(cluster, &family).any(|line| line.place.unserved.is_none())
+    is_down
+        && unchanged.contains(group.key())
+        && families::members(cluster, &family).any(|line| line.place.unserved.is_none())
 }
 
 /// A line whose first resource is edited becomes a new group, but stays where it is. This is such a line before the edit.
@@ -151,32 +159,21 @@ fn release_outdated_arrivals(cluster: &mut Cluster, haresources: &Haresources) {
     }
 }
 
+/// Records why the files keep a stopped group or a leftover from starting. The peers cannot derive that storage is missing.
 pub(crate) fn hold_back(cluster: &mut Cluster, i: usize, obstacle: Option<Obstacle>) {
-    cluster.groups[i].held_back.clone_from(&obstacle);
-    match obstacle {
-        Some(Obstacle::FileConflict(why)) if cluster.groups[i].is_leftover() => {
-            cluster.groups[i].release(&mut cluster.scripts, &why)
-        }
-        Some(Obstacle::FileConflict(why)) => set_conflict(cluster, i, Some(why)),
-        Some(_) | None => set_conflict(cluster, i, None),
+    let group = &mut cluster.groups[i];
+    group.held_back.clone_from(&obstacle);
+    // An owner that now writes the line's first resource differently restarts it where it is.
+    let owner = group.place.server.as_ref().and_then(|node| cluster.peers.get(node));
+    if let Some(owner) = owner.filter(|peer| peer.file.withheld.contains(group.key().as_str())) {
+        group.place.next_owner = Some(NextOwner::Peer(owner.name.clone()));
     }
-}
-
-/// Sets or clears the reason why a stopped group conflicts with the haresources of another node.
-fn set_conflict(cluster: &mut Cluster, i: usize, why: Option<String>) {
-    match why {
-        Some(why) => readiness::set(cluster, i, Cause::Files, &why),
-        None if cluster.groups[i].unready.is_some() => {
-            // Of two nodes whose files have become the same, the one that reloaded waits for the other's confirmation.
-            let agreed = cluster.order.len() == 2 && !cluster.peers.values().any(|p| has_other_file(cluster, p));
-            readiness::clear(
-                cluster,
-                i,
-                Cause::Files,
-                if agreed { Duration::ZERO } else { HEARD_WITHIN },
-            );
+    match obstacle {
+        Some(why) if group.is_leftover() && why != Obstacle::Reloading => {
+            group.release(&mut cluster.scripts, &why.to_string())
         }
-        None => {}
+        Some(why @ Obstacle::MissingStorage { .. }) => readiness::set(cluster, i, Cause::Files, &why.to_string()),
+        Some(_) | None => readiness::clear(cluster, i, Cause::Files, HEARD_WITHIN),
     }
 }
 
@@ -186,10 +183,10 @@ pub(crate) fn has_additions(cluster: &Cluster) -> bool {
     cluster.groups.iter().any(|line| is_new(line) || line.awaits_addition())
 }
 
-/// Releases a group without a line, unless its replacement could not be started yet.
-pub(crate) fn release_removed(cluster: &mut Cluster, files: &Files, i: usize) {
+/// Releases a group without a line.
+pub(crate) fn release_removed(cluster: &mut Cluster, i: usize) {
     let group = &mut cluster.groups[i];
-    if group.is_wanted_here() && !files.awaits_other_node() {
+    if group.is_wanted_here() {
         group.release(&mut cluster.scripts, REMOVED);
     }
 }
@@ -224,15 +221,12 @@ pub(crate) fn is_changeable(cluster: &Cluster, moves: &Moves, i: usize) -> bool 
 }
 
 /// Stops the resources that have left the group's line, or else starts the new ones.
-pub(crate) fn change(cluster: &mut Cluster, files: &Files, i: usize, permit: Result<Permit, Obstacle>) {
+pub(crate) fn change(cluster: &mut Cluster, i: usize, permit: Result<Permit, Obstacle>) {
     let group = &cluster.groups[i];
     let has_followers = needs::dependents(cluster, group, group.change().outgoing())
         .next()
         .is_some();
-    // The other node may be waiting for a resource that has only moved to another line.
-    let is_regrouping = matches!(permit, Err(Obstacle::FileConflict(_))) && !files.awaits_other_node();
-    let is_replacement = group.awaits_addition() && !is_regrouping;
-    let would_interrupt = has_followers || is_replacement || group.change().would_interrupt();
+    let would_interrupt = has_followers || group.awaits_addition() || group.change().would_interrupt();
     let group = &mut cluster.groups[i];
     if group.change().outgoing().next().is_some() {
         // The reload may be waiting for this very stop.
@@ -252,16 +246,17 @@ pub(crate) fn unapplied_lines(cluster: &Cluster, files: &Files) -> Vec<Problem> 
             let text = format!("group {}: its new line is not fully applied: {why}", group.key());
             Problem::bad(ProblemKind::Other, format!("{} line", group.key()), text)
         };
-        match (&group.change_failure, group.change().is_pending() && !group.removed) {
-            (Some((_, why)), _) => Some(problem(why).remedy("fix the cause, then run hb_monitor --clear")),
-            (None, false) => None,
-            (None, true) => match files.obstacle(cluster, group, group.change().incoming())? {
-                Obstacle::FileConflict(why) => {
-                    Some(problem(&why).remedy("run `ha_propagate haresources` on the node with the correct file"))
-                }
-                _ => None,
-            },
+        if let Some((_, why)) = &group.change_failure {
+            return Some(problem(why).remedy("fix the cause, then run hb_monitor --clear"));
         }
+        if !group.is_wanted_here() || !group.change().is_pending() {
+            return None;
+        }
+        if group.is_paused {
+            return Some(problem("the group is paused").remedy("run hb_maintenance resume"));
+        }
+        let obstacle = shapes::obstacle(cluster, files).filter(|obstacle| *obstacle != Obstacle::Reloading)?;
+        Some(problem(&obstacle.to_string()).remedy("run `ha_propagate haresources` on the node with the correct file"))
     };
     cluster.groups.iter().filter_map(notice).collect()
 }

@@ -12,7 +12,7 @@ use crate::groups::state::families;
 use crate::groups::state::fitness::Fitness;
 use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::hb3::Ability;
-use crate::groups::state::peer_file::has_other_file;
+use crate::groups::state::peer_file::has_other_shape;
 use crate::groups::state::place::Candidate;
 use ha_base::ids::NodeName;
 use ha_conf::ResourceSpec;
@@ -57,7 +57,7 @@ fn host_to_join(cluster: &Cluster, lines: &[&Group]) -> Option<NodeName> {
     let is_ready = peer.can_serve()
         && peer.can(Ability::ReadClaims)
         && cluster.is_informed_by(peer)
-        && !has_other_file(cluster, peer)
+        && !has_other_shape(cluster, peer)
         && lines.iter().all(is_at_rest)
         && ours.iter().all(accepts);
     is_ready.then(|| peer.name.clone())

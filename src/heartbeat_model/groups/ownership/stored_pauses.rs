@@ -57,6 +57,11 @@ pub(crate) fn restore(cluster: &mut Cluster, text: &str) {
     cluster.stored_pauses = Some(text.to_owned());
 }
 
+/// A restart or a move on any node can load a file that renames a paused group.
+pub(crate) fn note_before_edit(cluster: &mut Cluster) {
+    cluster.stored_pauses = Some(text(cluster));
+}
+
 /// Passes the pauses of renamed groups on to the groups that have their resources. Call this when the peers have had time to
 /// report, because they may have ended a pause.
 pub(crate) fn follow_renames(cluster: &mut Cluster) {

@@ -7,14 +7,13 @@
 //!
 //! The scripts run one at a time, in the reverse order of haresources. A group that comes to this node waits for its script.
 
-use crate::groups::configuration::files::Files;
 use crate::groups::execution::scripts::how;
 use crate::groups::execution::stray_step::{Action, Step};
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families;
 use crate::groups::state::group::{Circumstances, Group, is_address_script, is_service};
-use crate::groups::state::layout::ResourceId;
 use crate::groups::state::peer::Peer;
+use crate::groups::state::resource_id::ResourceId;
 use crate::groups::state::say::words;
 use ha_base::ids::{JobId, NodeName, ResourceName};
 use ha_base::msg::Message;
@@ -99,13 +98,13 @@ impl Strays {
         has_reliable_status(resource) || self.checked.contains(&ResourceId::of(resource))
     }
 
-    pub fn poll(&mut self, cluster: &mut Cluster, files: &Files) {
+    pub fn poll(&mut self, cluster: &mut Cluster) {
         self.found.retain(|_, found| is_foreign(cluster, &found.poll));
         let is_idle = self.steps.is_empty() && cluster.scripts.stray_script.is_none();
         if is_idle && self.poll_at.is_some_and(|at| cluster.clock.has_passed(at)) {
             for group in &cluster.groups {
                 for resource in group.resources() {
-                    if self.is_polled(resource) && !files.is_added(resource) {
+                    if self.is_polled(resource) {
                         self.steps.push(Step::new(group.key(), resource, Action::Poll));
                     }
                 }
@@ -378,7 +377,7 @@ mod tests {
             strays.poll_soon(&cluster);
             for (status, ms) in statuses.iter().zip([3_000, 13_000]) {
                 cluster.set_time(at(ms));
-                strays.poll(&mut cluster, &Files::default());
+                strays.poll(&mut cluster);
                 let (job, command) = cluster.scripts.orders.remove(0);
                 assert_eq!(
                     (command.resource.name.as_str(), command.verb),

@@ -2,12 +2,12 @@
 //! claim. A node that is self-fencing releases everything.
 
 use super::resets::Resets;
-use crate::groups::configuration::files::Files;
 use crate::groups::selection::replication::fencing;
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::group::Group;
 use crate::groups::state::obstacle::Obstacle;
-use crate::groups::state::peer::Peer;
+use crate::groups::state::peer::{Claim, Peer};
+use crate::groups::state::peer_file::has_other_shape;
 use ha_base::ids::ResourceName;
 use ha_base::quorum::{Holdings, Report};
 
@@ -38,7 +38,7 @@ fn hash_key(key: &ResourceName) -> u64 {
 /// The checksum of the groups that the peer holds according to its claims.
 fn claims_checksum(peer: &Peer) -> u64 {
     let held = peer.claims.iter().filter(|(_, claim)| claim.holds());
-    checksum(held.map(|(key, _)| key))
+    checksum(held.map(|(key, _)| peer.file.names.get(key).unwrap_or(key)))
 }
 
 /// Whether the report of node `name` shows that it does not hold the group. Each peer comes with its [`claims_checksum`].
@@ -66,7 +66,7 @@ fn would_start(cluster: &Cluster, group: &Group) -> bool {
 }
 
 impl QuorumState {
-    pub(crate) fn obey(&mut self, cluster: &mut Cluster, files: &mut Files) {
+    pub(crate) fn obey(&mut self, cluster: &mut Cluster) {
         if cluster.is_self_fencing() {
             self_fence(cluster);
             return;
@@ -74,7 +74,7 @@ impl QuorumState {
         if !cluster.groups.iter().any(|group| group.awaited_grant().is_some()) {
             return;
         }
-        yield_to_other_files(cluster, files);
+        yield_to_other_shapes(cluster);
         let peers: Vec<(&Peer, u64)> = cluster
             .peers
             .values()
@@ -120,20 +120,17 @@ impl QuorumState {
     }
 }
 
-/// A grant shows only that no peer holds a group of the same name. While the files differ, a peer may have claimed the
-/// same resources under another name at the same moment.
-fn yield_to_other_files(cluster: &mut Cluster, files: &mut Files) {
-    if !files.is_unsettled() {
+/// A grant shows only that no peer holds a group of the same name. A peer with another shape may have claimed the same
+/// resources under another name at the same moment.
+fn yield_to_other_shapes(cluster: &mut Cluster) {
+    let is_rival = |peer: &&Peer| has_other_shape(cluster, peer) && peer.claims.values().any(Claim::holds);
+    let Some(rival) = cluster.peers.values().find(is_rival) else {
         return;
-    }
-    files.update_layout(cluster);
-    for i in 0..cluster.groups.len() {
-        let group = &cluster.groups[i];
-        if group.awaited_grant().is_some()
-            && !group.may_be_running()
-            && let Some(Obstacle::FileConflict(why)) = files.obstacle(cluster, group, group.resources())
-        {
-            cluster.groups[i].release(&mut cluster.scripts, &why);
+    };
+    let why = Obstacle::OtherShape(rival.name.clone()).to_string();
+    for group in &mut cluster.groups {
+        if group.awaited_grant().is_some() && !group.may_be_running() {
+            group.release(&mut cluster.scripts, &why);
         }
     }
 }
@@ -188,7 +185,7 @@ mod tests {
             b_claims(&mut cluster, claims);
             cluster.groups[0].acquire(Permit::unchecked(), &mut cluster.scripts, "test");
             cluster.set_time(at(ms));
-            QuorumState::default().obey(&mut cluster, &mut Files::default());
+            QuorumState::default().obey(&mut cluster);
             let group = &cluster.groups[0];
             assert_eq!((word(group), group.may_be_running()), want, "row {row}");
         }

@@ -1,7 +1,6 @@
 //! When a node resets itself for a group that it cannot stop: only if the quorum protocol or a fencing device lets another
 //! node take the group over, and not again until the group has worked here or an administrator clears that.
 
-use crate::groups::configuration::files;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::candidates;
 use crate::groups::selection::replication::lag;
@@ -41,7 +40,7 @@ pub(crate) struct Resets {
 fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
     let is_able = |peer: &Peer| {
         let has_failed = |provider: &Provider| peer.failure(cluster.groups[provider.line].key()).is_some();
-        cluster.is_informed_by(peer) && files::lists(cluster, peer, group) && !group.providers.iter().any(has_failed)
+        cluster.is_informed_by(peer) && !group.providers.iter().any(has_failed)
     };
     let has_timed_out = |line: &Group| {
         let symptom = line.trouble.as_ref().map(|trouble| trouble.symptom);
@@ -55,8 +54,7 @@ fn could_run_elsewhere(cluster: &Cluster, group: &Group) -> bool {
     let is_serving = |line: &Group| {
         (line.may_answer() || (line.is_running() && line.spec.node != group.spec.node)) && !is_silent(line)
     };
-    let is_last_resort =
-        |peer: &Peer, fitness: Fitness| fitness <= Fitness::Doubtful && files::lists(cluster, peer, group);
+    let is_last_resort = |_: &Peer, fitness: Fitness| fitness <= Fitness::Doubtful;
     let has_target = || {
         candidates::failover_target(cluster, group).is_some_and(is_able)
             || (!cluster.groups.iter().any(is_serving)

@@ -1,17 +1,18 @@
 //! The node to which an owner would give its groups. Like the gate, these functions have no side effects.
 
 use super::replication::lag;
-use crate::groups::configuration::files::keeps_away;
+use super::shapes;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
 use crate::groups::state::fitness::Fitness;
 use crate::groups::state::group::Group;
 use crate::groups::state::peer::Peer;
+use crate::groups::state::peer_file::has_other_shape;
 use crate::groups::state::place::NextOwner;
 
 /// The fittest of the suitable peers for groups that move as one. Among equals, that is their preferred node, or else the
-/// first.
+/// first. A peer with another haresources is a last resort.
 pub(crate) fn best<'a>(
     cluster: &'a Cluster,
     groups: &[&Group],
@@ -19,11 +20,12 @@ pub(crate) fn best<'a>(
     is_suitable: impl Fn(&Peer, Fitness) -> bool,
 ) -> Option<&'a Peer> {
     let peers = cluster.order.iter().filter_map(|node| cluster.peers.get(node));
-    let able = peers.filter(|p| p.can_serve() && !groups.iter().any(|g| keeps_away(cluster, p, g)));
+    let able = peers.filter(|p| p.can_serve() && shapes::can_take(cluster, p, groups));
     let current = able.filter(|p| groups.iter().all(|g| lag::of_peer(cluster, p, g) <= accepted_lag));
     let rated = current.filter_map(|p| Some((p, groups.iter().map(|g| Fitness::of_peer(p, g.key())).max()?)));
     let suitable = rated.filter(|(p, fitness)| *fitness != Fitness::Barred && is_suitable(p, *fitness));
-    let best = suitable.min_by_key(|(p, fitness)| (*fitness, p.name != groups[0].spec.node));
+    let best =
+        suitable.min_by_key(|(p, fitness)| (has_other_shape(cluster, p), *fitness, p.name != groups[0].spec.node));
     best.map(|(peer, _)| peer)
 }
 
@@ -41,9 +43,13 @@ pub(crate) fn successor<'a>(
 /// Why a planned move has no taker.
 pub(crate) fn why_no_successor(cluster: &Cluster, groups: &[&Group]) -> String {
     const NONE: &str = "no other node is active and able to take it";
-    let is_outdated = |p: &&Peer| p.can_serve() && groups.iter().any(|g| keeps_away(cluster, p, g));
-    if let Some(peer) = cluster.peers.values().find(is_outdated) {
-        return format!("{NONE}: node {} has a different haresources", peer.name);
+    if let Some(peer) = cluster
+        .peers
+        .values()
+        .find(|p| p.can_serve() && has_other_shape(cluster, p))
+    {
+        let remedy = "run ha_propagate, or use --force to move all groups anyway";
+        return format!("node {} has a different haresources; {remedy}", peer.name);
     }
     let mut able = cluster.peers.values().filter(|peer| peer.can_serve());
     if let Some(why) = able.find_map(|peer| lag::objection(cluster, peer, groups)) {

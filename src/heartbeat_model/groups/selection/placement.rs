@@ -1,22 +1,19 @@
 //! Which node starts the lines that no node holds. All nodes must agree on that without asking each other, so it depends only
 //! on the claims.
 //!
-//! A line goes to the node that holds its family. If there is none, one node is chosen for the whole family. While the files
-//! differ, the edited lines follow those that every node has. Beside a peer that places single lines, every
-//! line counts as a family.
+//! A line goes to the node that holds its family. If there is none, one node is chosen for the whole family. Only the
+//! nodes with our shape of haresources count. Beside a peer that places single lines, every line counts as a family.
 
 use super::replication;
-use crate::groups::configuration::files::{self, Files, has_regrouped};
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::fitness::Fitness;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::{self, Ability};
 use crate::groups::state::peer::{Claim, ClaimState, Peer};
-use crate::groups::state::peer_file::has_other_file;
+use crate::groups::state::peer_file::has_other_shape;
 use crate::groups::state::place::{self, Candidate};
 use crate::groups::state::{common_settings, families, readiness};
 use ha_base::ids::NodeName;
-use ha_base::sorted;
 use ha_base::time::Instant;
 
 /// How much the other lines may rely on this one. If a family is running apart, its unowned lines join the highest.
@@ -41,59 +38,27 @@ impl Weight {
 }
 
 /// Records the candidate of every unowned line.
-pub(crate) fn decide(cluster: &mut Cluster, files: &Files) {
+pub(crate) fn decide(cluster: &mut Cluster) {
     let places_families = cluster
         .peers
         .values()
         .all(|peer| !peer.alive || common_settings::places_families(peer));
-    let differing: Vec<&Peer> = cluster
-        .peers
-        .values()
-        .filter(|peer| has_other_file(cluster, peer))
-        .collect();
     let mut decisions = Vec::new();
     for family in &cluster.families {
-        let unowned = || {
-            family
-                .iter()
-                .copied()
-                .filter(|i| is_unowned(cluster, &cluster.groups[*i]))
+        let mut unowned = family
+            .iter()
+            .copied()
+            .filter(|i| is_unowned(cluster, &cluster.groups[*i]))
+            .peekable();
+        let Some(first) = unowned.peek().map(|i| &cluster.groups[*i]) else {
+            continue;
         };
-        if unowned().next().is_none() {
-            continue;
-        }
-        let unedited = common_lines(cluster, files, family, &differing);
-        if places_families && !unedited.is_empty() {
-            let first = unedited
-                .iter()
-                .find(|line| is_unowned(cluster, line))
-                .unwrap_or(&unedited[0]);
-            let candidate = place_together(cluster, first, &unedited);
-            // Two nodes may briefly both be the candidate, and only claims of the same line would show that.
-            let is_unproven = !differing.is_empty()
-                && candidate == Candidate::Node(cluster.me.clone())
-                && unedited
-                    .iter()
-                    .all(|line| is_unowned(cluster, line) && can_go_first(line));
-            for i in unowned() {
-                if is_unproven && !unedited.iter().any(|line| line.key() == cluster.groups[i].key()) {
-                    decisions.push((i, Candidate::Undecided));
-                } else {
-                    decisions.push((i, candidate.clone()));
-                }
-            }
-            continue;
-        }
-        for i in unowned() {
-            let line = &cluster.groups[i];
-            let mut listing = differing.clone();
-            listing.retain(|peer| files::lists(cluster, peer, line));
-            if places_families && listing.iter().all(|peer| files.is_line_on(peer, line)) {
-                let lines = common_lines(cluster, files, family, &listing);
-                decisions.push((i, place_together(cluster, line, &lines)));
-            } else {
-                decisions.push((i, choose(cluster, line, &[line])));
-            }
+        if places_families {
+            let lines: Vec<&Group> = families::members(cluster, family).collect();
+            let candidate = place_together(cluster, first, &lines);
+            decisions.extend(unowned.map(|i| (i, candidate.clone())));
+        } else {
+            decisions.extend(unowned.map(|i| (i, choose(cluster, &cluster.groups[i], &[&cluster.groups[i]]))));
         }
     }
     for group in &mut cluster.groups {
@@ -112,22 +77,6 @@ pub(crate) fn decide(cluster: &mut Cluster, files: &Files) {
     }
 }
 
-/// The lines of a family that these peers have too.
-fn common_lines<'a>(cluster: &'a Cluster, files: &Files, family: &'a [usize], peers: &[&Peer]) -> Vec<&'a Group> {
-    let is_common = |line: &&Group| peers.iter().all(|peer| files.is_line_on(peer, line));
-    let mut lines: Vec<&Group> = families::members(cluster, family).filter(is_common).collect();
-    if !peers.is_empty() {
-        // The other files may have them in another order.
-        sorted::sort_by_key(&mut lines, |line| line.key().clone());
-    }
-    lines
-}
-
-/// Whether the line can be claimed before its siblings.
-fn can_go_first(line: &Group) -> bool {
-    !line.claims_failure() && !line.is_kept_down() && line.place.missing_line.is_none()
-}
-
 fn place_together(cluster: &Cluster, unowned: &Group, lines: &[&Group]) -> Candidate {
     match host(cluster, lines) {
         Some(Candidate::Node(node)) if has_older_disk(cluster, &node, unowned) => choose(cluster, unowned, lines),
@@ -140,7 +89,7 @@ fn has_older_disk(cluster: &Cluster, node: &NodeName, line: &Group) -> bool {
     !line.family_disks.is_empty() && replication::is_behind(replication::on(cluster, node), line)
 }
 
-fn is_unowned(cluster: &Cluster, line: &Group) -> bool {
+pub(crate) fn is_unowned(cluster: &Cluster, line: &Group) -> bool {
     line.is_stopped() && !cluster.peers.values().any(|peer| peer.alive && peer.holds(line.key()))
 }
 
@@ -268,7 +217,7 @@ fn choose_among(
             continue;
         };
         let is_able = cluster.will_serve(peer) && !hb3::leaves_orphans(cluster, peer);
-        if is_able && !lines.iter().any(|line| has_regrouped(cluster, peer, line)) {
+        if is_able && !has_other_shape(cluster, peer) {
             records.push(peer_record(peer, lines));
         }
     }

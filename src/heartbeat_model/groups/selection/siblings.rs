@@ -7,7 +7,6 @@
 
 use super::placement::Weight;
 use super::replication;
-use crate::groups::configuration::files::lacks_group;
 use crate::groups::execution::sequencer::Ordering;
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::families::{Family, family_of, members};
@@ -15,6 +14,7 @@ use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::obstacle::Obstacle;
 use crate::groups::state::peer::{Hears, Peer};
+use crate::groups::state::peer_file::has_other_shape;
 use crate::groups::state::place::{MOVING_FOR, NextOwner};
 use crate::groups::state::say::names;
 use ha_base::ids::{NodeName, ResourceName};
@@ -114,17 +114,15 @@ pub(crate) fn obstacle(cluster: &Cluster, awaited: &[ResourceName], group: &Grou
     if !cluster.line_rules.are_independent && awaited.any(is_leaving) && !cluster.groups.iter().any(is_waiting) {
         return Some(Obstacle::SiblingsMoving);
     }
-    // This is evaluated for every unowned group, and the search for the host is expensive.
-    cluster.peers.values().find(|p| lacks_group(cluster, p, group))?;
-    let peer = host(cluster, group).filter(|peer| lacks_group(cluster, peer, group))?;
-    Some(Obstacle::SiblingsNotReloaded(peer.name.clone()))
+    None
 }
 
 /// This node is entitled to start the new line `i`. If it has a [`host`], it is reserved for that peer instead, but only once.
 /// The nodes need not agree on that. Returns true if it was reserved.
 pub(crate) fn leave_to_host(cluster: &mut Cluster, i: usize) -> bool {
     let group = &cluster.groups[i];
-    let Some(peer) = host(cluster, group).filter(|peer| !peer.failed(group.key())) else {
+    let Some(peer) = host(cluster, group).filter(|peer| !peer.failed(group.key()) && !has_other_shape(cluster, peer))
+    else {
         return false;
     };
     let node = peer.name.clone();

@@ -11,6 +11,7 @@ use super::marks::{Marks, Replica};
 use super::master::Master;
 use super::pace::Pace;
 use super::peer::{ClaimState, Peer};
+use super::peer_file::Version;
 use super::service_files;
 use super::set::Set;
 use super::task::Task;
@@ -24,7 +25,7 @@ use ha_base::msg::Message;
 use ha_base::quorum::Standing;
 use ha_base::sorted::{self, Map};
 use ha_base::time::{Duration, Instant, Now};
-use ha_conf::haresources::LineRules;
+use ha_conf::haresources::{self, LineRules};
 use ha_conf::{AutoFailback, HaCf};
 use std::sync::Arc;
 
@@ -102,10 +103,12 @@ pub(crate) struct Cluster {
     /// Every listed group is in one of these.
     pub families: Vec<Family>,
     pub graph: Graph,
-    /// The digest of the haresources that lists them.
-    pub digest: String,
+    /// The haresources that lists them.
+    pub file: Version,
     /// The index of each group, by key.
     index: Map<String, usize>,
+    /// The index of each listed group, by [`haresources::line_identities`].
+    identities: Map<String, usize>,
     /// The sets that contain no groups, and that we hold only nominally.
     pub empty: Set,
     /// When our claims are next sent.
@@ -150,7 +153,8 @@ impl Cluster {
             has_old_order: false,
             families: Vec::new(),
             graph: Graph::default(),
-            digest: String::new(),
+            file: Version::default(),
+            identities: Map::new(),
             index: Map::new(),
             empty: Set::NONE,
             tell_at: now.mono + TELL_EVERY,
@@ -217,6 +221,13 @@ impl Cluster {
         self.index.get(key?).copied()
     }
 
+    /// The listed group that another node may call by this name.
+    pub fn listed_as(&self, name: &str) -> Option<usize> {
+        let exact = self.index.get(name).filter(|i| !self.groups[**i].removed);
+        let by_identity = || self.identities.get(&haresources::resource(name).ok()?.identity());
+        exact.or_else(by_identity).copied()
+    }
+
     pub fn group(&self, key: &ResourceName) -> Option<&Group> {
         self.groups.get(self.group_index(Some(key.as_str()))?)
     }
@@ -251,6 +262,8 @@ impl Cluster {
     pub fn make_index(&mut self) {
         let places = self.groups.iter().enumerate().rev();
         self.index = places.map(|(i, g)| (g.key().to_string(), i)).collect();
+        let listed = self.groups.iter().filter(|g| !g.removed).map(|g| &g.spec);
+        self.identities = haresources::line_identities(listed).into_iter().zip(0..).collect();
         families::find_families(self);
     }
 

@@ -139,8 +139,6 @@ pub struct Group {
     pub trouble: Option<Trouble>,
     /// The last event for the group on this node, and its reason.
     pub last: String,
-    /// A reload has changed the line, and not all peers have confirmed that yet.
-    pub edited: bool,
     /// Why one of the resources of this stopped group may be running in another group.
     pub held_back: Option<Obstacle>,
     /// A resource that could not be started after a reload, and why.
@@ -189,7 +187,6 @@ impl Group {
             stamp: 0,
             trouble: None,
             last: String::new(),
-            edited: false,
             held_back: None,
             change_failure: None,
             due_check: None,

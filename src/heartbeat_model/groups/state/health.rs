@@ -117,7 +117,8 @@ impl Peer {
     }
 
     pub(crate) fn reason(&self, group: &Group) -> Option<&Reason> {
-        self.reasons.iter().find(|reason| *group.key() == *reason.key)
+        let name = self.file.names.get(group.key()).unwrap_or(group.key());
+        self.reasons.iter().find(|reason| *name == *reason.key)
     }
 
     /// A node that runs heartbeat 3.0.6 reports only that it holds a group.

@@ -2,8 +2,8 @@
 //!
 //! * `cluster`: the groups, the peers and the orders; `pace`: when they are evaluated; `task`, `say`: what can be ordered
 //! * `group`: one group; `failures`, `place`, `links`, `health`, `readiness`: what else is known about it
-//! * `families`, `set`: how groups are combined; `obstacle`: why one may not start
-//! * `peer`: a peer's claims; `peer_file`, `layout`: its haresources; `hb3`: the adapter for heartbeat 3.0.6 peers
+//! * `families`, `set`: how groups are combined; `obstacle`: why one may not start; `resource_id`: a resource in messages
+//! * `peer`: a peer's claims; `peer_file`: its haresources; `hb3`: the adapter for heartbeat 3.0.6 peers
 //! * `fitness`, `disks`, `inspection`, `common_settings`, `service_files`: how the nodes compare
 //! * `marks`: what all nodes store
 //! * `cables`, `contact`: the interfaces of this node, and whether it is cut off; `master`: whether it can run scripts
@@ -22,7 +22,6 @@ pub mod group;
 pub mod hb3;
 pub mod health;
 pub mod inspection;
-pub mod layout;
 pub mod links;
 pub mod marks;
 pub mod master;
@@ -32,6 +31,7 @@ pub mod peer;
 pub mod peer_file;
 pub mod place;
 pub mod readiness;
+pub mod resource_id;
 pub mod say;
 pub mod service_files;
 pub mod set;

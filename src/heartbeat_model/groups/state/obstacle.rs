@@ -37,10 +37,13 @@ pub enum Obstacle {
     Storage(ResourceName),
     Dependency(ResourceName),
     Frozen(ResourceName),
-    /// A resource is being stopped in another group, or a peer has yet to confirm our file.
+    /// A removed resource is being stopped, or a node is about to load the new file.
     Reloading,
-    /// This lasts until the files are the same.
-    FileConflict(String),
+    OtherShape(NodeName),
+    MissingStorage {
+        storage: String,
+        owner: NodeName,
+    },
     DiskPending,
     OlderDisk {
         resource: String,
@@ -58,7 +61,6 @@ pub enum Obstacle {
     RetryPause,
     WouldInterrupt(ResourceName),
     SiblingsMoving,
-    SiblingsNotReloaded(NodeName),
     Probe(Probe),
 }
 
@@ -97,7 +99,15 @@ impl fmt::Display for Obstacle {
             Self::Dependency(name) => write!(f, "waiting for {name}, on which it depends, to be up on this node"),
             Self::Frozen(key) => write!(f, "group {key} uses it, and is paused or blocked"),
             Self::Reloading => f.write_str("a reload is in progress"),
-            Self::FileConflict(why) => f.write_str(why),
+            Self::OtherShape(node) => write!(
+                f,
+                "the haresources of node {node} is in force, and differs from this node's"
+            ),
+            Self::MissingStorage { storage, owner } => write!(
+                f,
+                "its haresources lacks {storage}, which node {owner} had for the group; add that and reload, or do without it \
+                 with hb_takeover --force"
+            ),
             Self::DiskPending => f.write_str("waiting for DRBD to come up"),
             Self::OlderDisk {
                 resource,
@@ -128,10 +138,6 @@ impl fmt::Display for Obstacle {
                 "a retry would stop {name}, which depends on it; fix the cause, then run hb_monitor --clear"
             ),
             Self::SiblingsMoving => f.write_str("the other groups of its preferred node are moving"),
-            Self::SiblingsNotReloaded(node) => write!(
-                f,
-                "the other groups of its preferred node are on node {node}, which has not loaded this line"
-            ),
             Self::Probe(probe) => probe.fmt(f),
         }
     }

@@ -4,8 +4,8 @@ use super::disks::PeerDisks;
 use super::fitness::Fitness;
 use super::hb3::{Ability, Dialect};
 use super::inspection::Inspection;
-use super::layout::ResourceId;
 use super::peer_file::PeerFile;
+use super::resource_id::ResourceId;
 use super::service_files;
 use ha_base::ids::{Generation, NodeName, ResourceName, Seq};
 use ha_base::sorted::{Map, Set};
@@ -181,11 +181,7 @@ pub struct Peer {
     pub claims_text: Option<String>,
     /// No move is in progress on the node.
     pub stable: bool,
-    /// The digest of its haresources, once that has been compared with ours.
-    pub digest: Option<String>,
     pub file: PeerFile,
-    /// Our lines that its haresources does not have. Empty when the files are equal.
-    pub differs: Vec<String>,
 }
 
 impl Peer {
@@ -230,9 +226,7 @@ impl Peer {
             occupied: Set::new(),
             claims_text: None,
             stable: false,
-            digest: None,
             file: PeerFile::default(),
-            differs: Vec::new(),
         }
     }
 

@@ -1,51 +1,90 @@
-//! The haresources file of a peer, according to its last message.
+//! The versions of haresources: that of this node, and those of a peer according to its last message.
 
 use super::cluster::Cluster;
-use super::group::Group;
 use super::hb3::Ability;
-use super::layout::{Layout, ResourceId};
 use super::peer::Peer;
 use ha_base::ids::ResourceName;
-use ha_base::sorted::Set;
+use ha_base::sorted::{self, Map, Set};
 use ha_base::time::Instant;
+use ha_conf::{GroupSpec, Haresources, haresources};
 
+/// What the nodes compare.
 #[derive(Debug, Default)]
-pub struct PeerFile {
+pub struct Version {
+    /// The digest of the text.
     pub digest: String,
-    /// The digest of a valid file on its disk that it has not loaded.
-    pub edit: Option<String>,
-    /// The digests of its lines.
-    pub lines: Set<String>,
-    pub(crate) layout: Layout,
-    pub rank: u64,
-    /// It has a resource that our file lacks.
-    pub has_dropped: bool,
-    /// The nodes have been out of contact since the peer last ran only what our file lists.
-    pub was_out_of_contact: bool,
-    /// When they were last out of contact.
-    pub out_of_contact_at: Option<Instant>,
-    /// Since when we have been waiting for the peer to confirm our file.
-    pub unconfirmed: Option<Instant>,
+    /// Version 0.5.0 sends none.
+    pub shape: Option<String>,
+    /// The digests of the lines, sorted.
+    pub lines: Vec<String>,
 }
 
-impl PeerFile {
-    /// Whether the peer has the file with this digest, in force or on its disk.
-    pub fn has(&self, digest: &str) -> bool {
-        self.digest == digest || self.edit.as_deref() == Some(digest)
+impl Version {
+    pub fn of(file: &Haresources) -> Self {
+        let mut lines: Vec<String> = file.groups.iter().map(haresources::line_digest).collect();
+        sorted::sort(&mut lines);
+        Self {
+            digest: haresources::digest(file),
+            shape: Some(haresources::shape(file)),
+            lines,
+        }
+    }
+
+    pub fn has_line(&self, line: &GroupSpec) -> bool {
+        self.lines.binary_search(&haresources::line_digest(line)).is_ok()
+    }
+
+    pub fn has_shape_of(&self, ours: &Self) -> bool {
+        match self.shape {
+            Some(_) => self.shape == ours.shape,
+            None => self.digest == ours.digest || (!self.lines.is_empty() && self.lines == ours.lines),
+        }
     }
 }
 
-pub(crate) fn has_other_file(cluster: &Cluster, peer: &Peer) -> bool {
-    peer.alive && peer.can(Ability::ShareState) && !peer.file.digest.is_empty() && peer.file.digest != cluster.digest
+/// Storage that a service needs in a peer's file.
+#[derive(PartialEq, Eq, Debug)]
+pub struct Need {
+    pub service: String,
+    pub storage: String,
 }
 
-/// The other names under which a peer's file has the group's resources. A resource of several groups says nothing.
-pub(crate) fn other_names<'a>(peer: &'a Peer, group: &'a Group) -> impl Iterator<Item = &'a ResourceName> {
-    let only_group = |resource| {
-        let mut keys = peer.file.layout.listed.groups_of(ResourceId::of(resource));
-        let first = keys.next();
-        if keys.next().is_none() { first } else { None }
-    };
-    let keys = group.listed_resources().iter().filter_map(only_group);
-    keys.filter(|key| *key != group.key())
+#[derive(Debug, Default)]
+pub struct PeerFile {
+    pub loaded: Version,
+    /// A valid file on its disk that it has not loaded.
+    pub edit: Option<Version>,
+    /// A reload has asked for that edit.
+    pub is_reloading: bool,
+    /// Its names for the groups that have other names in our file.
+    pub names: Map<ResourceName, ResourceName>,
+    /// See [`crate::groups::configuration::removals`].
+    pub withheld: Set<String>,
+    /// See [`crate::groups::configuration::storage`].
+    pub needs: Vec<Need>,
+    /// When either node last loaded another file.
+    pub changed_at: Instant,
+    /// Since the shapes were last the same, either node may have started something without the other's knowledge.
+    pub may_overlap: bool,
+}
+
+impl PeerFile {
+    /// Whether the peer has this shape, loaded or on its disk.
+    pub fn has(&self, version: &Version) -> bool {
+        self.loaded.has_shape_of(version) || self.edit.as_ref().is_some_and(|edit| edit.has_shape_of(version))
+    }
+}
+
+/// Heartbeat 3.0.6 sends no shape, and counts as agreeing.
+pub(crate) fn reports_file(peer: &Peer) -> bool {
+    peer.can(Ability::ShareState) && !peer.file.loaded.digest.is_empty()
+}
+
+/// Whether the peer's daemon is running, and has not completed a shutdown.
+pub(crate) fn is_live(peer: &Peer) -> bool {
+    peer.alive && peer.stopped_at.is_none()
+}
+
+pub(crate) fn has_other_shape(cluster: &Cluster, peer: &Peer) -> bool {
+    is_live(peer) && reports_file(peer) && !peer.file.loaded.has_shape_of(&cluster.file)
 }

@@ -2,11 +2,9 @@
 //! which node keeps it when two have it.
 
 use super::disks::Lag;
-use super::layout::ResourceId;
 use super::peer::{Claim, ClaimState};
 use crate::groups::execution::clock::Clock;
 use ha_base::ids::{NodeName, ResourceName};
-use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 
 /// How long a released group is reserved for its target node.
@@ -39,15 +37,6 @@ pub enum Candidate {
     None,
 }
 
-/// What a peer with another haresources has reported while it was serving a group.
-#[derive(Debug)]
-pub struct OwnersStorage {
-    /// The digest of its file.
-    pub digest: String,
-    /// The storage of the group that some other file does not list, with a name for the status.
-    pub volumes: Vec<(ResourceId, String)>,
-}
-
 /// What this node knows about the location of a group. The group's scripts do not depend on it.
 #[derive(Debug, Default)]
 pub struct Placement {
@@ -55,7 +44,6 @@ pub struct Placement {
     pub had_by: Option<NodeName>,
     /// The node that was last seen serving the group.
     pub server: Option<NodeName>,
-    pub owners_storage: Map<NodeName, OwnersStorage>,
     /// The owner according to the recent events.
     pub noted_owner: Option<NodeName>,
     /// The moves to or from this node that a fault has caused. Each is counted on one node.

@@ -1,5 +1,5 @@
 //! Whether this node could serve a group that another node has, according to hb_monitor's standby checks. Dead
-//! interfaces, conflicting files and a blocked master also count.
+//! interfaces, missing storage and a blocked master also count.
 //!
 //! The peers see an unready node as one where the group has failed, with an extra field that marks the difference. It
 //! gets an unowned group only if no ready node can take it, but before the nodes where the start really failed. An owner
@@ -48,7 +48,7 @@ pub fn unchecked(key: &ResourceName, holds: Duration) -> Message {
 pub(crate) enum Cause {
     /// The master process is not responding.
     Master,
-    /// The haresources files of the nodes differ.
+    /// This node's haresources lacks storage that the owner has.
     Files,
     /// A service interface is down, has no carrier, or has lost the node's own address.
     Link,

@@ -24,9 +24,9 @@ record! {
         Survey { job: JobId, names: Vec<String>, to_bring_up: Vec<String>, with_settings: bool, limit: Duration },
         /// Save this for the process that takes over if this one dies.
         Remember { groups: Inheritance },
-        /// Load the edit of haresources that has this digest, or else the text `part` that is derived from it. The reply is
-        /// a [`crate::Event::Reload`], or a [`crate::Event::Edited`] if the file has changed again.
-        LoadEdit { digest: String, part: Option<String> },
+        /// Load the edit of haresources that has this digest. The reply is a [`crate::Event::Reload`], or a
+        /// [`crate::Event::Edited`] if the file has changed again.
+        LoadEdit { digest: String },
         /// Renew the leases of these addresses, counting from the heartbeat at `at`. The reply is a
         /// [`crate::Event::Renewed`].
         Renew { number: u64, at: Instant, addresses: Vec<Leased> },

@@ -47,6 +47,7 @@ fn mirrors(node: &Node, found: &mut Found) {
 }
 
 fn differences(node: &Node, found: &mut Found) {
+    const PROPAGATE: &str = "run ha_propagate on the node with the correct files";
     let differ = |files: &str, texts: &[String]| {
         let object = format!("different {files}");
         (!texts.is_empty()).then(|| Problem::warning(Kind::Configuration, object, texts.join("; ")).on(&node.name))
@@ -54,10 +55,16 @@ fn differences(node: &Node, found: &mut Found) {
     let settings = [&node.settings_differ[..], &node.scripts_differ].concat();
     let all = [
         node.is_outdated.then(|| Problem::outdated(&node.name)),
-        differ("haresources", &node.haresources_differ),
+        differ("haresources", &node.haresources_differ).map(|p| p.remedy(PROPAGATE)),
+        node.lacks_edit.then(|| {
+            let text = format!("a reload is waiting for node {} to get the new haresources", node.name);
+            Problem::warning(Kind::Configuration, "new haresources", text)
+                .on(&node.name)
+                .remedy(PROPAGATE)
+        }),
         differ("service files", &node.service_files_differ),
         differ("packaged scripts", &node.packaged_scripts_differ),
-        differ("settings", &settings).map(|p| p.remedy("run ha_propagate on the node with the correct files")),
+        differ("settings", &settings).map(|p| p.remedy(PROPAGATE)),
     ];
     all.into_iter().flatten().for_each(|problem| found.add(problem));
 }

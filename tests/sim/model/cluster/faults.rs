@@ -176,7 +176,7 @@ impl Sim {
             Fault::Settings { node, edit, reloads } => {
                 self.machines[node].settings = edit;
                 if reloads {
-                    self.reload(node, self.machines[node].variant);
+                    self.reload(node, self.machines[node].file);
                 }
             }
             Fault::WatchdogDies(node) => self.machines[node].has_dead_watchdog = true,
@@ -377,7 +377,7 @@ impl Sim {
             self.thaw(node);
             self.machines[node].is_kept_off = false;
             if std::mem::replace(&mut self.machines[node].settings, QuorumEdit::Original) != QuorumEdit::Original {
-                self.reload(node, self.machines[node].variant);
+                self.reload(node, self.machines[node].file);
             }
             self.set_carrier(node, Some(true), Some(true));
             self.machines[node].defects.clear();

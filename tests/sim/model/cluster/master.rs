@@ -20,7 +20,7 @@ use ha_heartbeat_model::supervisor::{
     Checkpoint, Child, Circumstances, Configuration, FromCore, Input, Order, Supervisor,
 };
 use ha_heartbeat_model::texts::Texts;
-use ha_heartbeat_model::{Daemon, Event};
+use ha_heartbeat_model::{Daemon, EditedFile, Event};
 use std::ops::Range;
 
 /// The time that the replacement of a killed process takes to load.
@@ -48,8 +48,9 @@ impl Sim {
             return self.trace.note(self.now, Some(node), text);
         }
         let m = &mut self.machines[node];
-        m.variant = m.edited.take().unwrap_or(m.variant);
-        m.partial = None;
+        m.variant = m.edited.take().unwrap_or(m.file);
+        m.file = m.variant;
+        m.reloads = 0;
         let mut uuid = [0; 16];
         uuid[15] = node as u8 + 1;
         let checkpoint = Checkpoint {
@@ -89,8 +90,18 @@ impl Sim {
             self.edit(node, variant);
             return self.trace.note(self.now, Some(node), "refuses the reload".to_owned());
         }
-        (self.machines[node].variant, self.machines[node].edited) = (variant, None);
-        self.machines[node].partial = None;
+        let shape = |variant: usize| haresources::shape(&self.files[&variant].1);
+        let is_held_back = self.machines[node].master.is_some() && shape(variant) != shape(self.machines[node].file);
+        let machine = &mut self.machines[node];
+        machine.variant = variant;
+        if is_held_back {
+            machine.edited = Some(variant);
+            machine.reloads += 1;
+        } else {
+            machine.file = variant;
+            machine.edited = None;
+            machine.reloads = 0;
+        }
         self.reloads += 1;
         let (configuration, clients) = (self.read_files(node), Vec::new());
         self.signal_master(node, Input::Reload { configuration, clients });
@@ -99,43 +110,40 @@ impl Sim {
     }
 
     pub(super) fn edit(&mut self, node: usize, variant: usize) {
-        self.machines[node].edited = Some(variant);
+        let machine = &mut self.machines[node];
+        if machine.edited.replace(variant) != Some(variant) {
+            machine.reloads = 0;
+        }
         self.handle(node, self.edit_report(node));
     }
 
-    /// The edited haresources, if the real master would offer it to the core.
-    fn usable_edit(&self, node: usize) -> Option<&Haresources> {
+    /// The edited haresources, as the real master would offer it to the core.
+    fn usable_edit(&self, node: usize) -> Option<EditedFile> {
         let machine = &self.machines[node];
         let edited = machine.edited?;
-        let changes_quorum = self.config.has_only_addresses(edited) != self.config.has_only_addresses(machine.variant);
-        let file = &self.files[&edited].1;
-        (!changes_quorum && !file.groups.is_empty()).then_some(file)
+        let has_only_addresses = |variant| self.config.quorum && self.config.has_only_addresses(variant);
+        Some(EditedFile {
+            haresources: self.files[&edited].1.clone(),
+            reloads: machine.reloads,
+            changes_quorum: has_only_addresses(edited) != has_only_addresses(machine.file),
+        })
     }
 
     fn edit_report(&self, node: usize) -> Event {
         Event::Edited {
             files: Vec::new(),
-            haresources: self.usable_edit(node).cloned(),
+            haresources: self.usable_edit(node),
         }
     }
 
-    /// With a whole edit, this also loads the variant's other files, which the real master does not.
-    pub(super) fn load_edit(&mut self, node: usize, digest: &str, part: Option<String>) -> Vec<Event> {
-        if self
-            .usable_edit(node)
-            .is_none_or(|file| haresources::digest(file) != digest)
-        {
+    pub(super) fn load_edit(&mut self, node: usize, digest: &str) -> Vec<Event> {
+        let edit = self.usable_edit(node);
+        if edit.is_none_or(|edit| haresources::digest(&edit.haresources) != digest) {
             return vec![self.edit_report(node)];
         }
         let machine = &mut self.machines[node];
-        machine.partial = part.map(|text| {
-            let file = haresources::parse("haresources".as_ref(), &text, &self.names).value;
-            (text, file.expect("a part of a valid edit is valid"))
-        });
-        match &machine.partial {
-            Some((text, file)) => self.layouts.add(text, file, &self.names, self.config.is_independent),
-            None => machine.variant = machine.edited.take().unwrap_or(machine.variant),
-        }
+        machine.file = machine.edited.take().unwrap_or(machine.file);
+        machine.reloads = 0;
         let (configuration, clients) = (self.read_files(node), Vec::new());
         let events = self.supervise(node, Input::Reload { configuration, clients });
         self.tell_clients(node, super::clients::Input::Reload);
@@ -143,25 +151,21 @@ impl Sim {
     }
 
     pub(super) fn loaded_groups(&self, node: usize) -> &Haresources {
-        let machine = &self.machines[node];
-        machine
-            .partial
-            .as_ref()
-            .map_or(&self.files[&machine.variant].1, |(_, file)| file)
+        &self.files[&self.machines[node].file].1
     }
 
     pub(super) fn read_files(&self, node: usize) -> Configuration {
         let (variant, edit) = (self.machines[node].variant, self.machines[node].settings);
-        let partial = self.machines[node].partial.as_ref();
+        let file = self.machines[node].file;
         let key = if edit == QuorumEdit::OtherKey { OTHER_KEY } else { KEY };
         let texts = Texts {
             ha_cf: format!("{}# {}\n", self.config.edited_ha_cf(node, variant, edit), self.reloads),
-            haresources: partial.map_or_else(|| self.config.haresources(variant), |(text, _)| text.clone()),
+            haresources: self.config.haresources(file),
             authkeys: self.config.keys.get(variant).unwrap_or(&"auth 1\n1 crc\n").to_string(),
             witness_key: key.map(|byte| format!("{byte:02x}")).concat(),
         };
         Configuration {
-            has_only_addresses: self.config.has_only_addresses(variant),
+            has_only_addresses: self.config.has_only_addresses(file),
             own_scripts: vec![crate::model::layout::OWN_MOUNT.to_owned()],
             texts,
             ..Configuration::default()
@@ -450,6 +454,19 @@ impl Sim {
         }
     }
 
+    /// A new master has the haresources that its predecessor saved last, and knows of no reload.
+    fn recall_file(&mut self, node: usize, checkpoint: &Checkpoint) {
+        let saved = &checkpoint.configuration.texts.haresources;
+        let machine = &mut self.machines[node];
+        machine.reloads = 0;
+        if self.config.haresources(machine.file) != *saved {
+            machine.edited = machine.edited.or(Some(machine.file));
+            let mut variants = self.files.keys().copied();
+            let found = variants.find(|variant| self.config.haresources(*variant) == *saved);
+            machine.file = found.expect("the file is one of the variants");
+        }
+    }
+
     pub(super) fn succeed_master(&mut self, node: usize) {
         let m = &mut self.machines[node];
         if m.master.is_some() {
@@ -463,6 +480,7 @@ impl Sim {
         m.daemon_gone(Some(silent_since));
         self.watch.changed();
         let checkpoint = Checkpoint::decode(&saved).expect("the master has saved a checkpoint");
+        self.recall_file(node, &checkpoint);
         self.become_master(node, checkpoint, LOAD_TIME);
     }
 }

@@ -33,7 +33,7 @@ impl Sim {
                 self.names[i],
                 m.powered,
                 m.frozen,
-                m.variant,
+                m.file,
                 m.scripts.len()
             );
             if let Some(hb3) = m.daemon.as_ref().and_then(Program::hb3) {

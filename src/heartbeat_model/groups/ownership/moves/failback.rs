@@ -5,7 +5,6 @@
 use super::giving::is_blocked_for;
 use super::{Move, Request, refusal};
 use crate::groups::configuration::drift;
-use crate::groups::configuration::files::keeps_away;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::selection::replication::lag;
 use crate::groups::selection::{needs, siblings};
@@ -15,18 +14,9 @@ use crate::groups::state::families;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::{self, Ability};
 use crate::groups::state::peer::{Hears, Peer};
-use crate::groups::state::peer_file::has_other_file;
+use crate::groups::state::peer_file::has_other_shape;
 use crate::groups::state::set::Set;
 use ha_conf::{AutoFailback, ResourceSpec};
-
-/// Whether a line that would fail back to the peer has another form in its file.
-fn awaits_reload(cluster: &Cluster, peer: &Peer) -> bool {
-    let mut theirs = cluster
-        .groups
-        .iter()
-        .filter(|g| g.spec.node == peer.name && g.is_wanted_here());
-    theirs.any(|group| keeps_away(cluster, peer, group))
-}
 
 pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
     let is_due = |p: &&Peer| {
@@ -36,7 +26,7 @@ pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
         .peers
         .values()
         .filter(is_due)
-        .filter(|peer| !awaits_reload(cluster, peer));
+        .filter(|peer| !has_other_shape(cluster, peer));
     for to in due.map(|peer| peer.name.clone()).collect::<Vec<_>>() {
         let peer = cluster.peers.get(&to)?;
         if cluster.mode != AutoFailback::On
@@ -94,7 +84,7 @@ fn is_kept_by(cluster: &Cluster, owner: &Peer, lines: &[&Group]) -> bool {
 pub fn to_this_node(cluster: &Cluster, fencing: &Fencing) -> Option<Request> {
     // The owner of a group may not know yet that it prefers this node.
     let is_uninformed = |p: &Peer| {
-        (p.alive && p.hears != Hears::Us) || has_other_file(cluster, p) || cluster.marks.standbys_differ_on(p)
+        (p.alive && p.hears != Hears::Us) || has_other_shape(cluster, p) || cluster.marks.standbys_differ_on(p)
     };
     let is_away = |g: &Group| cluster.is_local(g) && g.is_stopped() && cluster.peers.values().any(|peer| peer.runs(g));
     if cluster.mode != AutoFailback::On

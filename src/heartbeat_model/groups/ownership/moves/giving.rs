@@ -3,13 +3,14 @@
 use super::{MOVE_WITHIN, Move, Progress, Request, covering_set};
 use crate::groups::ownership::batched_release::BatchedRelease;
 use crate::groups::selection::replication::lag;
-use crate::groups::selection::{candidates, needs};
+use crate::groups::selection::{candidates, needs, shapes};
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::{self, Ability};
 use crate::groups::state::peer::ClaimState;
+use crate::groups::state::peer_file::has_other_shape;
 use crate::groups::state::say::{Say, names};
 use crate::groups::state::set::Set;
 use crate::transitions::Kind;
@@ -112,7 +113,16 @@ impl Giving {
         let must_be_told = |g: &Group| chosen.is_some_and(|p| !p.can(Ability::ReadClaims) && !p.holds(g.key()));
         let is_given = |g: &Group| !g.is_stopped() || (g.has_failed() && must_be_told(g));
         let keys: sorted::Set<ResourceName> = keys.into_iter().collect();
-        let lists = families::together(cluster, |g| keys.contains(g.key()) && is_given(g));
+        let mut lists = families::together(cluster, |g| keys.contains(g.key()) && is_given(g));
+        // A node with another shape takes all groups or none.
+        let is_everything = cluster
+            .groups
+            .iter()
+            .all(|g| !g.is_wanted_here() || keys.contains(g.key()));
+        let accepts_other_shape = request.is_failover || (request.is_forced() && is_everything);
+        if lists.len() > 1 && accepts_other_shape && shapes::has_only_last_resorts(cluster) {
+            lists = vec![lists.concat()];
+        }
         if !request.is_failover
             && let Some(paused) = needs::paused_dependent(cluster, &lists.concat())
         {
@@ -129,7 +139,8 @@ impl Giving {
             };
             let peer = match to {
                 Some(_) => chosen.filter(|p| p.can_serve() && is_current(p))?,
-                None => candidates::successor(cluster, groups, request.accepts, request.accepted_lag)?,
+                None => candidates::successor(cluster, groups, request.accepts, request.accepted_lag)
+                    .filter(|peer| accepts_other_shape || !has_other_shape(cluster, peer))?,
             };
             (request.named.is_none() || peer.can(Ability::MoveSingleGroups)).then_some(&peer.name)
         };
@@ -341,6 +352,13 @@ impl Giving {
         };
         if let Some(key) = keys.iter().find(is_failing) {
             return Some(Err(format!("node {to} could not start {key}; see its log")));
+        }
+        // Its groups may have other names.
+        if let Some(peer) = peer.filter(|peer| has_other_shape(cluster, peer))
+            && !peer.claims.is_empty()
+            && peer.claims.values().all(|claim| claim.state == ClaimState::Running)
+        {
+            return Some(Ok(()));
         }
         if keys.iter().all(|k| state(k) == Some(&ClaimState::Running)) || (self.is_taker_done && !sends_claims) {
             return Some(Ok(()));

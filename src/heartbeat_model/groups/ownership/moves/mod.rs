@@ -26,6 +26,7 @@ use crate::groups::state::fitness::Fitness;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::{self, Ability, Event};
 use crate::groups::state::peer::Peer;
+use crate::groups::state::peer_file::{has_other_shape, reports_file};
 use crate::groups::state::say::{Say, TO};
 use crate::groups::state::set::Set;
 use giving::Giving;
@@ -107,9 +108,10 @@ impl Moves {
         }
     }
 
-    /// Whether a peer is handing over a set that includes the lines which prefer this node.
-    pub fn is_offered(&self, preferred: &NodeName) -> bool {
-        matches!(&self.role, Role::Taking(taking) if taking.set().holds(preferred == taking.giver()))
+    /// Whether a peer that reports no file is handing over a set that includes the lines which prefer this node.
+    pub fn is_offered(&self, cluster: &Cluster, preferred: &NodeName) -> bool {
+        let Role::Taking(taking) = &self.role else { return false };
+        taking.set().holds(preferred == taking.giver()) && !cluster.peers.get(taking.giver()).is_some_and(reports_file)
     }
 
     /// Extends the moves to the lines that a reload has added to them.
@@ -274,7 +276,15 @@ impl Moves {
         let is_named = selects(message);
         let mut keys =
             cluster.keys_held(|g| set.holds(g.spec.node == *from) && is_named(g.key()) && !is_on_its_way(g.key()));
-        // The requester may have another file, or may be heartbeat 3.0.6.
+        let accepts = Fitness::accepted_by(message);
+        if cluster
+            .peers
+            .get(from)
+            .is_some_and(|peer| has_other_shape(cluster, peer))
+        {
+            keys = cluster.keys_held(|g| accepts == Fitness::Dark && !is_on_its_way(g.key()));
+        }
+        // The requester may be heartbeat 3.0.6.
         if message.get(WAIVES_STORAGE).is_none() {
             needs::add_tied_lines(cluster, &mut keys, 0);
             keys.retain(|key| cluster.group(key).is_some_and(|g| !g.is_stopped()) && !is_on_its_way(key));
@@ -287,7 +297,7 @@ impl Moves {
         if keys.iter().filter_map(|key| cluster.group(key)).any(has_just_stayed) {
             return;
         }
-        let edit = edit.filter(|_| Fitness::accepted_by(message) != Fitness::Dark);
+        let edit = edit.filter(|_| accepts != Fitness::Dark);
         if let Some(why) = edit.and_then(|edit| edit.objection(cluster, |g| keys.contains(g.key()), false)) {
             log::warn!("node {from}: its takeover request is refused: {why}");
             return;

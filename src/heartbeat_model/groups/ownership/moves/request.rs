@@ -141,6 +141,13 @@ impl Request {
         if group.place.unserved.is_some() && !self.is_forced() && storage::missing(cluster, group).is_some() {
             return group.held_back.as_ref().map(Obstacle::to_string);
         }
+        if let Some(why @ Obstacle::OtherShape(_)) = &group.held_back
+            && !self.is_forced()
+        {
+            return Some(format!(
+                "{why}; run ha_propagate, or use --force to move all groups anyway"
+            ));
+        }
         let unready = group.unready.as_ref().filter(|_| group.place.unserved.is_none())?;
         let owners = cluster.peers.values().filter(|p| p.runs(group));
         let worst = owners

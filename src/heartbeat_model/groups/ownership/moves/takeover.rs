@@ -2,6 +2,7 @@
 //! outcome is reported to the command. Commands are served in order of arrival, unless a newer hb_standby replaces them.
 
 use super::{MOVE_WITHIN, Progress, Request, WAIVES_STORAGE, WHOLE};
+use crate::groups::configuration::storage;
 use crate::groups::ownership::by_name::GROUPS;
 use crate::groups::selection::needs;
 use crate::groups::state::cluster::Cluster;
@@ -180,15 +181,17 @@ impl Takeover {
                 group.place.is_requested = true;
                 group.place.needs_retry = false;
             }
-            if request.is_forced() {
-                group.place.owners_storage.clear();
-            }
             keys.push(group.key().clone());
         }
         for group in cluster.groups.iter_mut().filter(|g| request.selects(&cluster.me, g)) {
             if request.is_command && !group.is_paused && group.failed_resources().next().is_some() {
                 group.retry(now);
                 keys.push(group.key().clone());
+            }
+        }
+        if request.is_forced() {
+            for key in &keys {
+                storage::do_without(cluster, key);
             }
         }
         if keys.is_empty() {

@@ -51,9 +51,13 @@ impl<'a> Change<'a> {
 }
 
 impl Group {
+    pub fn differs_from(&self, spec: &GroupSpec) -> bool {
+        self.removed || spec.node != self.spec.node || spec.resources != self.spec.resources
+    }
+
     /// Applies the group's line from a reloaded haresources.
     pub fn redefine(&mut self, spec: GroupSpec) {
-        self.edited |= self.removed || spec.node != self.spec.node || spec.resources != self.spec.resources;
+        let is_edited = self.differs_from(&spec);
         self.removed = false;
         // A reload moves nothing.
         self.place.sent_away |= spec.node != self.spec.node && self.is_stopped();
@@ -65,7 +69,7 @@ impl Group {
         }
         // What has failed is tried again.
         self.change_failure = None;
-        self.stop_times.has_hung &= !(self.edited && self.is_wanted_here());
+        self.stop_times.has_hung &= !(is_edited && self.is_wanted_here());
         let was_shrinking = self.is_blocked() && self.is_meant_to_keep_running() && self.change().is_pending();
         self.spec = spec;
         // The edit has been reverted, so the failed stop is undone like that of a move.
