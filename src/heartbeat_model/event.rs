@@ -9,7 +9,7 @@ use crate::messaging::quorum::agreement::Agreement;
 use crate::messaging::quorum::{QuorumAction, WatchdogState};
 use crate::messaging::{Packet, Table};
 use ha_base::auth::Keyring;
-use ha_base::ids::{ClientId, Generation, JobId, MediumId};
+use ha_base::ids::{ClientId, Generation, JobId, MediumId, ResourceName};
 use ha_base::msg::Message;
 use ha_base::msg::request::Identity;
 use ha_base::raised::Row;
@@ -27,6 +27,8 @@ pub struct EditedFile {
     pub reloads: u64,
     /// The nodes would have to agree on other quorum settings.
     pub changes_quorum: bool,
+    /// Its file systems that were mounted on this node when it was read.
+    pub mounted: Vec<ResourceName>,
 }
 
 #[derive(Clone, Debug)]

@@ -142,7 +142,9 @@ fn adding_a_ping_node_to_the_standby_first_moves_nothing() {
 fn a_failed_addition_is_reported_and_does_not_take_a_monitored_group_down() {
     let Some(c) = monitored("failed-addition") else { return };
     let line = format!("hello {VIP} db mail\n");
-    c.lab.write("hello", "ha.d/haresources", &line).expect("written");
+    for node in ["web", "hello"] {
+        c.lab.write(node, "ha.d/haresources", &line).expect("written");
+    }
     let reload = c.reload("hello");
     assert!(
         reload.code == Some(1) && reload.out.contains("start of mail failed"),

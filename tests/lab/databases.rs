@@ -162,10 +162,8 @@ fn a_session_survives_the_failure_edit_and_move_of_an_unrelated_line() {
     let c = &site.cluster;
     let write = |node, first_line| site.write(node, &format!("hello {first_line}\nhello FS database VIP\n"));
     let edit = |first_line| {
-        NODES.map(|node| {
-            write(node, first_line);
-            c.reload(node).code
-        })
+        NODES.iter().for_each(|node| write(node, first_line));
+        NODES.map(|node| c.reload(node).code)
     };
     let count = |node, call| c.calls(node).iter().filter(|made| *made == call).count();
     let refusal = "if [ $verb = start ] && [ -e /run/broken ]; then exit 1; fi";

@@ -1,6 +1,7 @@
 //! The two nodes have different haresources files.
 
-use crate::cluster::Setup;
+use crate::cluster::{Setup, VIP};
+use ha::lab::Watcher;
 
 #[test]
 fn s2_14_differing_haresources_are_named_on_both_nodes() {
@@ -45,20 +46,23 @@ fn s2_14_differing_haresources_are_named_on_both_nodes() {
     // The difference is logged once, not on every heartbeat.
     let times = |node: &str| c.log(node).matches("haresources: differs from").count();
     assert_eq!((times("hello"), times("web")), (1, 1));
-    // A group that both files contain is served. A group that only one node has runs on that node.
+    // The file of the first node in ha.cf is in force.
     c.wait("the common group runs on hello", || {
         c.owners("web", "10.77.0.100") == ["hello"]
     });
     c.wait("hello runs its own", || c.calls("hello") == ["first start"]);
-    // The fix is logged too, and the warning disappears from the status.
+    let standby = c.run("hello", &["hb_standby"]);
+    assert!(
+        standby.code == Some(1) && standby.err.contains("different haresources"),
+        "{standby:?}"
+    );
     c.lab
         .write("web", "ha.d/haresources", "hello 10.77.0.100\nhello first\n")
         .expect("written");
-    c.reload("web").good("reload");
-    for (node, other) in [("hello", "web"), ("web", "hello")] {
-        c.wait_log(node, &format!("haresources: matches node {other}'s copy again"));
-        let screen = c.run(node, &["cl_status", "status"]).good("cl_status");
-        assert!(!screen.contains("- haresources:"), "{screen}");
+    for node in ["hello", "web"] {
+        c.wait("the warning disappears", || {
+            !c.run(node, &["cl_status", "status"]).out.contains("- haresources:")
+        });
     }
     c.stable(&["hello", "web"]);
     assert_eq!(c.calls("hello"), ["first start"]);
@@ -98,8 +102,44 @@ fn lines_of_different_nodes_may_be_in_another_order() {
     };
     assert!(!complains("hello") && !complains("web"));
     write("web third\nhello second\nhello first\n");
-    c.reload("web").good("reload");
+    c.stop("web");
+    c.start("web");
     c.wait("the order within a family counts", || {
         complains("hello") && complains("web")
     });
+}
+
+#[test]
+fn an_address_moves_and_fails_back_although_its_interface_has_two_names() {
+    let Some(c) = Setup::haresources(&format!("hello {VIP}/24/eth0 www\n")).make("two-interfaces") else {
+        return;
+    };
+    c.writer("www");
+    let rename =
+        "ip link set eth0 down && ip link set eth0 name em1 up && sed -i s/eth0/em1/ $HA_DIR/ha.cf $HA_DIR/haresources";
+    c.shell("web", rename).good("the other name");
+    let watcher = c.watch(VIP);
+    let expect = |node, turns: usize| {
+        c.wait_writers("www", &[node]);
+        c.wait_owner(&watcher, node, Watcher::now());
+        c.stable(&[node]);
+        assert_eq!(c.turns("www").len(), turns);
+    };
+    ["hello", "web"].iter().for_each(|node| c.start(node));
+    expect("hello", 1);
+    c.run("hello", &["hb_standby"]).good("hb_standby");
+    expect("web", 2);
+    let screen = c.run("hello", &["cl_status", "status"]).out;
+    assert!(
+        !screen.contains("haresources") && !screen.contains("NOT RUNNING"),
+        "{screen}"
+    );
+    c.run("hello", &["hb_maintenance", "pause", "www"]).good("the pause");
+    c.wait("the owner knows of the pause", || {
+        c.run("web", &["cl_status", "status"]).out.contains("(paused)")
+    });
+    c.run("web", &["hb_maintenance", "resume", "www"]).good("the resume");
+    c.stop("hello");
+    c.start("hello");
+    expect("hello", 3);
 }

@@ -21,16 +21,17 @@ fn started(test: &str, haresources: &str) -> Option<Cluster> {
     Some(c)
 }
 
-/// Reloads the nodes in this order, and leaves each one time to act before the next.
+/// Edits and reloads the nodes in this order, and leaves the first one time to act too early.
 fn edit(c: &Cluster, order: [&str; 2], haresources: &str) {
+    let reloads = || NODES.map(|node| c.log(node).matches("the new configuration is in effect").count());
+    let before = reloads();
     for node in order {
-        let reloads = || c.log(node).matches("the new configuration is in effect").count();
-        let before = reloads();
         c.lab.write(node, "ha.d/haresources", haresources).expect("written");
         c.reload(node).good("reload");
-        c.wait("the reload is in force", || reloads() > before);
-        std::thread::sleep(std::time::Duration::from_secs(1));
     }
+    c.wait("the file is in force", || {
+        reloads().iter().zip(before).all(|(now, before)| *now > before)
+    });
     c.stable(&NODES);
 }
 
@@ -111,11 +112,11 @@ fn an_added_service_that_cannot_start_is_reported_and_stops_nothing() {
         return;
     };
     c.recorder_in("ha.d/resource.d", "broken", "[ $verb != start ] || exit 1");
-    for (node, code) in [("hello", 1), ("web", 0)] {
+    for node in NODES {
         let line = "hello 10.77.0.100 www broken db\n";
         c.lab.write(node, "ha.d/haresources", line).expect("written");
-        assert_eq!(c.reload(node).code, Some(code), "{node}");
     }
+    assert_eq!(c.reload("hello").code, Some(1));
     c.wait("the status names the resource", || {
         let status = c.run("hello", &["cl_status", "status"]).out;
         status.contains("its new line is not fully applied: start of broken failed")
@@ -185,8 +186,81 @@ fn an_edit_is_reported_until_it_is_reloaded_and_the_reload_says_what_it_does() {
     edit("web");
     let reload = c.reload("web").good("reload");
     assert!(reload.contains("  start db in group 10.77.0.100\n"), "{reload}");
-    assert!(reload.contains("node hello has a different haresources"), "{reload}");
-    c.reload("hello").good("reload");
     c.wait_writers("db", &["web"]);
     c.wait("the warnings end", || !NODES.into_iter().any(warns));
+}
+
+#[test]
+fn a_reload_names_the_node_that_lacks_the_file_and_waits_for_it() {
+    let Some(c) = started("edit-wait", "hello 10.77.0.100 www\n") else {
+        return;
+    };
+    let write = |node| {
+        c.lab
+            .write(node, "ha.d/haresources", "hello 10.77.0.100 db\n")
+            .expect("written")
+    };
+    write("hello");
+    let reload = c.reload("hello").good("reload");
+    assert!(reload.contains("the new haresources is not on web"), "{reload}");
+    let is_named = |node| {
+        c.run(node, &["cl_status", "status"])
+            .out
+            .contains("waiting for node web")
+    };
+    c.wait("both nodes name it", || NODES.into_iter().all(is_named));
+    c.run("hello", &["hb_standby"]).good("hb_standby");
+    c.wait_writers("www", &["web"]);
+    assert!(c.turns("db").is_empty());
+    write("web");
+    c.wait_writers("db", &["web"]);
+    c.wait_writers("www", &[]);
+    c.wait("the warnings end", || !NODES.into_iter().any(is_named));
+    c.run("web", &["hb_standby"]).good("hb_standby");
+    c.wait_writers("db", &["hello"]);
+}
+
+/// Starts `db` manually on a node, and adds it to both files without a reload.
+fn with_forgotten_reload(test: &str, old: &str, new: &str, node: &str) -> Option<Cluster> {
+    let c = started(test, old)?;
+    c.shell(node, "$HA_DIR/resource.d/db start").good("a manual start");
+    for node in NODES {
+        c.lab.write(node, "ha.d/haresources", new).expect("written");
+        c.wait("the edit is noticed", || {
+            c.run(node, &["cl_status", "status"])
+                .out
+                .contains("edited but not reloaded")
+        });
+    }
+    c.wait_writers("db", &[node]);
+    Some(c)
+}
+
+#[test]
+fn a_service_that_is_added_to_a_lone_address_moves_without_a_reload() {
+    let Some(c) = with_forgotten_reload("edit-first", "hello 10.77.0.100\n", "hello 10.77.0.100 db\n", "hello") else {
+        return;
+    };
+    c.stop("hello");
+    c.wait_writers("db", &["web"]);
+    assert_eq!(c.turns("db"), ["hello", "web"]);
+}
+
+#[test]
+fn the_first_line_of_a_node_is_taken_over_without_a_reload() {
+    let old = "hello 10.77.0.100 www\n";
+    let Some(c) = with_forgotten_reload("edit-line", old, &format!("{old}web 10.77.0.101 db\n"), "web") else {
+        return;
+    };
+    let standby = c.run("web", &["hb_standby"]);
+    assert!(
+        standby.code == Some(1) && standby.err.contains("have not been loaded"),
+        "{standby:?}"
+    );
+    c.lab.power_off("web").expect("off");
+    c.wait_writers("db", &["hello"]);
+    assert_eq!(
+        (c.turns("db"), c.turns("www").len()),
+        (vec!["web".to_owned(), "hello".to_owned()], 1)
+    );
 }

@@ -81,9 +81,9 @@ fn the_first_status_lines_report_nonfatal_errors_unless_they_are_harmless() {
         ("a node line too many",         "add 'node db'",                          "make the node lines the same"),
         ("an error in monitors",         "add \"respawn root $HA_LIBDIR/hb_monitor\"; heartbeat; until grep -q 'nothing to check' /var/log/ha-log; do sleep 0.1; done; echo x y >monitors", "keeping the previous checks"),
         ("preferred nodes that differ",  "group 'web 10.77.0.100'",                "haresources:1: node web does not have"),
-        ("a missing script",             "group 'hello 10.77.0.100 page'",         "cannot locate resource script page"),
+        ("a missing script",             "group 'hello 10.77.0.100 page'",         "script page: not found"),
         ("a script without its x bit",   "group 'hello 10.77.0.100 Delay::0'; chmod -x resource.d/Delay", "Delay is not executable"),
-        ("a unit without systemd::",     "group 'hello 10.77.0.100 apt-daily'",    "cannot locate resource script apt-daily"),
-        ("a wrong argument of a script", "group 'hello 10.77.0.100 Delay::1s'",    "Delay: \"1s\" is not a number of seconds"),
+        ("a unit without systemd::",     "group 'hello 10.77.0.100 apt-daily'",    "script apt-daily: not found"),
+        ("a wrong argument of a script", "group 'hello 10.77.0.100 Delay::1s'",    "\"1s\" is not a number of seconds"),
     ]);
 }

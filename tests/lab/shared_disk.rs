@@ -424,20 +424,40 @@ fn a_move_and_a_shutdown_after_a_forgotten_reload_unmount_the_new_disk_first() {
 }
 
 #[test]
+fn a_disk_that_has_another_name_on_each_node_moves_and_fails_over() {
+    let Some(site) = Site::new("two-names", TWO_LINES) else {
+        return;
+    };
+    site.attach();
+    site.run("web", "mv /run/disk /run/other");
+    site.write("web", "hello Filesystem::/run/other::/run/data::ext4\nhello VIP db\n");
+    site.start();
+    site.expect_rows("hello", 1);
+    site.run("hello", "hb_standby");
+    site.expect_rows("web", 2);
+    site.run("hello", "hb_takeover");
+    site.expect_rows("hello", 3);
+    site.run("hello", "sync -f /run/data");
+    site.cluster.lab.power_off("hello").expect("off");
+    let rows = || site.cluster.shell("web", "cat /run/data/rows").out;
+    site.cluster
+        .wait("web adds its row", || rows() == "hello\nweb\nhello\nweb\n");
+}
+
+#[test]
 fn a_service_stays_down_until_the_survivor_has_the_disk_of_its_owner() {
     let Some(site) = with_forgotten_reload("one-sided", &["hello"]) else {
         return;
     };
     site.cluster.reload("hello").good("the reload");
-    site.cluster
-        .wait_log("web", "lacks Filesystem::/run/disk, which node hello had");
+    site.cluster.wait_log("web", "lacks /run/data/, which node hello had");
     site.run("hello", "sync -f /run/data");
     site.cluster.lab.power_off("hello").expect("off");
     site.cluster
         .wait("hello is dead", || site.cluster.node_status("web", "hello") == "dead");
     let refusal = site.cluster.run("web", &["hb_takeover"]);
     assert!(
-        refusal.code == Some(1) && refusal.err.contains("lacks Filesystem"),
+        refusal.code == Some(1) && refusal.err.contains("lacks /run/data"),
         "{refusal:?}"
     );
     site.write("web", "hello VIP FS db\n");

@@ -5,8 +5,9 @@ use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted::{self, Map, Set};
 use ha_base::{paths, secret};
 use ha_conf::haresources::{self, Entry};
-use ha_conf::{Complaint, GroupSpec, HaCf, Haresources, Severity};
+use ha_conf::{Complaint, GroupSpec, HaCf, Haresources, ResourceSpec, Severity};
 use ha_ipc::pid_file;
+use ha_scripts::mount_point;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -194,6 +195,18 @@ pub struct Usable {
     pub text: String,
     /// See [`HaCf::has_only_addresses`].
     pub has_only_addresses: bool,
+    /// See [`crate::EditedFile::mounted`].
+    pub mounted: Vec<ResourceName>,
+}
+
+fn mounted(file: &Haresources) -> Vec<ResourceName> {
+    let points = mount_point::all().unwrap_or_default();
+    let is_mounted = |resource: &&ResourceSpec| resource.directory().is_some_and(|path| points.contains(&path.into()));
+    let resources = file.groups.iter().flat_map(|line| &line.resources);
+    resources
+        .filter(is_mounted)
+        .map(|resource| resource.name.clone())
+        .collect()
 }
 
 pub fn usable_haresources(loaded: &Texts, cf: &HaCf) -> Option<Usable> {
@@ -226,6 +239,7 @@ pub fn usable_haresources(loaded: &Texts, cf: &HaCf) -> Option<Usable> {
         return None;
     }
     Some(Usable {
+        mounted: mounted(&groups),
         text,
         has_only_addresses,
     })
@@ -240,6 +254,7 @@ pub fn hold_back(running: &Texts, texts: &mut Texts, cf: &mut HaCf) -> Option<Us
     }
     let has_only_addresses = quorum::has_only_addresses(cf, &old);
     Some(Usable {
+        mounted: mounted(&new),
         text: std::mem::replace(&mut texts.haresources, running.haresources.clone()),
         has_only_addresses: std::mem::replace(&mut cf.has_only_addresses, has_only_addresses),
     })

@@ -41,7 +41,7 @@ record! {
         FileFaults { faults: Vec<String> },
         /// The configuration files that have been edited since they were loaded, and the parts of a
         /// [`crate::EditedFile`].
-        Edited { files: Vec<String>, haresources: Option<String>, reloads: u64, changes_quorum: bool },
+        Edited { files: Vec<String>, haresources: Option<String>, reloads: u64, changes_quorum: bool, mounted: Vec<ResourceName> },
         Inspected { inspection: Inspection },
         ServiceFiles { entries: Vec<service_files::Entry> },
         /// The problems that are known only from the log.

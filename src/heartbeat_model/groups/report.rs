@@ -16,6 +16,7 @@ use super::state::group::Group;
 use super::state::marks;
 use super::state::obstacle::Obstacle;
 use super::state::peer::{Claim, ClaimState};
+use super::state::peer_file::has_other_shape;
 use ha_base::ids::NodeName;
 use ha_base::status::{self, Failure, GroupState, Problem, ProblemKind, millis};
 use ha_base::time::{Instant, Now};
@@ -82,7 +83,10 @@ pub fn node(groups: &Groups, name: &NodeName) -> status::Node {
     };
     status::Node {
         drbd: replicas.to_vec(),
-        haresources_differ: peer.map(|p| files::differences(cluster, p)).unwrap_or_default(),
+        haresources_differ: peer
+            .filter(|p| has_other_shape(cluster, p))
+            .map(|p| files::differences(cluster, p))
+            .unwrap_or_default(),
         lacks_edit: (*name == cluster.me || peer.is_some()) && groups.files.is_awaited_on(cluster, peer),
         is_outdated: running.is_some_and(common_settings::is_outdated) && !cluster.groups.is_empty(),
         settings_differ: running.map(|p| cluster.settings.differences(p)).unwrap_or_default(),

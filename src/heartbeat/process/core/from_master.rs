@@ -76,12 +76,14 @@ impl Driver {
                 haresources,
                 reloads,
                 changes_quorum,
+                mounted,
             } => {
                 let haresources = haresources.and_then(|text| edits::parse_text(&text));
                 let haresources = haresources.map(|haresources| EditedFile {
                     haresources,
                     reloads,
                     changes_quorum,
+                    mounted,
                 });
                 self.feed(Event::Edited { files, haresources });
             }

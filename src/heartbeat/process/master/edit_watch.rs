@@ -93,6 +93,12 @@ impl EditWatch {
             haresources: self.haresources.as_ref().map(|file| file.text.clone()),
             reloads: self.reloads,
             changes_quorum: self.haresources.as_ref().is_some_and(changes_quorum),
+            mounted: self
+                .haresources
+                .iter()
+                .flat_map(|file| &file.mounted)
+                .cloned()
+                .collect(),
         }
     }
 

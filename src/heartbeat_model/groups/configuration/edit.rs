@@ -12,12 +12,14 @@ use crate::groups::state::peer::{Claim, Peer};
 use crate::groups::state::peer_file::{Version, is_live, reports_file};
 use ha_base::ids::NodeName;
 use ha_base::sorted::Set;
-use ha_conf::ResourceSpec;
+use ha_conf::{ResourceSpec, haresources};
 
 #[derive(Debug)]
 pub(crate) struct Edit {
     pub on_disk: EditedFile,
     pub version: Version,
+    /// Each resource that needs one of its mounted file systems, with that file system.
+    pub needs: Vec<(ResourceSpec, ResourceSpec)>,
     /// The preferred nodes whose lines it changes.
     families: Set<NodeName>,
     /// The peers for which the reload waits even after they are lost, so that a takeover does not use a file that they lacked.
@@ -51,7 +53,23 @@ impl Edit {
             let edited = new.iter().filter(|line| line.node == *node).map(|line| &line.resources);
             !lines_of(cluster, node).map(|line| &line.spec.resources).eq(edited)
         });
+        let entries = haresources::dependencies(new, &cluster.line_rules);
+        let mut needs = Vec::new();
+        for (at, storage) in entries
+            .iter()
+            .enumerate()
+            .filter(|(_, entry)| on_disk.mounted.contains(&entry.resource.name))
+        {
+            let mut users: Set<usize> = [at].into_iter().collect();
+            for (i, entry) in entries.iter().enumerate() {
+                if entry.needs.iter().any(|need| users.contains(need)) {
+                    users.insert(i);
+                    needs.push((entry.resource.clone(), storage.resource.clone()));
+                }
+            }
+        }
         Some(Self {
+            needs,
             on_disk,
             version,
             families,

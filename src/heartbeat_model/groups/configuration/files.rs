@@ -68,7 +68,11 @@ impl Files {
 
     /// The claims are sent whenever this changes.
     pub(crate) fn summary(&self, cluster: &Cluster) -> (u64, Option<String>, String) {
-        (self.revision, self.removals.field(cluster), needs(cluster))
+        (
+            self.revision,
+            self.removals.field(cluster),
+            storage::write(cluster, self.edit.as_ref()),
+        )
     }
 
     pub(crate) fn is_unsettled(&self) -> bool {
@@ -104,7 +108,7 @@ impl Files {
             room = room.saturating_sub(keys.len());
             message.set(WITHHELD, keys);
         }
-        let needs = needs(cluster);
+        let needs = storage::write(cluster, self.edit.as_ref());
         if !needs.is_empty() && needs.len() <= room {
             message.set(NEEDS, needs);
         }
@@ -124,21 +128,23 @@ impl Files {
             let lines = message.get(LINES).unwrap_or_default().split_ascii_whitespace();
             loaded.lines = lines.map(str::to_owned).collect();
             sorted::sort(&mut loaded.lines);
+            // A node that is shutting down loads its edit.
+            if !file.edit.as_ref().is_some_and(|edit| edit.digest == loaded.digest) {
+                file.needs.clear();
+            }
             file.loaded = loaded;
             file.changed_at = cluster.clock.now();
-            file.needs.clear();
         }
         file.edit = read_version(message, (EDITED, EDITED_SHAPE));
         file.is_reloading = message.get(RELOADING).is_some();
         let withheld = message.get(WITHHELD).unwrap_or_default().split_ascii_whitespace();
         file.withheld = withheld.map(str::to_owned).collect();
-        if file.loaded.has_shape_of(&cluster.file) {
+        let has_our_shape = file.loaded.has_shape_of(&cluster.file);
+        if has_our_shape && file.edit.is_none() {
             file.needs.clear();
-            self.unsettled |= !file.withheld.is_empty();
-            return;
         }
         storage::read(message.get(NEEDS).unwrap_or_default(), &mut file.needs);
-        self.unsettled = true;
+        self.unsettled |= !has_our_shape || !file.withheld.is_empty() || !file.needs.is_empty();
         let has_theirs = self.edit.as_ref().is_some_and(|edit| file.has(&edit.version));
         if is_new && !has_theirs && !file.has(&cluster.file) {
             log::error!(target: IN_STATE, "haresources: differs from the copy on node {from}; \
@@ -186,19 +192,8 @@ fn read_version(message: &Message, (digest, shape): (&str, &str)) -> Option<Vers
     })
 }
 
-/// Only a peer with another shape can lack storage.
-fn needs(cluster: &Cluster) -> String {
-    if cluster.peers.values().any(|peer| has_other_shape(cluster, peer)) {
-        return storage::write(cluster);
-    }
-    String::new()
-}
-
 /// How the file of a peer with another shape differs from ours.
 pub(crate) fn differences(cluster: &Cluster, peer: &Peer) -> Vec<String> {
-    if !has_other_shape(cluster, peer) {
-        return Vec::new();
-    }
     let (node, theirs) = (&peer.name, &peer.file.loaded.lines);
     let mut found = Vec::new();
     for line in cluster

@@ -1,12 +1,14 @@
-//! A node never starts a service without storage that its last owner had. While the shapes differ, an owner therefore tells
-//! its peers which storage each service needs, and they remember that after it has gone.
+//! A node never starts a service without storage that its last owner had. While the files differ, an owner therefore tells its
+//! peers which storage each service needs, and they remember that after it has gone. This includes a file system that the
+//! administrator has mounted manually, and has added only to the owner's file.
 
+use super::edit::Edit;
 use crate::groups::execution::kinds::service_name;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::families;
 use crate::groups::state::group::Group;
 use crate::groups::state::peer::Peer;
-use crate::groups::state::peer_file::Need;
+use crate::groups::state::peer_file::{Need, has_other_shape};
 use crate::groups::state::say::words;
 use ha_base::ids::ResourceName;
 use ha_base::secret;
@@ -33,8 +35,29 @@ fn services(resources: &[ResourceSpec]) -> impl Iterator<Item = &str> {
 }
 
 /// The value of [`NEEDS`].
-pub(crate) fn write(cluster: &Cluster) -> String {
+pub(crate) fn write(cluster: &Cluster, edit: Option<&Edit>) -> String {
     let mut needs = Set::new();
+    if cluster.peers.values().any(|peer| has_other_shape(cluster, peer)) {
+        add_loaded(cluster, &mut needs);
+    }
+    if let Some(edit) = edit.filter(|edit| !edit.on_disk.mounted.is_empty()) {
+        add_mounted(cluster, edit, &mut needs);
+    }
+    words(needs.iter().map(String::as_str))
+}
+
+/// The needs of the running services, according to an edit, for its file systems that are mounted already.
+fn add_mounted(cluster: &Cluster, edit: &Edit, needs: &mut Set<String>) {
+    let held = cluster.groups.iter().filter(|line| line.is_wanted_here());
+    let running: Set<&str> = held.flat_map(|line| services(&line.spec.resources)).collect();
+    for (resource, storage) in &edit.needs {
+        for service in services(std::slice::from_ref(resource)).filter(|service| running.contains(service)) {
+            needs.insert(format!("{service} {}", name(storage)));
+        }
+    }
+}
+
+fn add_loaded(cluster: &Cluster, needs: &mut Set<String>) {
     for line in cluster.groups.iter().filter(|line| line.is_wanted_here()) {
         let listed = line.listed_resources();
         let providers = line.providers.iter().filter(|provider| !provider.is_for_addresses);
@@ -49,7 +72,6 @@ pub(crate) fn write(cluster: &Cluster) -> String {
             }
         }
     }
-    words(needs.iter().map(String::as_str))
 }
 
 /// Adds the needs in a field to those that are known.
@@ -77,7 +99,13 @@ pub(crate) fn missing<'a>(cluster: &'a Cluster, line: &Group) -> Option<(&'a Pee
         let mut ours = families::members(cluster, &family).flat_map(Group::listed_resources);
         !ours.any(|resource| resource.is_storage() && name(resource) == need.storage)
     };
-    let mut owners = cluster.peers.values().filter(|peer| !peer.file.has(&cluster.file));
+    let mut owners = cluster.peers.values().filter(|peer| {
+        !peer
+            .file
+            .edit
+            .as_ref()
+            .is_some_and(|edit| edit.has_shape_of(&cluster.file))
+    });
     owners.find_map(|owner| Some((owner, owner.file.needs.iter().find(is_lacking)?.storage.as_str())))
 }
 

@@ -122,9 +122,18 @@ impl Sim {
         let machine = &self.machines[node];
         let edited = machine.edited?;
         let has_only_addresses = |variant| self.config.quorum && self.config.has_only_addresses(variant);
+        let resources = self.files[&edited].1.groups.iter().flat_map(|line| &line.resources);
+        let is_manual = |name| {
+            machine
+                .resources
+                .get(name)
+                .is_some_and(|state| state.runs && !state.occupied)
+        };
+        let mounted = resources.filter(|resource| resource.is_storage() && is_manual(&resource.name));
         Some(EditedFile {
             haresources: self.files[&edited].1.clone(),
             reloads: machine.reloads,
+            mounted: mounted.map(|resource| resource.name.clone()).collect(),
             changes_quorum: has_only_addresses(edited) != has_only_addresses(machine.file),
         })
     }
