@@ -90,7 +90,7 @@ fn other_owner(groups: &Groups, group: &Group) -> Option<Obstacle> {
     if let Some(taker) = groups.moves.taker_of_set(cluster, group) {
         return reserved_for(cluster, taker);
     }
-    let (taker, _) = group.place.moving.as_ref()?;
+    let (taker, _) = group.place.departure.moving.as_ref()?;
     reserved_for(cluster, taker)
 }
 

@@ -24,7 +24,7 @@ impl Groups {
                 if self.moves.separates(line.key()) {
                     continue;
                 }
-                let Some((taker, _)) = &line.place.moving else {
+                let Some((taker, _)) = &line.place.departure.moving else {
                     continue;
                 };
                 let (other, other_taker) = *first.get_or_insert((line, taker));

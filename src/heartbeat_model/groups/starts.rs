@@ -21,11 +21,12 @@ fn acquire(cluster: &mut Cluster, moves: &Moves, i: usize, permit: Permit, why: 
     needs::accept_separation(cluster, i);
     let group = &mut cluster.groups[i];
     let previous = group.place.server.as_ref().and_then(|node| cluster.peers.get(node));
-    group.place.is_failover = previous.is_some_and(|p| !p.leaving && moves.partner() != Some(&p.name));
+    let is_failover = previous.is_some_and(|p| !p.leaving && moves.partner() != Some(&p.name));
     if group.has_failed() || cluster.peers.values().any(|p| p.failure(group.key()).is_some()) {
         group.failures.count_retry(cluster.clock.now());
     }
     group.acquire(permit, &mut cluster.scripts, why);
+    group.place.arrival.is_failover = is_failover;
 }
 
 impl Groups {
@@ -165,7 +166,7 @@ impl Groups {
                 self.duplicates.suspect(self.cluster.clock.now(), &in_use);
                 if !siblings::leave_to_host(&mut self.cluster, i) {
                     acquire(&mut self.cluster, &self.moves, i, permit, &why);
-                    self.cluster.groups[i].place.awaits_family = !is_inherited;
+                    self.cluster.groups[i].place.arrival.awaits_family = !is_inherited;
                 }
             }
             Err(Obstacle::Probe(probe)) => self.inquiries.pursue(&mut self.cluster, &mut self.fencing, i, probe),

@@ -523,7 +523,7 @@ fn an_expired_reservation_does_not_shorten_another_wait() {
         .place
         .transit
         .postpone(now + Duration::from_secs(30));
-    bed.groups.cluster.groups[0].place.moving = Some((name("b"), now + Duration::from_secs(1)));
+    bed.groups.cluster.groups[0].place.departure.moving = Some((name("b"), now + Duration::from_secs(1)));
     bed.holds("local", true, "");
     bed.wait(Duration::from_millis(29_900));
     assert_eq!(bed.here(), NOTHING);
@@ -545,7 +545,7 @@ fn req_resource_is_refused_until_the_peer_has_reported_its_groups() {
 fn the_wait_for_one_group_does_not_delay_the_failover_of_another() {
     let mut bed = Bed::new("off");
     let now = bed.now.mono;
-    bed.groups.cluster.groups[0].place.moving = Some((name("b"), now + Duration::from_secs(1)));
+    bed.groups.cluster.groups[0].place.departure.moving = Some((name("b"), now + Duration::from_secs(1)));
     bed.holds("local", true, "");
     bed.wait(Duration::from_millis(1100));
     bed.dies();

@@ -75,7 +75,7 @@ impl BatchedRelease {
                 .filter_map(|p| p.claims.get(key));
             cluster
                 .group(key)
-                .is_some_and(|g| g.is_busy() || g.place.moving.is_some())
+                .is_some_and(|g| g.is_busy() || g.place.departure.moving.is_some())
                 || theirs.any(|c| c.state == ClaimState::Starting)
         };
         if self.in_transit.iter().any(is_on_the_way) {

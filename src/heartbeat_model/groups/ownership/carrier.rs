@@ -207,7 +207,7 @@ fn hand_over(cluster: &mut Cluster, moves: &mut Moves, held: &[usize], to: NodeN
         moves.give(cluster, keys, Some(to), damage.accepted_lag, why);
     } else if handover::release_for(cluster, held, &to, Motive::Fault, why) {
         held.iter()
-            .for_each(|i| cluster.groups[*i].place.accepted_lag = damage.accepted_lag);
+            .for_each(|i| cluster.groups[*i].place.departure.accepted_lag = damage.accepted_lag);
     } else {
         return;
     }

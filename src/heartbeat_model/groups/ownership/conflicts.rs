@@ -1,4 +1,7 @@
-//! Groups that two nodes claim: one node keeps such a group, the other stops it.
+//! Of two nodes that claim a group, one keeps it and the other stops it.
+//!
+//! Each node decides alone, from the two claims. That is enough because both apply the same order to the same facts, and each
+//! repeats its claims until the conflict has ended. A node whose peer cannot see its claims, or may decide otherwise, yields.
 
 use super::split_brain;
 use crate::groups::configuration::files::Files;

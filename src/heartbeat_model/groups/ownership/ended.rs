@@ -33,7 +33,7 @@ pub(crate) fn record(cluster: &mut Cluster, counts: &mut Counts, i: usize, done:
     let (bad, text) = match done {
         Done::Acquired => {
             counts.acquisitions += 1;
-            group.place.failovers += u64::from(std::mem::take(&mut group.place.is_failover));
+            group.place.failovers += u64::from(std::mem::take(&mut group.place.arrival.is_failover));
             counts.takeovers += u64::from(group.place.had_by.take().is_some());
             (false, format!("is running here, {}", group.last))
         }
@@ -62,19 +62,19 @@ pub(crate) fn record(cluster: &mut Cluster, counts: &mut Counts, i: usize, done:
 pub(crate) fn released(cluster: &mut Cluster, moves: &Moves, i: usize) -> Option<Say> {
     let until = cluster.clock.now() + MOVING_FOR;
     let successor = candidates::after_release(cluster, &cluster.groups[i]).map(|p| p.name.clone());
-    let to = match (cluster.phase, cluster.groups[i].place.next_owner.take()) {
+    let to = match (cluster.phase, cluster.groups[i].place.departure.next_owner.take()) {
         (Phase::Stopping, _) | (_, Some(NextOwner::Peer(_))) => successor,
         (_, Some(NextOwner::ThisNode)) => Some(cluster.me.clone()),
         // The move itself reserves a set, for as long as it takes.
         (_, _) if moves.taker_of_set(cluster, &cluster.groups[i]).is_some() => None,
         (_, None | Some(NextOwner::WithSiblings)) => moves.taker_of(cluster.groups[i].key()).cloned(),
     };
-    let asker = cluster.groups[i].place.asked_by.take();
+    let asker = cluster.groups[i].place.departure.asked_by.take();
     let to = asker.clone().or(to).and_then(|to| lag::confirm_taker(cluster, i, to));
     let until_taken = |to: &NodeName| if *to == cluster.me { Instant::NEVER } else { until };
     let group = &mut cluster.groups[i];
-    group.place.moving = to.map(|to| (to.clone(), until_taken(&to)));
-    group.place.accepted_lag = Lag::None;
+    group.place.departure.moving = to.map(|to| (to.clone(), until_taken(&to)));
+    group.place.departure.accepted_lag = Lag::None;
     Some(legacy::reply(group, &asker?, true))
 }
 
@@ -103,13 +103,13 @@ pub(crate) fn pass_on_failed(cluster: &mut Cluster, fencing: &Fencing, i: usize)
         && is_free
         && cluster.all_can(Ability::ReadClaims)
         && !cluster.groups[i].is_paused
-        && (cluster.groups[i].place.next_owner.is_some() || is_single)
+        && (cluster.groups[i].place.departure.next_owner.is_some() || is_single)
         && !failover::is_alone(cluster, fencing, &cluster.groups[i])
     {
         let until = cluster.clock.now() + MOVING_FOR;
-        cluster.groups[i].place.moving = candidates::after_release(cluster, &cluster.groups[i])
+        cluster.groups[i].place.departure.moving = candidates::after_release(cluster, &cluster.groups[i])
             .map(|p| p.name.clone())
             .map(|to| (to, until));
     }
-    cluster.groups[i].place.next_owner = None;
+    cluster.groups[i].place.departure.next_owner = None;
 }

@@ -29,8 +29,9 @@ pub(crate) fn resolve(cluster: &mut Cluster, resets: &mut Resets, fencing: &Fenc
     for i in 0..cluster.groups.len() {
         limit_stop(cluster, i);
         if !cluster.groups[i].is_blocked() {
-            let has_yielded = cluster.groups[i].has_yielded && is_served_elsewhere(cluster, &cluster.groups[i]);
-            cluster.groups[i].has_yielded = has_yielded;
+            if cluster.groups[i].is_releasing() && !is_served_elsewhere(cluster, &cluster.groups[i]) {
+                cluster.groups[i].end_yielding();
+            }
             cluster.groups[i].watch_undone_stop(&cluster.clock);
             continue;
         }

@@ -40,7 +40,7 @@ pub(crate) fn has_siblings_here(cluster: &Cluster, line: &Group) -> bool {
 /// Whether the siblings stay where they are, whatever happens to the line. A pause does not cut a failover short.
 fn is_pinned(cluster: &Cluster, line: &Group, lines: &[&Group]) -> bool {
     let came_with_line = |other: &Group| {
-        let times = line.place.claimed_at.zip(other.place.claimed_at);
+        let times = line.place.arrival.claimed_at.zip(other.place.arrival.claimed_at);
         times.is_some_and(|(ours, theirs)| ours.max(theirs) - ours.min(theirs) <= HEARD_WITHIN)
     };
     let is_arriving = (line.is_giving_up() || line.is_acquiring()) && line.place.server.as_ref() != Some(&cluster.me);
@@ -118,7 +118,10 @@ pub(crate) fn follow_failures(cluster: &mut Cluster, fencing: &Fencing, moves: &
     for i in 0..cluster.groups.len() {
         let line = &cluster.groups[i];
         let is_down = line.is_giving_up()
-            || (line.is_stopped() && line.has_failed() && line.place.needs_retry && line.place.moving.is_none());
+            || (line.is_stopped()
+                && line.has_failed()
+                && line.place.needs_retry
+                && line.place.departure.moving.is_none());
         if !is_down || cluster.peers.values().any(|peer| peer.holds_or_gives(line.key())) {
             continue;
         }

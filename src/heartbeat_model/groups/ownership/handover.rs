@@ -23,7 +23,7 @@ pub(crate) fn release_for(cluster: &mut Cluster, lines: &[usize], to: &NodeName,
         if !line.is_stopped() {
             line.plan_release(motive);
             line.release(&mut cluster.scripts, why);
-            line.place.next_owner = Some(NextOwner::Peer(to.clone()));
+            line.place.departure.next_owner = Some(NextOwner::Peer(to.clone()));
         }
     }
     true

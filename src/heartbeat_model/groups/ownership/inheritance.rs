@@ -82,7 +82,7 @@ pub(crate) fn inherit(cluster: &mut Cluster, inheritance: &Inheritance, haresour
         }
     }
     for group in &mut cluster.groups {
-        group.place.sent_away |= inheritance.sent_away.contains(group.key());
+        group.place.departure.sent_away |= inheritance.sent_away.contains(group.key());
     }
     replication::restore(cluster, &inheritance.drbd_leads);
     for (node, set) in &inheritance.unreported {
@@ -92,7 +92,7 @@ pub(crate) fn inherit(cluster: &mut Cluster, inheritance: &Inheritance, haresour
 
 pub(crate) fn sent_away(cluster: &Cluster) -> impl Iterator<Item = &Group> {
     let own = cluster.groups.iter().filter(|g| g.spec.node == cluster.me);
-    own.filter(|g| g.place.sent_away && !g.is_wanted_here())
+    own.filter(|g| g.place.departure.sent_away && !g.is_wanted_here())
 }
 
 /// What a successor would inherit now.
@@ -103,9 +103,8 @@ pub(crate) fn current(cluster: &Cluster, open_move: Option<OpenMove>, reset_for:
     }
     Inheritance {
         held: groups.into_iter().filter_map(Group::as_held).collect(),
-        // A failure that has yet to be offered to a peer is not inherited.
         failed: (cluster.groups.iter())
-            .filter(|g| g.is_stopped() && !g.place.is_unoffered)
+            .filter(|g| g.is_stopped())
             .filter_map(|g| g.failures.bequeath(g.key()))
             .take(MOST_FAILURES)
             .collect(),

@@ -104,7 +104,7 @@ fn give(cluster: &mut Cluster, i: usize, from: &NodeName) -> Option<Say> {
         group.release(&mut cluster.scripts, &format!("node {from} requested it (ip-request)"));
     }
     if !group.is_stopped() {
-        group.place.asked_by = Some(from.clone());
+        group.place.departure.asked_by = Some(from.clone());
     }
     group.is_stopped().then(|| reply(group, from, was_here))
 }

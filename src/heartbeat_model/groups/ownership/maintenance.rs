@@ -151,7 +151,7 @@ fn repeat_failures(cluster: &mut Cluster) {
     for i in 0..cluster.groups.len() {
         let group = &cluster.groups[i];
         if group.is_paused && group.place.unserved.is_some() {
-            if group.place.server.is_none() && !group.place.is_requested && is_reported_down(cluster, group) {
+            if group.place.server.is_none() && !group.place.departure.is_requested && is_reported_down(cluster, group) {
                 cluster.groups[i].keep_down(cluster.scripts.now);
             }
         } else if group.failures.is_hearsay() {
@@ -221,7 +221,7 @@ pub(crate) fn apply(cluster: &mut Cluster) {
         }
         let is_resumed = group.is_paused && !is_paused;
         // A node that has not seen the group running cannot be witnessing its failover.
-        let is_unexpected = !group.is_paused || (group.place.server.is_none() && !group.place.is_requested);
+        let is_unexpected = !group.is_paused || (group.place.server.is_none() && !group.place.departure.is_requested);
         let is_failing = || group.place.missing_line.is_some() || has_failed_elsewhere(&cluster.peers, group);
         if is_paused && is_unexpected && group.place.unserved.is_some() && is_failing() {
             group.place.needs_retry = true;
@@ -233,7 +233,7 @@ pub(crate) fn apply(cluster: &mut Cluster) {
         if is_resumed {
             resumed.push(i);
         }
-        group.place.sent_away &= !is_back;
+        group.place.departure.sent_away &= !is_back;
         if is_back || is_resumed {
             group.failures.end_pause(cluster.clock.now());
         }

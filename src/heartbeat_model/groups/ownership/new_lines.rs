@@ -92,12 +92,12 @@ impl NewLines {
                 && let Some(leader) = leaders.find(|leader| leader.is_releasing())
                 && let Some(i) = cluster.group_index(Some(line.key.as_str()))
             {
-                let next_owner = leader.place.next_owner.clone();
-                let sent_away = leader.place.sent_away;
+                let next_owner = leader.place.departure.next_owner.clone();
+                let sent_away = leader.place.departure.sent_away;
                 let group = &mut cluster.groups[i];
                 group.join_release(cluster.scripts.now.mono);
-                group.place.next_owner = next_owner;
-                group.place.sent_away = sent_away;
+                group.place.departure.next_owner = next_owner;
+                group.place.departure.sent_away = sent_away;
             } else if let Some(i) = cluster.group_index(Some(line.key.as_str()))
                 && is_stopping
                 && cluster.is_local(&cluster.groups[i])

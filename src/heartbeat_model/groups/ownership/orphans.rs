@@ -1,4 +1,7 @@
-//! Tracks which groups have no owner: reservations, dropped claims, and the time since a group was last served.
+//! A group is unowned only when no live node claims it and no reservation covers it.
+//!
+//! A reservation ends when its node claims the group, cannot take it, or lets the time pass, so no group waits for ever. A third
+//! node's claim may still be in transit when another is dropped, so that moment is recorded too.
 
 use crate::groups::selection::siblings;
 use crate::groups::state::cluster::{Cluster, Phase};
@@ -13,7 +16,7 @@ pub(crate) const LEFT_RUNNING: &str = "a previous heartbeat process left it runn
 pub(crate) fn end_moves(cluster: &mut Cluster) {
     let now = cluster.clock.now();
     for group in &mut cluster.groups {
-        let Some((to, until)) = &group.place.moving else {
+        let Some((to, until)) = &group.place.departure.moving else {
             continue;
         };
         let over = match cluster.peers.get(to) {
@@ -31,7 +34,7 @@ pub(crate) fn end_moves(cluster: &mut Cluster) {
             None => *to != cluster.me,
         };
         if over {
-            group.place.moving = None;
+            group.place.departure.moving = None;
         } else if cluster.clock.has_passed(*until) {
             log::warn!(
                 "group {}: node {to} did not take it within {} s",
@@ -40,7 +43,7 @@ pub(crate) fn end_moves(cluster: &mut Cluster) {
             );
             // The taker may still be about to start the group, and must learn of this before any other node does.
             group.place.transit.postpone(now + cluster.deadtime);
-            group.place.moving = None;
+            group.place.departure.moving = None;
         }
     }
 }
@@ -57,7 +60,7 @@ pub(crate) fn end_reservations(cluster: &mut Cluster) {
         let mut peers = cluster.peers.values().filter(|p| p.alive && p.has_reported);
         if peers.any(|p| cannot_start || is_left_behind || !p.can(Ability::ReadClaims) || p.holds_or_gives(group.key()))
         {
-            group.place.moving = None;
+            group.place.departure.moving = None;
         }
     }
 }
@@ -114,7 +117,7 @@ pub(crate) fn note_servers(cluster: &mut Cluster) -> bool {
         if is_served && group.is_stopped() {
             group.failures.end_pause(now);
             group.failures.end_series();
-            group.place.next_owner = None;
+            group.place.departure.next_owner = None;
         }
         if is_served {
             group.place.is_new &= group.has_failed_start();

@@ -48,8 +48,8 @@ pub(crate) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Hares
         let predecessor = renamed.or_else(|| candidates.find(|old| old.has_script_of(&group.spec)));
         group.place.is_new = predecessor.is_none();
         if let Some(old) = predecessor {
-            group.place.next_owner = Some(NextOwner::Peer(old.server.clone()));
-            group.place.sent_away = old.sent_away;
+            group.place.departure.next_owner = Some(NextOwner::Peer(old.server.clone()));
+            group.place.departure.sent_away = old.sent_away;
         }
         group
     });
@@ -93,7 +93,7 @@ impl Vanished {
             server: group.place.server.clone()?,
             spec: group.spec.clone(),
             resources: group.resources().map(ResourceId::of).collect(),
-            sent_away: group.place.sent_away,
+            sent_away: group.place.departure.sent_away,
         })
     }
 
@@ -166,7 +166,7 @@ pub(crate) fn hold_back(cluster: &mut Cluster, i: usize, obstacle: Option<Obstac
     // An owner that now writes the line's first resource differently restarts it where it is.
     let owner = group.place.server.as_ref().and_then(|node| cluster.peers.get(node));
     if let Some(owner) = owner.filter(|peer| peer.file.withheld.contains(group.key().as_str())) {
-        group.place.next_owner = Some(NextOwner::Peer(owner.name.clone()));
+        group.place.departure.next_owner = Some(NextOwner::Peer(owner.name.clone()));
     }
     match obstacle {
         Some(why) if group.is_leftover() && why != Obstacle::Reloading => {

@@ -18,7 +18,7 @@ use ha_base::ids::NodeName;
 use ha_conf::ResourceSpec;
 
 pub(crate) fn join_families(cluster: &mut Cluster, moves: &Moves) {
-    if !cluster.groups.iter().any(|line| line.place.awaits_family) {
+    if !cluster.groups.iter().any(|line| line.place.arrival.awaits_family) {
         return;
     }
     for family in cluster.families.clone() {
@@ -27,7 +27,7 @@ pub(crate) fn join_families(cluster: &mut Cluster, moves: &Moves) {
         if lines.iter().all(|line| line.is_running()) || lines.iter().any(is_moved) {
             family
                 .iter()
-                .for_each(|i| cluster.groups[*i].place.awaits_family = false);
+                .for_each(|i| cluster.groups[*i].place.arrival.awaits_family = false);
         } else if !moves.is_requesting()
             && let Some(host) = host_to_join(cluster, &lines)
         {
@@ -41,7 +41,7 @@ pub(crate) fn join_families(cluster: &mut Cluster, moves: &Moves) {
 fn host_to_join(cluster: &Cluster, lines: &[&Group]) -> Option<NodeName> {
     let ours: Vec<&Group> = lines.iter().copied().filter(|line| !line.is_stopped()).collect();
     let is_free =
-        |line: &&Group| line.place.awaits_family && line.is_idle() && !line.is_paused && !line.place.contested;
+        |line: &&Group| line.place.arrival.awaits_family && line.is_idle() && !line.is_paused && !line.place.contested;
     if ours.is_empty() || !ours.iter().all(is_free) || siblings::is_stuck(cluster, ours[0]) {
         return None;
     }

@@ -1,4 +1,6 @@
-//! A clean shutdown: release all groups, send `shutdone`, and stay briefly for the peers that need a retransmission.
+//! A node leaves only when it runs nothing, and then says so with `shutdone`.
+//!
+//! Its peers can therefore take over without fencing it. It stays briefly afterwards, in case they need a retransmission.
 
 use super::batched_release::BatchedRelease;
 use super::moves::Moves;
@@ -51,7 +53,8 @@ impl Shutdown {
         let Phase::Leaving { since, until } = cluster.phase else {
             return self.release(cluster);
         };
-        let all_taken = cluster.all_can(Ability::SendClaims) && cluster.groups.iter().all(|g| g.place.moving.is_none());
+        let all_taken =
+            cluster.all_can(Ability::SendClaims) && cluster.groups.iter().all(|g| g.place.departure.moving.is_none());
         // The peers must not miss that their disks are older.
         let has_newer_data = cluster.groups.iter().any(|group| lag::is_only_here(cluster, group));
         let is_done = (all_taken && !has_newer_data) || !cluster.has_live_peer();
@@ -110,7 +113,7 @@ mod tests {
             cluster.groups[0].job_ended(&mut cluster.scripts, &outcome(Exit::Code(0), ""), Default::default());
             assert!(matches!(shutdown.proceed(cluster), Some(Say::Message(m)) if m.kind() == "shutdone"));
             cluster.peers.get_mut(&node("b")).unwrap().alive = is_alive;
-            cluster.groups[0].place.moving = (!is_taken).then(|| (node("b"), Instant::NEVER));
+            cluster.groups[0].place.departure.moving = (!is_taken).then(|| (node("b"), Instant::NEVER));
             cluster.set_time(at(ms));
             shutdown.proceed(cluster);
             assert_eq!(cluster.orders.contains(&GroupOrder::Stopped), exits, "row {row}");

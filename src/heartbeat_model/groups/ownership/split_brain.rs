@@ -22,12 +22,12 @@ const SAME_END: u64 = 2;
 pub(crate) fn overlap(cluster: &Cluster, group: &Group, peer: &Peer, is_withdrawn: bool) -> Option<SplitBrain> {
     let theirs = peer.claims.get(group.key());
     // This node claimed the group after it had seen the peer release it. A successor there is repeating the stops.
-    let has_had_contact = !is_withdrawn && peer.returned_at < group.place.claimed_at;
+    let has_had_contact = !is_withdrawn && peer.returned_at < group.place.arrival.claimed_at;
     if has_had_contact && peer.can(Ability::SendClaims) && theirs?.state == ClaimState::Stopping {
         return None;
     }
     let (now, until) = (cluster.clock.now(), cluster.clock.wall().0);
-    let ours = (group.place.claimed_at).map(|at| until.saturating_sub((now - at).as_secs()));
+    let ours = (group.place.arrival.claimed_at).map(|at| until.saturating_sub((now - at).as_secs()));
     let since = match peer.can(Ability::SendClaims) {
         true => Some(until.saturating_sub(peer.its_time.saturating_sub(theirs?.stamp))),
         false => peer.died_at.map(|at| at.0),

@@ -106,7 +106,7 @@ impl IsolationPolicy {
         };
         for group in cluster.groups.iter_mut().filter(|g| is_running(g)) {
             group.release(&mut cluster.scripts, &cause.to_string());
-            group.place.next_owner = Some(NextOwner::ThisNode);
+            group.place.departure.next_owner = Some(NextOwner::ThisNode);
         }
     }
 }

@@ -173,7 +173,7 @@ impl Resets {
             if !is_replacement && group.is_stopped() {
                 group.failures.record(now, "it could not be stopped".to_owned());
                 group.date_failure_after(now.wall.0);
-                group.place.sent_away = true;
+                group.place.departure.sent_away = true;
             }
         }
         Self {

@@ -1,4 +1,7 @@
-//! The node to which an owner would give its groups. Like the gate, these functions have no side effects.
+//! An owner gives its groups to the fittest peer that has current data, and in a planned move only to one that is as fit as itself.
+//!
+//! Only the owner decides, and its reservation tells the others, so the nodes need not agree on this choice. Like the gate, these
+//! functions have no side effects.
 
 use super::replication::lag;
 use super::shapes;
@@ -85,7 +88,7 @@ fn why_unable(peer: &Peer) -> Option<String> {
 
 /// A service that is down gains from any node that can reach its data.
 fn lag_of_failover(group: &Group) -> Lag {
-    group.place.accepted_lag.max(Lag::Dependent)
+    group.place.departure.accepted_lag.max(Lag::Dependent)
 }
 
 /// A node where the line has failed would decline it.
@@ -100,7 +103,8 @@ fn for_line<'a>(cluster: &'a Cluster, line: &Group) -> Option<&'a Peer> {
 
 /// The node that a released group is reserved for.
 pub(crate) fn after_release<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
-    let is_chosen = |peer: &Peer| matches!(&group.place.next_owner, Some(NextOwner::Peer(to)) if *to == peer.name);
+    let is_chosen =
+        |peer: &Peer| matches!(&group.place.departure.next_owner, Some(NextOwner::Peer(to)) if *to == peer.name);
     let lag = lag_of_failover(group);
     let chosen = best(cluster, &[group], lag, |peer, _| {
         is_chosen(peer) && accepts(peer, group)

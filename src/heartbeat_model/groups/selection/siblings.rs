@@ -86,7 +86,7 @@ pub(crate) fn release_later_lines(cluster: &mut Cluster, i: usize) {
 
 /// For a line that this daemon has not seen running: the peer that has its siblings, or else had its resources.
 fn host<'a>(cluster: &'a Cluster, group: &Group) -> Option<&'a Peer> {
-    let mut host = match group.place.next_owner.as_ref()? {
+    let mut host = match group.place.departure.next_owner.as_ref()? {
         NextOwner::Peer(node) => cluster.peers.get(node),
         NextOwner::WithSiblings => None,
         NextOwner::ThisNode => return None,
@@ -128,8 +128,8 @@ pub(crate) fn leave_to_host(cluster: &mut Cluster, i: usize) -> bool {
     let node = peer.name.clone();
     log::info!("group {}: leaving this new line to node {node}", group.key());
     let place = &mut cluster.groups[i].place;
-    place.moving = Some((node, cluster.clock.now() + MOVING_FOR));
-    place.next_owner = None;
+    place.departure.moving = Some((node, cluster.clock.now() + MOVING_FOR));
+    place.departure.next_owner = None;
     true
 }
 

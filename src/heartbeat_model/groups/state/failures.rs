@@ -23,10 +23,29 @@ const QUIET: Duration = Duration::from_secs(600);
 /// A group that runs but fails its checks may still be of some use, so it waits this much longer for a doubtful node.
 const WHILE_RUNNING: Duration = Duration::from_secs(60);
 
+/// One failure. It ends with the next attempt.
 #[derive(Debug)]
 pub struct Failure {
     pub at: Now,
     pub why: String,
+    /// It only repeats a peer's, for the duration of a pause.
+    is_hearsay: bool,
+    /// The previous owner, if that was unreachable. A partition may have been the cause.
+    without: Option<NodeName>,
+    /// The group has not been offered to a peer that cannot read our claims.
+    is_unoffered: bool,
+}
+
+impl Failure {
+    fn new(at: Now, why: String) -> Self {
+        Self {
+            at,
+            why,
+            is_hearsay: false,
+            without: None,
+            is_unoffered: false,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -43,8 +62,6 @@ enum Series {
 pub struct Failures {
     /// The failure that keeps the group away from this node.
     current: Option<Failure>,
-    /// That failure only repeats a peer's, for the duration of a pause.
-    is_hearsay: bool,
     /// The recent attempts that followed a failure on any node.
     retries: u32,
     /// The failures on this node since the group last ran on any node.
@@ -57,8 +74,6 @@ pub struct Failures {
     due_in_place: Instant,
     failing_in_place_since: Option<Instant>,
     expires_after: Option<Duration>,
-    /// The node that was unreachable during the last failed attempt. A partition may have been the cause.
-    without: Option<NodeName>,
     /// Why the group does not work here, while it is being handed over. It becomes the current failure after the move.
     pending: Option<String>,
     /// The times of restarts in place, oldest first.
@@ -131,7 +146,7 @@ impl Failures {
 
     /// The group has been released because it does not work here.
     pub fn record(&mut self, at: Now, why: String) {
-        self.current = Some(Failure { at, why });
+        self.current = Some(Failure::new(at, why));
         self.count_failure(at.mono);
     }
 
@@ -152,18 +167,30 @@ impl Failures {
     }
 
     pub fn record_hearsay(&mut self, at: Now, why: String) {
-        self.current = Some(Failure { at, why });
-        self.is_hearsay = true;
+        self.current = Some(Failure {
+            is_hearsay: true,
+            ..Failure::new(at, why)
+        });
     }
 
     pub fn is_hearsay(&self) -> bool {
-        self.is_hearsay
+        self.current().is_some_and(|failure| failure.is_hearsay)
+    }
+
+    pub fn is_unoffered(&self) -> bool {
+        self.current().is_some_and(|failure| failure.is_unoffered)
+    }
+
+    pub fn set_unoffered(&mut self, is_unoffered: bool) {
+        if let Some(failure) = &mut self.current {
+            failure.is_unoffered = is_unoffered;
+        }
     }
 
     /// The group has been released for any other reason.
     pub fn released(&mut self, at: Now) {
         if let Some(why) = self.pending.take() {
-            self.current = Some(Failure { at, why });
+            self.current = Some(Failure::new(at, why));
         }
     }
 
@@ -181,9 +208,7 @@ impl Failures {
     /// This node is acquiring the group.
     pub fn begin_attempt(&mut self, now: Instant) {
         self.forget_retries_if_quiet(now);
-        self.is_hearsay = false;
         self.current = None;
-        self.without = None;
         self.due = self.next_attempt(now);
     }
 
@@ -231,16 +256,20 @@ impl Failures {
 
     /// Records that the last attempt failed while the group's previous owner was unreachable, or that it did not.
     pub fn set_unreachable_owner(&mut self, node: Option<NodeName>) {
-        self.without = node;
+        if let Some(failure) = &mut self.current {
+            failure.without = node;
+        }
     }
 
     pub fn unreachable_owner(&self) -> Option<&NodeName> {
-        self.without.as_ref()
+        self.current()?.without.as_ref()
     }
 
     /// The node really was dead, not merely unreachable.
     pub fn peer_restarted(&mut self, node: &NodeName) {
-        self.without.take_if(|lost| lost == node);
+        if self.unreachable_owner() == Some(node) {
+            self.set_unreachable_owner(None);
+        }
     }
 
     /// Counts a restart in place, if the rule allows another one. The error is the number of recent restarts.
@@ -267,12 +296,13 @@ impl Failures {
         std::mem::replace(&mut self.unrepaired, why.map(str::to_owned)).as_deref() != why
     }
 
-    /// The record for the next core. Hearsay is not inherited, nor is a failure that a partition may have caused.
+    /// The record for the next core. Hearsay is not inherited, nor is a failure that a partition may have caused, or
+    /// that has yet to be offered to a peer.
     pub fn bequeath(&self, key: &ResourceName) -> Option<FailedGroup> {
-        if self.without.is_some() || self.is_hearsay {
+        let failure = self.current()?;
+        if failure.without.is_some() || failure.is_hearsay || failure.is_unoffered {
             return None;
         }
-        let failure = self.current.as_ref()?;
         Some(FailedGroup {
             key: key.clone(),
             at: failure.at.mono,
@@ -287,7 +317,7 @@ impl Failures {
         let (mono, wall, why) = (failed.at, Wall(failed.wall), failed.why.clone());
         let at = Now { mono, wall };
         Self {
-            current: Some(Failure { at, why }),
+            current: Some(Failure::new(at, why)),
             retries: failed.count,
             series: Series::Old,
             has_moved_family: failed.count > 0,

@@ -25,7 +25,7 @@ use super::failures::Failures;
 use super::health::Trouble;
 use super::links::Carrier;
 use super::obstacle::{Obstacle, Permit};
-use super::place::{NextOwner, Placement};
+use super::place::{Departure, NextOwner, Placement};
 use super::readiness::Unready;
 use crate::groups::execution::clock::Clock;
 use crate::groups::execution::job::Job;
@@ -58,12 +58,19 @@ enum State {
     Running,
     /// Some of its resources are being restarted in place.
     Restarting,
-    /// With a reason, the group counts as failed on this node afterwards.
-    Releasing(Option<String>),
+    Releasing(Release),
     /// The stop of a resource has failed, and is being retried.
     Blocked(Box<Stuck>),
     /// A daemon that was killed held the group, so any of its resources may still be running.
     Leftover,
+}
+
+#[derive(Debug, Default)]
+struct Release {
+    /// With a reason, the group counts as failed on this node afterwards.
+    failure: Option<String>,
+    /// The group has yielded to another node while it was blocked, so that node does not wait for this release.
+    has_yielded: bool,
 }
 
 /// The leases of the group's addresses.
@@ -128,8 +135,6 @@ pub struct Group {
     /// Why the group is being released.
     pub motive: Motive,
     pub undone: Option<Undone>,
-    /// It has yielded to another node while it was blocked, and is now completing its release.
-    pub has_yielded: bool,
     /// It was claimed only to stop what may have been started manually, so the gate has not allowed its start.
     is_only_cleaned: bool,
     pub place: Placement,
@@ -143,9 +148,8 @@ pub struct Group {
     pub held_back: Option<Obstacle>,
     /// A resource that could not be started after a reload, and why.
     pub change_failure: Option<(ResourceSpec, String)>,
-    due_check: Option<DueCheck>,
-    /// That check waits until this time.
-    check_from: Instant,
+    /// The check, and the time until which it waits.
+    due_check: Option<(DueCheck, Instant)>,
     /// The group is no longer in haresources, and is discarded once it has stopped.
     pub removed: bool,
     /// [`crate::groups::ownership::maintenance::apply`] derives this from the marks.
@@ -176,11 +180,13 @@ impl Group {
             stop_times: stop_times::StopTimes::default(),
             motive: Motive::Fault,
             undone: None,
-            has_yielded: false,
             is_only_cleaned: false,
             place: Placement {
                 unserved: Some(now),
-                next_owner: Some(NextOwner::WithSiblings),
+                departure: Departure {
+                    next_owner: Some(NextOwner::WithSiblings),
+                    ..Departure::default()
+                },
                 ..Placement::default()
             },
             failures: Failures::default(),
@@ -190,7 +196,6 @@ impl Group {
             held_back: None,
             change_failure: None,
             due_check: None,
-            check_from: now,
             removed: false,
             is_paused: false,
             ordering: Ordering::None,
@@ -259,7 +264,7 @@ impl Group {
 
     /// Whether the group is being released, but could run here.
     pub fn can_stay(&self) -> bool {
-        matches!(self.state, State::Releasing(None)) && self.could_run()
+        self.is_releasing() && !self.is_failing_release() && self.could_run()
     }
 
     fn could_run(&self) -> bool {
@@ -277,7 +282,6 @@ impl Group {
         log::warn!("group {}: keeping it ({why})", self.key());
         self.last = format!("kept: {why}");
         self.place.claimed(Some(now));
-        self.place.asked_by = None;
         self.place.contested = false;
         self.members.cancel_tasks(|_| true);
         self.start_all(now);
@@ -289,7 +293,7 @@ impl Group {
             self.last = "released: its services may have been started manually during its pause".to_owned();
             self.await_stray_script(scripts);
             self.members.stop_if_running();
-            self.enter(scripts.now.mono, State::Releasing(None));
+            self.enter(scripts.now.mono, State::Releasing(Release::default()));
         }
     }
 
@@ -306,7 +310,7 @@ impl Group {
         let why = "its addresses were not renewed".to_owned();
         self.last = format!("giving up: {why}");
         self.lease = AddressLease::Expiring(until);
-        if !matches!(self.state, State::Releasing(Some(_))) {
+        if !self.is_failing_release() {
             self.stop_all(scripts.now.mono, Some(why));
         }
     }
@@ -333,7 +337,13 @@ impl Group {
         if !self.members.is_stopping() {
             self.job.take_if(|job| !job.supersede());
         }
-        self.enter(now, State::Releasing(failure));
+        self.enter(
+            now,
+            State::Releasing(Release {
+                failure,
+                has_yielded: false,
+            }),
+        );
     }
 
     /// Whether the group is idle, or is only waiting for a routine `status`, which may hang.
@@ -407,12 +417,14 @@ impl Group {
     /// Requests a check of a group that is starting or running here.
     pub fn plan_check(&mut self, check: DueCheck) {
         if self.is_wanted_here() {
-            self.due_check = self.due_check.max(Some(check));
+            let (planned, from) = self.due_check.unwrap_or((check, Instant::default()));
+            self.due_check = Some((planned.max(check), from));
         }
     }
 
     pub fn is_check_due(&self, clock: &Clock) -> bool {
-        self.due_check.is_some() && self.is_idle() && clock.has_passed(self.check_from)
+        self.due_check
+            .is_some_and(|(_, from)| self.is_idle() && clock.has_passed(from))
     }
 
     pub fn run_due_check(&mut self, _: Permit, scripts: &mut ScriptQueue) {
@@ -428,8 +440,8 @@ impl Group {
     fn check(&mut self, scripts: &mut ScriptQueue) {
         let is_idle = self.is_idle();
         match self.due_check.take_if(|_| is_idle) {
-            Some(DueCheck::AfterLinkReturned) => self.maintain(scripts, Members::recheck),
-            Some(DueCheck::Reclaim) => self.maintain(scripts, Members::reclaim),
+            Some((DueCheck::AfterLinkReturned, _)) => self.maintain(scripts, Members::recheck),
+            Some((DueCheck::Reclaim, _)) => self.maintain(scripts, Members::reclaim),
             None => {}
         }
     }
@@ -493,9 +505,13 @@ impl Group {
         matches!(self.state, State::Releasing(_))
     }
 
+    fn is_failing_release(&self) -> bool {
+        matches!(&self.state, State::Releasing(release) if release.failure.is_some())
+    }
+
     /// Whether the group is being released because it does not work here.
     pub fn is_giving_up(&self) -> bool {
-        matches!(self.state, State::Releasing(Some(_))) && self.lease == AddressLease::Renewed
+        self.is_failing_release() && self.lease == AddressLease::Renewed
     }
 
     /// Whether its addresses were left to expire, and the master has yet to confirm their stop.

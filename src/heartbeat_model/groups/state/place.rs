@@ -1,5 +1,7 @@
 //! Where a group is and where it is going, and the two decisions about it: which node starts it when none has it, and
 //! which node keeps it when two have it.
+//!
+//! What belongs to one move is in [`Departure`] or [`Arrival`]. A new claim replaces both, so no move affects the next.
 
 use super::disks::Lag;
 use super::peer::{Claim, ClaimState};
@@ -37,9 +39,38 @@ pub enum Candidate {
     None,
 }
 
+/// Where the group is to go from here. All of it ends when this node claims the group again.
+#[derive(Debug, Default)]
+pub struct Departure {
+    pub next_owner: Option<NextOwner>,
+    /// The node that the group was released for, and the deadline for that node to claim it.
+    pub moving: Option<(NodeName, Instant)>,
+    /// Legacy mode: the node to notify when the group has been released.
+    pub asked_by: Option<NodeName>,
+    /// What the release accepts of the next owner's disk.
+    pub accepted_lag: Lag,
+    /// A command, a failure or an edit has left the group on another node, so it does not fail back.
+    pub sent_away: bool,
+    /// hb_takeover has asked for the group to come back.
+    pub is_requested: bool,
+}
+
+/// How the group came to this node. Each claim begins a new one.
+#[derive(Debug, Default)]
+pub struct Arrival {
+    /// When this node claimed the group. A new process may not know that.
+    pub claimed_at: Option<Instant>,
+    /// A fault has caused it, and it has not been counted yet.
+    pub is_failover: bool,
+    /// The group was unowned, and this node has not had its whole family since.
+    pub awaits_family: bool,
+}
+
 /// What this node knows about the location of a group. The group's scripts do not depend on it.
 #[derive(Debug, Default)]
 pub struct Placement {
+    pub arrival: Arrival,
+    pub departure: Departure,
     /// The peer that last had the group, or `None` while this node has it.
     pub had_by: Option<NodeName>,
     /// The node that was last seen serving the group.
@@ -48,35 +79,16 @@ pub struct Placement {
     pub noted_owner: Option<NodeName>,
     /// The moves to or from this node that a fault has caused. Each is counted on one node.
     pub failovers: u64,
-    /// The current acquisition is one of them.
-    pub is_failover: bool,
     /// When the last node stopped serving the group, or `None` while a node is running it.
     pub unserved: Option<Instant>,
-    /// When this node claimed the group. A new process may not know that.
-    pub claimed_at: Option<Instant>,
     /// Another node also claims the group.
     pub contested: bool,
-    pub next_owner: Option<NextOwner>,
-    /// The node that the group was released for, and the deadline for that node to claim it.
-    pub moving: Option<(NodeName, Instant)>,
-    /// Legacy mode: the node to notify when the group has been released.
-    pub asked_by: Option<NodeName>,
     /// Legacy mode: the node that has requested the group, and gets it when its disk is up to date.
     pub promised_to: Option<NodeName>,
-    /// What the current release accepts of the next owner's disk.
-    pub accepted_lag: Lag,
-    /// A command, a failure or an edit has left the group on another node, so it does not fail back.
-    pub sent_away: bool,
-    /// The group failed here, and has not been offered to a peer that cannot read our claims.
-    pub is_unoffered: bool,
     /// A reload has added the line, and it has not run yet.
     pub is_new: bool,
-    /// This node has started it as an unowned group, and has not had its whole family since.
-    pub awaits_family: bool,
     /// The group is down, and a start on this node would be a retry rather than a failover.
     pub needs_retry: bool,
-    /// hb_takeover has asked for the group, and this node has not tried to start it since.
-    pub is_requested: bool,
     /// The failed line for which this one stays down.
     pub missing_line: Option<ResourceName>,
     /// The earlier lines on other nodes from which this one has been separated on purpose.
@@ -87,16 +99,16 @@ pub struct Placement {
 
 impl Placement {
     /// This node has claimed the group.
-    pub fn claimed(&mut self, at: Option<Instant>) {
-        (self.moving, self.next_owner, self.claimed_at) = (None, None, at);
-        self.sent_away = false;
-        self.is_requested = false;
-        self.accepted_lag = Lag::None;
-        self.awaits_family = false;
+    pub fn claimed(&mut self, claimed_at: Option<Instant>) {
+        self.departure = Departure::default();
+        self.arrival = Arrival {
+            claimed_at,
+            ..Arrival::default()
+        };
     }
 
     pub fn is_reserved_for(&self, node: &NodeName) -> bool {
-        self.moving.as_ref().is_some_and(|(to, _)| to == node)
+        self.departure.moving.as_ref().is_some_and(|(to, _)| to == node)
     }
 }
 

@@ -64,7 +64,7 @@ fn is_at_rest(cluster: &Cluster, group: &Group) -> bool {
     let family = families::family_of(cluster, group);
     families::members(cluster, &family).all(|line| {
         let is_changing = |peer: &Peer| peer.holds_or_gives(line.key()) && !peer.runs(line);
-        !line.is_releasing() && line.place.moving.is_none() && !cluster.peers.values().any(is_changing)
+        !line.is_releasing() && line.place.departure.moving.is_none() && !cluster.peers.values().any(is_changing)
     })
 }
 
@@ -92,12 +92,15 @@ pub fn to_this_node(cluster: &Cluster, fencing: &Fencing) -> Option<Request> {
         || !cluster.takers_can(Ability::MoveSingleGroups)
         || cluster.peers.values().any(is_uninformed)
         || refusal(cluster, fencing).is_some()
-        || !cluster.groups.iter().any(|g| !g.place.sent_away && is_away(g))
+        || !cluster
+            .groups
+            .iter()
+            .any(|g| !g.place.departure.sent_away && is_away(g))
     {
         return None;
     }
     let is_ready = |g: &Group| {
-        !g.place.sent_away
+        !g.place.departure.sent_away
             && g.unready.is_none()
             && !g.has_failed()
             && cluster.clock.has_passed(g.carrier.stable_from())

@@ -1,4 +1,7 @@
 //! The giver's side of a planned move. It sends `me`, releases the groups after `other`, and sends `done`.
+//!
+//! Nothing is stopped before the taker has answered, so a refused move costs no outage. Each released group stays reserved for
+//! the taker, so no third node starts it meanwhile.
 
 use super::{MOVE_WITHIN, Move, Progress, Request, covering_set};
 use crate::groups::ownership::batched_release::BatchedRelease;
@@ -258,12 +261,12 @@ impl Giving {
         }
         for group in cluster.groups.iter_mut().filter(|group| !group.family_disks.is_empty()) {
             if self.includes(group.key()) {
-                group.place.accepted_lag = self.request.accepted_lag;
+                group.place.departure.accepted_lag = self.request.accepted_lag;
             }
         }
         for group in cluster.groups.iter_mut().filter(|group| self.includes(group.key())) {
             group.plan_release(self.request.motive());
-            group.place.sent_away |= self.request.is_command;
+            group.place.departure.sent_away |= self.request.is_command;
         }
         let batches = BatchedRelease::begin(cluster, self.keys.clone(), format!("handed over to {to}"));
         (self.step, self.until) = (Step::Releasing(batches), cluster.clock.now() + MOVE_WITHIN);
@@ -366,7 +369,7 @@ impl Giving {
         let failed = names(keys.iter().filter(|k| peer.is_some_and(|p| p.failure(k).is_some())));
         // The taker did not take it, or the group was started here again.
         let is_settled = |key: &ResourceName| {
-            cluster.group(key).is_none_or(|g| g.place.moving.is_none())
+            cluster.group(key).is_none_or(|g| g.place.departure.moving.is_none())
                 && !matches!(state(key), Some(ClaimState::Starting | ClaimState::Stopping))
         };
         Some(Err(if !failed.is_empty() {

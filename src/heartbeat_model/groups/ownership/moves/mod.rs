@@ -211,7 +211,7 @@ impl Moves {
         };
         let is_ours = |group: &Group| !group.is_stopped() || is_arriving(group);
         for group in (cluster.groups.iter_mut()).filter(|g| is_ours(g) && request.selects(&cluster.me, g)) {
-            group.place.sent_away = true;
+            group.place.departure.sent_away = true;
             keys.push(group.key().clone());
         }
         log::info!("{} wants to go standby [{}]", cluster.me, request.set.as_str());
@@ -303,7 +303,7 @@ impl Moves {
             return;
         }
         for group in cluster.groups.iter_mut().filter(|g| keys.contains(g.key())) {
-            group.place.sent_away = true;
+            group.place.departure.sent_away = true;
         }
         if !keys.is_empty() {
             let why = format!("node {from} requested it with hb_takeover");
@@ -328,7 +328,7 @@ impl Moves {
         why: &str,
     ) {
         for group in cluster.groups.iter_mut().filter(|group| keys.contains(group.key())) {
-            group.place.sent_away = true;
+            group.place.departure.sent_away = true;
         }
         let request = Request {
             accepted_lag,
@@ -354,7 +354,7 @@ impl Moves {
     pub fn offer_failed(&mut self, cluster: &mut Cluster, i: usize) {
         let must_be_asked = |p: &&Peer| p.can_serve() && p.has_reported && !p.can(Ability::ReadClaims);
         let to = cluster.peers.values().find(must_be_asked).map(|p| p.name.clone());
-        cluster.groups[i].place.is_unoffered = to.is_none();
+        cluster.groups[i].failures.set_unoffered(to.is_none());
         if to.is_some() && cluster.phase == Phase::Serving && cluster.mode != AutoFailback::Legacy {
             let keys = vec![cluster.groups[i].key().clone()];
             self.give(cluster, keys, to, Lag::Dependent, "it cannot be started here");
@@ -365,11 +365,9 @@ impl Moves {
     pub fn offer_earlier_failures(&mut self, cluster: &mut Cluster) {
         for i in 0..cluster.groups.len() {
             let group = &mut cluster.groups[i];
-            if std::mem::take(&mut group.place.is_unoffered)
-                && group.has_failed()
-                && group.is_stopped()
-                && !cluster.peers.values().any(|p| p.holds(group.key()))
-            {
+            let is_unoffered = group.failures.is_unoffered();
+            group.failures.set_unoffered(false);
+            if is_unoffered && group.is_stopped() && !cluster.peers.values().any(|p| p.holds(group.key())) {
                 self.offer_failed(cluster, i);
             }
         }

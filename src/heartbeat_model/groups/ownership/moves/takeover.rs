@@ -178,7 +178,7 @@ impl Takeover {
                 group.place.transit.postpone(now + HEARD_WITHIN);
             }
             if request.id.is_some() {
-                group.place.is_requested = true;
+                group.place.departure.is_requested = true;
                 group.place.needs_retry = false;
             }
             keys.push(group.key().clone());
@@ -259,7 +259,7 @@ impl Takeover {
         // A group that is moving to another node counts as held there, because that node may be starting it.
         let is_held = |key: &ResourceName| {
             cluster.peers.values().any(|p| p.alive && p.holds_or_gives(key))
-                || cluster.group(key).is_some_and(|g| g.place.moving.is_some())
+                || cluster.group(key).is_some_and(|g| g.place.departure.moving.is_some())
         };
         let (now, asks) = (
             cluster.clock.now(),

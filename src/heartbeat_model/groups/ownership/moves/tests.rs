@@ -43,7 +43,7 @@ fn after(events: &str) -> String {
                     advance(group, &mut cluster.scripts);
                     group.job_ended(&mut cluster.scripts, &outcome(Exit::Code(0), ""), Default::default());
                     advance(group, &mut cluster.scripts);
-                    group.place.moving = Some((b.clone(), Instant::NEVER));
+                    group.place.departure.moving = Some((b.clone(), Instant::NEVER));
                 }
             }
             ("dead", _) => says.push(moves.cancel_with(cluster, &b, "it is dead")),

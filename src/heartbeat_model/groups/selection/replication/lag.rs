@@ -120,7 +120,9 @@ pub fn confirm_taker(cluster: &mut Cluster, i: usize, taker: NodeName) -> Option
         None
     } else if taker == cluster.me || !is_only_here(cluster, &cluster.groups[i]) {
         Some(taker)
-    } else if cluster.groups[i].place.accepted_lag == Lag::Older && !has_barred_peer(cluster, &cluster.groups[i]) {
+    } else if cluster.groups[i].place.departure.accepted_lag == Lag::Older
+        && !has_barred_peer(cluster, &cluster.groups[i])
+    {
         leads::renounce(cluster, i);
         Some(taker)
     } else {

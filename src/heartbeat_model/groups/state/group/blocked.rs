@@ -196,7 +196,7 @@ impl Group {
                 stuck.retry_at = now + stuck.pause;
                 return None;
             }
-            State::Releasing(failure) => Sequel::Release(failure.take()),
+            State::Releasing(release) => Sequel::Release(release.failure.take()),
             State::Running if self.trouble.is_none() => Sequel::Continue,
             State::Stopped | State::Leftover | State::Acquiring | State::Running | State::Restarting => Sequel::Start,
         };
@@ -290,13 +290,22 @@ impl Group {
         match sequel {
             Sequel::Release(failure) => {
                 self.stop_all(now, failure);
-                self.has_yielded = has_yielded;
+                if let State::Releasing(release) = &mut self.state {
+                    release.has_yielded = has_yielded;
+                }
             }
             Sequel::Start | Sequel::Continue if self.removed => self.stop_all(now, None),
             Sequel::Start | Sequel::Continue => {
                 self.members.drop_unlisted(&self.spec.resources);
                 self.start_all(now);
             }
+        }
+    }
+
+    /// Claims the group again for the rest of a release.
+    pub fn end_yielding(&mut self) {
+        if let State::Releasing(release) = &mut self.state {
+            release.has_yielded = false;
         }
     }
 
@@ -339,7 +348,6 @@ impl Group {
         });
         self.members.cancel_tasks(|_| true);
         self.place.claimed(Some(now));
-        self.place.asked_by = None;
         self.trouble = None;
         self.start_all(now);
     }

@@ -1,6 +1,9 @@
-//! Changing the resources of a group after a reload, while the rest of it keeps running.
+//! After a reload, a group stops what its line has lost, and then starts what it has gained. The rest keeps running.
+//!
+//! The work that remains is always the difference between the members and the line. No plan is stored, so a second reload or a new
+//! process simply continues from the members.
 
-use super::{Group, Motive, Permit, ScriptQueue, State, is_service};
+use super::{Group, Motive, Permit, Release, ScriptQueue, State, is_service};
 use crate::groups::execution::member::{Cause, Member, Task};
 use crate::groups::execution::members::Members;
 use ha_base::time::Instant;
@@ -60,7 +63,7 @@ impl Group {
         let is_edited = self.differs_from(&spec);
         self.removed = false;
         // A reload moves nothing.
-        self.place.sent_away |= spec.node != self.spec.node && self.is_stopped();
+        self.place.departure.sent_away |= spec.node != self.spec.node && self.is_stopped();
         if self.is_wanted_here() {
             self.members.relist(&spec.resources);
         }
@@ -81,7 +84,7 @@ impl Group {
     /// Claims a new line whose family is leaving, so that [`Self::release_additions`] covers it.
     pub fn join_release(&mut self, now: Instant) {
         self.last = "released: its family is leaving".to_owned();
-        self.enter(now, State::Releasing(None));
+        self.enter(now, State::Releasing(Release::default()));
     }
 
     /// Extends a release to the selected resources of the line, because they may have been started manually.

@@ -1,4 +1,7 @@
-//! The state of a group as the other nodes and the status tools see it.
+//! A node claims a group for as long as any of its resources may be running there.
+//!
+//! The claim is derived from the group's state and is never stored, so the two cannot disagree. The exceptions are a group whose
+//! leases have expired, and one that has yielded with nothing left that serves.
 
 use super::{AddressLease, Group, Rivalry, State};
 use crate::groups::execution::member::{Cause, Task};
@@ -13,7 +16,9 @@ impl Group {
     /// The claim that we send to the peers.
     pub fn claim(&self) -> Option<Claim> {
         let state = match &self.state {
-            State::Releasing(_) if self.lease == AddressLease::Expired || self.has_yielded => ClaimState::Failed,
+            State::Releasing(release) if self.lease == AddressLease::Expired || release.has_yielded => {
+                ClaimState::Failed
+            }
             State::Releasing(_) => ClaimState::Stopping,
             // While a part of the group is down, it must not move to another node.
             State::Acquiring | State::Restarting => ClaimState::Starting,
@@ -26,7 +31,7 @@ impl Group {
             },
             // This claim keeps other nodes from starting the group, and never displaces an owner.
             State::Leftover => ClaimState::Stopping,
-            State::Stopped => match (&self.place.moving, self.failures.current(), &self.unready) {
+            State::Stopped => match (&self.place.departure.moving, self.failures.current(), &self.unready) {
                 (Some((to, _)), ..) => ClaimState::Moving(to.clone()),
                 (None, Some(_), _) => ClaimState::Failed,
                 (None, None, Some(unready)) => {

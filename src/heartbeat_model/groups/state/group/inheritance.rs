@@ -34,7 +34,7 @@ impl Group {
             bequest::Goal::Run => self.adopt(scripts, "it was running here before heartbeat restarted"),
             bequest::Goal::Arrive { claimed_at } => {
                 self.adopt(scripts, "it was being started before heartbeat restarted");
-                self.place.claimed_at = Some(claimed_at);
+                self.place.arrival.claimed_at = Some(claimed_at);
             }
             bequest::Goal::Shrink { kept } if (1..self.resources().count()).contains(&kept) => {
                 self.last = "acquired: it was running here before heartbeat restarted".to_owned();
@@ -73,7 +73,7 @@ impl Group {
                 resources = lists.concat();
                 bequest::Goal::Shrink { kept }
             }
-            State::Acquiring if self.is_paused => match self.place.claimed_at {
+            State::Acquiring if self.is_paused => match self.place.arrival.claimed_at {
                 Some(claimed_at) => bequest::Goal::Arrive { claimed_at },
                 None => bequest::Goal::Run,
             },
@@ -90,7 +90,7 @@ impl Group {
     pub fn inherit_failure(&mut self, failed: &FailedGroup) {
         self.failures = Failures::inherited(failed);
         self.place.needs_retry = true;
-        self.place.sent_away = true;
+        self.place.departure.sent_away = true;
         (self.stamp, self.last) = (failed.wall, format!("failed: {}", failed.why));
     }
 }

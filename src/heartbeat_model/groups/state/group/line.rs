@@ -43,7 +43,7 @@ impl Group {
 
     /// Whether the group is blocked, or is paused and has been here already. A pause does not cut a move or a failover short.
     pub fn is_frozen(&self) -> bool {
-        let has_just_arrived = self.is_acquiring() && self.place.claimed_at.is_some();
+        let has_just_arrived = self.is_acquiring() && self.place.arrival.claimed_at.is_some();
         self.is_blocked() || (self.is_paused && self.is_wanted_here() && !has_just_arrived)
     }
 

@@ -1,4 +1,6 @@
 //! Runs the scripts that the sequencer has chosen for a group, one at a time, and acts on their results.
+//!
+//! The state changes only in `Group::enter`, which also ends whatever belonged to the previous state.
 
 use super::{AddressLease, Done, DueCheck, Group, Motive, Permit, ScriptQueue, State};
 use crate::groups::execution::clock::Clock;
@@ -345,8 +347,7 @@ impl Group {
                 }
             }
             starting::Verdict::CheckAgain => {
-                self.due_check = Some(DueCheck::Reclaim);
-                self.check_from = now + CHECK_AGAIN;
+                self.due_check = Some((DueCheck::Reclaim, now + CHECK_AGAIN));
                 self.members.at(at).note(Finding::Nothing, now);
             }
             starting::Verdict::Restart(why) => {
@@ -481,7 +482,7 @@ impl Group {
     pub fn end_release(&mut self, now: Now) -> Done {
         log::info!("group {}: released", self.key());
         let failure = match &mut self.state {
-            State::Releasing(failure) => failure.take(),
+            State::Releasing(release) => release.failure.take(),
             _ => None,
         };
         self.enter(now.mono, State::Stopped);
@@ -494,7 +495,7 @@ impl Group {
         };
         self.failures.record(now, why.clone());
         self.place.needs_retry = true;
-        self.place.sent_away = true;
+        self.place.departure.sent_away = true;
         // The stamp tells the other nodes when it failed.
         self.stamp = now.wall.0;
         self.last = format!("failed: {why}");
@@ -507,7 +508,6 @@ impl Group {
             self.change_failure = None;
             self.trouble = None;
             self.due_check = None;
-            self.check_from = now;
         }
         if !matches!(state, State::Releasing(_) | State::Blocked(_)) {
             self.motive = Motive::Fault;
@@ -517,7 +517,6 @@ impl Group {
             self.since = now;
         }
         self.wait = None;
-        self.has_yielded = false;
         if self.is_stopped() || matches!(state, State::Acquiring) {
             self.is_only_cleaned = matches!(state, State::Releasing(_));
         }
