@@ -104,11 +104,16 @@ struct Edit<'a> {
 }
 
 impl<'a> Edit<'a> {
-    fn random(random: &mut Random, files: &'a [File], variant: usize) -> Self {
+    fn random(sim: &Sim, random: &mut Random, files: &'a [File], variant: usize) -> Self {
         let old = &files[variant - 1];
         let new = &files[variant];
         // The master refuses an edit that affects a paused group.
-        let resources = old.untouched(new).into_iter().flat_map(|line| &line.resources);
+        let is_unaffected = |line: &&Line| line.resources.iter().all(|r| sim.keeps_needs(variant, r));
+        let resources = old
+            .untouched(new)
+            .into_iter()
+            .filter(is_unaffected)
+            .flat_map(|line| &line.resources);
         let services: Vec<&String> = resources.filter(|r| !is_address(r) && !is_storage(r)).collect();
         let paused = services.get(index(random, services.len() + 1)).map(|r| r.as_str());
         Self {
@@ -245,7 +250,7 @@ fn run(sim: &mut Sim, random: &mut Random, files: &[File]) -> Result<(), String>
         sim.run_for(SETTLED_WITHIN)?;
     }
     for variant in 1..files.len() {
-        Edit::random(random, files, variant).run(sim, random)?;
+        Edit::random(sim, random, files, variant).run(sim, random)?;
     }
     Ok(())
 }

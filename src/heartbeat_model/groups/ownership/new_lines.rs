@@ -21,11 +21,11 @@ pub(crate) struct NewLines {
     lines: Vec<NewLine>,
     /// The resources of the old file.
     known: Set<ResourceId>,
-    storage: Vec<ResourceSpec>,
+    scripts: Vec<ResourceSpec>,
 }
 
-/// Storage with other options is still the old storage, and is stopped in its turn.
-fn is_same_storage(old: &ResourceSpec, new: &ResourceSpec) -> bool {
+/// A resource with other options is still the old one, and is stopped in its turn.
+fn is_same_instance(old: &ResourceSpec, new: &ResourceSpec) -> bool {
     let directories = old.directory().zip(new.directory());
     old.instance() == new.instance() && directories.is_none_or(|(old, new)| old == new)
 }
@@ -60,8 +60,11 @@ impl NewLines {
         }
         let resources = cluster.groups.iter().flat_map(Group::resources);
         let known = resources.clone().map(ResourceId::of).collect();
-        let storage = resources.filter(|resource| resource.is_storage()).cloned().collect();
-        Self { lines, known, storage }
+        let scripts = resources
+            .filter(|resource| resource.address().is_none())
+            .cloned()
+            .collect();
+        Self { lines, known, scripts }
     }
 
     /// Adds a line to the keys of a move if its leaders are among them, apart from those that are down.
@@ -84,7 +87,7 @@ impl NewLines {
         }
         let is_new = |resource: &ResourceSpec| {
             !self.known.contains(&ResourceId::of(resource))
-                && !self.storage.iter().any(|old| is_same_storage(old, resource))
+                && !self.scripts.iter().any(|old| is_same_instance(old, resource))
         };
         for line in &self.lines {
             let mut leaders = line.leaders.iter().filter_map(|key| cluster.group(key));

@@ -85,6 +85,12 @@ impl Sim {
             })
     }
 
+    /// Whether a resource needs the same in this variant of haresources as in the one before it.
+    pub fn keeps_needs(&self, variant: usize, resource: &str) -> bool {
+        let layout = |variant| &self.layouts.versions[self.layouts.version_of(&self.config.haresources(variant))];
+        layout(variant - 1).has_same_needs(layout(variant), &resource.parse().expect("a resource of ours"))
+    }
+
     pub(super) fn reload(&mut self, node: usize, variant: usize) {
         if self.affects_a_pause(node, variant) {
             self.edit(node, variant);
