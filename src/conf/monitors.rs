@@ -381,7 +381,23 @@ fn target(kind: &str, words: &[String], options: &Map<String, String>) -> Result
 /// Applies each line to the groups that it matches.
 fn joined(read: &[Line], haresources: &Haresources, bad: &mut Complaints) -> Monitors {
     let mut all = Monitors::default();
-    let is_about = |line: &Line, key: &ResourceName| line.group == "*" || *key == *line.group.as_str();
+    // Another node may write the group's device or interface differently.
+    let key_of = |word: &str| {
+        let named = haresources.groups.iter().find(|g| *g.key() == *word);
+        let spelled = || {
+            let resource = super::haresources::resource(word).ok()?;
+            haresources
+                .groups
+                .iter()
+                .find(|g| g.resources[0].has_other_device(&resource))
+        };
+        named.or_else(spelled).map(|g| g.key())
+    };
+    let keys: Map<&str, &ResourceName> = read
+        .iter()
+        .filter_map(|line| Some((line.group.as_str(), key_of(&line.group)?)))
+        .collect();
+    let is_about = |line: &Line, key: &ResourceName| line.group == "*" || keys.get(line.group.as_str()) == Some(&key);
     for line in read {
         if line.group != "*" && !haresources.groups.iter().any(|g| is_about(line, g.key())) {
             let keys: Vec<&str> = haresources.groups.iter().map(|g| g.key().as_str()).collect();

@@ -115,9 +115,15 @@ fn an_address_moves_and_fails_back_although_its_interface_has_two_names() {
         return;
     };
     c.writer("www");
+    for node in ["hello", "web"] {
+        c.lab
+            .write(node, "ha.d/monitors", &format!("{VIP}/24/eth0 status\n"))
+            .expect("written");
+    }
     let rename =
         "ip link set eth0 down && ip link set eth0 name em1 up && sed -i s/eth0/em1/ $HA_DIR/ha.cf $HA_DIR/haresources";
     c.shell("web", rename).good("the other name");
+    c.run("web", &[&c.program("heartbeat"), "-t"]).good("the same monitors");
     let watcher = c.watch(VIP);
     let expect = |node, turns: usize| {
         c.wait_writers("www", &[node]);

@@ -263,6 +263,20 @@ fn a_node_that_is_added_joins_the_running_crm() {
 }
 
 #[test]
+fn a_node_keeps_its_own_name_for_an_interface() {
+    with_cluster("names", |c| {
+        edit(c, "node2", "sed -i 's,0.100,&/24/eth0,' haresources && heartbeat -r");
+        let before = files(c, "node2");
+        assert_fails(
+            admin(c, "node1", "ha_propagate"),
+            1,
+            &["10.77.0.100/24/eth0, which would be replaced"],
+        );
+        assert_eq!(files(c, "node2"), before);
+    });
+}
+
+#[test]
 fn an_address_that_is_in_use_and_an_edit_that_is_not_named_are_refused() {
     with_cluster("doubts", |c| {
         edit(c, "node1", "sed -i s/0.100/0.200/ haresources");

@@ -1,6 +1,6 @@
 //! The *shape* of haresources: what has to be the same on all nodes. A device or an interface may have another name on each.
 
-use super::{GroupSpec, Haresources, ResourceSpec, hex};
+use super::{AddressFields, GroupSpec, Haresources, ResourceSpec, hex};
 use ha_base::sorted::{self, Map};
 use sha1::{Digest, Sha1};
 
@@ -10,9 +10,19 @@ impl ResourceSpec {
         if let Some(ip) = self.address() {
             return ip.to_string();
         }
-        match self.directory() {
+        match self.directory().filter(|directory| directory.starts_with('/')) {
             Some(directory) => format!("{}/", directory.trim_end_matches('/')),
             None => self.name.to_string(),
+        }
+    }
+
+    /// Whether `other` provides the same, but from another device or on another interface.
+    pub fn has_other_device(&self, other: &Self) -> bool {
+        let interface = |resource: &Self| Some(AddressFields::of(resource.args.first()?).device()?.to_owned());
+        match self.address() {
+            _ if self.identity() != other.identity() => false,
+            Some(_) => interface(self) != interface(other),
+            None => self.instance() != other.instance(),
         }
     }
 }

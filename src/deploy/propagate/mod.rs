@@ -15,11 +15,11 @@ use crate::protocol::Verb;
 use crate::terminal::{self, say};
 use crate::{Failure, Mode};
 use ha_base::json::Json;
-use ha_base::paths;
-use ha_conf::service_files;
+use ha_base::{paths, secret};
+use ha_conf::{ResourceSpec, service_files};
 use ha_heartbeat::check::{self, edits, packaged_scripts, site_scripts};
 use rollout::Target;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// Validates an operand of the command.
@@ -77,7 +77,7 @@ fn copy_own_files(mut targets: Vec<Target>, names: &[String], skipped: &[String]
         });
         return Ok(());
     }
-    let broken = broken_scripts(&targets);
+    let broken = [broken_scripts(&targets), overwritten_names(&targets)].concat();
     rollout::order(&mut targets);
     rollout::show_differences(&targets);
     let (mut errors, mut doubts) = examine(&mut targets)?;
@@ -119,6 +119,34 @@ fn copy_own_files(mut targets: Vec<Target>, names: &[String], skipped: &[String]
         ));
     }
     Ok(())
+}
+
+/// The devices and interfaces that another node already names differently from the first, and that it would lose.
+fn overwritten_names(targets: &[Target]) -> Vec<String> {
+    let resources = |files: &Files| {
+        let lines = edits::parse_text(&files.text("haresources")).unwrap_or_default().groups;
+        let all = lines.into_iter().flat_map(|line| line.resources);
+        all.map(|resource| (resource.identity(), resource))
+            .collect::<BTreeMap<_, _>>()
+    };
+    let ours = resources(&targets[0].session.before.in_effect);
+    let mut doubts = Vec::new();
+    for Target { session, files, .. } in &targets[1..] {
+        let new = resources(files);
+        for (identity, theirs) in resources(&session.before.on_disk) {
+            let differs =
+                |file: &BTreeMap<_, ResourceSpec>| file.get(&identity).is_some_and(|r| r.has_other_device(&theirs));
+            if differs(&ours) && differs(&new) {
+                doubts.push(format!(
+                    "{}: its haresources has {}, which would be replaced; if that node needs this name, edit haresources \
+                     there, and name only the other files",
+                    session.name(),
+                    secret::hide(theirs.name.as_str())
+                ));
+            }
+        }
+    }
+    doubts
 }
 
 /// Gives the first target's files to the others.

@@ -62,11 +62,10 @@ pub(super) fn outcome(old: &Haresources, new: &Haresources, cf: Option<&HaCf>) -
     }
     let mut text = list("reloading haresources", &changes);
     let Some(status) = await_changes(new, &changes) else {
-        let nodes = ask_status().map(|status| status.nodes).unwrap_or_default();
-        let names: Vec<String> = nodes.into_iter().filter(|n| n.lacks_edit).map(|n| n.name).collect();
+        let names = awaited_nodes();
         if !names.is_empty() {
             return Ok(format!(
-                "{}heartbeat: nothing has changed yet, because the new haresources is not on {}; copy it there, or run \
+                "{}heartbeat: nothing has changed yet, because the new haresources is not on {}; make the same edit there, or run \
                  ha_propagate\n",
                 list("once all nodes have this haresources, the reload will", &changes),
                 names.join(", ")
@@ -103,7 +102,7 @@ fn await_changes(new: &Haresources, changes: &[Change<'_>]) -> Option<Status> {
         std::thread::sleep(POLL);
         if edits::loaded_haresources().is_some_and(|loaded| edits::changes(&loaded, new).is_empty()) {
             status = ask_status();
-        } else if ha_sys::now() >= begun + PEERS_NOTICE_WITHIN && is_waiting_for_a_node() {
+        } else if ha_sys::now() >= begun + PEERS_NOTICE_WITHIN && !awaited_nodes().is_empty() {
             return None;
         }
         let patience = |(stage, _): (Stage, String)| match stage {
@@ -118,8 +117,13 @@ fn await_changes(new: &Haresources, changes: &[Change<'_>]) -> Option<Status> {
     }
 }
 
-fn is_waiting_for_a_node() -> bool {
-    ask_status().is_some_and(|status| status.nodes.iter().any(|node| node.lacks_edit))
+fn awaited_nodes() -> Vec<String> {
+    let Some(status) = ask_status() else { return Vec::new() };
+    let awaited = status
+        .nodes
+        .iter()
+        .filter(|node| node.lacks_edit && node.name != status.node);
+    awaited.map(|node| node.name.clone()).collect()
 }
 
 pub(super) fn ask_status() -> Option<Status> {

@@ -18,6 +18,7 @@ use ha_conf::{ResourceSpec, haresources};
 pub(crate) struct Edit {
     pub on_disk: EditedFile,
     pub version: Version,
+    is_new_shape: bool,
     /// Each resource that needs one of its mounted file systems, with that file system.
     pub needs: Vec<(ResourceSpec, ResourceSpec)>,
     /// The preferred nodes whose lines it changes.
@@ -69,6 +70,7 @@ impl Edit {
             }
         }
         Some(Self {
+            is_new_shape: !version.has_shape_of(&cluster.file),
             needs,
             on_disk,
             version,
@@ -82,8 +84,14 @@ impl Edit {
         self.on_disk.reloads > 0
     }
 
-    fn is_on(&self, peer: &Peer) -> bool {
-        !reports_file(peer) || peer.file.has(&self.version)
+    /// If the edit keeps the shape, only the text shows whether a peer has it too.
+    pub fn is_on(&self, peer: &Peer) -> bool {
+        let mut versions = peer.file.edit.iter().chain([&peer.file.loaded]);
+        match self.is_new_shape {
+            _ if !reports_file(peer) => true,
+            true => peer.file.has(&self.version),
+            false => versions.any(|version| version.digest == self.version.digest),
+        }
     }
 
     /// Whether the edit has to wait for this peer.
@@ -119,8 +127,8 @@ impl Edit {
         if cluster.phase == Phase::Stopping && self.families.iter().any(is_leaving) {
             return true;
         }
-        let is_new_shape = !self.version.has_shape_of(&cluster.file);
-        let has_loaded = |peer: &&Peer| is_new_shape && is_live(peer) && peer.file.loaded.has_shape_of(&self.version);
+        let has_loaded =
+            |peer: &&Peer| self.is_new_shape && is_live(peer) && peer.file.loaded.has_shape_of(&self.version);
         let mut leaders = cluster.peers.values().filter(has_loaded);
         if leaders.clone().any(holds_groups) {
             return true;

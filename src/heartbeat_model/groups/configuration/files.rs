@@ -3,7 +3,7 @@
 
 use super::edit::Edit;
 use super::removals::{ALL, Removals, WITHHELD};
-use super::storage::{self, NEEDS};
+use super::storage::{self, NEEDS, NewDevices};
 use crate::event::EditedFile;
 use crate::groups::state::cluster::{Cluster, Phase};
 use crate::groups::state::group::Group;
@@ -33,6 +33,7 @@ pub(crate) const MAX_MESSAGE: usize = 60_000;
 #[derive(Debug, Default)]
 pub(crate) struct Files {
     pub removals: Removals,
+    pub new_devices: NewDevices,
     pub edit: Option<Edit>,
     /// Counts the changes of the loaded file and of the edit.
     revision: u64,
@@ -71,7 +72,7 @@ impl Files {
         (
             self.revision,
             self.removals.field(cluster),
-            storage::write(cluster, self.edit.as_ref()),
+            storage::write(cluster, self.edit.as_ref(), &self.new_devices),
         )
     }
 
@@ -108,7 +109,7 @@ impl Files {
             room = room.saturating_sub(keys.len());
             message.set(WITHHELD, keys);
         }
-        let needs = storage::write(cluster, self.edit.as_ref());
+        let needs = storage::write(cluster, self.edit.as_ref(), &self.new_devices);
         if !needs.is_empty() && needs.len() <= room {
             message.set(NEEDS, needs);
         }
@@ -129,7 +130,7 @@ impl Files {
             loaded.lines = lines.map(str::to_owned).collect();
             sorted::sort(&mut loaded.lines);
             // A node that is shutting down loads its edit.
-            if !file.edit.as_ref().is_some_and(|edit| edit.digest == loaded.digest) {
+            if file.edit.as_ref().is_none_or(|edit| edit.digest != loaded.digest) {
                 file.needs.clear();
             }
             file.loaded = loaded;

@@ -152,16 +152,12 @@ fn overlapping_lines(cluster: &Cluster, files: &Files, peer: &Peer, is_withdrawn
 
 fn resolve_files(cluster: &mut Cluster, files: &Files, is_withdrawn: bool) {
     let mut lost = Vec::new();
-    for peer in cluster
-        .peers
-        .values()
-        .filter(|peer| peer.alive && peer.file.may_overlap)
-    {
+    for peer in cluster.peers.values().filter(|peer| may_overlap(cluster, peer)) {
         for i in overlapping_lines(cluster, files, peer, is_withdrawn) {
             let line = &cluster.groups[i];
-            let overlap = line
-                .may_be_running()
-                .then(|| split_brain::of_renamed(cluster, line, peer));
+            let is_unknown = |key| peer.holds(key) && cluster.group(key).is_none();
+            let is_suspect = peer.holds(line.key()) || peer.claims.keys().any(is_unknown);
+            let overlap = is_suspect.then(|| split_brain::of_renamed(cluster, line, peer));
             lost.push((i, overlap, peer.name.clone()));
         }
     }
@@ -173,6 +169,11 @@ fn resolve_files(cluster: &mut Cluster, files: &Files, is_withdrawn: bool) {
         overlaps.extend(overlap);
     }
     split_brain::record(cluster, overlaps);
+}
+
+/// The quorum protocol lets only one side of a partition start anything.
+fn may_overlap(cluster: &Cluster, peer: &Peer) -> bool {
+    peer.alive && peer.file.may_overlap && cluster.standing.is_none()
 }
 
 fn is_rival_shape(cluster: &Cluster, files: &Files, peer: &Peer) -> bool {
@@ -220,7 +221,7 @@ pub(crate) fn resolve(cluster: &mut Cluster, files: &Files, contact: &Contact) {
             let it_keeps = match peer.dialect.stance() {
                 Stance::Keeps => true,
                 Stance::Releases => false,
-                Stance::Negotiates if peer.file.may_overlap && is_rival_shape(cluster, files, peer) => false,
+                Stance::Negotiates if may_overlap(cluster, peer) && is_rival_shape(cluster, files, peer) => false,
                 Stance::Negotiates => peer_keeps(cluster, peer, decider),
             };
             let is_leaving = theirs.state == ClaimState::Stopping && !is_blocked_on(peer, decider);

@@ -7,6 +7,7 @@ use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
 use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::hb3::Ability;
+use crate::groups::state::peer_file::has_other_shape;
 use crate::groups::state::say::Say;
 use ha_base::ids::NodeName;
 use ha_base::msg::{Message, fields};
@@ -59,7 +60,11 @@ pub(crate) fn requested(cluster: &mut Cluster, from: &NodeName, message: &Messag
         .peers
         .get(from)
         .is_some_and(|peer| peer.can(Ability::ReadClaims));
-    if can_wait && group.is_wanted_here() && (group.takes_turns() || !group.family_disks.is_empty()) {
+    let differs = cluster
+        .peers
+        .get(from)
+        .is_some_and(|peer| has_other_shape(cluster, peer));
+    if can_wait && group.is_wanted_here() && (differs || group.takes_turns() || !group.family_disks.is_empty()) {
         // The lines are requested one by one, but must stop in order.
         for j in families::family_of(cluster, group).iter() {
             cluster.groups[*j].place.promised_to = Some(from.clone());
@@ -69,7 +74,7 @@ pub(crate) fn requested(cluster: &mut Cluster, from: &NodeName, message: &Messag
     give(cluster, i, from)
 }
 
-/// Releases the requested groups whose DRBD disks are up to date on the requester.
+/// Releases the requested groups once the requester has current DRBD disks and our shape of haresources.
 pub(crate) fn keep_promises(cluster: &mut Cluster) {
     for i in 0..cluster.groups.len() {
         let Some(node) = cluster.groups[i].place.promised_to.take() else {
@@ -82,7 +87,7 @@ pub(crate) fn keep_promises(cluster: &mut Cluster) {
         if !group.is_wanted_here() {
             continue;
         }
-        if lag::of_peer(cluster, peer, group) == Lag::None {
+        if lag::of_peer(cluster, peer, group) == Lag::None && !has_other_shape(cluster, peer) {
             give(cluster, i, &node);
         } else {
             cluster.groups[i].place.promised_to = Some(node);

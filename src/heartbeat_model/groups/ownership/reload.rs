@@ -30,6 +30,7 @@ pub(crate) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Hares
     let version = Version::of(&haresources);
     stored_pauses::note_before_edit(cluster);
     files.removals.note_edit(cluster, &haresources);
+    files.new_devices.note_edit(cluster, &haresources);
     let is_unchanged = |spec: &&GroupSpec| cluster.group(spec.key()).is_some_and(|old| !old.differs_from(spec));
     let unchanged = haresources.groups.iter().filter(is_unchanged);
     let unchanged: Set<ResourceName> = unchanged.map(GroupSpec::key).cloned().collect();

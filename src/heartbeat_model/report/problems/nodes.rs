@@ -55,12 +55,20 @@ fn differences(node: &Node, found: &mut Found) {
     let settings = [&node.settings_differ[..], &node.scripts_differ].concat();
     let all = [
         node.is_outdated.then(|| Problem::outdated(&node.name)),
-        differ("haresources", &node.haresources_differ).map(|p| p.remedy(PROPAGATE)),
+        differ("haresources", &node.haresources_differ).map(|p| {
+            p.remedy(format!(
+                "{PROPAGATE}; until then, a move needs --force and takes all groups"
+            ))
+        }),
         node.lacks_edit.then(|| {
             let text = format!("a reload is waiting for node {} to get the new haresources", node.name);
             Problem::warning(Kind::Configuration, "new haresources", text)
                 .on(&node.name)
-                .remedy(PROPAGATE)
+                .remedy(if node.is_running() {
+                    PROPAGATE
+                } else {
+                    "to go ahead without it, run heartbeat -r again"
+                })
         }),
         differ("service files", &node.service_files_differ),
         differ("packaged scripts", &node.packaged_scripts_differ),
