@@ -109,6 +109,16 @@ impl<'a> Sequencer<'a> {
         if !self.lines[head.line].may_start {
             return Way::Soon;
         }
+        // Nothing delays the remaining stops of the users, or another line would start a shared one again meanwhile.
+        let has_stopped_user = self.lines[head.line]
+            .members
+            .has_task(|task| task.cause() == Some(Cause::Interruption));
+        if has_stopped_user && task == Task::Start(Cause::Addition) {
+            let way = head.item.map_or(Way::Clear, |id| self.stop_users(id, Change::Start));
+            if way != Way::Clear {
+                return way;
+            }
+        }
         if let Some(unconfirmed) = self.first_unconfirmed(head, &storage) {
             self.order(unconfirmed, Action::Confirm);
             return Way::Soon;
