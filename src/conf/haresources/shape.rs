@@ -16,12 +16,12 @@ impl ResourceSpec {
         }
     }
 
-    /// Whether `other` provides the same, but from another device or on another interface.
+    /// Whether `other` provides the same, but names another device or interface.
     pub fn has_other_device(&self, other: &Self) -> bool {
         let interface = |resource: &Self| Some(AddressFields::of(resource.args.first()?).device()?.to_owned());
         match self.address() {
             _ if self.identity() != other.identity() => false,
-            Some(_) => interface(self) != interface(other),
+            Some(_) => interface(other).is_some() && interface(self) != interface(other),
             None => self.instance() != other.instance(),
         }
     }

@@ -161,7 +161,7 @@ pub fn apply(targets: &mut [Target]) -> Result<Option<String>, Failure> {
         }
         say(&target.step());
         if let Err(why) = target.session.ask(Verb::Apply, target.files.to_json()) {
-            if matches!(ask_outcome(target, false), Outcome::GroupFailed(_)) {
+            if has_failed_group(target, &guard) {
                 let why = withdraw_groups(targets, why);
                 return Err(restore(targets, targets.len(), why));
             }
@@ -176,6 +176,17 @@ pub fn apply(targets: &mut [Target]) -> Result<Option<String>, Failure> {
         Outcome::CheckRejected(why) => withdraw_checks(targets, why),
     };
     Err(restore(targets, targets.len(), why))
+}
+
+/// Whether a group has failed with the new files. One that is still failing over is waited for.
+fn has_failed_group(target: &mut Target, guard: &Guard) -> bool {
+    let deadline = ha_sys::now() + AGREE_WITHIN;
+    loop {
+        match ask_outcome(target, false) {
+            Outcome::Working | Outcome::Waiting(_) if ha_sys::now() < deadline && guard.pause(POLL).is_ok() => {}
+            outcome => return matches!(outcome, Outcome::GroupFailed(_)),
+        }
+    }
 }
 
 /// Makes [`restore`] undo the local edit of haresources too, because the next start or takeover would use it.

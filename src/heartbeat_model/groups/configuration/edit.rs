@@ -19,6 +19,8 @@ pub(crate) struct Edit {
     pub on_disk: EditedFile,
     pub version: Version,
     is_new_shape: bool,
+    /// The digest of the loaded file.
+    replaces: String,
     /// Each resource that needs one of its mounted file systems, with that file system.
     pub needs: Vec<(ResourceSpec, ResourceSpec)>,
     /// The preferred nodes whose lines it changes.
@@ -71,6 +73,7 @@ impl Edit {
         }
         Some(Self {
             is_new_shape: !version.has_shape_of(&cluster.file),
+            replaces: cluster.file.digest.clone(),
             needs,
             on_disk,
             version,
@@ -84,13 +87,17 @@ impl Edit {
         self.on_disk.reloads > 0
     }
 
-    /// If the edit keeps the shape, only the text shows whether a peer has it too.
+    /// If an edit keeps the shape, a peer that has loaded our very text needs the same new text too.
     pub fn is_on(&self, peer: &Peer) -> bool {
-        let mut versions = peer.file.edit.iter().chain([&peer.file.loaded]);
-        match self.is_new_shape {
-            _ if !reports_file(peer) => true,
-            true => peer.file.has(&self.version),
-            false => versions.any(|version| version.digest == self.version.digest),
+        if !reports_file(peer) {
+            true
+        } else if !self.is_new_shape && peer.file.loaded.digest == self.replaces {
+            peer.file
+                .edit
+                .as_ref()
+                .is_some_and(|edit| edit.digest == self.version.digest)
+        } else {
+            peer.file.has(&self.version)
         }
     }
 

@@ -140,6 +140,7 @@ impl Files {
         file.is_reloading = message.get(RELOADING).is_some();
         let withheld = message.get(WITHHELD).unwrap_or_default().split_ascii_whitespace();
         file.withheld = withheld.map(str::to_owned).collect();
+        file.has_old_device = self.new_devices.are_missing_from(&file.loaded);
         let has_our_shape = file.loaded.has_shape_of(&cluster.file);
         if has_our_shape && file.edit.is_none() {
             file.needs.clear();

@@ -10,7 +10,7 @@ use crate::groups::execution::kinds::service_name;
 use crate::groups::state::cluster::Cluster;
 use crate::groups::state::group::Group;
 use crate::groups::state::peer::Peer;
-use crate::groups::state::peer_file::{Need, has_other_shape, is_live};
+use crate::groups::state::peer_file::{Need, Version, has_other_shape, is_live};
 use crate::groups::state::say::words;
 use ha_base::ids::ResourceName;
 use ha_base::secret;
@@ -26,6 +26,11 @@ pub(crate) const NEEDS: &str = "hb_needs";
 pub(crate) struct NewDevices(Vec<(ResourceSpec, GroupSpec)>);
 
 impl NewDevices {
+    /// Whether a peer's file still has one of the old lines.
+    pub fn are_missing_from(&self, file: &Version) -> bool {
+        self.0.iter().any(|(_, old_line)| file.has_line(old_line))
+    }
+
     /// Call this before the groups are given the lines of `file`.
     pub fn note_edit(&mut self, cluster: &Cluster, file: &Haresources) {
         let resources = file.groups.iter().flat_map(|line| &line.resources);
@@ -150,13 +155,14 @@ pub(crate) fn missing<'a>(cluster: &'a Cluster, line: &Group) -> Option<(&'a Pee
         let mut ours = cluster.groups.iter().flat_map(Group::listed_resources);
         !ours.any(|resource| resource.is_storage() && is_named(resource))
     };
-    let mut owners = cluster.peers.values().filter(|peer| {
-        !peer
-            .file
-            .edit
-            .as_ref()
-            .is_some_and(|edit| edit.has_shape_of(&cluster.file))
-    });
+    let has_been_given_ours = |peer: &Peer| {
+        let is_ours = |edit: &Version| {
+            edit.digest == cluster.file.digest
+                || (edit.has_shape_of(&cluster.file) && !edit.has_shape_of(&peer.file.loaded))
+        };
+        peer.file.edit.as_ref().is_some_and(is_ours)
+    };
+    let mut owners = cluster.peers.values().filter(|peer| !has_been_given_ours(peer));
     owners.find_map(|owner| Some((owner, owner.file.needs.iter().find(is_lacking)?.storage.as_str())))
 }
 

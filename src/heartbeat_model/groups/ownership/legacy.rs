@@ -7,7 +7,7 @@ use crate::groups::state::disks::Lag;
 use crate::groups::state::families;
 use crate::groups::state::group::{Group, Motive};
 use crate::groups::state::hb3::Ability;
-use crate::groups::state::peer_file::has_other_shape;
+use crate::groups::state::peer_file::may_fail_back_to;
 use crate::groups::state::say::Say;
 use ha_base::ids::NodeName;
 use ha_base::msg::{Message, fields};
@@ -63,7 +63,7 @@ pub(crate) fn requested(cluster: &mut Cluster, from: &NodeName, message: &Messag
     let differs = cluster
         .peers
         .get(from)
-        .is_some_and(|peer| has_other_shape(cluster, peer));
+        .is_some_and(|peer| !may_fail_back_to(cluster, peer));
     if can_wait && group.is_wanted_here() && (differs || group.takes_turns() || !group.family_disks.is_empty()) {
         // The lines are requested one by one, but must stop in order.
         for j in families::family_of(cluster, group).iter() {
@@ -74,7 +74,7 @@ pub(crate) fn requested(cluster: &mut Cluster, from: &NodeName, message: &Messag
     give(cluster, i, from)
 }
 
-/// Releases the requested groups once the requester has current DRBD disks and our shape of haresources.
+/// Releases the requested groups once the requester has current DRBD disks and a current haresources.
 pub(crate) fn keep_promises(cluster: &mut Cluster) {
     for i in 0..cluster.groups.len() {
         let Some(node) = cluster.groups[i].place.promised_to.take() else {
@@ -87,7 +87,7 @@ pub(crate) fn keep_promises(cluster: &mut Cluster) {
         if !group.is_wanted_here() {
             continue;
         }
-        if lag::of_peer(cluster, peer, group) == Lag::None && !has_other_shape(cluster, peer) {
+        if lag::of_peer(cluster, peer, group) == Lag::None && may_fail_back_to(cluster, peer) {
             give(cluster, i, &node);
         } else {
             cluster.groups[i].place.promised_to = Some(node);

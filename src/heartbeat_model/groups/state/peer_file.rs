@@ -62,6 +62,8 @@ pub struct PeerFile {
     pub withheld: Set<String>,
     /// See [`crate::groups::configuration::storage`].
     pub needs: Vec<Need>,
+    /// It names a device that this node has stopped using.
+    pub has_old_device: bool,
     /// When either node last loaded another file.
     pub changed_at: Instant,
     /// Since the shapes were last the same, either node may have started something without the other's knowledge.
@@ -87,4 +89,9 @@ pub(crate) fn is_live(peer: &Peer) -> bool {
 
 pub(crate) fn has_other_shape(cluster: &Cluster, peer: &Peer) -> bool {
     is_live(peer) && reports_file(peer) && !peer.file.loaded.has_shape_of(&cluster.file)
+}
+
+/// Whether the peer's groups may return to it, as far as its file is concerned.
+pub(crate) fn may_fail_back_to(cluster: &Cluster, peer: &Peer) -> bool {
+    !has_other_shape(cluster, peer) && !peer.file.has_old_device
 }

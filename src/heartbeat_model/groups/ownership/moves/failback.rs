@@ -14,7 +14,7 @@ use crate::groups::state::families;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::{self, Ability};
 use crate::groups::state::peer::{Hears, Peer};
-use crate::groups::state::peer_file::has_other_shape;
+use crate::groups::state::peer_file::{has_other_shape, may_fail_back_to};
 use crate::groups::state::set::Set;
 use ha_conf::{AutoFailback, ResourceSpec};
 
@@ -26,7 +26,7 @@ pub fn to_peer(cluster: &mut Cluster) -> Option<Move> {
         .peers
         .values()
         .filter(is_due)
-        .filter(|peer| !has_other_shape(cluster, peer));
+        .filter(|peer| may_fail_back_to(cluster, peer));
     for to in due.map(|peer| peer.name.clone()).collect::<Vec<_>>() {
         let peer = cluster.peers.get(&to)?;
         if cluster.mode != AutoFailback::On
