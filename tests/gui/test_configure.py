@@ -241,10 +241,10 @@ class Haresources(Editing):
         self.assertEqual((self.file.with_suffix(".old").read_bytes(), self.file.stat().st_mode & 0o777), (old, 0o640))
         self.browser.use("Status")
         self.browser.sees("ssh node2 heartbeat -R", ".doing")
-        self.browser.sees("node node2 does not have", ".verdict")
+        self.browser.sees("waiting for node node2", ".verdict")
         self.hand_on()
         until(self.lab.owners, lambda: self.lab.owners() == {"10.77.0.100": ["node1"], "10.77.0.101": ["node2"], "10.77.0.103": ["node1"]})
-        until(self.browser.text, lambda: "does not have" not in self.browser.text(".verdict"))
+        until(self.browser.text, lambda: "waiting for" not in self.browser.text(".verdict"))
 
     def test_errors_are_named_and_nothing_is_written(self):
         old, text = self.file.read_bytes(), self.followed()

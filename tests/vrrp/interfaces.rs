@@ -16,6 +16,9 @@ fn addresses(node: usize) -> String {
     format!("ip address add 10.77.0.{own}/24 dev lan && ip address replace fe80::{own}/64 dev lan nodad")
 }
 
+/// A flush can fail if the program removes one of the addresses at the same moment.
+const FLUSH: &str = "{ ip address flush dev lan || ip address flush dev lan; }";
+
 fn faults_and_repairs(kind: Kind) {
     let Some(pair) = Pair::up(&format!("interfaces-{}", kind.name), [Program::Ours; 2]) else {
         return;
@@ -45,7 +48,7 @@ fn faults_and_repairs(kind: Kind) {
         ("ip link set eth0 down",                      "ip link set eth0 up".to_owned()),
         ("ip link set lan down",                       "ip link set lan up".to_owned()),
         ("ip link set lan down name other",            "ip link set other name lan && ip link set lan up".to_owned()),
-        ("ip address flush dev lan",                   addresses(0)),
+        (FLUSH,                                        addresses(0)),
         ("ip link delete lan",                         make(0)),
     ];
     for (fault, repair) in table {

@@ -82,7 +82,8 @@ fn each_problem_is_reported_once() {
                copy, remove its hb_uuid, and start it again"]),
         (|v| v.file_faults = vec!["/run is on a disk that is full".to_owned()], &["bad: /run is on a disk that is full"]),
         (|v| v.nodes[1].haresources_differ.push("haresources:3: node n2 does not have \"x\"".into()),
-            &["warning: haresources:3: node n2 does not have \"x\""]),
+            &["warning: haresources:3: node n2 does not have \"x\"; run ha_propagate on the node with the correct files; \
+            until then, a move needs --force and takes all groups"]),
     ];
     for (i, (change, want)) in table.iter().enumerate() {
         let got = texts(|status| {
