@@ -1,6 +1,6 @@
 //! A group is unowned only when no live node claims it and no reservation covers it.
 //!
-//! A reservation ends when its node claims the group, cannot take it, or lets the time pass, so no group waits for ever. A third
+//! A reservation ends when its node claims the group, cannot take it, or lets the time pass, so no group waits forever. A third
 //! node's claim may still be in transit when another is dropped, so that moment is recorded too.
 
 use crate::groups::selection::siblings;
