@@ -86,6 +86,13 @@ fn command() -> Command {
                 .hide(true)
                 .help("Internal: check the loaded files against this machine"),
         )
+        .arg(
+            Arg::new("identify")
+                .long("identify")
+                .action(ArgAction::Append)
+                .hide(true)
+                .help("Internal, with --inspect: read the UUID of this device"),
+        )
         .arg(Arg::new("extra").num_args(0..).hide(true))
 }
 
@@ -106,7 +113,8 @@ pub fn main() -> ExitCode {
     } else if on("t") {
         start::test_files(on("json"), on("classic"), on("start"), check_cib)
     } else if on("inspect") {
-        start::inspect()
+        let devices = args.get_many::<String>("identify").into_iter().flatten();
+        start::inspect(&devices.cloned().collect::<Vec<_>>())
     } else if on("s") {
         start::status()
     } else if on("k") {

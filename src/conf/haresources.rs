@@ -96,6 +96,15 @@ impl ResourceSpec {
         }
     }
 
+    /// The device of a file system, unless a mount unit defines it.
+    pub fn device(&self) -> Option<&str> {
+        match self.script.as_str() {
+            "Filesystem" => self.args.first().map(String::as_str),
+            "OCF" => self.args.iter().find_map(|word| word.strip_prefix("device=")),
+            _ => None,
+        }
+    }
+
     /// What this acts on, without its options: an address, or else a script or an agent with its device or first argument.
     pub fn instance(&self) -> String {
         if let Some(ip) = self.address() {
@@ -105,8 +114,7 @@ impl ResourceSpec {
             let words: Vec<&str> = self.name.as_str().split("::").take(2).collect();
             return words.join("::");
         }
-        let device = self.args.iter().find_map(|word| word.strip_prefix("device="));
-        match (call::parse(&self.args), device) {
+        match (call::parse(&self.args), self.device()) {
             (Ok(call), Some(device)) => format!("{}::{device}", call.agent),
             _ => self.name.to_string(),
         }

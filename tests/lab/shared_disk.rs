@@ -445,6 +445,42 @@ fn a_disk_that_has_another_name_on_each_node_moves_and_fails_over() {
 }
 
 #[test]
+fn a_node_that_has_missed_a_change_of_device_does_not_serve_the_old_one() {
+    let (Some(site), Some(old)) = (Site::new("old-device", "hello VIP FS db\n"), Disk::ext4()) else {
+        return;
+    };
+    site.attach();
+    site.run("web", &format!("ln -s {} /run/old", old.device));
+    site.write("web", "hello VIP Filesystem::/run/old::/run/data::ext4 db\n");
+    site.start();
+    site.expect_rows("hello", 1);
+    site.cluster.wait("the status names the device", || {
+        let status = site.cluster.run("hello", &["cl_status", "status"]).out;
+        status.contains("has /run/old where node hello has another device")
+    });
+    assert_eq!(site.cluster.run("hello", &["hb_standby"]).code, Some(1));
+    site.run("hello", "sync -f /run/data");
+    site.cluster.lab.power_off("hello").expect("off");
+    site.cluster
+        .wait("hello is dead", || site.cluster.node_status("web", "hello") == "dead");
+    assert_eq!(site.cluster.run("web", &["hb_takeover"]).code, Some(1));
+    assert_eq!(site.cluster.shell("web", "mountpoint -q /run/data").code, Some(32));
+
+    site.run(
+        "web",
+        &format!("e2label {} new-{}", site.disk.device, std::process::id()),
+    );
+    let line = format!(
+        "hello VIP Filesystem::-Lnew-{}::/run/data::ext4 db\n",
+        std::process::id()
+    );
+    site.write("web", &line);
+    site.cluster.reload("web").good("the reload");
+    let rows = || site.cluster.shell("web", "cat /run/data/rows").out;
+    site.cluster.wait("web adds its row", || rows() == "hello\nweb\n");
+}
+
+#[test]
 fn a_service_stays_down_until_the_survivor_has_the_disk_of_its_owner() {
     let Some(site) = with_forgotten_reload("one-sided", &["hello"]) else {
         return;

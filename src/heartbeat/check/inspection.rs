@@ -1,6 +1,6 @@
 //! The part of `heartbeat -t` that decides whether a failover to this node would work.
 
-use super::{Texts, machine, mirrors, monitors, packaged_scripts, resources, service_files, site_scripts};
+use super::{Texts, machine, mirrors, monitors, packaged_scripts, resources, service_files, site_scripts, uuids};
 use crate::groups::inspection::{Inspection, Script};
 use ha_base::ids::NodeName;
 use ha_base::{paths, secret};
@@ -8,9 +8,13 @@ use ha_conf::{Severity, haresources};
 use ha_scripts::agent::Agent;
 use ha_scripts::surroundings::Surroundings;
 
-pub fn run(me: &NodeName, texts: &Texts) -> Inspection {
+/// The UUIDs of the `devices` are read too.
+pub fn run(me: &NodeName, texts: &Texts, devices: &[String]) -> Inspection {
     texts.learn_secrets();
-    let mut inspection = Inspection::default();
+    let mut inspection = Inspection {
+        uuids: devices.iter().filter_map(|device| uuids::read(device)).collect(),
+        ..Inspection::default()
+    };
     for fault in faults(me, texts) {
         let fault = secret::scrub(&fault);
         if !inspection.faults.contains(&fault) {

@@ -1,18 +1,13 @@
 //! Examines the mirrors that hb_setup has made: which services use them, and whether any data is somewhere else.
 
-use ha_base::time::Duration;
+use super::tools::output_of;
 use ha_conf::haresources::Role;
 use ha_conf::service_files::Kind;
 use ha_conf::{Haresources, ResourceSpec, mirror, saved};
-use ha_scripts::environment::SAFE_PATH;
-use ha_scripts::job::Exit;
 use ha_scripts::mount_point::{self, MountPoint};
-use ha_scripts::runner::{Program, run_program};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-const ANSWER_WITHIN: Duration = Duration::from_secs(60);
-const MAX_OUTPUT: usize = 64 * 1024;
 /// It is halved for each link that leads to another one.
 const MAX_LINKS: u32 = 40;
 
@@ -151,21 +146,6 @@ fn resolve(path: &Path, links_left: u32) -> PathBuf {
     resolved
 }
 
-/// `None` if the tool is not installed, or has failed.
-fn output_of(tool: &str, args: &[&str]) -> Option<String> {
-    let outcome = run_program(Program {
-        title: tool.to_owned(),
-        path: Path::new("/usr/bin").join(tool),
-        args: args.iter().map(|arg| (*arg).to_owned()).collect(),
-        env: vec![("PATH".to_owned(), SAFE_PATH.to_owned())],
-        limit: ANSWER_WITHIN,
-        quiet: true,
-        keep: MAX_OUTPUT,
-        ..Program::default()
-    });
-    (outcome.exit == Exit::Code(0)).then_some(outcome.output)
-}
-
 /// The data directories of the Debian clusters that the service starts, with their write-ahead logs and tablespaces.
 fn postgresql_directories(service: &str) -> Vec<PathBuf> {
     let mut all = Vec::new();
@@ -180,7 +160,10 @@ fn postgresql_directories(service: &str) -> Vec<PathBuf> {
         if !is_started {
             continue;
         }
-        let setting = output_of("pg_conftool", &["--short", version, cluster, "show", "data_directory"]);
+        let setting = output_of(
+            "/usr/bin/pg_conftool",
+            &["--short", version, cluster, "show", "data_directory"],
+        );
         if let Some(data) = setting
             .map(|text| PathBuf::from(text.trim()))
             .filter(|data| data.is_absolute())
@@ -200,7 +183,10 @@ fn starts_automatically(cluster: &Path) -> bool {
 }
 
 fn mariadb_directories() -> Vec<PathBuf> {
-    let Some(options) = output_of("my_print_defaults", &["mysqld", "server", "mariadb", "mariadbd"]) else {
+    let Some(options) = output_of(
+        "/usr/bin/my_print_defaults",
+        &["mysqld", "server", "mariadb", "mariadbd"],
+    ) else {
         return Vec::new();
     };
     let value = |name: &str| {

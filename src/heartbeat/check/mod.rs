@@ -6,6 +6,7 @@
 //! * [`monitors`]: checks that file; [`hb3`]: differences from 3.0.6; [`keygen`]: key generation;
 //! * [`inspection`]: what a running node checks regularly; [`site_scripts`]: the scripts that all nodes should share;
 //! * [`packaged_scripts`], [`service_files`]: the other files that they compare; [`mirrors`]: data outside a mirror;
+//! * `uuids`: which file system a device holds; `tools`: runs the programs that know such things;
 //! * [`refusals`]: why a start or a reload was refused; [`edits`]: what a reload would change; [`pauses`]: whether it may.
 //!
 //! This module reads files and queries interfaces and users. It never resolves host names, because a reload runs inside
@@ -30,6 +31,8 @@ pub mod refusals;
 pub mod resources;
 pub mod service_files;
 pub mod site_scripts;
+mod tools;
+mod uuids;
 
 pub use crate::texts::Texts;
 pub use node::node_name;

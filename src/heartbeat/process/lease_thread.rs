@@ -89,6 +89,7 @@ fn answer(link: &mut End, leases: &mut Leases) -> bool {
         | Task::Survey { .. }
         | Task::Remember { .. }
         | Task::LoadEdit { .. }
+        | Task::Identify { .. }
         | Task::Drop { .. }
         | Task::Ping
         | Task::Lookout { .. } => {

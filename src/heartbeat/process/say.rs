@@ -59,6 +59,7 @@ fn for_master(said: &ToMaster) -> Waits {
             // has finished, so this order is preserved.
             Task::Remember { .. }
             | Task::LoadEdit { .. }
+            | Task::Identify { .. }
             | Task::Run { .. }
             | Task::Abort { .. }
             | Task::Reset

@@ -414,11 +414,11 @@ pub fn test_files(json: bool, hb3: bool, as_at_start: bool, check_cib: fn() -> V
 }
 
 /// `--inspect`, which the daemon runs.
-pub fn inspect() -> ExitCode {
+pub fn inspect(devices: &[String]) -> ExitCode {
     let Some((me, texts)) = node().ok().zip(check::edits::loaded_texts()) else {
         return ExitCode::from(FAILED);
     };
-    say(&format!("{}\n", check::inspection::run(&me, &texts).to_json()));
+    say(&format!("{}\n", check::inspection::run(&me, &texts, devices).to_json()));
     ExitCode::SUCCESS
 }
 

@@ -391,6 +391,7 @@ impl Groups {
 
     pub fn set_inspection(&mut self, inspection: Inspection) {
         self.cluster.inspection = inspection.into();
+        self.files.list_devices(&mut self.cluster);
         self.cluster.touch();
     }
 

@@ -608,6 +608,7 @@ impl Sim {
             Task::Survey { job, to_bring_up, .. } => self.survey(node, job, !to_bring_up.is_empty()),
             Task::Remember { groups } => return self.tell_master(node, FromCore::Remember(groups)),
             Task::LoadEdit { digest } => return self.load_edit(node, &digest),
+            Task::Identify { devices } => return vec![master::identify(devices)],
             Task::Renew { number, at, addresses } => return vec![self.renew(node, number, at, addresses)],
             Task::Ping => return vec![Event::Pong],
             Task::Keep { .. } => unreachable!("no client of the simulator has addresses"),

@@ -189,6 +189,7 @@ fn line_of_task(task: &Task) -> Option<Line> {
             Line::Note(format!("remembers {}", list(&held.chain(failed).collect::<Vec<_>>())))
         }
         Task::LoadEdit { .. } => Line::Note("asks for the edited haresources".to_owned()),
+        Task::Identify { devices } => Line::Note(format!("asks for the UUIDs of [{}]", list(devices))),
         Task::Renew { at, addresses, .. } => {
             Line::Routine(format!("renews [{}] from {} ms", list(addresses), at.as_millis()))
         }

@@ -52,6 +52,8 @@ pub(super) struct Inspector {
     due: Instant,
     /// The next inspection must not be skipped.
     is_needed: bool,
+    /// Those whose UUIDs the core needs.
+    devices: Vec<String>,
     thread: Option<JoinHandle<Option<Clean>>>,
 }
 
@@ -60,6 +62,7 @@ impl Inspector {
         Self {
             due: Instant::NEVER,
             is_needed: true,
+            devices: Vec::new(),
             thread: None,
         }
     }
@@ -76,6 +79,11 @@ impl Inspector {
         (self.due, self.is_needed) = (ha_sys::now() + SOON, true);
     }
 
+    pub fn identify(&mut self, devices: Vec<String>) {
+        self.devices = devices;
+        self.run_now();
+    }
+
     pub fn tick(&mut self, cf: &HaCf, me: &NodeName, children: &Children) {
         if ha_sys::now() < self.due {
             return;
@@ -90,7 +98,8 @@ impl Inspector {
             let previous = self.thread.take().and_then(|thread| thread.join().ok()?);
             let is_needed = std::mem::take(&mut self.is_needed);
             let previous = if is_needed { None } else { previous };
-            self.thread = builder.spawn(move || inspect(env, core, previous)).ok();
+            let devices = self.devices.clone();
+            self.thread = builder.spawn(move || inspect(env, &devices, core, previous)).ok();
         }
     }
 }
@@ -116,17 +125,18 @@ fn changes() -> Vec<Option<(i64, i64)>> {
 }
 
 /// Without a result, the core keeps the previous one.
-fn inspect(env: Vec<(String, String)>, mut core: End, previous: Option<Clean>) -> Option<Clean> {
+fn inspect(env: Vec<(String, String)>, devices: &[String], mut core: End, previous: Option<Clean>) -> Option<Clean> {
     process::normal_priority();
     let at = ha_sys::now();
     let changes = changes();
     if let Some(previous) = previous.filter(|old| old.changes == changes && at < old.at + WHILE_UNCHANGED) {
         return Some(previous);
     }
+    let identify = devices.iter().map(|device| format!("--identify={device}"));
     let outcome = run_program(Program {
         title: "inspection".to_owned(),
         path: paths::command("heartbeat"),
-        args: vec!["--inspect".to_owned()],
+        args: std::iter::once("--inspect".to_owned()).chain(identify).collect(),
         env,
         limit: TIMEOUT,
         quiet: true,
@@ -134,8 +144,9 @@ fn inspect(env: Vec<(String, String)>, mut core: End, previous: Option<Clean>) -
         ..Program::default()
     });
     let inspection = Inspection::from_json(&Json::parse(&outcome.output).ok()?);
-    // No change of a directory shows what has happened on a mirror, or beneath it.
-    let is_clean = inspection.faults.is_empty() && mirrors::mount_points().is_empty();
+    // No change of a directory shows what has happened on a disk, or beneath a mirror.
+    let is_clean =
+        inspection.faults.is_empty() && inspection.uuids.len() == devices.len() && mirrors::mount_points().is_empty();
     core.send(ToCore::Inspected { inspection }.encode(), None);
     is_clean.then_some(Clean { at, changes })
 }

@@ -131,6 +131,7 @@ impl Master {
                 self.feed(Input::Core(FromCore::Remember(groups)));
             }
             Task::LoadEdit { digest } => self.load_edit(&digest),
+            Task::Identify { devices } => self.inspector.identify(devices),
             Task::Abort { job } => {
                 self.orders.abort(job);
                 self.fences.abort(ha_sys::now(), job);

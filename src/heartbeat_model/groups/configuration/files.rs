@@ -3,17 +3,20 @@
 
 use super::edit::Edit;
 use super::removals::{ALL, Removals, WITHHELD};
-use super::storage::{self, NEEDS, NewDevices};
+use super::storage::{self, NEEDS};
 use crate::event::EditedFile;
 use crate::groups::state::cluster::{Cluster, Phase};
+use crate::groups::state::devices::{DEVICES, Devices};
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::Ability;
 use crate::groups::state::peer::{Hears, Peer};
 use crate::groups::state::peer_file::{Version, has_other_shape, is_live, reports_file};
+use crate::groups::state::task::Task;
 use ha_base::ids::NodeName;
 use ha_base::msg::Message;
 use ha_base::problem::IN_STATE;
 use ha_base::{sorted, text};
+use ha_conf::ResourceSpec;
 
 /// Extension field: the digest of the sender's haresources.
 pub(crate) const DIGEST: &str = "hb_digest";
@@ -33,9 +36,10 @@ pub(crate) const MAX_MESSAGE: usize = 60_000;
 #[derive(Debug, Default)]
 pub(crate) struct Files {
     pub removals: Removals,
-    pub new_devices: NewDevices,
     pub edit: Option<Edit>,
-    /// Counts the changes of the loaded file and of the edit.
+    /// The devices whose UUIDs the master has been asked for.
+    identified: Vec<String>,
+    /// Counts the changes of the loaded file, of its UUIDs and of the edit.
     revision: u64,
     /// A reload is not complete, or the shapes differ.
     unsettled: bool,
@@ -45,6 +49,7 @@ impl Files {
     /// Call this when the groups have been given their lines.
     pub(crate) fn load(&mut self, cluster: &mut Cluster, version: Version) {
         let old = std::mem::replace(&mut cluster.file, version);
+        self.list_devices(cluster);
         // A resource that could not be added is tried again, even if the file is the same.
         self.unsettled = true;
         if old.digest.is_empty() || old.digest == cluster.file.digest {
@@ -57,6 +62,29 @@ impl Files {
         }
         // Their claims may have the names of the old file.
         cluster.ask_again(|peer| peer.can(Ability::SendClaims));
+    }
+
+    /// Call this when the file or the UUIDs have changed.
+    pub(crate) fn list_devices(&mut self, cluster: &mut Cluster) {
+        let devices = Devices::of(listed_resources(cluster), &cluster.inspection.uuids);
+        if devices != cluster.devices {
+            cluster.devices = devices;
+            self.revision += 1;
+            self.unsettled = true;
+        }
+        self.ask_for_uuids(cluster);
+    }
+
+    fn ask_for_uuids(&mut self, cluster: &mut Cluster) {
+        let has_two_names = |resource: &&ResourceSpec| {
+            (cluster.peers.values()).any(|peer| peer.file.devices.has_other_name_for(resource))
+        };
+        let resources = listed_resources(cluster).filter(has_two_names);
+        let devices: Vec<String> = resources.filter_map(ResourceSpec::device).map(str::to_owned).collect();
+        if devices != self.identified {
+            self.identified.clone_from(&devices);
+            cluster.task(Task::Identify { devices });
+        }
     }
 
     pub(crate) fn set_edit(&mut self, cluster: &Cluster, on_disk: Option<EditedFile>) {
@@ -72,7 +100,7 @@ impl Files {
         (
             self.revision,
             self.removals.field(cluster),
-            storage::write(cluster, self.edit.as_ref(), &self.new_devices),
+            storage::write(cluster, self.edit.as_ref()),
         )
     }
 
@@ -86,8 +114,11 @@ impl Files {
 
     /// Determines whether the reload is complete.
     pub(crate) fn review(&mut self, cluster: &Cluster) {
-        let is_changing =
-            |peer: &Peer| has_other_shape(cluster, peer) || (peer.alive && !peer.file.withheld.is_empty());
+        let is_changing = |peer: &Peer| {
+            has_other_shape(cluster, peer)
+                || (peer.alive && !peer.file.withheld.is_empty())
+                || cluster.devices.differ(&peer.file.devices)
+        };
         let is_pending = |line: &Group| line.change().is_pending() || line.held_back.is_some();
         self.unsettled = self.removals.is_pending()
             || cluster.groups.iter().any(is_pending)
@@ -109,7 +140,12 @@ impl Files {
             room = room.saturating_sub(keys.len());
             message.set(WITHHELD, keys);
         }
-        let needs = storage::write(cluster, self.edit.as_ref(), &self.new_devices);
+        let devices = cluster.devices.field();
+        if !devices.is_empty() && devices.len() <= room {
+            room -= devices.len();
+            message.set(DEVICES, devices);
+        }
+        let needs = storage::write(cluster, self.edit.as_ref());
         if !needs.is_empty() && needs.len() <= room {
             message.set(NEEDS, needs);
         }
@@ -140,13 +176,13 @@ impl Files {
         file.is_reloading = message.get(RELOADING).is_some();
         let withheld = message.get(WITHHELD).unwrap_or_default().split_ascii_whitespace();
         file.withheld = withheld.map(str::to_owned).collect();
-        file.has_old_device = self.new_devices.are_missing_from(&file.loaded);
+        let devices_have_changed = file.devices.read(message.get(DEVICES).unwrap_or_default());
         let has_our_shape = file.loaded.has_shape_of(&cluster.file);
         if has_our_shape && file.edit.is_none() {
             file.needs.clear();
         }
         storage::read(message.get(NEEDS).unwrap_or_default(), &mut file.needs);
-        self.unsettled |= !has_our_shape || !file.withheld.is_empty() || !file.needs.is_empty();
+        self.unsettled |= !has_our_shape || devices_have_changed || !file.withheld.is_empty() || !file.needs.is_empty();
         let has_theirs = self.edit.as_ref().is_some_and(|edit| file.has(&edit.version));
         if is_new && !has_theirs && !file.has(&cluster.file) {
             log::error!(target: IN_STATE, "haresources: differs from the copy on node {from}; \
@@ -158,6 +194,9 @@ impl Files {
             {
                 log::error!(target: IN_STATE, "{line}");
             }
+        }
+        if devices_have_changed {
+            self.ask_for_uuids(cluster);
         }
     }
 
@@ -179,6 +218,10 @@ impl Files {
                 .zip(peer)
                 .is_some_and(|(edit, peer)| edit.is_requested() && edit.awaits(peer))
     }
+}
+
+fn listed_resources(cluster: &Cluster) -> impl Iterator<Item = &ResourceSpec> {
+    cluster.groups.iter().flat_map(Group::listed_resources)
 }
 
 fn write_version(message: &mut Message, (digest, shape): (&str, &str), version: &Version) {

@@ -30,7 +30,6 @@ pub(crate) fn begin(cluster: &mut Cluster, files: &mut Files, haresources: Hares
     let version = Version::of(&haresources);
     stored_pauses::note_before_edit(cluster);
     files.removals.note_edit(cluster, &haresources);
-    files.new_devices.note_edit(cluster, &haresources);
     let is_unchanged = |spec: &&GroupSpec| cluster.group(spec.key()).is_some_and(|old| !old.differs_from(spec));
     let unchanged = haresources.groups.iter().filter(is_unchanged);
     let unchanged: Set<ResourceName> = unchanged.map(GroupSpec::key).cloned().collect();
@@ -173,7 +172,9 @@ pub(crate) fn hold_back(cluster: &mut Cluster, i: usize, obstacle: Option<Obstac
         Some(why) if group.is_leftover() && why != Obstacle::Reloading => {
             group.release(&mut cluster.scripts, &why.to_string())
         }
-        Some(why @ Obstacle::MissingStorage { .. }) => readiness::set(cluster, i, Cause::Files, &why.to_string()),
+        Some(why @ (Obstacle::MissingStorage { .. } | Obstacle::OtherDevice { .. })) => {
+            readiness::set(cluster, i, Cause::Files, &why.to_string())
+        }
         Some(_) | None => readiness::clear(cluster, i, Cause::Files, HEARD_WITHIN),
     }
 }

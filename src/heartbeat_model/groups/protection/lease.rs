@@ -432,6 +432,7 @@ mod tests {
                             | Task::Survey { .. }
                             | Task::Remember { .. }
                             | Task::LoadEdit { .. }
+                            | Task::Identify { .. }
                             | Task::Abort { .. }
                             | Task::Ping
                             | Task::Reset,

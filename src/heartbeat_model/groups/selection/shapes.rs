@@ -121,15 +121,9 @@ pub(crate) fn obstacle(cluster: &Cluster, files: &Files) -> Option<Obstacle> {
 
 /// What else keeps it from starting anything new for this line.
 pub(crate) fn obstacle_of_line(cluster: &Cluster, files: &Files, line: &Group) -> Option<Obstacle> {
-    if let Some((owner, storage)) = storage::missing(cluster, line) {
+    if let Some((owner, obstacle)) = storage::missing(cluster, line) {
         let is_on_disk = files.edit.as_ref().is_some_and(|edit| edit.is_on(owner));
-        if is_on_disk {
-            return Some(Obstacle::Reloading);
-        }
-        return Some(Obstacle::MissingStorage {
-            storage: storage.escape_debug().to_string(),
-            owner: owner.name.clone(),
-        });
+        return Some(if is_on_disk { Obstacle::Reloading } else { obstacle });
     }
     files.removals.withhold(cluster, line).then_some(Obstacle::Reloading)
 }

@@ -2,6 +2,7 @@
 //! this, and keeps the rest of its state to itself.
 
 use super::common_settings::CommonSettings;
+use super::devices::Devices;
 use super::disks::Disks;
 use super::families::{self, Family};
 use super::group::Group;
@@ -105,6 +106,7 @@ pub(crate) struct Cluster {
     pub graph: Graph,
     /// The haresources that lists them.
     pub file: Version,
+    pub devices: Devices,
     /// The index of each group, by key.
     index: Map<String, usize>,
     /// The index of each listed group, by [`haresources::line_identities`].
@@ -154,6 +156,7 @@ impl Cluster {
             families: Vec::new(),
             graph: Graph::default(),
             file: Version::default(),
+            devices: Devices::default(),
             identities: Map::new(),
             index: Map::new(),
             empty: Set::NONE,

@@ -30,6 +30,14 @@ json_structs! {
         pub unmirrored: Vec<String>,
         /// The mount points of mirrors that have files beneath them.
         pub hidden: Vec<String>,
+        /// See [`super::devices`].
+        pub uuids: Vec<Uuid>,
+    }
+
+    pub struct Uuid {
+        /// As it is written in haresources.
+        pub device: String,
+        pub uuid: String,
     }
 
     pub struct Script {
@@ -42,7 +50,8 @@ json_structs! {
     }
 }
 
-record!(for struct Inspection { faults, scripts, edited, unmirrored, hidden });
+record!(for struct Inspection { faults, scripts, edited, unmirrored, hidden, uuids });
+record!(for struct Uuid { device, uuid });
 record!(for struct Script { name, digest, is_used });
 
 /// `name` gives the word for a script's name.
@@ -108,6 +117,7 @@ impl Inspection {
             edited: message.get(EDITED).map(read_scripts),
             unmirrored: texts(UNMIRRORED),
             hidden: texts(HIDDEN),
+            uuids: Vec::new(),
         };
         inspection.shortened()
     }

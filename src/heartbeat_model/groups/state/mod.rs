@@ -4,7 +4,7 @@
 //! * `group`: one group; `failures`, `place`, `links`, `health`, `readiness`: what else is known about it
 //! * `families`, `set`: how groups are combined; `obstacle`: why one may not start; `resource_id`: a resource in messages
 //! * `peer`: a peer's claims; `peer_file`: its haresources; `hb3`: the adapter for heartbeat 3.0.6 peers
-//! * `fitness`, `disks`, `inspection`, `common_settings`, `service_files`: how the nodes compare
+//! * `fitness`, `devices`, `disks`, `inspection`, `common_settings`, `service_files`: how the nodes compare
 //! * `marks`: what all nodes store
 //! * `cables`, `contact`: the interfaces of this node, and whether it is cut off; `master`: whether it can run scripts
 //! * `bequest`: what the next core or daemon learns
@@ -14,6 +14,7 @@ pub mod cables;
 pub mod cluster;
 pub mod common_settings;
 pub mod contact;
+pub mod devices;
 pub mod disks;
 pub mod failures;
 pub mod families;

@@ -44,6 +44,10 @@ pub enum Obstacle {
         storage: String,
         owner: NodeName,
     },
+    OtherDevice {
+        device: String,
+        owner: NodeName,
+    },
     DiskPending,
     OlderDisk {
         resource: String,
@@ -107,6 +111,11 @@ impl fmt::Display for Obstacle {
                 f,
                 "its haresources lacks {storage}, which node {owner} had for the group; add that and reload, or do without it \
                  with hb_takeover --force"
+            ),
+            Self::OtherDevice { device, owner } => write!(
+                f,
+                "its haresources has {device} where node {owner} has another device, and no UUID shows that they hold the \
+                 same file system; correct that and reload, or use it anyway with hb_takeover --force"
             ),
             Self::DiskPending => f.write_str("waiting for DRBD to come up"),
             Self::OlderDisk {

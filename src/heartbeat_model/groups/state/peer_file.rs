@@ -1,6 +1,7 @@
 //! The versions of haresources: that of this node, and those of a peer according to its last message.
 
 use super::cluster::Cluster;
+use super::devices::Devices;
 use super::hb3::Ability;
 use super::peer::Peer;
 use ha_base::ids::ResourceName;
@@ -62,8 +63,7 @@ pub struct PeerFile {
     pub withheld: Set<String>,
     /// See [`crate::groups::configuration::storage`].
     pub needs: Vec<Need>,
-    /// It names a device that this node has stopped using.
-    pub has_old_device: bool,
+    pub devices: Devices,
     /// When either node last loaded another file.
     pub changed_at: Instant,
     /// Since the shapes were last the same, either node may have started something without the other's knowledge.
@@ -93,5 +93,5 @@ pub(crate) fn has_other_shape(cluster: &Cluster, peer: &Peer) -> bool {
 
 /// Whether the peer's groups may return to it, as far as its file is concerned.
 pub(crate) fn may_fail_back_to(cluster: &Cluster, peer: &Peer) -> bool {
-    !has_other_shape(cluster, peer) && !peer.file.has_old_device
+    !has_other_shape(cluster, peer) && !cluster.devices.differ(&peer.file.devices)
 }

@@ -27,6 +27,8 @@ record! {
         /// Load the edit of haresources that has this digest. The reply is a [`crate::Event::Reload`], or a
         /// [`crate::Event::Edited`] if the file has changed again.
         LoadEdit { digest: String },
+        /// From now on, each [`crate::Event::Inspected`] is to have the UUIDs of these devices.
+        Identify { devices: Vec<String> },
         /// Renew the leases of these addresses, counting from the heartbeat at `at`. The reply is a
         /// [`crate::Event::Renewed`].
         Renew { number: u64, at: Instant, addresses: Vec<Leased> },

@@ -174,6 +174,7 @@ impl Node {
                         | Task::Drop { .. }
                         | Task::Remember { .. }
                         | Task::LoadEdit { .. }
+                        | Task::Identify { .. }
                         | Task::Abort { .. }
                         | Task::Reset,
                     )

@@ -14,6 +14,7 @@ use ha_base::record::Record;
 use ha_base::time::{Duration, Instant};
 use ha_conf::{Haresources, haresources};
 use ha_heartbeat_model::groups::inheritance::{HeldGroup, Inheritance};
+use ha_heartbeat_model::groups::inspection::{Inspection, Uuid};
 use ha_heartbeat_model::groups::marks::Marks;
 use ha_heartbeat_model::messaging::quorum::WatchdogState;
 use ha_heartbeat_model::supervisor::{
@@ -498,4 +499,18 @@ impl Sim {
         self.recall_file(node, &checkpoint);
         self.become_master(node, checkpoint, LOAD_TIME);
     }
+}
+
+/// All devices whose names begin with `sd` are one disk, and those that begin with `nfs` have no UUID.
+pub(super) fn identify(devices: Vec<String>) -> Event {
+    let read = |device: String| Uuid {
+        uuid: if device.starts_with("sd") { "sd" } else { &device }.to_owned(),
+        device,
+    };
+    let disks = devices.into_iter().filter(|device| !device.starts_with("nfs"));
+    let inspection = Inspection {
+        uuids: disks.map(read).collect(),
+        ..Inspection::default()
+    };
+    Event::Inspected { inspection }
 }
