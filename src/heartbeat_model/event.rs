@@ -105,6 +105,8 @@ pub enum Event {
     /// The digests of the services' configuration files.
     ServiceFiles {
         entries: Vec<service_files::Entry>,
+        /// That of the last [`crate::groups::Task::Compare`] before they were read.
+        number: u64,
     },
     /// The problems that are known only from the log.
     Logged {

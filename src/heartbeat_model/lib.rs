@@ -246,7 +246,7 @@ impl Daemon {
                 self.groups.set_edit(haresources);
             }
             Event::Inspected { inspection } => self.groups.set_inspection(inspection),
-            Event::ServiceFiles { entries } => self.groups.set_service_files(entries),
+            Event::ServiceFiles { entries, number } => self.groups.set_service_files(entries, number),
             Event::Logged { rows } => self.findings.logged = rows,
             Event::Scripts { types } => self.notices.listen_to(types),
             Event::Generation { generation } => self.messaging.set_generation(now, generation),

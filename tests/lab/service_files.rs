@@ -150,20 +150,29 @@ fn a_difference_delays_a_failback_but_never_a_failover() {
     c.run("node1", &["hb_standby", "--force"]).good("--force");
 }
 
-/// An expected failure: the move should wait until the edited files have been read. Large files make that take longer.
+/// Large files take longer to read than the command takes to arrive.
 #[test]
-fn known_fault_a_move_overtakes_the_comparison_of_an_edit() {
-    let prepare = format!("{LISTED}; for n in $(seq 64); do truncate -s 1M large$n; done; uname -n >key");
+fn a_move_waits_for_the_comparison_of_an_edit_on_either_node() {
+    let prepare = format!("{LISTED}; for n in $(seq 16); do truncate -s 1M large$n; done; uname -n >key");
     let Some(c) = cluster("overtaken", "postgresql", &prepare) else {
         return;
     };
     wait_problem(&c, "node1", "/run/app/key");
     c.shell("node1", "echo node2 >/run/app/key").good("the correction");
     wait_agreed(&c);
-    let said = c.shell("node1", "echo b >>/run/app/15/hba && hb_standby");
-    assert_eq!(said.code, Some(0), "this has been fixed: {said:?}");
-    assert_eq!(c.calls("node2"), ["postgresql start"]);
-    wait_problem(&c, "node1", "/run/app/15/hba");
+    for (editor, node, command) in [
+        ("node1", "node1", "hb_standby"),
+        ("node2", "node1", "hb_standby"),
+        ("node1", "node2", "hb_takeover"),
+    ] {
+        let file = c.lab.files(editor).run().join("app/15/hba");
+        std::fs::write(&file, "b\n").expect("the edit");
+        assert_fails(c.shell(node, command), 1, &["/run/app"]);
+        std::fs::write(&file, "a\n").expect("the correction");
+        wait_agreed(&c);
+    }
+    assert!(c.calls("node2").is_empty());
+    c.shell("node1", "hb_standby").good("the move");
 }
 
 #[test]

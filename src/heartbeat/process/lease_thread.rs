@@ -90,6 +90,7 @@ fn answer(link: &mut End, leases: &mut Leases) -> bool {
         | Task::Remember { .. }
         | Task::LoadEdit { .. }
         | Task::Identify { .. }
+        | Task::Compare { .. }
         | Task::Drop { .. }
         | Task::Ping
         | Task::Lookout { .. } => {

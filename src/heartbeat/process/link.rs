@@ -43,7 +43,7 @@ record! {
         /// [`crate::EditedFile`].
         Edited { files: Vec<String>, haresources: Option<String>, reloads: u64, changes_quorum: bool, mounted: Vec<ResourceName> },
         Inspected { inspection: Inspection },
-        ServiceFiles { entries: Vec<service_files::Entry> },
+        ServiceFiles { entries: Vec<service_files::Entry>, number: u64 },
         /// The problems that are known only from the log.
         Logged { rows: Vec<Row> },
         /// The message types that have a script in rc.d.

@@ -31,7 +31,7 @@ use self::begin::Beginning;
 use self::children::Children;
 use self::clients::ClientProcesses;
 use self::edit_watch::EditWatch;
-use self::file_watch::FileWatch;
+use self::file_watch::{FileWatch, Reading};
 use self::inspector::Inspector;
 use self::orders::Orders;
 use self::quorum::QuorumFiles;
@@ -163,12 +163,12 @@ impl Master {
         self.children.kill_the_hung();
         self.check_files();
         let texts = &self.supervisor.checkpoint().configuration.texts;
-        if let Some(entries) = self.service_files.tick(texts, self.cf.crm) {
-            if !entries.is_empty() {
+        if let Some((Reading { entries, number }, has_changed)) = self.service_files.tick(texts, self.cf.crm) {
+            if has_changed && !entries.is_empty() {
                 // The files may name another data directory.
                 self.inspector.run_soon();
             }
-            self.children.tell_core(&ToCore::ServiceFiles { entries });
+            self.children.tell_core(&ToCore::ServiceFiles { entries, number });
         }
         self.inspector
             .tick(&self.cf, &self.supervisor.checkpoint().me, &self.children);

@@ -60,6 +60,7 @@ fn for_master(said: &ToMaster) -> Waits {
             Task::Remember { .. }
             | Task::LoadEdit { .. }
             | Task::Identify { .. }
+            | Task::Compare { .. }
             | Task::Run { .. }
             | Task::Abort { .. }
             | Task::Reset

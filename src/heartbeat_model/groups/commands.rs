@@ -30,11 +30,25 @@ impl Groups {
             (message.kind(), message.get(fields::INFO)),
             ("ask_resources", Some("me")) | ("hb_takeover" | MOVE, _)
         );
-        if is_move && self.surveys.can_defer_command() {
-            self.surveys.defer(&self.cluster, Deferred::Command(message));
-            return None;
+        if !is_move {
+            return self.obey(message);
         }
-        self.obey(message)
+        let is_compared =
+            message.get(fields::FROM_ID) != Some("ipfail") && Fitness::accepted_by(&message) < Fitness::Dark;
+        let command = match is_compared {
+            true => self.files.comparisons.defer(&mut self.cluster, message)?,
+            false => message,
+        };
+        self.obey_after_survey(command);
+        None
+    }
+
+    pub(super) fn obey_after_survey(&mut self, command: Message) {
+        if self.surveys.can_defer_command() {
+            self.surveys.defer(&self.cluster, Deferred::Command(command));
+        } else {
+            self.obey(command);
+        }
     }
 
     pub(super) fn obey(&mut self, message: Message) -> Option<Message> {

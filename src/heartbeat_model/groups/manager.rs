@@ -322,6 +322,10 @@ impl Groups {
     }
 
     fn follow_disks(&mut self) {
+        for command in self.files.comparisons.take_due(&self.cluster) {
+            self.obey_after_survey(command);
+            self.cluster.touch();
+        }
         self.surveys.begin_if_due(&mut self.cluster);
         leads::compare(&mut self.cluster);
         for deferred in self.surveys.take_due(&self.cluster) {
@@ -395,7 +399,8 @@ impl Groups {
         self.cluster.touch();
     }
 
-    pub fn set_service_files(&mut self, entries: Vec<super::service_files::Entry>) {
+    pub fn set_service_files(&mut self, entries: Vec<super::service_files::Entry>, number: u64) {
+        self.files.comparisons.complete(number);
         super::configuration::drift::take_own_files(&mut self.cluster, entries);
         self.cluster.touch();
     }

@@ -88,7 +88,7 @@ impl Driver {
                 self.feed(Event::Edited { files, haresources });
             }
             ToCore::Inspected { inspection } => self.feed(Event::Inspected { inspection }),
-            ToCore::ServiceFiles { entries } => self.feed(Event::ServiceFiles { entries }),
+            ToCore::ServiceFiles { entries, number } => self.feed(Event::ServiceFiles { entries, number }),
             ToCore::Logged { rows } => self.feed(Event::Logged { rows }),
             ToCore::Unchecked { groups } => {
                 for key in groups {

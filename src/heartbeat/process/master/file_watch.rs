@@ -22,10 +22,19 @@ const STACK: usize = 256 * 1024;
 pub(super) struct FileWatch {
     watch: Option<Arc<DirectoryWatch>>,
     due: Instant,
+    /// That of the core's last request.
+    number: u64,
     /// The thread, and the time at which it began.
-    reader: Option<(JoinHandle<Vec<Entry>>, Instant)>,
+    reader: Option<(JoinHandle<Reading>, Instant)>,
     /// What the core has been told.
-    reported: Option<Vec<Entry>>,
+    reported: Option<Reading>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Reading {
+    pub entries: Vec<Entry>,
+    /// That of the last request before it began.
+    pub number: u64,
 }
 
 impl FileWatch {
@@ -33,6 +42,7 @@ impl FileWatch {
         Self {
             watch: DirectoryWatch::new().ok().map(Arc::new),
             due: Instant::NEVER,
+            number: 0,
             reader: None,
             reported: None,
         }
@@ -53,36 +63,43 @@ impl FileWatch {
     /// Call this when there is a new core, or another haresources.
     pub fn report_again(&mut self) {
         self.reported = None;
+        self.compare(0);
+    }
+
+    pub fn compare(&mut self, number: u64) {
+        self.number = number;
         self.due = ha_sys::now();
     }
 
-    /// Returns the digests if they have changed.
-    pub fn tick(&mut self, texts: &Texts, has_crm: bool) -> Option<Vec<Entry>> {
+    /// Returns what the core has to be told, and whether the digests have changed.
+    pub fn tick(&mut self, texts: &Texts, has_crm: bool) -> Option<(Reading, bool)> {
         let now = ha_sys::now();
         if self.watch.as_deref().is_some_and(DirectoryWatch::has_changed) {
             self.due = now;
         }
         let finished = self.reader.take_if(|(thread, _)| thread.is_finished());
-        let entries = finished.and_then(|(thread, _)| thread.join().ok());
-        if entries.as_ref().is_some_and(Vec::is_empty) && self.watch.is_some() && self.due > now {
+        let reading = finished.and_then(|(thread, _)| thread.join().ok());
+        if reading.as_ref().is_some_and(|new| new.entries.is_empty()) && self.watch.is_some() && self.due > now {
             self.due = Instant::NEVER;
         }
         if self.reader.is_none() && now >= self.due {
             self.due = now + EVERY;
             self.reader = self.begin(texts.clone(), has_crm).map(|thread| (thread, now));
         }
-        let news = entries.filter(|entries| self.reported.as_ref() != Some(entries))?;
-        self.reported = Some(news.clone());
-        Some(news)
+        let new = reading.filter(|new| self.reported.as_ref() != Some(new))?;
+        let old = self.reported.replace(new.clone());
+        let has_changed = old.is_none_or(|old| old.entries != new.entries);
+        Some((new, has_changed))
     }
 
-    fn begin(&self, texts: Texts, has_crm: bool) -> Option<JoinHandle<Vec<Entry>>> {
-        let watch = self.watch.clone();
+    fn begin(&self, texts: Texts, has_crm: bool) -> Option<JoinHandle<Reading>> {
+        let (watch, number) = (self.watch.clone(), self.number);
         let read = move || {
             process::normal_priority();
             let add = |directory: &Path| watch.iter().for_each(|watch| drop(watch.add(directory)));
             add(&paths::config());
-            service_files::digests(&texts.groups(has_crm), add)
+            let entries = service_files::digests(&texts.groups(has_crm), add);
+            Reading { entries, number }
         };
         Builder::new()
             .name("service files".to_owned())

@@ -132,6 +132,7 @@ impl Master {
             }
             Task::LoadEdit { digest } => self.load_edit(&digest),
             Task::Identify { devices } => self.inspector.identify(devices),
+            Task::Compare { number } => self.service_files.compare(number),
             Task::Abort { job } => {
                 self.orders.abort(job);
                 self.fences.abort(ha_sys::now(), job);

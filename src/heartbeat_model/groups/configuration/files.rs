@@ -1,6 +1,7 @@
 //! What the nodes report about their haresources. The fields travel with the claims, so a claim is always read together with
 //! the shape under which it was made.
 
+use super::comparison::Comparisons;
 use super::edit::Edit;
 use super::removals::{ALL, Removals, WITHHELD};
 use super::storage::{self, NEEDS};
@@ -36,6 +37,7 @@ pub(crate) const MAX_MESSAGE: usize = 60_000;
 #[derive(Debug, Default)]
 pub(crate) struct Files {
     pub removals: Removals,
+    pub comparisons: Comparisons,
     pub edit: Option<Edit>,
     /// The devices whose UUIDs the master has been asked for.
     identified: Vec<String>,
@@ -127,6 +129,7 @@ impl Files {
 
     /// Adds the fields to a message that has [`LINES`]. `used` is the size of its other large fields.
     pub(crate) fn add_to(&self, cluster: &Cluster, message: &mut Message, used: usize) {
+        self.comparisons.add_to(cluster, message);
         let mut room = MAX_MESSAGE.saturating_sub(used);
         write_version(message, (DIGEST, SHAPE), &cluster.file);
         if let Some(edit) = &self.edit {
@@ -153,6 +156,7 @@ impl Files {
 
     /// Reads the fields of a message that has the sender's claims.
     pub(crate) fn read(&mut self, cluster: &mut Cluster, from: &NodeName, message: &Message) {
+        self.comparisons.read(cluster, from, message);
         let Some(mut loaded) = read_version(message, (DIGEST, SHAPE)) else {
             return;
         };

@@ -433,6 +433,7 @@ mod tests {
                             | Task::Remember { .. }
                             | Task::LoadEdit { .. }
                             | Task::Identify { .. }
+                            | Task::Compare { .. }
                             | Task::Abort { .. }
                             | Task::Ping
                             | Task::Reset,

@@ -134,6 +134,8 @@ pub struct Peer {
     /// See [`super::common_settings`].
     pub settings: String,
     pub inspection: Inspection,
+    /// See [`crate::groups::configuration::comparison`].
+    pub compared: Option<u64>,
     pub service_files: service_files::Tree,
     pub disks: PeerDisks,
     /// When it was last declared dead.
@@ -201,6 +203,7 @@ impl Peer {
             marks: None,
             settings: String::new(),
             inspection: Inspection::default(),
+            compared: None,
             service_files: Default::default(),
             disks: PeerDisks::default(),
             died_at: None,

@@ -83,6 +83,11 @@ impl Tree {
         )
     }
 
+    /// Whether there is nothing to compare.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.get(TOP).is_none_or(|paths| paths.is_empty())
+    }
+
     fn digest(&self, directory: &str, name: &str) -> Option<&str> {
         Some(self.0.get(directory)?.get(name)?)
     }

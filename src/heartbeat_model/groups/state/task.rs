@@ -29,6 +29,8 @@ record! {
         LoadEdit { digest: String },
         /// From now on, each [`crate::Event::Inspected`] is to have the UUIDs of these devices.
         Identify { devices: Vec<String> },
+        /// Read the services' files again. The reply is a [`crate::Event::ServiceFiles`] with this number.
+        Compare { number: u64 },
         /// Renew the leases of these addresses, counting from the heartbeat at `at`. The reply is a
         /// [`crate::Event::Renewed`].
         Renew { number: u64, at: Instant, addresses: Vec<Leased> },

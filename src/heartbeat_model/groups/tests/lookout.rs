@@ -175,6 +175,7 @@ impl Node {
                         | Task::Remember { .. }
                         | Task::LoadEdit { .. }
                         | Task::Identify { .. }
+                        | Task::Compare { .. }
                         | Task::Abort { .. }
                         | Task::Reset,
                     )

@@ -27,7 +27,7 @@ pub(super) fn readiness(status: &Status, found: &mut Found) {
         }
     }
     status.members().for_each(|n| mirrors(n, found));
-    status.members().for_each(|n| differences(n, found));
+    status.members().for_each(|n| differences(status, n, found));
 }
 
 fn mirrors(node: &Node, found: &mut Found) {
@@ -46,7 +46,7 @@ fn mirrors(node: &Node, found: &mut Found) {
     }
 }
 
-fn differences(node: &Node, found: &mut Found) {
+fn differences(status: &Status, node: &Node, found: &mut Found) {
     const PROPAGATE: &str = "run ha_propagate on the node with the correct files";
     let differ = |files: &str, texts: &[String]| {
         let object = format!("different {files}");
@@ -70,11 +70,20 @@ fn differences(node: &Node, found: &mut Found) {
                     "to go ahead without it, run heartbeat -r again"
                 })
         }),
-        differ("service files", &node.service_files_differ),
+        differ("service files", &node.service_files_differ).map(|problem| match could_lose_data(status) {
+            true => problem.urgent(),
+            false => problem,
+        }),
         differ("packaged scripts", &node.packaged_scripts_differ),
         differ("settings", &settings).map(|p| p.remedy(PROPAGATE)),
     ];
     all.into_iter().flatten().for_each(|problem| found.add(problem));
+}
+
+/// Whether a service could fail over to a node that has other settings for its data.
+fn could_lose_data(status: &Status) -> bool {
+    super::resources(status).any(|resource| resource.is_storage())
+        && status.members().all(|node| node.standby.is_none())
 }
 
 fn standby(status: &Status, node: &Node, found: &mut Found) {
