@@ -306,6 +306,11 @@ pub fn scripts() -> PathBuf {
     run().join("heartbeat.scripts")
 }
 
+/// The directories that the site's own scripts have mounted.
+pub fn own_mounts() -> PathBuf {
+    run().join("heartbeat.mounts")
+}
+
 /// The respawn programs and their PIDs, for the same purpose as [`held`].
 pub fn respawned() -> PathBuf {
     run().join("heartbeat.clients")

@@ -105,6 +105,19 @@ impl ResourceSpec {
         }
     }
 
+    /// The warning for a file system on a shared disk, in a cluster that has neither fencing devices nor the quorum protocol.
+    pub fn risk_without_fencing(&self) -> Option<String> {
+        const DISKS: [&str; 7] = ["/dev/", "-L", "-U", "LABEL=", "UUID=", "PARTLABEL=", "PARTUUID="];
+        let (device, directory) = (self.device()?, self.directory()?);
+        let is_shared = DISKS.iter().any(|start| device.starts_with(start)) && !device.starts_with("/dev/drbd");
+        is_shared.then(|| {
+            format!(
+                "if the nodes lose contact, both mount {device} on {directory}, which corrupts a shared disk; add a witness \
+                 or a fencing device, as hb_quorum(7) describes"
+            )
+        })
+    }
+
     /// What this acts on, without its options: an address, or else a script or an agent with its device or first argument.
     pub fn instance(&self) -> String {
         if let Some(ip) = self.address() {

@@ -503,6 +503,50 @@ fn a_service_stays_down_until_the_survivor_has_the_disk_of_its_owner() {
 }
 
 #[test]
+fn a_disk_that_nothing_protects_is_reported() {
+    let Some(site) = Site::new("unprotected", "") else {
+        return;
+    };
+    let line = format!("hello VIP Filesystem::{}::/run/data::ext4 db\n", site.disk.device);
+    NODES.iter().for_each(|node| site.write(node, &line));
+    site.start();
+    site.expect_rows("hello", 1);
+    for command in ["heartbeat -t 2>&1", "cl_status check; cl_status status"] {
+        let said = site.cluster.shell("web", command);
+        assert!(said.out.contains("corrupts a shared disk; add a witness"), "{said:?}");
+    }
+}
+
+/// Like many old scripts, it has no `status`, and its stop always fails.
+const OWN_MOUNT: &str = r#"#!/bin/sh
+case $1 in
+start) mountpoint -q /run/data || mount /run/disk /run/data ;;
+stop) umount /run/data; exit 1 ;;
+*) echo "Usage: $0 start|stop"; exit 1 ;;
+esac
+"#;
+
+#[test]
+fn the_mount_table_decides_whether_a_mount_script_of_the_site_has_stopped() {
+    let Some(site) = Site::new("own-mount", "hello VIP mymount db\n") else {
+        return;
+    };
+    for node in NODES {
+        let lab = &site.cluster.lab;
+        lab.script(node, "ha.d/resource.d/mymount", OWN_MOUNT)
+            .expect("a script");
+    }
+    site.attach();
+    site.start();
+    site.expect_rows("hello", 1);
+    site.run("hello", "hb_standby");
+    site.expect_rows("web", 2);
+    site.run("web", "mkdir /run/data/busy && mount -t tmpfs none /run/data/busy");
+    assert_eq!(site.cluster.run("web", &["hb_standby"]).code, Some(1));
+    assert_eq!(site.nodes_where("mountpoint -q /run/data"), ["web"]);
+}
+
+#[test]
 fn a_misspelt_file_system_type_is_named_by_the_check_and_by_the_status() {
     let Some(site) = Site::new("misspelt", "hello VIP Filesystem::/run/disk::/run/data::etx4 db\n") else {
         return;

@@ -8,7 +8,7 @@ use ha_base::ids::ResourceName;
 use ha_base::status::Status;
 use ha_base::time::Duration;
 use ha_base::{paths, secret};
-use ha_conf::{Complaint, GroupSpec, Haresources, ResourceSpec, Severity};
+use ha_conf::{Complaint, GroupSpec, HaCf, Haresources, ResourceSpec, Severity};
 use ha_scripts::environment::SAFE_PATH;
 use ha_scripts::job::{Exit, Finding};
 use ha_scripts::ocf::{self, parameters::Declarations};
@@ -35,6 +35,22 @@ pub fn examine(groups: &Haresources) -> Vec<Complaint> {
         }
     }
     all
+}
+
+/// Warns of the first disk that nothing protects from a second writer.
+pub fn unprotected_disk(cf: &HaCf, groups: &Haresources) -> Option<Complaint> {
+    let has_drbd = each_resource(groups).any(|(_, resource)| resource.drbd_resource().is_some());
+    if cf.quorum.is_some() || cf.has_fencing || has_drbd || cf.normal_nodes().nth(1).is_none() {
+        return None;
+    }
+    let (line, message) = each_resource(groups).find_map(|(group, r)| Some((group.line, r.risk_without_fencing()?)))?;
+    Some(Complaint {
+        file: paths::haresources(),
+        line,
+        severity: Severity::Warning,
+        message,
+        is_risk: false,
+    })
 }
 
 /// Why resources would not start on this node, or would run here without their group.

@@ -20,6 +20,7 @@ mod marks_file;
 mod media;
 mod messages;
 mod orders;
+mod own_mounts;
 mod quorum;
 mod reload;
 mod resets;

@@ -347,6 +347,7 @@ pub fn test_files(json: bool, hb3: bool, as_at_start: bool, check_cib: fn() -> V
             .extend(loaded.haresources.iter().flat_map(check::resources::examine));
         if let (Some(cf), Some(groups)) = (&loaded.cf, &loaded.haresources) {
             loaded.complaints.extend(check::drbd::examine(cf, groups));
+            loaded.complaints.extend(check::resources::unprotected_disk(cf, groups));
         }
         if loaded.cf.as_ref().is_some_and(|cf| cf.crm) {
             loaded.complaints.extend(check_cib());

@@ -12,6 +12,7 @@ pub use protection::WATCHDOG;
 
 use ha_base::sorted::{self, Map};
 use ha_base::status::{NodeState, Problem, ProblemKind as Kind, ProgramState, Reported, Status};
+use ha_conf::{ResourceSpec, haresources};
 
 /// A node that is still starting after this many deadtimes is reported.
 const LONG_START: u64 = 4;
@@ -54,6 +55,13 @@ impl Found {
     }
 }
 
+/// The resources in haresources.
+fn resources(status: &Status) -> impl Iterator<Item = ResourceSpec> {
+    let words = status.groups.iter().flat_map(|group| &group.resources);
+    let with_arguments = words.filter(|word| word.contains("::") && !word.starts_with("IPaddr"));
+    with_arguments.filter_map(|word| haresources::resource(word).ok())
+}
+
 /// A problem without an object is identified by its text.
 fn object_or_digest(object: &str, text: &str) -> String {
     match object {
@@ -68,6 +76,7 @@ pub fn problems(status: &Status) -> Vec<Problem> {
     let patience = status.deadtime_ms.saturating_mul(LONG_START);
     notices(status, &mut found);
     protection::quorum(status, &mut found);
+    protection::shared_disk(status, &mut found);
     status.groups.iter().for_each(|g| groups::group(status, g, &mut found));
     for incident in status.split_brains.iter().filter(|s| !s.acknowledged) {
         let problem = Problem::bad(Kind::SplitBrain, incident.since, format!("split brain: {incident}"))

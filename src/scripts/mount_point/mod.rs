@@ -41,6 +41,18 @@ pub fn all() -> io::Result<Vec<PathBuf>> {
     Ok(mounts_of("self")?.into_iter().map(|mount| mount.point).collect())
 }
 
+/// A mounted file system that two machines must not use at once.
+#[derive(Debug)]
+pub struct Disk {
+    pub device: String,
+    pub point: PathBuf,
+}
+
+pub fn disks() -> Vec<Disk> {
+    let disk = |Mount { disk, point, .. }| Some(Disk { device: disk?, point });
+    mounts_of("self").into_iter().flatten().filter_map(disk).collect()
+}
+
 impl MountPoint {
     /// The error is [`Unsupported`] if no later attempt can succeed either, as in a chroot.
     pub fn find(directory: &Path) -> io::Result<Self> {

@@ -8,6 +8,8 @@ pub struct Mount {
     /// What is mounted.
     pub source: Location,
     pub point: PathBuf,
+    /// The device or the ZFS dataset, unless it is a network or virtual file system.
+    pub disk: Option<String>,
 }
 
 /// A directory or a file, independent of any mount.
@@ -29,10 +31,17 @@ pub fn parse(text: &str) -> Vec<Mount> {
                 path: unescape(root),
             },
             point: unescape(point),
+            disk: disk(line),
         }),
         _ => None,
     };
     text.lines().filter_map(mount).collect()
+}
+
+fn disk(line: &str) -> Option<String> {
+    let mut words = line.split_once(" - ")?.1.split(' ');
+    let (kind, source) = (words.next()?, words.next()?);
+    (source.starts_with("/dev/") || kind == "zfs").then(|| source.to_owned())
 }
 
 /// Decodes a path in a mount table or in fstab.

@@ -2,6 +2,7 @@
 //! `IPaddr` itself, and runs scripts for the rest.
 
 use super::children::Children;
+use super::own_mounts::OwnMounts;
 use super::quorum::QuorumFiles;
 use crate::built_in;
 use crate::process::lease_thread::LeaseThread;
@@ -29,6 +30,7 @@ pub(super) struct Orders {
     jobs: Jobs,
     /// The scripts that the previous master left running.
     left: Vec<Left>,
+    own_mounts: OwnMounts,
     resident: Resident,
     netlink: Netlink,
     addresses: VecDeque<(JobId, Command, Spec)>,
@@ -53,6 +55,7 @@ impl Orders {
         Ok(Self {
             jobs,
             left,
+            own_mounts: OwnMounts::default(),
             resident: Resident::default(),
             netlink: Netlink::open()?,
             addresses: VecDeque::new(),
@@ -123,7 +126,8 @@ impl Orders {
     /// Tells the core the results of its scripts.
     pub fn report_ended(&mut self, leases: &LeaseThread, children: &mut Children) {
         let now = ha_sys::now();
-        for ended in self.jobs.tick(now) {
+        for mut ended in self.jobs.tick(now) {
+            self.own_mounts.end(ended.job, &mut ended.outcome);
             if !ended.wanted {
                 log::info!(
                     "a script started for the previous core process has exited: {}",
@@ -143,6 +147,7 @@ impl Orders {
         while ha_sys::now() < until
             && let Some((job, command)) = self.scripts.pop_front()
         {
+            self.own_mounts.begin(job, &command);
             self.jobs.start(ha_sys::now(), job, command);
             children.leave_outputs_to_heir(self.jobs.newest_output());
         }

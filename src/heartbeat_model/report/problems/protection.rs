@@ -1,4 +1,4 @@
-//! The problems of `witness` and `quorum on`.
+//! The problems of `witness` and `quorum on`, and of their absence.
 
 use super::Found;
 use ha_base::status::quorum::{Awaited, Quorum};
@@ -31,6 +31,17 @@ pub(super) fn quorum(status: &Status, found: &mut Found) {
         } else {
             problem.on(&status.node)
         });
+    }
+}
+
+/// DRBD has its own protection, and its own problems.
+pub(super) fn shared_disk(status: &Status, found: &mut Found) {
+    let is_protected = status.quorum.is_some() || status.members().any(|node| node.fencing.is_some());
+    if is_protected || status.members().nth(1).is_none() || status.replicas().next().is_some() {
+        return;
+    }
+    if let Some(why) = super::resources(status).find_map(|resource| resource.risk_without_fencing()) {
+        found.add(Problem::warning(Kind::Configuration, "unprotected disk", why));
     }
 }
 
