@@ -37,6 +37,12 @@ impl PlannedWork {
         let is_at_work = self.0.values().any(is_recent);
         let limit = match problem.kind {
             _ if problem.urgent => return false,
+            // A forgotten standby leaves the cluster without a failover.
+            Kind::Maintenance if is_standby(problem, status) => {
+                let sign = Sign::Standby(problem.node.clone().unwrap_or_default());
+                return self.0.get(&sign).is_some_and(is_recent);
+            }
+            Kind::Maintenance if problem.object == "vrrp" => LONGEST_WORK,
             // The administrator has asked for these states.
             Kind::Maintenance | Kind::VrrpSwitched => return true,
             // It is only a warning if the node is in standby.
@@ -79,6 +85,14 @@ fn signs(status: &Status) -> Vec<Sign> {
         }
     }
     signs
+}
+
+fn is_standby(problem: &Problem, status: &Status) -> bool {
+    let is_its_node = |node: &Node| problem.node.as_ref() == Some(&node.name);
+    problem.object.is_empty()
+        && status
+            .members()
+            .any(|node| is_its_node(node) && status.is_in_standby(node))
 }
 
 fn is_lost_redundancy(kind: Kind) -> bool {

@@ -146,6 +146,16 @@ fn status(facts: &str, has_crm: bool, second: u64) -> Status {
         status.groups.iter_mut().for_each(|group| group.paused = Some(0));
         status.crm.iter_mut().for_each(|crm| crm.resources[0].paused = true);
     }
+    if has("differing") {
+        status.nodes[1].service_files_differ = vec!["/etc/db differs".into()];
+        status.groups.push(Group {
+            key: "Filesystem::server:/db::/db".into(),
+            resources: vec!["Filesystem::server:/db::/db".into()],
+            owners: vec!["b".into()],
+            owner_state: Some(GroupState::Running),
+            ..Group::default()
+        });
+    }
     if has("stray") {
         status
             .noticed
@@ -201,8 +211,10 @@ fn faults_and_failovers_are_announced_and_planned_work_is_not() {
         ("20 dead unheard",                                        &["no heartbeat received since startup"]),
         ("600 dead unheard unwitnessed, 60 well",                  &[]),
         ("20 months standby cut",                                  &["problem: DRBD r0 is NOT MIRRORED"]),
-        ("90000 standby, 20 standby cut",                          &["problem: DRBD r0 is NOT MIRRORED"]),
-        ("90000 standby, 600 standby stopped cut, 60 standby",     &[]),
+        ("86000 standby",                                          &[]),
+        ("20 standby differing, 20 well",                          &[]),
+        ("90000 standby, 20 standby cut",                          &["node b is in standby", "problem: DRBD r0 is NOT MIRRORED"]),
+        ("90000 standby, 600 standby stopped cut, 60 standby",     &["node b is in standby"]),
         ("2000 maintenance, 60 well, 2000 serviced, 60 well",      &[]),
         ("400 starting down",                                      &["db is down"]),
         ("20 dead, 60 down",                                       &["problem: node b is DEAD", "db is down"]),
@@ -225,6 +237,7 @@ fn faults_and_failovers_are_announced_and_planned_work_is_not() {
         ("20 unguarded, 60 unguarded maintenance, 20 unguarded",   &["problem: quorum NOT IN FORCE on node b"]),
         // Planned work delays no danger to data.
         ("20 standby stopped moved diskless",                      &["NO USABLE DISK"]),
+        ("20 differing",                                           &["/etc/db differs"]),
         ("20 stopped moved stray",                                 &["db runs twice"]),
     ];
     for has_crm in [false, true] {
