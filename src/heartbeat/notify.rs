@@ -95,7 +95,7 @@ pub fn test(hook: &Hook) -> Result<(), String> {
     };
     let env = check::load(&me)
         .cf
-        .map_or_else(environment::of_client, |cf| environment::script_env(&cf, &me));
+        .map_or_else(environment::of_client, |cf| environment::hook_env(&cf, &me));
     hook.result(&run_program(hook.program(env, &notification)))
 }
 
@@ -190,7 +190,7 @@ impl Outbox {
 fn current_env() -> Vec<(String, String)> {
     let loaded = || {
         let me = check::node_name().ok()?;
-        Some(environment::script_env(
+        Some(environment::hook_env(
             &check::edits::loaded_texts()?.parse_ha_cf(&me)?,
             &me,
         ))

@@ -28,6 +28,9 @@ const MOVED: [&str; 6] = [
     "HA_FENCEDIR",
 ];
 
+/// The `env` line with the secret URL of hb_notify's hook.
+const WEBHOOK: &str = "WEBHOOK";
+
 /// The environment of resource scripts, `harc` and `respawn` clients. Each ha.cf parameter and `env` line becomes
 /// `HA_<name>`; the fixed variables override these.
 pub fn script_env(cf: &HaCf, me: &NodeName) -> Vec<(String, String)> {
@@ -35,6 +38,7 @@ pub fn script_env(cf: &HaCf, me: &NodeName) -> Vec<(String, String)> {
     for (name, value) in cf.parameters.iter().chain(&cf.env) {
         env.insert(format!("HA_{name}"), value.clone());
     }
+    env.remove(&format!("HA_{WEBHOOK}"));
     if cf.debug > 0 {
         env.insert("HA_debug".to_owned(), cf.debug.to_string());
     }
@@ -81,6 +85,14 @@ pub fn script_env(cf: &HaCf, me: &NodeName) -> Vec<(String, String)> {
     // A site's own `env VIP_LEASE=1` line must not be taken for a lease.
     env.remove(LEASE_SECONDS);
     env.into_iter().collect()
+}
+
+/// The environment of hb_notify and its hook. A service would inherit their secret from its script.
+pub fn hook_env(cf: &HaCf, me: &NodeName) -> Vec<(String, String)> {
+    let mut env = script_env(cf, me);
+    let secret = cf.env.iter().find(|(name, _)| name == WEBHOOK);
+    env.extend(secret.map(|(name, value)| (format!("HA_{name}"), value.clone())));
+    env
 }
 
 /// The environment of resource scripts run by heartbeat, which adds the address lifetime. An address that is added

@@ -29,3 +29,26 @@ fn a_failover_is_announced_and_a_planned_move_is_not() {
         1
     );
 }
+
+#[test]
+fn only_the_hook_gets_the_secret_webhook() {
+    let setup = Setup {
+        nodes: TWO.to_vec(),
+        more: "env WEBHOOK=http://hook.example/s3cret\nenv SITE=one\n\
+            respawn root /usr/lib/heartbeat/hb_notify /bin/sh -c 'env >/run/hook'\n"
+            .into(),
+        ..Setup::haresources("node1 app\n")
+    };
+    let Some(c) = setup.make("webhook") else { return };
+    for node in TWO {
+        let script = "#!/bin/sh\nenv >/run/app\n";
+        c.lab.script(node, "ha.d/resource.d/app", script).expect("written");
+        c.start(node);
+    }
+    c.stable(&TWO);
+    c.lab.power_off("node1").expect("off");
+    let env = |file| c.shell("node2", &format!("cat /run/{file}")).out;
+    c.wait("the hook has its URL", || env("hook").contains("s3cret"));
+    c.wait("the script has run", || env("app").contains("HA_SITE=one"));
+    assert!(!env("app").contains("s3cret"));
+}
