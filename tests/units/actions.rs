@@ -301,13 +301,23 @@ fn no_fault_of_systemctl_gives_a_wrong_answer() {
 }
 
 #[test]
-fn a_restart_setting_from_systemctl_edit_is_overridden_too() {
+fn a_restart_setting_stays_in_force_until_a_check_replaces_it() {
     let Some(machine) = Container::boot() else { return };
     machine.install(&[("nginx.service.d/override.conf", "[Service] | Restart=always")]);
-    let restart = |verb| {
+    machine.run("unit start nginx; systemctl daemon-reload");
+    let crashed = machine.pids("nginx: master");
+    machine.run(&format!("kill -9 {crashed}"));
+    machine.until(&format!(
+        "! test -e /proc/{crashed} && systemctl is-active nginx && pgrep -f '^nginx: master'"
+    ));
+    let restart = |command| {
         machine.run(&format!(
-            "unit {verb} nginx; systemctl daemon-reload; systemctl show -P Restart nginx"
+            "{command} nginx >/dev/null 2>&1; systemctl daemon-reload; systemctl show -P Restart nginx"
         ))
     };
-    assert_eq!(["start", "stop"].map(restart), ["no", "always"]);
+    let check = "OCF_RESKEY_CRM_meta_interval=1000 unit status";
+    assert_eq!(
+        ["unit status", check, "unit stop"].map(restart),
+        ["always", "no", "always"]
+    );
 }

@@ -11,13 +11,14 @@ use std::path::{Path, PathBuf};
 
 /// systemd applies drop-ins in the order of their names, and this one must follow `override.conf`.
 const WHILE_RUNNING: &str = "zz-heartbeat.conf";
+const WHILE_CHECKED: &str = "zz-heartbeat-check.conf";
 /// The environment variable that marks the process of [`give_back_later`].
 pub const DEFERRED: &str = "HA_UNIT_DEFERRED";
 /// A repair starts its unit within this time after the stop.
 const RESTARTED_WITHIN: Duration = Duration::from_secs(3);
 
 /// At shutdown, systemd stops all units in parallel, so a service could stop while its virtual IP is still up. The units
-/// therefore wait for heartbeat. The named unit is also not restarted, because heartbeat decides where it runs.
+/// therefore wait for heartbeat.
 pub fn take_charge(systemd: Systemd, family: &Family) -> Result<(), String> {
     let (named, later) = (family.named(), systemd.ordered_after_heartbeat()?);
     let mut has_changed = false;
@@ -28,9 +29,6 @@ pub fn take_charge(systemd: Systemd, family: &Family) -> Result<(), String> {
             // Its stop could not be made to overtake heartbeat's.
             false if unit.refuses_manual_stop => {}
             false => text += &format!("Before={HEARTBEAT}\n"),
-        }
-        if unit.id == named.id && unit.id.ends_with(".service") {
-            text += "\n[Service]\nRestart=no\n";
         }
         has_changed |= write(&unit.id, WHILE_RUNNING, &text)?;
     }
@@ -44,7 +42,16 @@ pub fn take_charge(systemd: Systemd, family: &Family) -> Result<(), String> {
     }
 }
 
-/// Undoes [`take_charge`]. Otherwise, an init script that stops the unit while heartbeat is stopping would wait forever.
+/// A recurring check replaces the named unit's `Restart=`, so that heartbeat can count the crashes and move the service.
+pub fn replace_restart(systemd: Systemd, family: &Family) -> Result<(), String> {
+    let id = &family.named().id;
+    if id.ends_with(".service") && write(id, WHILE_CHECKED, "[Service]\nRestart=no\n")? {
+        systemd.reload_in_background().map_err(|e| e.to_string())?;
+    }
+    Ok(())
+}
+
+/// Undoes both. Otherwise, an init script that stops the unit while heartbeat is stopping would wait forever.
 pub fn give_back(systemd: Systemd, family: &Family) -> Result<(), String> {
     let mut has_changed = false;
     for file in files(family) {
@@ -88,11 +95,12 @@ fn reference(unit: &Unit) -> String {
     format!("zz-{}.conf", unit.id)
 }
 
-/// The files that [`take_charge`] may have written.
+/// The files that a start or a check may have written.
 fn files(family: &Family) -> impl Iterator<Item = PathBuf> {
     let of_unit = |unit: &Unit| directory(&unit.id).join(WHILE_RUNNING);
     let of_heartbeat = directory(HEARTBEAT).join(reference(family.named()));
-    family.services().map(of_unit).chain([of_heartbeat])
+    let of_check = directory(&family.named().id).join(WHILE_CHECKED);
+    family.services().map(of_unit).chain([of_heartbeat, of_check])
 }
 
 /// Whether ordering the unit before heartbeat would close a cycle, which systemd would break by deleting some job.

@@ -192,6 +192,12 @@ fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure
                 format!("{name} has been stopping or starting for an hour; see systemctl list-jobs"),
             ));
         }
+        if !fact.is_changing
+            && family.named().restarts_itself
+            && let Err(why) = drop_in::replace_restart(systemd, &family)
+        {
+            warn(&format!("{name} keeps its Restart=: {why}"));
+        }
         if is_outdated {
             fact.processes.clear();
         }

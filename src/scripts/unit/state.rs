@@ -2,7 +2,7 @@
 
 pub const PROPERTIES: &str = "Id,LoadState,ActiveState,Result,Job,Type,RemainAfterExit,MainPID,KillMode,ControlGroup,\
     ExecMainPID,ExecMainCode,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic,NRestarts,RefuseManualStop,\
-    StateChangeTimestampMonotonic,\
+    Restart,StateChangeTimestampMonotonic,\
     UnitFileState,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,Wants,Requires,BindsTo,Upholds,\
     ConsistsOf,BoundBy,RequiredBy,RequisiteOf,PropagatesStopTo,Triggers,TriggeredBy,Before,After,\
     WantedBy,UpheldBy,SourcePath";
@@ -71,6 +71,8 @@ pub struct Unit {
     pub main_exited: u64,
     /// When its state last changed. It is 0 if systemd has unloaded it since.
     pub changed: u64,
+    /// It has a `Restart=`.
+    pub restarts_itself: bool,
     /// How often its `Restart=` has taken effect since it was last started.
     pub restarts: u64,
     /// The units that start with it.
@@ -191,6 +193,7 @@ fn unit(block: &str) -> Option<Unit> {
         main_started: number("ExecMainStartTimestampMonotonic"),
         main_exited: number("ExecMainExitTimestampMonotonic"),
         changed: number("StateChangeTimestampMonotonic"),
+        restarts_itself: !matches!(text("Restart"), "" | "no"),
         restarts: number("NRestarts"),
         pulls_in: names(&["Wants", "Requires", "BindsTo", "Upholds"]),
         parts: names(&["ConsistsOf", "BoundBy"]),
