@@ -1,13 +1,13 @@
 //! ResourceManager: manually lists, checks, acquires and releases the groups in haresources.
 
 use ha::conf::GroupSpec;
-use ha::tools::manager::{Manager, Runs, complain, log_to_stderr, not_configured};
+use ha::tools::manager::{Manager, Runs, complain, log_to_stderr, not_configured, take_force};
 use std::io::Write;
 use std::process::ExitCode;
 
 const PROGRAM: &str = "ResourceManager";
 const USAGE: &str = "\
-Usage: ResourceManager COMMAND [ARGUMENT]
+Usage: ResourceManager [--force] COMMAND [ARGUMENT]
 
 List, check, start and stop the groups in haresources manually. A running
 heartbeat is not informed, so use hb_standby and hb_takeover instead while it
@@ -26,6 +26,7 @@ Commands:
                    with the number of such groups
 
 Options:
+      --force    Start a group although it is running on another node
   -h, --help     Print help
       --version  Print version
 ";
@@ -35,12 +36,13 @@ const NOT_RUNNING: u8 = 3;
 pub fn main() -> ExitCode {
     log_to_stderr(PROGRAM);
     let words = ha::cli::classic::arguments(USAGE, FAILED);
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let mut words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let is_forced = take_force(&mut words);
     ExitCode::from(match words[..] {
         ["-h"] => print(USAGE),
         ["allkeys" | "ourkeys" | "otherkeys" | "verifyallidle", ..]
         | ["listkeys" | "status" | "takegroup" | "givegroup" | "statgroup", _, ..] => match Manager::load() {
-            Ok(mut manager) => perform(&mut manager, words[0], words.get(1).copied().unwrap_or("")),
+            Ok(mut manager) => perform(&mut manager, words[0], words.get(1).copied().unwrap_or(""), is_forced),
             Err(why) => not_configured(PROGRAM, &why),
         },
         _ => {
@@ -54,7 +56,7 @@ pub fn main() -> ExitCode {
     })
 }
 
-fn perform(manager: &mut Manager, verb: &str, argument: &str) -> u8 {
+fn perform(manager: &mut Manager, verb: &str, argument: &str, is_forced: bool) -> u8 {
     match verb {
         // Heartbeat 3.0.6 takes a regular expression.
         "listkeys" if argument == ".*" => print(&keys(manager.groups.iter())),
@@ -64,7 +66,7 @@ fn perform(manager: &mut Manager, verb: &str, argument: &str) -> u8 {
         "otherkeys" => print(&lines(manager.groups.iter().filter(|g| g.node != manager.me))),
         "status" => status(manager, argument),
         "verifyallidle" => verify_all_idle(manager),
-        verb => with_groups(manager, verb, argument),
+        verb => with_groups(manager, verb, argument, is_forced),
     }
 }
 
@@ -89,7 +91,7 @@ fn status(manager: &mut Manager, word: &str) -> u8 {
     }
 }
 
-fn with_groups(manager: &mut Manager, verb: &str, key: &str) -> u8 {
+fn with_groups(manager: &mut Manager, verb: &str, key: &str, is_forced: bool) -> u8 {
     let groups = manager.groups_with(key);
     if groups.is_empty() {
         complain(
@@ -105,6 +107,13 @@ fn with_groups(manager: &mut Manager, verb: &str, key: &str) -> u8 {
             _ if runs.iter().all(|r| *r == Runs::None) => "NONE\n",
             _ => "SOME\n",
         });
+    }
+    if verb == "takegroup"
+        && !is_forced
+        && let Err(why) = manager.check_owners(&groups)
+    {
+        complain(PROGRAM, &format!("{why}. --force starts it anyway"));
+        return FAILED;
     }
     let mut good = true;
     for group in &groups {

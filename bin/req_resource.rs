@@ -1,10 +1,7 @@
 //! req_resource: asks heartbeat to start one of this node's groups, unless it is already running.
 
-use ha::base::json::Json;
-use ha::base::msg::request::{self, field};
 use ha::base::msg::{Message, fields};
-use ha::base::time::Duration;
-use ha::ipc::client::{Client, ClientError};
+use ha::ipc::client::ClientError;
 use ha::ipc::command::send_command;
 use ha::tools::manager::{Manager, complain, log_to_stderr, not_configured};
 use std::io::Write;
@@ -44,19 +41,6 @@ pub fn main() -> ExitCode {
     })
 }
 
-/// The node that owns the group, according to heartbeat.
-fn owner(key: &str) -> Option<String> {
-    let mut client = Client::connect(Duration::from_secs(5)).ok()?;
-    let answer = client.ask_one(&request::of(request::GETSTATUS)).ok()?;
-    let status = Json::parse(answer.get(field::JSON)?).ok()?;
-    let group = status
-        .get("groups")
-        .items()
-        .iter()
-        .find(|g| g.get("key").text() == key)?;
-    group.get("owners").items().first().map(|o| o.text().to_owned())
-}
-
 fn ask(manager: &mut Manager, word: &str) -> u8 {
     let Some(group) = manager.groups.iter().find(|g| g.resources[0].is_called(word)).cloned() else {
         complain(
@@ -74,11 +58,8 @@ fn ask(manager: &mut Manager, word: &str) -> u8 {
             return FAILED;
         }
     }
-    if let Some(owner) = owner(key).filter(|owner| *owner != manager.me.as_str()) {
-        complain(
-            PROGRAM,
-            &format!("{key}: owned by node {owner}; run `hb_takeover {key}` to move it here"),
-        );
+    if let Err(why) = manager.check_owners(std::slice::from_ref(&group)) {
+        complain(PROGRAM, &why);
         return FAILED;
     }
     let message = Message::new("ip-request-resp")

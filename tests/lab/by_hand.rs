@@ -186,3 +186,42 @@ fn a_standby_whose_taker_cannot_start_it_says_so_and_the_group_comes_back() {
         c.owners("hello", "10.77.0.100") == ["hello"] && c.owners("web", "10.77.0.100") == ["hello"]
     });
 }
+
+#[test]
+fn the_manual_tools_do_not_start_a_group_that_is_running_elsewhere() {
+    let Some(c) = two_groups("manual-tools") else { return };
+    c.forget_calls("web");
+    for command in ["ResourceManager takegroup first", "mach_down hello"] {
+        let said = c.shell("web", command);
+        assert!(
+            said.code == Some(1) && said.err.contains("running on node hello"),
+            "{said:?}"
+        );
+    }
+    assert!(c.calls("web").is_empty());
+    c.shell("web", "ResourceManager takegroup second").good("its own group");
+    c.shell("web", "ResourceManager --force takegroup first").good("forced");
+    assert!(c.calls("web").contains(&"first start".to_owned()));
+}
+
+#[test]
+fn the_own_address_of_a_node_does_not_become_a_service_address() {
+    let Some(c) = two_groups("own-address") else { return };
+    let own = "ip -4 -o address show eth0 | awk 'NR == 1 { sub(\"/.*\", \"\", $4); printf $4 }'";
+    let own = c.shell("hello", own).good("its address");
+    for node in ["hello", "web"] {
+        let text = format!("{TWO_GROUPS}hello {own}\n");
+        c.lab.write(node, "ha.d/haresources", &text).expect("written");
+    }
+    for command in ["heartbeat -t", "heartbeat -r"] {
+        let said = c.shell("hello", command);
+        assert!(
+            said.code != Some(0) && said.err.contains(&format!("haresources:3: error: address {own}")),
+            "{said:?}"
+        );
+    }
+    c.reload("web");
+    c.shell("hello", "hb_standby --force").good("the move");
+    let has_it = |node| c.shell(node, "ip -o address").out.contains(&format!(" {own}/"));
+    assert_eq!(["hello", "web"].map(has_it), [true, false]);
+}

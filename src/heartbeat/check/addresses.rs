@@ -8,6 +8,8 @@ use super::read::risk;
 use crate::groups::group::ADDRESS_SCRIPTS;
 use ha_address::place::{NoPlace, find_place};
 use ha_address::{Spec, as_listed};
+use ha_base::paths;
+use ha_base::sorted::Set;
 use ha_base::wire::route::{Address, Family, Link, Route};
 use ha_conf::{Complaint, HaCf, Haresources, MediumKind, MediumSpec, ResourceSpec, Severity};
 use ha_ipc::pid_file;
@@ -30,15 +32,19 @@ struct Machine {
 impl Machine {
     fn check() -> io::Result<Self> {
         let mut netlink = Netlink::open()?;
-        let (mut addresses, mut routes) = (Vec::new(), Vec::new());
-        for family in [Family::V4, Family::V6] {
-            addresses.extend(netlink.addresses(family)?);
-            routes.extend(netlink.routes(family)?);
-        }
+        Ok(Self {
+            routes: [netlink.routes(Family::V4)?, netlink.routes(Family::V6)?].concat(),
+            ..Self::without_routes()?
+        })
+    }
+
+    /// Listing the routes can be slow.
+    fn without_routes() -> io::Result<Self> {
+        let mut netlink = Netlink::open()?;
         Ok(Self {
             links: netlink.links()?,
-            addresses,
-            routes,
+            addresses: [netlink.addresses(Family::V4)?, netlink.addresses(Family::V6)?].concat(),
+            routes: Vec::new(),
             serves: pid_file::running().is_some(),
             hosts: std::fs::read_to_string("/etc/hosts").unwrap_or_default(),
         })
@@ -78,6 +84,54 @@ impl Machine {
         let labelled = address.label.as_ref().is_some_and(|label| *label != link.name);
         (!labelled).then_some(&link.name)
     }
+
+    /// Why an address that heartbeat has not added is a node's own. An administrator may have added a virtual IP manually, but
+    /// that is not the first address of its interface.
+    fn of_a_node(&self, cf: &HaCf, ip: IpAddr) -> Option<String> {
+        if let Some(node) = cf
+            .normal_nodes()
+            .find(|node| self.address_of(node.as_str()) == Some(ip))
+        {
+            return Some(format!("/etc/hosts has it as the address of node {node}"));
+        }
+        let address = self.addresses.iter().find(|a| a.ip == ip)?;
+        let is_rival =
+            |a: &&Address| (a.index, a.scope, a.ip.is_ipv4()) == (address.index, address.scope, ip.is_ipv4());
+        let first = self.addresses.iter().filter(is_rival).min_by_key(|a| a.created)?;
+        let link = self
+            .links
+            .iter()
+            .find(|l| l.index == address.index && !l.is_loopback())?;
+        let is_own = first.ip == ip && address.label.as_ref().is_none_or(|label| *label == link.name);
+        is_own.then(|| format!("it is the own address of {} on this machine", link.name))
+    }
+}
+
+fn disconnects(ip: IpAddr, why: &str) -> String {
+    format!(
+        "address {ip}: {why}. A failover would remove it and disconnect the machine from its network; use an unassigned address"
+    )
+}
+
+/// Refuses an edit that adds a node's own address to the `old` file.
+pub(super) fn taken_from_a_node(cf: &HaCf, old: &Haresources, new: &Haresources) -> Option<Complaint> {
+    let addresses = |file: &Haresources| -> Vec<(IpAddr, usize)> {
+        let resources = file.groups.iter().flat_map(|g| g.resources.iter().map(|r| (r, g.line)));
+        resources.filter_map(|(r, line)| Some((r.address()?, line))).collect()
+    };
+    let known: Set<IpAddr> = addresses(old).into_iter().map(|(ip, _)| ip).collect();
+    let mut added = addresses(new);
+    added.retain(|(ip, _)| !known.contains(ip));
+    let machine = added.first().and_then(|_| Machine::without_routes().ok())?;
+    added.into_iter().find_map(|(ip, line)| {
+        Some(Complaint {
+            message: disconnects(ip, &machine.of_a_node(cf, ip)?),
+            file: paths::haresources(),
+            line,
+            severity: Severity::Error,
+            is_risk: true,
+        })
+    })
 }
 
 /// Returns all findings. Errors are fatal only for `heartbeat -t`.
@@ -151,11 +205,13 @@ fn misused_on(files: &Files, cf: &HaCf, groups: &Haresources, machine: &Machine)
             (None, Some(interface)) => format!("it is permanently assigned to {interface} on this machine"),
             (None, None) => continue,
         };
-        let message = format!(
-            "address {ip}: {why}. A failover would remove it and disconnect the machine from its network; use an \
-             unassigned address"
+        risk(
+            &mut all,
+            &files.haresources,
+            line,
+            Severity::Error,
+            disconnects(ip, &why),
         );
-        risk(&mut all, &files.haresources, line, Severity::Error, message);
     }
     let is_own = |medium: &MediumSpec| {
         let mut on_its_line = targets.iter().filter(|(_, line)| *line == medium.line);

@@ -1,6 +1,6 @@
 //! Differences between the files on disk and those that the running daemon has loaded.
 
-use super::{Files, Loaded, Texts, dependencies, machine, pauses, quorum, read};
+use super::{Files, Loaded, Texts, addresses, dependencies, machine, pauses, quorum, read};
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::sorted::{self, Map, Set};
 use ha_base::{paths, secret};
@@ -172,7 +172,9 @@ pub fn refusal(old: &Haresources, marks: &str, new: &Loaded) -> Option<Complaint
         message: "a reload cannot apply circular dependencies".to_owned(),
         ..warning
     });
-    circle.or_else(|| pauses::refusal(old, marks, new))
+    circle
+        .or_else(|| addresses::taken_from_a_node(cf, old, file))
+        .or_else(|| pauses::refusal(old, marks, new))
 }
 
 /// The same for a command, which reads the daemon's files.
@@ -233,7 +235,8 @@ pub fn usable_haresources(loaded: &Texts, cf: &HaCf) -> Option<Usable> {
         &mut complaints,
     );
     let has_errors = complaints.iter().any(|complaint| complaint.severity == Severity::Error)
-        || dependencies::circle(&file, &groups, &cf.line_rules()).is_some();
+        || dependencies::circle(&file, &groups, &cf.line_rules()).is_some()
+        || addresses::taken_from_a_node(cf, &parse_text(&loaded.haresources)?, &groups).is_some();
     let is_emptied = groups.groups.is_empty() && !haresources::says_none(&text);
     if has_errors || is_emptied || cf.autojoin_conflict(&groups).is_some() {
         return None;

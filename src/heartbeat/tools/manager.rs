@@ -3,11 +3,13 @@
 //! The daemon does not use this module; it has its own state machine. Here, a command runs the scripts sequentially
 //! and waits for each one.
 
+use super::host_status;
 use crate::check;
 use ha_base::ids::NodeName;
-use ha_base::paths;
 use ha_base::time::Duration;
+use ha_base::{paths, secret};
 use ha_conf::{GroupSpec, HaCf, Haresources, Parsed, ResourceSpec, ha_cf, haresources, saved};
+use ha_ipc::client::{Client, ClientError};
 use ha_scripts::environment::script_env;
 use ha_scripts::job::{Command, Exit, Outcome, Verb};
 use ha_scripts::runner::{Jobs, run_to_end};
@@ -18,6 +20,7 @@ use std::path::Path;
 /// 10, as HA_STOPRETRYMAX in heartbeat 3.0.6.
 const STOP_RETRIES: i64 = 10;
 const STOP_PAUSE: Duration = Duration::from_secs(1);
+const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
 /// The local configuration, and the runner for its scripts.
 #[derive(Debug)]
@@ -109,6 +112,25 @@ impl Manager {
         }
     }
 
+    /// Fails if the local daemon knows that another node has one of these groups, or if it does not answer.
+    pub fn check_owners(&self, groups: &[GroupSpec]) -> Result<(), String> {
+        let status = match Client::connect(ANSWER_WITHIN).and_then(|mut client| host_status::ask(&mut client)) {
+            Ok(status) => status,
+            Err(ClientError::NotRunning) => return Ok(()),
+            Err(e) => return Err(format!("heartbeat cannot say where the groups are running: {e}")),
+        };
+        for group in &status.groups {
+            let is_wanted = groups.iter().any(|spec| secret::hide(spec.key().as_str()) == group.key);
+            if let Some(owner) = group.owners.iter().find(|owner| is_wanted && **owner != status.node) {
+                let key = &group.key;
+                return Err(format!(
+                    "{key} is running on node {owner}; run `hb_takeover {key}` to move it here"
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Starts the stopped resources from left to right. After a failure, the group is released.
     pub fn take(&mut self, group: &GroupSpec) -> bool {
         log::info!("group {}: acquiring", group.key());
@@ -182,6 +204,11 @@ impl Manager {
         let command = Command::new(resource.clone(), verb, self.cf.resource_timeout);
         run_to_end(&mut self.jobs, command)
     }
+}
+
+/// Removes `--force` from the arguments, and returns whether it was there.
+pub fn take_force(words: &mut Vec<&str>) -> bool {
+    words.extract_if(.., |word| *word == "--force").count() > 0
 }
 
 pub fn complain(program: &str, what: &str) {
