@@ -228,7 +228,8 @@ pub fn put_legacy(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     }
     // Pad with empty lines to cover the old contents. A single write cannot be left incomplete by a kill.
     text.resize(text.len().max(length), b'\n');
-    file.write_all(&text)
+    file.write_all(&text)?;
+    file.sync_data()
 }
 
 /// Writes a small, non-durable file for other processes, such as a PID file, lock or marker. This is safe in a

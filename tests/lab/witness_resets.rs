@@ -3,7 +3,8 @@
 use crate::cluster::Cluster;
 use crate::crm::stays;
 use crate::witness::{
-    LONG, Mode, WITNESS, assert_turns, break_stop, in_both_modes, started, status, wait_problem, was_reset,
+    LONG, Mode, WITNESS, assert_turns, break_stop, cluster, in_both_modes, start, started, status, wait_problem,
+    was_reset,
 };
 use ha::base::status::ProblemKind;
 
@@ -14,6 +15,7 @@ in_both_modes!(
     a_node_whose_vote_is_needed_is_not_reset_for_a_failed_stop,
     a_node_is_reset_for_a_service_only_once_until_that_is_cleared,
     an_unreachable_owner_that_cannot_stop_is_reset_for_its_peer,
+    three_nodes_stop_in_the_documented_order_without_a_reset,
 );
 
 const NODES: [&str; 2] = ["a", "b"];
@@ -330,4 +332,84 @@ fn self_fencing_does_not_wait_for_the_start_delay_of_a_monitor() {
     c.lab.cut_node(&dc).expect("cut");
     stays("the node stops its services in time", LONG, || !was_reset(&c, &dc));
     c.wait_log(&dc, "self-fencing is complete");
+}
+
+/// The state directory of node a is a small file system that outlasts its boots.
+struct SmallDisk(std::path::PathBuf);
+
+impl SmallDisk {
+    fn start(test: &str) -> Option<(Self, Cluster)> {
+        let c = cluster(test, Mode::Haresources, &NODES)?;
+        let disk = Self(c.lab.files("a").state().to_owned());
+        let script = "cp -a \"$0\" \"$0.old\" && mount -t tmpfs -o size=1m none \"$0\" && cp -a \"$0.old/.\" \"$0\"";
+        let mounted = std::process::Command::new("sh")
+            .args(["-c", script])
+            .arg(&disk.0)
+            .status();
+        assert!(mounted.expect("sh").success());
+        c.lab.power_off("a").expect("off");
+        start(&c, Mode::Haresources, &NODES);
+        Some((disk, c))
+    }
+
+    fn fill(&self) {
+        assert!(std::fs::write(self.0.join("filler"), vec![1; 1 << 20]).is_err());
+    }
+}
+
+impl Drop for SmallDisk {
+    fn drop(&mut self) {
+        let _ = std::process::Command::new("umount").arg("-l").arg(&self.0).status();
+    }
+}
+
+#[test]
+fn a_node_with_a_full_disk_is_reset_only_once() {
+    let Some((disk, c)) = SmallDisk::start("full") else {
+        return;
+    };
+    disk.fill();
+    break_stop(&c, "a", "exit 1");
+    move_away(&c, Mode::Haresources, "a");
+    assert_turns(&c, &["a", "b"]);
+    boot(&c, Mode::Haresources, "a");
+    wait_problem(&c, "a", "is not reset for it again");
+    drop(disk);
+}
+
+#[test]
+fn a_pause_is_stored_when_the_disk_has_room_again() {
+    let Some((disk, c)) = SmallDisk::start("room") else {
+        return;
+    };
+    disk.fill();
+    c.shell("a", "hb_maintenance pause db");
+    wait_problem(&c, "a", "hb_marks cannot be written");
+    std::fs::remove_file(disk.0.join("filler")).expect("removed");
+    c.wait("the files are written", || status(&c, "a").file_faults.is_empty());
+    assert!(
+        std::fs::read_to_string(disk.0.join("hb_marks"))
+            .expect("the marks")
+            .contains("db")
+    );
+    drop(disk);
+}
+
+fn three_nodes_stop_in_the_documented_order_without_a_reset(mode: Mode) {
+    const THREE: [&str; 3] = ["a", "b", "c"];
+    let Some(c) = started("in-order", mode, &THREE) else {
+        return;
+    };
+    // This is longer than stop_within.
+    break_stop(&c, "a", "sleep 8");
+    for node in ["b", "c"] {
+        c.shell(node, "hb_maintenance standby").good("the standby");
+    }
+    for node in THREE {
+        c.shell(node, "heartbeat -k").good("the stop");
+    }
+    assert_eq!(THREE.map(|node| was_reset(&c, node)), [false; 3]);
+    assert_eq!(c.turns("db"), ["a"]);
+    THREE.iter().for_each(|node| c.start(node));
+    c.wait_writers("db", &["a"]);
 }

@@ -2,7 +2,8 @@
 //! scripts of a failover.
 //!
 //! The master waits briefly for a write, so the file is normally on disk before the script that it describes starts.
-//! While the disk is not responding, the master does not wait, and only the newest text of each file is kept.
+//! While the disk is not responding, the master does not wait, and only the newest text of each file is kept. A write that
+//! has failed is repeated until it succeeds or is replaced.
 
 use super::file_faults::FileFaults;
 use ha_base::paths;
@@ -23,10 +24,16 @@ const STACK: usize = 256 * 1024;
 
 type Work = Box<dyn FnOnce() + Send>;
 
+struct Write {
+    file: PathBuf,
+    work: Box<dyn Fn() -> io::Result<()> + Send>,
+}
+
 #[derive(Default)]
 struct PendingWork {
     /// Pending work by subject. Newer work replaces work that has not started.
     next: Map<&'static str, Work>,
+    failed: Map<&'static str, Write>,
     hangs: bool,
 }
 
@@ -51,15 +58,20 @@ impl StateWriter {
     }
 
     /// Writes a file in the thread, and records the result for the status.
-    pub fn write(&self, about: &'static str, file: PathBuf, work: impl FnOnce() -> io::Result<()> + Send + 'static) {
-        let faults = Arc::clone(&self.faults);
-        self.ask(about, move || faults.note(&file, &work()));
+    pub fn write(&self, about: &'static str, file: PathBuf, work: impl Fn() -> io::Result<()> + Send + 'static) {
+        let (asked, faults) = (Arc::clone(&self.asked), Arc::clone(&self.faults));
+        let work = Box::new(work);
+        self.ask(about, move || attempt(&asked, &faults, about, Write { file, work }));
     }
 
-    /// Checks the free space for these directories and logs in the thread, without waiting.
+    /// Repeats the failed writes, and checks the free space for these directories and logs, in the thread and without waiting.
     pub fn inspect(&self, directories: Vec<PathBuf>, logs: Vec<PathBuf>) {
-        let faults = Arc::clone(&self.faults);
+        let (asked, faults) = (Arc::clone(&self.asked), Arc::clone(&self.faults));
         let check = move || {
+            let mut failed = std::mem::take(&mut asked.lock().failed);
+            while let Some((about, write)) = failed.pop_first() {
+                attempt(&asked, &faults, about, write);
+            }
             directories.iter().for_each(|directory| faults.inspect(directory));
             logs.iter().for_each(|log| faults.check_log(log));
         };
@@ -89,6 +101,15 @@ impl StateWriter {
         }
         done
     }
+}
+
+fn attempt(asked: &Mailbox<PendingWork>, faults: &FileFaults, about: &'static str, write: Write) {
+    let result = (write.work)();
+    faults.note(&write.file, &result);
+    match result {
+        Ok(()) => asked.lock().failed.remove(about),
+        Err(_) => asked.lock().failed.insert(about, write),
+    };
 }
 
 fn work_loop(asked: &Mailbox<PendingWork>, faults: &FileFaults) {

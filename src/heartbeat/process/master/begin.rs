@@ -132,6 +132,7 @@ impl Beginning {
         let leases = LeaseThread::start(Leases::new(&mut cf, resumed)?, priority)?;
         let env = environment::script_env(&cf, &me);
         let state_writer = Arc::new(StateWriter::start(Arc::clone(&file_faults), priority)?);
+        resets::reserve_room(&state_writer);
         let master = Master {
             signals,
             _lock: lock,

@@ -111,10 +111,14 @@ impl QuorumFiles {
             let file = paths::agreed_settings();
             let stored = self.agreement.clone();
             let new = agreement.clone();
-            self.state_writer.write("agreed settings", file.clone(), move || {
-                put_or_remove(&file, new.as_ref().map(ToString::to_string), 0o600)?;
-                *lock(&stored) = new;
-                Ok(())
+            let faults = self.faults.clone();
+            // A later attempt could store settings that the core no longer wants.
+            self.state_writer.ask("agreed settings", move || {
+                let result = put_or_remove(&file, new.as_ref().map(ToString::to_string), 0o600);
+                faults.note(&file, &result);
+                if result.is_ok() {
+                    *lock(&stored) = new;
+                }
             });
         }
         let is_stored = *lock(&self.agreement) == agreement;

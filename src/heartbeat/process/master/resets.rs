@@ -28,7 +28,7 @@ pub(super) fn leave(state_writer: &StateWriter, note: Note) {
         // On a frozen file system, even a change that has no effect blocks.
         match files::read_note(&file).ok() == content {
             true => Ok(()),
-            false => put_or_remove(&file, content, 0o600),
+            false => put_or_remove(&file, content.clone(), 0o600),
         }
     });
 }
@@ -55,10 +55,20 @@ pub(super) fn culprits() -> Vec<ResourceName> {
     text.lines().filter_map(|line| line.parse().ok()).collect()
 }
 
+/// A full disk often causes a failed stop, so the file has to exist before it is needed.
+pub(super) fn reserve_room(state_writer: &StateWriter) {
+    state_writer.write("room for resets", paths::reset_for(), || {
+        match paths::reset_for().exists() {
+            true => Ok(()),
+            false => files::put_legacy(&paths::reset_for(), b"", 0o600),
+        }
+    });
+}
+
 pub(super) fn store_culprits(state_writer: &StateWriter, culprits: &[ResourceName]) {
     let text: String = culprits.iter().map(|key| format!("{key}\n")).collect();
     let file = paths::reset_for();
     state_writer.write("resets", file.clone(), move || {
-        put_or_remove(&file, Some(text).filter(|text| !text.is_empty()), 0o600)
+        files::put_legacy(&file, text.as_bytes(), 0o600)
     });
 }

@@ -76,7 +76,7 @@ impl RunFiles {
             (!has_crm).then(|| texts.haresources.clone()),
         );
         self.state_writer
-            .write("loaded haresources", file.clone(), move || match text {
+            .write("loaded haresources", file.clone(), move || match &text {
                 Some(text) => files::put_legacy(&file, text.as_bytes(), 0o600),
                 None => fs::remove_file(&file).or(Ok(())),
             });
