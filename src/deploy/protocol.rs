@@ -34,6 +34,12 @@ words! {
         Survey = "survey",
         /// Takes [`Wishes::services`], and returns [`Facts::services`].
         Services = "services",
+        /// Takes an [`Order`](crate::mirror::facts::Order), and returns why its services must not become resources.
+        JudgeServices = "judge-services",
+        /// Takes [`Wishes::services`], and returns a list of [`Listener`].
+        Listeners = "listeners",
+        /// Takes an address with a TCP port, and returns why a connection has failed.
+        Connect = "connect",
         /// Takes an address, and returns the MAC address of a host that answers for it.
         Probe = "probe",
         /// Sends test packets to heartbeat's port at a list of addresses.
@@ -135,6 +141,14 @@ json_structs! {
         /// The resources that must be started before it.
         pub triggers: Vec<String>,
         pub check: Option<Check>,
+    }
+
+    /// A socket on which a service waits for clients.
+    pub struct Listener {
+        pub resource: String,
+        /// With its port.
+        pub address: String,
+        pub is_tcp: bool,
     }
 
     /// A command that finds out whether a database answers.

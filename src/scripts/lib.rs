@@ -8,7 +8,7 @@
 //! * [`output`]: logs a script's output and keeps its tail;
 //! * [`environment`]: the complete environment of scripts;
 //! * [`packages`]: repairs that wait for the package manager;
-//! * [`mount_point`]: the files that a mount hides, and their users;
+//! * [`mount_point`]: the files that a mount hides, and their users; [`descriptors`]: what a process has open;
 //! * [`rc`]: runs rc.d scripts, one at a time;
 //! * [`ocf`]: OCF agents as resource scripts; [`unit`]: systemd units as resources;
 //! * [`job`]: requests and results; [`agent`]: agent names; [`surroundings`]: where agents are on this host;
@@ -22,6 +22,7 @@
 #![forbid(unsafe_code)]
 
 pub mod agent;
+pub mod descriptors;
 pub mod environment;
 pub mod exits;
 pub mod facts;

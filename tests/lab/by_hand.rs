@@ -216,7 +216,7 @@ fn the_own_address_of_a_node_does_not_become_a_service_address() {
     for command in ["heartbeat -t", "heartbeat -r"] {
         let said = c.shell("hello", command);
         assert!(
-            said.code != Some(0) && said.err.contains(&format!("haresources:3: error: address {own}")),
+            said.code != Some(0) && said.err.contains(&format!("haresources:3: address {own}")),
             "{said:?}"
         );
     }

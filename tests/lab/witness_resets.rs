@@ -1,12 +1,13 @@
 //! Under `witness`, a node that has its lease is reset only if that can help, and the status explains every reset.
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, skipped};
 use crate::crm::stays;
 use crate::witness::{
     LONG, Mode, WITNESS, assert_turns, break_stop, cluster, in_both_modes, start, started, status, wait_problem,
     was_reset,
 };
 use ha::base::status::ProblemKind;
+use std::process::Command;
 
 in_both_modes!(
     a_new_service_that_is_not_installed_resets_no_node,
@@ -339,15 +340,22 @@ struct SmallDisk(std::path::PathBuf);
 
 impl SmallDisk {
     fn start(test: &str) -> Option<(Self, Cluster)> {
+        if !ha::sys::process::is_root() {
+            skipped("tests with a full state directory: they need root");
+            return None;
+        }
+        let disk = Self(std::env::temp_dir().join(format!("ha-{test}-{}", std::process::id())));
+        std::fs::create_dir(&disk.0).expect("a directory");
+        let mut mount = Command::new("mount");
+        mount
+            .args(["-t", "tmpfs", "-o", "size=1m,mode=755", "none"])
+            .arg(&disk.0);
+        assert!(mount.status().expect("mount").success());
         let c = cluster(test, Mode::Haresources, &NODES)?;
-        let disk = Self(c.lab.files("a").state().to_owned());
-        let script = "cp -a \"$0\" \"$0.old\" && mount -t tmpfs -o size=1m none \"$0\" && cp -a \"$0.old/.\" \"$0\"";
-        let mounted = std::process::Command::new("sh")
-            .args(["-c", script])
-            .arg(&disk.0)
-            .status();
-        assert!(mounted.expect("sh").success());
         c.lab.power_off("a").expect("off");
+        let state = c.lab.files("a").state();
+        std::fs::remove_dir_all(&state).expect("removed");
+        std::os::unix::fs::symlink(&disk.0, &state).expect("a link");
         start(&c, Mode::Haresources, &NODES);
         Some((disk, c))
     }
@@ -359,7 +367,8 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        let _ = std::process::Command::new("umount").arg("-l").arg(&self.0).status();
+        let _ = Command::new("umount").arg("-l").arg(&self.0).status();
+        let _ = std::fs::remove_dir(&self.0);
     }
 }
 

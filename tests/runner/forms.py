@@ -149,7 +149,7 @@ def all_forms() -> list[Form]:
     hosts += ["crashes::a_paused_service_stays_down_and_a_crash_loop_moves_it",
               "crashes::postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_hangs"]
     units = ["crashes::fifty_restarts_reloads_and_upgrades_cause_no_repair", "crashes::mariadb_is_checked_with_its_own_tool",
-             "crashes::a_server_that_was_started_outside_its_unit_outlives_its_group",
+             "data::a_binary_log_that_a_failover_would_leave_behind_is_reported",
              "managers::a_unit_that_cannot_be_started_does_not_fail_to_stop",
              "managers::a_client_cannot_start_a_released_service_through_its_socket",
              "managers::the_disk_stays_until_a_mariadb_that_systemd_cannot_stop_has_ended",

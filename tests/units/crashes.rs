@@ -184,6 +184,7 @@ fn postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_han
     for node in &hosts.nodes {
         node.run(&format!(
             "{NEW_CLUSTER}; echo \"pg_ctl_options = '-t 1'\" | tee /etc/postgresql/*/ha/pg_ctl.conf
+             pg_conftool set listen_addresses '*'
              pg_conftool set restore_command 'while [ -e /run/slow ]; do sleep 0.1; done; false'
              systemctl daemon-reload; systemctl restart postgresql"
         ));
@@ -216,6 +217,10 @@ fn mariadb_is_checked_with_its_own_tool() {
     let owner = &hosts.nodes[0];
     for node in &hosts.nodes {
         node.install(&[("mariadb.service.d/container.conf", "[Service] | AmbientCapabilities=")]);
+        node.write(
+            "/etc/mysql/mariadb.conf.d/90-clients.cnf",
+            "[mariadbd]\nbind-address=*\n",
+        );
         node.run("systemctl start mariadb");
     }
     let setup = format!("hb_setup n1 n2 --vip {VIP} --service mariadb --witness n3");
@@ -235,10 +240,8 @@ fn mariadb_is_checked_with_its_own_tool() {
     owner.until("mariadb-admin ping");
 }
 
-/// An expected failure: a server that was started outside its unit is not noticed.
 #[test]
-#[ignore = "long: it only records a known fault"]
-fn a_server_that_was_started_outside_its_unit_outlives_its_group() {
+fn a_server_that_was_started_outside_its_unit_is_stopped_with_its_group() {
     let Some(machine) = Container::boot() else { return };
     let manager = Manager::Haresources;
     let node = Node { machine, manager };
@@ -246,18 +249,15 @@ fn a_server_that_was_started_outside_its_unit_outlives_its_group() {
     machine.run(NEW_CLUSTER);
     node.manage("systemd:postgresql", "/usr/lib/postgresql/", 90);
     node.until_watched("/usr/lib/postgresql/");
-    machine.run(
-        "hb_maintenance pause postgresql; cd /; systemctl stop postgresql 'postgresql@*'
+    let start_manually = "hb_maintenance pause postgresql; cd /; systemctl stop postgresql 'postgresql@*'
          runuser -u postgres -- pg_ctlcluster $(ls /etc/postgresql | tail -n 1) ha start
-         hb_maintenance resume postgresql",
-    );
+         hb_maintenance resume postgresql";
+    machine.run(start_manually);
+    machine.until("systemctl show -P MainPID 'postgresql@*' | grep -v '^0$' && pg_isready");
+    node.until_watched("/usr/lib/postgresql/");
+    machine.run(&format!("rm -f /run/released; {start_manually}"));
     node.stop();
-    machine.until("test -s /run/released");
-    assert_eq!(
-        machine.run("head -n 1 /run/released"),
-        "released from 1 processes",
-        "this has been fixed"
-    );
+    node.expect_clean_release();
 }
 
 /// An expected failure: at shutdown, this unit should take DRBD down only after heartbeat has stopped.

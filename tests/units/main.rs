@@ -3,6 +3,7 @@
 mod actions;
 mod container;
 mod crashes;
+mod data;
 mod first_day;
 mod hosts;
 mod keepalived;

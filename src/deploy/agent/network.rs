@@ -9,10 +9,11 @@ use ha_base::wire::sight::{self, Sight};
 use ha_sys::netlink::Netlink;
 use ha_sys::packet::PacketSocket;
 use std::io;
-use std::net::{IpAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr, TcpStream, UdpSocket};
 
 const ATTEMPTS: usize = 3;
 const PAUSE: Duration = Duration::from_millis(300);
+const CONNECT_WITHIN: Duration = Duration::from_secs(5);
 const GLOBAL_SCOPE: u8 = 0;
 const TEST_PACKET: &[u8] = b"hb_setup";
 
@@ -70,6 +71,12 @@ pub fn send(addresses: &[String]) {
         }
         std::thread::sleep(PAUSE);
     }
+}
+
+pub fn connect(address: &str) -> Result<(), String> {
+    let address = address.parse::<SocketAddr>().map_err(|e| e.to_string())?;
+    let connection = TcpStream::connect_timeout(&address, CONNECT_WITHIN);
+    connection.map(drop).map_err(|e| e.to_string())
 }
 
 pub struct Listener(Vec<UdpSocket>);

@@ -1,15 +1,18 @@
 //! This node's services, with systemd or with init scripts.
 
 use super::system::has_systemd;
-use super::{databases, run};
-use crate::protocol::Service;
+use super::{databases, run, store};
+use crate::mirror::facts::Order;
+use crate::protocol::{Listener, Service};
 use ha_base::paths;
 use ha_heartbeat::check::resources::start_fault;
+use ha_heartbeat::check::unmirrored;
+use ha_scripts::descriptors;
 use ha_scripts::job::Exit;
 use ha_scripts::status::shows_a_copy;
-use ha_scripts::unit::{self, preflight};
+use ha_scripts::unit::{self, footprint, preflight};
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 const UNIT: &str = "systemd::";
 
@@ -32,6 +35,38 @@ pub fn survey(words: &[String]) -> Vec<Service> {
         None => of_script(word),
     };
     words.iter().map(describe).collect()
+}
+
+pub fn refusals(order: &Order) -> Vec<String> {
+    let mirror = Some(Path::new(&order.mount)).filter(|_| !order.mount.is_empty());
+    let names = order
+        .services
+        .iter()
+        .map(|resource| resource.trim_start_matches(UNIT).trim_end_matches(".service"));
+    names
+        .filter_map(|name| unmirrored::refusal(name, &store::groups(), mirror))
+        .collect()
+}
+
+/// Nothing is known unless all services are units.
+pub fn listeners(resources: &[String]) -> Vec<Listener> {
+    let mut all = Vec::new();
+    for resource in resources {
+        let Some(unit) = resource.strip_prefix(UNIT) else {
+            match ha_conf::haresources::resource(resource).is_ok_and(|spec| spec.is_storage()) {
+                true => continue,
+                false => return Vec::new(),
+            }
+        };
+        let pids = footprint::processes(unit).into_iter();
+        let sockets = pids.flat_map(|pid| descriptors::listeners(pid, std::process::id()));
+        all.extend(sockets.map(|socket| Listener {
+            resource: resource.clone(),
+            address: socket.address.to_string(),
+            is_tcp: socket.is_tcp,
+        }));
+    }
+    all
 }
 
 /// A unit takes precedence over a script of the same name.

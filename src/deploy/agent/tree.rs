@@ -141,6 +141,9 @@ pub fn write(changes: &Changes) -> Result<(), String> {
             .write(item, owner)
             .map_err(at(Path::new(&item.path)))?;
     }
+    if changes.paths().iter().any(|name| name.starts_with("/etc/systemd/")) {
+        run("systemctl", &["daemon-reload"])?;
+    }
     Ok(())
 }
 

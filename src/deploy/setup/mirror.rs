@@ -38,12 +38,7 @@ impl Mirror {
             device: disk.device.clone(),
             mount: disk.mount.clone(),
             definition: plan::find(&saved, &disk.mount)?,
-            services: site.nodes[0]
-                .facts
-                .services
-                .iter()
-                .map(|service| service.resource.clone())
-                .collect(),
+            services: site.resources(),
             ..Order::default()
         };
         let mut nodes: [Node; 2] = Default::default();

@@ -2,8 +2,9 @@
 //!
 //! * `wanted`: the arguments; `vip`, `services`: their resources; `survey`: the facts; `site`: the conclusions;
 //! * `texts`: the files; `timers`: their timers; `neighbours`: the other services in them;
-//! * `witness`: the third host; `mirror`: the disks.
+//! * `witness`: the third host; `mirror`: the disks; `clients`: whether they can connect.
 
+mod clients;
 mod mirror;
 mod neighbours;
 mod services;
@@ -141,6 +142,7 @@ impl Setup {
             None => Protection::None,
         };
         terminal::refuse(&site.faults(&protection))?;
+        terminal::refuse(&survey::unfit_services(&mut targets, &site, wanted.disk.as_ref())?)?;
         Ok(Self {
             site,
             targets,
@@ -474,6 +476,9 @@ impl Setup {
         let settled = rollout::settle(&mut self.targets, &Guard::new()?, START_WITHIN);
         if let (Some(mirror), Outcome::Done | Outcome::Differing) = (&self.mirror, &settled) {
             mirror.await_synchronization(&mut self.targets[0])?;
+        }
+        if matches!(settled, Outcome::Done | Outcome::Differing) {
+            clients::test(&mut self.targets, &self.site)?;
         }
         let status = self.targets[0]
             .session

@@ -151,13 +151,7 @@ impl Site {
     /// Without the DRBD resource that it has been using, a service would return to its original data.
     pub fn dropped_disks(&self) -> Vec<String> {
         let mut kept: Vec<String> = self.mirror.iter().flat_map(Definition::resources).collect();
-        kept.extend(
-            self.nodes[0]
-                .facts
-                .services
-                .iter()
-                .map(|service| service.resource.clone()),
-        );
+        kept.extend(self.resources());
         let mut all = Vec::new();
         for Node { state, .. } in &self.nodes {
             let groups = state.on_disk.groups().map(|file| file.groups).unwrap_or_default();
@@ -199,6 +193,12 @@ impl Site {
     /// The other services of the cluster, if any are kept.
     pub fn neighbours(&self) -> Option<Neighbours> {
         Neighbours::of(self).filter(Neighbours::are_kept)
+    }
+
+    /// Those of the services, in start order.
+    pub fn resources(&self) -> Vec<String> {
+        let services = self.nodes[0].facts.services.iter();
+        services.map(|service| service.resource.clone()).collect()
     }
 
     pub fn has_services(&self) -> bool {

@@ -1,9 +1,10 @@
 //! Logs in to the hosts, and collects the facts about them.
 
-use super::services;
 use super::site::{Node, Site};
 use super::vip::Vip;
+use super::{Disk, services};
 use crate::Failure;
+use crate::mirror::facts::Order;
 use crate::propagate::rollout::Target;
 use crate::protocol::{Facts, Service, Verb, Wishes};
 use crate::session::Session;
@@ -61,14 +62,24 @@ pub fn site(targets: &mut [Target], vips: Vec<Vip>, words: &[String]) -> Result<
     Ok(Site::new(nodes, vips))
 }
 
+/// Why a failover of the services would lose commits.
+pub fn unfit_services(targets: &mut [Target], site: &Site, disk: Option<&Disk>) -> Result<Vec<String>, String> {
+    let order = Order {
+        mount: disk.map(|disk| disk.mount.clone()).unwrap_or_default(),
+        services: site.resources(),
+        ..Order::default()
+    };
+    let mut all = Vec::new();
+    for Target { session, .. } in targets {
+        let reasons: Vec<String> = Vec::from_json(&session.ask(Verb::JudgeServices, order.to_json())?);
+        all.extend(reasons.iter().map(|why| format!("{}: {why}", session.name())));
+    }
+    Ok(all)
+}
+
 /// `systemctl disable` can succeed without any effect.
 pub fn confirm_disabled(targets: &mut [Target], site: &Site) -> Result<(), String> {
-    let resources: Vec<String> = site.nodes[0]
-        .facts
-        .services
-        .iter()
-        .map(|s| s.resource.clone())
-        .collect();
+    let resources = site.resources();
     for target in targets {
         for service in services_of(target, &resources)? {
             let enabled = service

@@ -1,6 +1,8 @@
 //! The part of `heartbeat -t` that decides whether a failover to this node would work.
 
-use super::{Texts, machine, mirrors, monitors, packaged_scripts, resources, service_files, site_scripts, uuids};
+use super::{
+    Texts, machine, mirrors, monitors, packaged_scripts, resources, service_files, site_scripts, unmirrored, uuids,
+};
 use crate::groups::inspection::{Inspection, Script};
 use ha_base::ids::NodeName;
 use ha_base::{paths, secret};
@@ -31,7 +33,7 @@ pub fn run(me: &NodeName, texts: &Texts, devices: &[String]) -> Inspection {
     );
     let groups = texts.groups(texts.parse_ha_cf(me).is_some_and(|cf| cf.crm));
     inspection.hidden = mirrors::with_hidden_files(&groups);
-    inspection.unmirrored = mirrors::unmirrored_data(&groups);
+    inspection.unmirrored = unmirrored::find(&groups);
     let errors = service_files::complaints(&groups)
         .into_iter()
         .filter(|c| c.severity == Severity::Error);

@@ -5,7 +5,8 @@
 //!   `node`: this node's name; [`resources`]: whether they can start; [`drbd`]: whether their data is protected;
 //! * [`monitors`]: checks that file; [`hb3`]: differences from 3.0.6; [`keygen`]: key generation;
 //! * [`inspection`]: what a running node checks regularly; [`site_scripts`]: the scripts that all nodes should share;
-//! * [`packaged_scripts`], [`service_files`]: the other files that they compare; [`mirrors`]: data outside a mirror;
+//! * [`packaged_scripts`], [`service_files`]: the other files that they compare; [`mirrors`]: those of hb_setup;
+//! * [`unmirrored`]: data that a failover would leave behind; `databases`: their settings;
 //! * `uuids`: which file system a device holds; `tools`: runs the programs that know such things;
 //! * [`refusals`]: why a start or a reload was refused; [`edits`]: what a reload would change; [`pauses`]: whether it may.
 //!
@@ -13,6 +14,7 @@
 //! the daemon, and a hung name server must not stop its heartbeats.
 
 mod addresses;
+mod databases;
 pub mod dependencies;
 pub mod drbd;
 pub mod edits;
@@ -32,6 +34,7 @@ pub mod resources;
 pub mod service_files;
 pub mod site_scripts;
 mod tools;
+pub mod unmirrored;
 mod uuids;
 
 pub use crate::texts::Texts;

@@ -5,6 +5,7 @@ use crate::groups::service_files::{Entry, MISSING, TOP};
 use ha_base::{paths, sorted, text};
 use ha_conf::service_files::{self, NAME, Selection};
 use ha_conf::{Complaint, Haresources, Severity};
+use ha_scripts::unit::footprint;
 use ha_sys::files;
 use std::fs::{self, Metadata};
 use std::io;
@@ -40,10 +41,10 @@ pub(super) fn listed() -> Selection {
 /// The same, with the usual files of the mirrored services.
 pub fn selection(groups: &Haresources) -> Selection {
     let mut selection = listed();
-    let usual = mirrors::services(groups)
-        .into_iter()
-        .flat_map(service_files::usual_paths);
-    selection.included.extend(usual);
+    for service in mirrors::services(groups) {
+        selection.included.extend(service_files::usual_paths(service));
+        selection.included.extend(footprint::local_files(service));
+    }
     // Only one node can see a shared file system, and heartbeat's own files have their own rules.
     selection
         .excluded

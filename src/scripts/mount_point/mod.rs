@@ -5,7 +5,7 @@
 pub mod table;
 mod users;
 
-pub use users::User;
+pub use users::{User, is_named_like_a_log};
 
 use ha_sys::mounts::{self, Uncovered};
 use std::fs;

@@ -2,6 +2,7 @@
 
 use super::table::Location;
 use super::{mounts_of, read_lossy};
+use crate::descriptors;
 use ha_base::sorted::Map;
 use ha_sys::mounts;
 use std::fmt;
@@ -10,11 +11,6 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-const SOCKET_TABLES: [&str; 4] = ["tcp", "tcp6", "udp", "udp6"];
-const TCP_LISTEN: &str = "0A";
-const UDP_UNCONNECTED: &str = "07";
-/// A UDP client has a socket in the same state as a server, but its port is chosen by the kernel.
-const FIRST_CLIENT_PORT: u16 = 32768;
 const DAEMON: &str = "heartbeatd";
 
 /// A process that works in the directory, or has a file there open for writing.
@@ -26,8 +22,6 @@ pub struct User {
     /// One of those files is not a log.
     writes_data: bool,
     works_there: bool,
-    /// The inodes of its sockets.
-    sockets: Vec<String>,
 }
 
 /// The ID of a mount, and the path under which it shows the directory.
@@ -73,19 +67,10 @@ fn is_daemon(pid: u32) -> bool {
     name.to_string_lossy().starts_with(DAEMON)
 }
 
-fn is_named_like_a_log(path: &Path) -> bool {
+pub fn is_named_like_a_log(path: &Path) -> bool {
     let path = path.to_string_lossy().to_ascii_lowercase();
     let mut words = path.split(|c: char| !c.is_ascii_alphabetic());
     path.ends_with(".out") || words.any(|word| ["log", "logs", "syslog"].contains(&word))
-}
-
-/// Takes a line of one of the [`SOCKET_TABLES`], and returns the inode of a socket that is waiting for clients.
-fn waiting_socket(line: &str) -> Option<&str> {
-    let [_, address, _, state, _, _, _, _, _, inode, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else {
-        return None;
-    };
-    let port = u16::from_str_radix(address.rsplit(':').next()?, 16).ok()?;
-    (state == TCP_LISTEN || (state == UDP_UNCONNECTED && port < FIRST_CLIENT_PORT)).then_some(inode)
 }
 
 impl User {
@@ -104,14 +89,11 @@ impl User {
             written: None,
             writes_data: false,
             works_there: fs::read_link(&cwd).is_ok_and(|target| inside(&cwd, &target).is_some()),
-            sockets: Vec::new(),
         };
         for descriptor in fs::read_dir(format!("/proc/{pid}/fd")).ok()?.flatten() {
             let link = descriptor.path();
             let Ok(target) = fs::read_link(&link) else { continue };
-            if let Some(inode) = target.to_str().and_then(|text| text.strip_prefix("socket:[")) {
-                user.sockets.push(inode.trim_end_matches(']').to_owned());
-            } else if let Some(rest) = inside(&link, &target)
+            if let Some(rest) = inside(&link, &target)
                 && let Ok(mode) = descriptor.metadata().map(|about| about.mode())
                 && mode & 0o200 != 0
             {
@@ -138,12 +120,7 @@ impl User {
     }
 
     fn is_listening(&self) -> bool {
-        let is_listed = |name: &str| {
-            let table = read_lossy(&format!("/proc/{}/net/{name}", self.pid)).unwrap_or_default();
-            let mut waiting = table.lines().filter_map(waiting_socket);
-            waiting.any(|inode| self.sockets.iter().any(|own| own == inode))
-        };
-        !self.sockets.is_empty() && SOCKET_TABLES.into_iter().any(is_listed)
+        !descriptors::listeners(self.pid, self.pid).is_empty()
     }
 
     pub fn name(&self) -> String {

@@ -6,9 +6,11 @@ mod activity;
 mod alias;
 mod drop_in;
 mod family;
+pub mod footprint;
 pub mod name;
 pub mod preflight;
 mod state;
+mod strays;
 mod systemctl;
 
 use crate::exits::has_exited;
@@ -142,9 +144,23 @@ fn watch<T>(
 fn status(systemd: Systemd, name: &str) -> Result<(), Failure> {
     let settled = |family: &Family, _| match family.health() {
         Health::Changing(why) => Err(why),
-        health => Ok(health),
+        health => Ok(with_strays(systemd, family, health)),
     };
     result_of(watch(systemd, name, settled))
+}
+
+/// A resource has not stopped while its server is running outside the unit.
+fn with_strays(systemd: Systemd, family: &Family, health: Health) -> Health {
+    match health {
+        Health::Running => strays::remember(family),
+        Health::Stopped => {
+            if let Some(pid) = strays::find(systemd, family).first() {
+                return Health::Broken(strays::describe(family, *pid));
+            }
+        }
+        Health::Broken(_) | Health::Changing(_) => {}
+    }
+    health
 }
 
 /// Both managers pass this to a recurring check.
@@ -174,7 +190,7 @@ fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure
             std::thread::sleep(((now - began) / 8).min(LONGEST_PAUSE));
             continue;
         }
-        let health = family.health();
+        let health = with_strays(systemd, &family, family.health());
         if !matches!(health, Health::Running | Health::Changing(_)) {
             let Some(unit) = family.crashed() else {
                 return result_of(Ok(health));
@@ -246,6 +262,7 @@ fn start(systemd: Systemd, name: &str) -> Result<(), Failure> {
     if let Some(why) = family.start_failure() {
         return Err(failed(why));
     }
+    strays::remember(&family);
     let failed_parts = family
         .essential()
         .into_iter()
@@ -285,11 +302,28 @@ fn queue_start(systemd: Systemd, family: &Family) -> Result<(), String> {
     systemd.tell(&QUEUE_START, &units)
 }
 
+/// Fails until they have exited. Each gets one SIGTERM.
+fn stop_strays(systemd: Systemd, family: &Family, signalled: &mut Vec<(u32, String)>) -> Result<(), String> {
+    for pid in strays::find(systemd, family) {
+        if signalled.iter().all(|(known, _)| *known != pid) {
+            let why = strays::describe(family, pid);
+            warn(&format!("{why}; stopping it"));
+            let _ = ha_sys::process::signal(pid, false);
+            signalled.push((pid, why));
+        }
+    }
+    // A server closes its sockets before it has finished.
+    let running = signalled.iter().find(|(pid, _)| !has_exited(*pid));
+    running.map_or(Ok(()), |(_, why)| Err(why.clone()))
+}
+
 fn stop(systemd: Systemd, name: &str) -> Result<(), Failure> {
     let mut signalled = Vec::new();
+    let mut signalled_strays = Vec::new();
     let mut was_running = false;
     let finished = |family: &Family, is_blocked| {
         let Some(running) = family.members.iter().find(|unit| !unit.is_down()) else {
+            stop_strays(systemd, family, &mut signalled_strays)?;
             for unit in family.members.iter().filter(|unit| !unit.left_over.is_empty()) {
                 let (id, pids) = (&unit.id, family::pids(unit));
                 warn(&format!("{id} has left processes because of its KillMode (PID {pids})"));

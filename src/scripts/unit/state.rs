@@ -2,7 +2,7 @@
 
 pub const PROPERTIES: &str = "Id,LoadState,ActiveState,Result,Job,Type,RemainAfterExit,MainPID,KillMode,ControlGroup,\
     ExecMainPID,ExecMainCode,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic,NRestarts,RefuseManualStop,\
-    Restart,StateChangeTimestampMonotonic,\
+    Restart,EnvironmentFiles,StateChangeTimestampMonotonic,\
     UnitFileState,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,Wants,Requires,BindsTo,Upholds,\
     ConsistsOf,BoundBy,RequiredBy,RequisiteOf,PropagatesStopTo,Triggers,TriggeredBy,Before,After,\
     WantedBy,UpheldBy,SourcePath";
@@ -50,6 +50,7 @@ pub struct Unit {
     pub is_enabled: bool,
     /// The file from which a generator has made it, or nothing.
     pub source: String,
+    pub environment_files: Vec<String>,
     pub kind: Kind,
     pub main_process: Option<u32>,
     /// The most recent main process, even if systemd has given up on it.
@@ -171,6 +172,7 @@ fn unit(block: &str) -> Option<Unit> {
         result: text("Result").to_owned(),
         is_enabled: text("UnitFileState") == "enabled" || is_enabled_script,
         source: text("SourcePath").to_owned(),
+        environment_files: block.lines().filter_map(environment_file).collect(),
         pulled_in_by,
         kind: match text("Type") {
             "oneshot" if text("RemainAfterExit") == "no" => Kind::OneShot,
@@ -203,6 +205,12 @@ fn unit(block: &str) -> Option<Unit> {
         before: names(&["Before"]),
         after: names(&["After"]),
     })
+}
+
+/// Each has its own line, which ends with whether it may be missing.
+fn environment_file(line: &str) -> Option<String> {
+    let (path, _) = line.strip_prefix("EnvironmentFiles=")?.rsplit_once(" (")?;
+    Some(path.to_owned())
 }
 
 /// In a list, a name with a backslash is quoted as for a shell.

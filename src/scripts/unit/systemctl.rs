@@ -25,12 +25,8 @@ impl Systemd {
         let query = |limit| {
             let text = run(&["show", &property], names, limit)?;
             let mut units = state::parse(&text, names.len()).ok_or("systemctl show gave an incomplete answer")?;
-            for unit in units
-                .iter_mut()
-                .filter(|u| u.is_inactive() && !u.control_group.is_empty())
-            {
-                let group = hierarchy().join(unit.control_group.trim_start_matches('/'));
-                unit.left_over = processes(&group).map_err(|e| format!("{}: {e}", group.display()))?;
+            for unit in units.iter_mut().filter(|unit| unit.is_inactive()) {
+                unit.left_over = processes_of(unit)?;
             }
             Ok(units)
         };
@@ -157,6 +153,14 @@ fn hierarchy() -> &'static Path {
         true => Path::new("/sys/fs/cgroup"),
         false => Path::new("/sys/fs/cgroup/systemd"),
     }
+}
+
+pub fn processes_of(unit: &Unit) -> Result<Vec<u32>, String> {
+    if unit.control_group.is_empty() {
+        return Ok(Vec::new());
+    }
+    let group = hierarchy().join(unit.control_group.trim_start_matches('/'));
+    processes(&group).map_err(|e| format!("{}: {e}", group.display()))
 }
 
 /// The processes in a control group and below it. systemd removes a group once it is empty.

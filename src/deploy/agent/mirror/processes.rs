@@ -2,23 +2,12 @@
 
 use crate::agent::store::at;
 use crate::mirror::facts::Usage;
+use ha_heartbeat::check::unmirrored::TRANSIENT;
 use ha_scripts::mount_point::MountPoint;
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-
-/// A service keeps nothing here that a failover needs.
-const TRANSIENT: [&str; 8] = [
-    "/dev",
-    "/proc",
-    "/run",
-    "/sys",
-    "/tmp",
-    "/var/cache",
-    "/var/log",
-    "/var/tmp",
-];
 
 struct OpenFile {
     path: PathBuf,

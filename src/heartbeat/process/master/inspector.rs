@@ -145,8 +145,10 @@ fn inspect(env: Vec<(String, String)>, devices: &[String], mut core: End, previo
     });
     let inspection = Inspection::from_json(&Json::parse(&outcome.output).ok()?);
     // No change of a directory shows what has happened on a disk, or beneath a mirror.
-    let is_clean =
-        inspection.faults.is_empty() && inspection.uuids.len() == devices.len() && mirrors::mount_points().is_empty();
+    let is_clean = inspection.faults.is_empty()
+        && inspection.unmirrored.is_empty()
+        && inspection.uuids.len() == devices.len()
+        && mirrors::mount_points().is_empty();
     core.send(ToCore::Inspected { inspection }.encode(), None);
     is_clean.then_some(Clean { at, changes })
 }

@@ -1,0 +1,139 @@
+//! Ordinary mistakes with real databases must not end with old data or an unusable service behind a clean status.
+
+use crate::hosts::{Hosts, VIP, expect_failure};
+
+const NEW_CLUSTER: &str = "rm -rf /etc/postgresql/*/*; pg_createcluster 15 ha -- --no-sync; systemctl daemon-reload";
+const PSQL: &str = "cd /; runuser -u postgres -- psql -Atc";
+
+fn set_up(service: &str) -> String {
+    format!("hb_setup n1 n2 --vip {VIP} --witness n3 --service {service}")
+}
+
+/// Gives the service a mirror, with a tmpfs in the place of DRBD.
+fn add_mirror(hosts: &Hosts, directory: &str) {
+    for node in &hosts.nodes {
+        node.write("/etc/drbd.d/r0.res", &format!("# hb_setup: {directory} 0a-0b\n"));
+    }
+    hosts.nodes[0].run(&format!(
+        "sed -i 's,systemd::,Filesystem::tmpfs::{directory}::tmpfs &,' /etc/ha.d/haresources; ha_propagate"
+    ));
+}
+
+#[test]
+fn hb_setup_refuses_a_replica_and_a_database_that_clients_cannot_reach() {
+    let Some(hosts) = Hosts::boot() else { return };
+    let [first, second] = &hosts.nodes;
+    first.run(&format!(
+        "{NEW_CLUSTER}; pg_conftool set listen_addresses 10.78.0.1
+         echo 'host replication all 10.78.0.2/32 trust' >>/etc/postgresql/15/ha/pg_hba.conf; systemctl restart postgresql"
+    ));
+    second.run(&format!(
+        "{NEW_CLUSTER}; cd /var/lib/postgresql/15; rm -r ha
+         runuser -u postgres -- pg_basebackup -h n1 -D ha -R -c fast --no-sync; systemctl restart postgresql"
+    ));
+    expect_failure(
+        first,
+        &set_up("postgresql"),
+        1,
+        "n2: postgresql has its own replication",
+    );
+    second.until(&format!(
+        "{PSQL} 'select status from pg_stat_wal_receiver' | grep streaming"
+    ));
+
+    second.run(&format!("{PSQL} 'select pg_promote()'"));
+    expect_failure(first, &set_up("postgresql"), 4, "set listen_addresses = '*'");
+    for node in &hosts.nodes {
+        node.run("pg_conftool set listen_addresses '*'");
+    }
+    first.run("systemctl restart postgresql; iptables -A INPUT -p tcp --dport 5432 -j REJECT");
+    expect_failure(first, &set_up("postgresql"), 4, "open the port in the firewall");
+    first.run(&format!("iptables -F INPUT; {}", set_up("postgresql")));
+    hosts.third.run(&format!("pg_isready -h {VIP}"));
+
+    second.run("touch /var/lib/postgresql/15/ha/standby.signal; heartbeat -r");
+    first.until("cl_status check | grep 'n2: postgresql has its own replication'");
+    expect_failure(first, "hb_standby", 1, "has its own replication");
+}
+
+/// It keeps its rows in `$DATA`, and has a log and a lock file elsewhere.
+const APP: &str = "import os, sqlite3, time
+log, lock = open('/opt/app.txt', 'a'), open('/opt/app.lock', 'w+')
+print('started' * 99, file=log, flush=True)
+db = sqlite3.connect(os.environ['DATA'] + '/rows')
+db.execute('create table if not exists rows (n)')
+time.sleep(999)
+";
+
+#[test]
+fn a_drop_in_that_moves_the_data_off_the_mirror_holds_back_a_move() {
+    let Some(hosts) = Hosts::boot() else { return };
+    let [first, second] = &hosts.nodes;
+    for node in &hosts.nodes {
+        node.write("/opt/app.py", APP);
+        node.write("/etc/sysconfig/app", "DATA=/srv/app\n");
+        node.run("mkdir -p /srv/app /srv/big");
+        let unit = "[Service] | EnvironmentFile=/etc/sysconfig/app | ExecStart=/usr/bin/python3 /opt/app.py";
+        node.install(&[("app.service", unit)]);
+    }
+    first.run(&set_up("app"));
+    add_mirror(&hosts, "/srv/app");
+    first.until("test -s /srv/app/rows");
+    first.run("heartbeat --inspect | grep '\"unmirrored\": *\\[\\]'");
+    first.run("hb_standby --dry-run");
+    expect_failure(
+        first,
+        "echo A=1 >>/etc/sysconfig/app; hb_standby",
+        1,
+        "/etc/sysconfig/app",
+    );
+    first.run("ha_propagate /etc/sysconfig/app");
+
+    let moved = "[Service] | ExecStart= | ExecStart=/usr/bin/env DATA=/srv/big /usr/bin/python3 /opt/app.py";
+    first.install(&[("app.service.d/override.conf", moved)]);
+    first.run("systemctl restart app");
+    expect_failure(first, "hb_standby", 1, "/etc/systemd/system/app.service.d");
+    first.until("test -s /srv/big/rows");
+    first.try_run("ha_propagate /etc/systemd/system/app.service.d");
+    second.run("systemctl show -P ExecStart app | grep /srv/big");
+    second.until("cl_status check | grep 'n1: app keeps data in /srv/big'");
+    expect_failure(first, "hb_standby", 1, "not on the mirror");
+}
+
+#[test]
+#[ignore = "long: it needs MariaDB"]
+fn a_binary_log_that_a_failover_would_leave_behind_is_reported() {
+    if !std::path::Path::new("/usr/sbin/mariadbd").exists() {
+        println!("SKIPPED: the test with MariaDB needs /usr/sbin/mariadbd");
+        return;
+    }
+    let Some(hosts) = Hosts::boot() else { return };
+    let first = &hosts.nodes[0];
+    let configure = |options: &str| {
+        for node in &hosts.nodes {
+            let text = format!("[mariadbd]\nbind-address=*\n{options}\n");
+            node.write("/etc/mysql/mariadb.conf.d/90-site.cnf", &text);
+        }
+    };
+    for node in &hosts.nodes {
+        let unit = "[Service] | AmbientCapabilities= | ExecStartPre=+/bin/cp -an /var/lib/first/. /var/lib/mysql";
+        node.install(&[("mariadb.service.d/container.conf", unit)]);
+        node.run("cp -a /var/lib/mysql /var/lib/first; rm -r /var/lib/mysql/*; install -d -o mysql /var/log/mysql");
+    }
+    configure("log_bin=/var/log/mysql/mysql-bin.log\nsync_binlog=1");
+    let with_disk = format!("{} --disk /dev/vdb --mount /var/lib/mysql", set_up("mariadb"));
+    expect_failure(
+        first,
+        &with_disk,
+        1,
+        "without its binary log /var/log/mysql/mysql-bin.log",
+    );
+    first.run(&set_up("mariadb"));
+    first.run("sed -i 's/^stop_within.*/stop_within 20/' /etc/ha.d/ha.cf");
+    add_mirror(&hosts, "/var/lib/mysql");
+    first.until("cl_status status | grep 'without its binary log'");
+    configure("log_bin");
+    first.until("cl_status status | grep 'set sync_binlog=1'");
+    configure("log_bin\nsync_binlog=1");
+    first.run("systemctl restart mariadb; heartbeat --inspect | grep '\"unmirrored\": *\\[\\]'");
+}
