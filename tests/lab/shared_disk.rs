@@ -452,11 +452,14 @@ fn a_node_that_has_missed_a_change_of_device_does_not_serve_the_old_one() {
     site.attach();
     site.run("web", &format!("ln -s {} /run/old", old.device));
     site.write("web", "hello VIP Filesystem::/run/old::/run/data::ext4 db\n");
-    site.start();
-    site.expect_rows("hello", 1);
+    site.cluster.start("hello");
+    site.cluster.wait("hello is serving", || {
+        site.nodes_where("test -s /run/data/rows") == ["hello"]
+    });
+    site.cluster.start("web");
     site.cluster.wait("the status names the device", || {
         let status = site.cluster.run("hello", &["cl_status", "status"]).out;
-        status.contains("has /run/old where node hello has another device")
+        status.contains("its /run/old may be another disk than that of node hello")
     });
     assert_eq!(site.cluster.run("hello", &["hb_standby"]).code, Some(1));
     site.run("hello", "sync -f /run/data");
@@ -478,6 +481,43 @@ fn a_node_that_has_missed_a_change_of_device_does_not_serve_the_old_one() {
     site.cluster.reload("web").good("the reload");
     let rows = || site.cluster.shell("web", "cat /run/data/rows").out;
     site.cluster.wait("web adds its row", || rows() == "hello\nweb\n");
+}
+
+#[test]
+fn after_a_boot_the_administrator_chooses_between_a_disk_and_its_copy() {
+    let (Some(site), Some(copy)) = (Site::new("copy", "hello VIP FS db\n"), Disk::ext4()) else {
+        return;
+    };
+    site.attach();
+    site.run(
+        "web",
+        &format!(
+            "dd if=/run/disk of={0} bs=1M conv=fsync; ln -s {0} /run/copy",
+            copy.device
+        ),
+    );
+    site.write("web", "hello VIP Filesystem::/run/copy::/run/data::ext4 db\n");
+    site.start();
+    for node in NODES {
+        site.cluster.wait_log(node, "may be another disk");
+    }
+    site.cluster.all_active(&NODES);
+    assert!(site.nodes_where("mountpoint -q /run/data").is_empty());
+    site.cluster.wait("the takeover is forced", || {
+        site.cluster.shell("web", "hb_takeover --force").code == Some(0)
+    });
+    site.expect_rows("web", 1);
+}
+
+#[test]
+fn a_node_that_lacks_its_disk_does_not_keep_another_name_from_being_used() {
+    let Some(site) = Site::new("one-disk", "hello VIP FS db\n") else {
+        return;
+    };
+    site.run("web", &format!("ln -s {} /run/other", site.disk.device));
+    site.write("web", "hello VIP Filesystem::/run/other::/run/data::ext4 db\n");
+    site.start();
+    site.expect_rows("web", 1);
 }
 
 #[test]

@@ -24,7 +24,7 @@ fn hb_setup_refuses_a_replica_and_a_database_that_clients_cannot_reach() {
     let Some(hosts) = Hosts::boot() else { return };
     let [first, second] = &hosts.nodes;
     first.run(&format!(
-        "{NEW_CLUSTER}; pg_conftool set listen_addresses 10.78.0.1
+        "{NEW_CLUSTER}; pg_conftool set listen_addresses n1
          echo 'host replication all 10.78.0.2/32 trust' >>/etc/postgresql/15/ha/pg_hba.conf; systemctl restart postgresql"
     ));
     second.run(&format!(

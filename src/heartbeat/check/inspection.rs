@@ -14,7 +14,7 @@ use ha_scripts::surroundings::Surroundings;
 pub fn run(me: &NodeName, texts: &Texts, devices: &[String]) -> Inspection {
     texts.learn_secrets();
     let mut inspection = Inspection {
-        uuids: devices.iter().filter_map(|device| uuids::read(device)).collect(),
+        uuids: devices.iter().map(|device| uuids::read(device)).collect(),
         ..Inspection::default()
     };
     for fault in faults(me, texts) {

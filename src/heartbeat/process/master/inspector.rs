@@ -147,7 +147,7 @@ fn inspect(env: Vec<(String, String)>, devices: &[String], mut core: End, previo
     // No change of a directory shows what has happened on a disk, or beneath a mirror.
     let is_clean = inspection.faults.is_empty()
         && inspection.unmirrored.is_empty()
-        && inspection.uuids.len() == devices.len()
+        && inspection.uuids.iter().all(|found| !found.uuid.is_empty())
         && mirrors::mount_points().is_empty();
     core.send(ToCore::Inspected { inspection }.encode(), None);
     is_clean.then_some(Clean { at, changes })

@@ -30,6 +30,8 @@ const EDITED: &str = "hb_edited";
 const EDITED_SHAPE: &str = "hb_edited_shape";
 /// Extension field: a reload has asked for that file.
 const RELOADING: &str = "hb_reloading";
+/// Extension field: see [`storage::is_superseded`].
+const SUPERSEDED: &str = "hb_superseded";
 /// Optional fields are omitted if they would make the message longer than this.
 pub(crate) const MAX_MESSAGE: usize = 60_000;
 
@@ -98,9 +100,10 @@ impl Files {
     }
 
     /// The claims are sent whenever this changes.
-    pub(crate) fn summary(&self, cluster: &Cluster) -> (u64, Option<String>, String) {
+    pub(crate) fn summary(&self, cluster: &Cluster) -> (u64, bool, Option<String>, String) {
         (
             self.revision,
+            self.unsettled && storage::is_superseded(cluster),
             self.removals.field(cluster),
             storage::write(cluster, self.edit.as_ref()),
         )
@@ -143,6 +146,9 @@ impl Files {
             room = room.saturating_sub(keys.len());
             message.set(WITHHELD, keys);
         }
+        if storage::is_superseded(cluster) {
+            message.set(SUPERSEDED, "1");
+        }
         let devices = cluster.devices.field();
         if !devices.is_empty() && devices.len() <= room {
             room -= devices.len();
@@ -181,6 +187,7 @@ impl Files {
         let withheld = message.get(WITHHELD).unwrap_or_default().split_ascii_whitespace();
         file.withheld = withheld.map(str::to_owned).collect();
         let devices_have_changed = file.devices.read(message.get(DEVICES).unwrap_or_default());
+        file.is_superseded = message.get(SUPERSEDED).is_some();
         let has_our_shape = file.loaded.has_shape_of(&cluster.file);
         if has_our_shape && file.edit.is_none() {
             file.needs.clear();

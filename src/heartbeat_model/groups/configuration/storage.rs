@@ -7,10 +7,11 @@
 use super::edit::Edit;
 use crate::groups::execution::kinds::service_name;
 use crate::groups::state::cluster::Cluster;
+use crate::groups::state::devices::Likeness;
 use crate::groups::state::group::Group;
 use crate::groups::state::obstacle::Obstacle;
 use crate::groups::state::peer::Peer;
-use crate::groups::state::peer_file::{Need, Version, has_other_shape};
+use crate::groups::state::peer_file::{Need, Version, has_other_shape, is_live};
 use crate::groups::state::say::words;
 use ha_base::ids::ResourceName;
 use ha_base::secret;
@@ -102,22 +103,39 @@ pub(crate) fn missing<'a>(cluster: &'a Cluster, line: &Group) -> Option<(&'a Pee
     unlisted(cluster, line).or_else(|| other_device(cluster, line))
 }
 
+/// The device must be that of the last owner. If none is known, as after a power failure, two devices that are known to differ
+/// are both suspect.
 fn other_device<'a>(cluster: &'a Cluster, line: &Group) -> Option<(&'a Peer, Obstacle)> {
+    let last = line.place.noted_owner.as_ref();
     // A line may be named differently in another shape. Its owner is then known by its needs.
-    let is_owner = |peer: &Peer| match &line.place.server {
-        Some(server) => *server == peer.name,
-        None => !peer.file.needs.is_empty(),
+    let is_owner = |peer: &Peer| match last {
+        Some(owner) => *owner == peer.name,
+        None => peer.holds(line.key()) || !peer.file.needs.is_empty(),
     };
+    let is_rival = |peer: &Peer| last.is_none() && line.is_stopped() && is_live(peer) && !peer.file.is_superseded;
     let has_ours = |peer: &Peer| (peer.file.edit.as_ref()).is_some_and(|edit| edit.digest == cluster.file.digest);
-    let owner = cluster.peers.values().find(|peer| is_owner(peer) && !has_ours(peer))?;
-    let differs = |resource: &&ResourceSpec| cluster.devices.differs_for(&owner.file.devices, resource);
-    let resource = line.listed_resources().iter().find(differs)?;
-    let device = secret::hide(resource.device().unwrap_or(resource.name.as_str()));
-    let obstacle = Obstacle::OtherDevice {
-        device: device.escape_debug().to_string(),
-        owner: owner.name.clone(),
+    let objection = |peer: &Peer, resource: &ResourceSpec| match cluster.devices.compare(&peer.file.devices, resource) {
+        Likeness::Same => None,
+        Likeness::Unknown if !is_owner(peer) => None,
+        Likeness::Pending if !is_owner(peer) => Some(Obstacle::Reloading),
+        Likeness::Unknown | Likeness::Pending | Likeness::Different => Some(Obstacle::OtherDevice {
+            device: secret::hide(resource.device().unwrap_or(resource.name.as_str()))
+                .escape_debug()
+                .to_string(),
+            node: peer.name.clone(),
+            was_owner: is_owner(peer),
+        }),
     };
-    Some((owner, obstacle))
+    let has_owner = cluster.peers.values().any(is_owner);
+    let counts = |peer: &&Peer| if has_owner { is_owner(peer) } else { is_rival(peer) };
+    let mut peers = cluster.peers.values().filter(counts).filter(|peer| !has_ours(peer));
+    peers.find_map(|peer| Some((peer, line.listed_resources().iter().find_map(|r| objection(peer, r))?)))
+}
+
+/// Whether this node has seen a peer use another device than its own.
+pub(crate) fn is_superseded(cluster: &Cluster) -> bool {
+    let has_seen_owner = |line: &Group| matches!(line.held_back, Some(Obstacle::OtherDevice { was_owner: true, .. }));
+    cluster.groups.iter().any(has_seen_owner)
 }
 
 fn unlisted<'a>(cluster: &'a Cluster, line: &Group) -> Option<(&'a Peer, Obstacle)> {
@@ -150,7 +168,7 @@ pub(crate) fn do_without(cluster: &mut Cluster, key: &ResourceName) {
         return;
     };
     if other_device(cluster, &cluster.groups[i]).is_some() {
-        cluster.groups[i].place.server = Some(cluster.me.clone());
+        cluster.groups[i].place.noted_owner = Some(cluster.me.clone());
     }
     let resources = &cluster.groups[i].spec.resources;
     for peer in cluster.peers.values_mut() {

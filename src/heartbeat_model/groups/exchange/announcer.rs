@@ -52,7 +52,7 @@ struct Summary {
     is_stable: bool,
     is_resetting: bool,
     leased_at: Option<String>,
-    files: (u64, Option<String>, String),
+    files: (u64, bool, Option<String>, String),
     comparisons: (u64, u64),
     inspection: Arc<Inspection>,
     service_files: Arc<str>,

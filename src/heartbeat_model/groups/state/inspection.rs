@@ -37,6 +37,7 @@ json_structs! {
     pub struct Uuid {
         /// As it is written in haresources.
         pub device: String,
+        /// Empty if it cannot be read.
         pub uuid: String,
     }
 

@@ -46,7 +46,9 @@ pub enum Obstacle {
     },
     OtherDevice {
         device: String,
-        owner: NodeName,
+        node: NodeName,
+        /// Otherwise it is not known which of the two has run the group last.
+        was_owner: bool,
     },
     DiskPending,
     OlderDisk {
@@ -112,10 +114,10 @@ impl fmt::Display for Obstacle {
                 "its haresources lacks {storage}, which node {owner} had for the group; add that and reload, or do without it \
                  with hb_takeover --force"
             ),
-            Self::OtherDevice { device, owner } => write!(
+            Self::OtherDevice { device, node, .. } => write!(
                 f,
-                "its haresources has {device} where node {owner} has another device, and no UUID shows that they hold the \
-                 same file system; correct that and reload, or use it anyway with hb_takeover --force"
+                "its {device} may be another disk than that of node {node}; correct haresources where it is wrong, or use \
+                 hb_takeover --force"
             ),
             Self::DiskPending => f.write_str("waiting for DRBD to come up"),
             Self::OlderDisk {

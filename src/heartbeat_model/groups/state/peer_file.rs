@@ -64,6 +64,8 @@ pub struct PeerFile {
     /// See [`crate::groups::configuration::storage`].
     pub needs: Vec<Need>,
     pub devices: Devices,
+    /// It has seen another node use a different device.
+    pub is_superseded: bool,
     /// When either node last loaded another file.
     pub changed_at: Instant,
     /// Since the shapes were last the same, either node may have started something without the other's knowledge.

@@ -121,8 +121,7 @@ pub(crate) fn set(cluster: &mut Cluster, i: usize, cause: Cause, why: &str) {
     }
     let key = group.key().clone();
     let sequel = match cause {
-        Cause::Master => "it cannot take the group",
-        Cause::Files => "run `ha_propagate haresources` on the node with the correct file",
+        Cause::Master | Cause::Files => "it cannot take the group",
         Cause::Link | Cause::Check => "it will take the group only if no other node can",
     };
     log::warn!("group {key}: this node is {why}; {sequel}");

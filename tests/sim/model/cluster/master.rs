@@ -504,12 +504,15 @@ impl Sim {
 /// All devices whose names begin with `sd` are one disk, and those that begin with `nfs` have no UUID.
 pub(super) fn identify(devices: Vec<String>) -> Event {
     let read = |device: String| Uuid {
-        uuid: if device.starts_with("sd") { "sd" } else { &device }.to_owned(),
+        uuid: match &device {
+            name if name.starts_with("sd") => "sd".to_owned(),
+            name if name.starts_with("nfs") => String::new(),
+            name => name.clone(),
+        },
         device,
     };
-    let disks = devices.into_iter().filter(|device| !device.starts_with("nfs"));
     let inspection = Inspection {
-        uuids: disks.map(read).collect(),
+        uuids: devices.into_iter().map(read).collect(),
         ..Inspection::default()
     };
     Event::Inspected { inspection }

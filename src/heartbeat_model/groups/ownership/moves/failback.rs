@@ -14,7 +14,7 @@ use crate::groups::state::families;
 use crate::groups::state::group::Group;
 use crate::groups::state::hb3::{self, Ability};
 use crate::groups::state::peer::{Hears, Peer};
-use crate::groups::state::peer_file::{has_other_shape, may_fail_back_to};
+use crate::groups::state::peer_file::may_fail_back_to;
 use crate::groups::state::set::Set;
 use ha_conf::{AutoFailback, ResourceSpec};
 
@@ -84,7 +84,9 @@ fn is_kept_by(cluster: &Cluster, owner: &Peer, lines: &[&Group]) -> bool {
 pub fn to_this_node(cluster: &Cluster, fencing: &Fencing) -> Option<Request> {
     // The owner of a group may not know yet that it prefers this node.
     let is_uninformed = |p: &Peer| {
-        (p.alive && p.hears != Hears::Us) || has_other_shape(cluster, p) || cluster.marks.standbys_differ_on(p)
+        (p.alive && p.hears != Hears::Us)
+            || (p.alive && !may_fail_back_to(cluster, p))
+            || cluster.marks.standbys_differ_on(p)
     };
     let is_away = |g: &Group| cluster.is_local(g) && g.is_stopped() && cluster.peers.values().any(|peer| peer.runs(g));
     if cluster.mode != AutoFailback::On
