@@ -112,12 +112,12 @@ fn other_device<'a>(cluster: &'a Cluster, line: &Group) -> Option<(&'a Peer, Obs
         Some(owner) => *owner == peer.name,
         None => peer.holds(line.key()) || !peer.file.needs.is_empty(),
     };
-    let is_rival = |peer: &Peer| last.is_none() && line.is_stopped() && is_live(peer) && !peer.file.is_superseded;
+    let is_rival = |peer: &Peer| last.is_none() && line.is_stopped() && !peer.file.is_superseded;
     let has_ours = |peer: &Peer| (peer.file.edit.as_ref()).is_some_and(|edit| edit.digest == cluster.file.digest);
     let objection = |peer: &Peer, resource: &ResourceSpec| match cluster.devices.compare(&peer.file.devices, resource) {
         Likeness::Same => None,
         Likeness::Unknown if !is_owner(peer) => None,
-        Likeness::Pending if !is_owner(peer) => Some(Obstacle::Reloading),
+        Likeness::Pending if !is_owner(peer) => is_live(peer).then_some(Obstacle::Reloading),
         Likeness::Unknown | Likeness::Pending | Likeness::Different => Some(Obstacle::OtherDevice {
             device: secret::hide(resource.device().unwrap_or(resource.name.as_str()))
                 .escape_debug()

@@ -84,9 +84,7 @@ fn is_kept_by(cluster: &Cluster, owner: &Peer, lines: &[&Group]) -> bool {
 pub fn to_this_node(cluster: &Cluster, fencing: &Fencing) -> Option<Request> {
     // The owner of a group may not know yet that it prefers this node.
     let is_uninformed = |p: &Peer| {
-        (p.alive && p.hears != Hears::Us)
-            || (p.alive && !may_fail_back_to(cluster, p))
-            || cluster.marks.standbys_differ_on(p)
+        (p.alive && (p.hears != Hears::Us || !may_fail_back_to(cluster, p))) || cluster.marks.standbys_differ_on(p)
     };
     let is_away = |g: &Group| cluster.is_local(g) && g.is_stopped() && cluster.peers.values().any(|peer| peer.runs(g));
     if cluster.mode != AutoFailback::On
