@@ -45,6 +45,13 @@ impl Kind {
     pub fn of(service: &str) -> Self {
         match service.split('@').next().unwrap_or(service) {
             "postgresql" => Self::PostgreSql,
+            // The upstream RPMs add the version.
+            name if name
+                .strip_prefix("postgresql-")
+                .is_some_and(|rest| rest.starts_with(char::is_numeric)) =>
+            {
+                Self::PostgreSql
+            }
             "mariadb" | "mysql" | "mysqld" => Self::MariaDb,
             "nfs-server" | "nfs-kernel-server" => Self::Nfs,
             _ => Self::Other,

@@ -5,7 +5,7 @@ mod pid;
 mod privileges;
 
 pub use memory::{end_when_panicking, forget_idle, give_memory_back, lock_memory, use_one_heap};
-pub use pid::{is_alive, pidfd, reap_all_but, signal, signal_through, wait_gone};
+pub use pid::{interrupt, is_alive, pidfd, reap_all_but, signal, signal_through, wait_gone};
 pub use privileges::{drop_privileges, groups_of, is_root, keep_only_raw_packets, user_and_group};
 
 use nix::errno::Errno;

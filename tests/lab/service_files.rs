@@ -164,6 +164,7 @@ fn a_move_waits_for_the_comparison_of_an_edit_on_either_node() {
         ("node1", "node1", "hb_standby"),
         ("node2", "node1", "hb_standby"),
         ("node1", "node2", "hb_takeover"),
+        ("node1", "node1", "hb_maintenance standby"),
     ] {
         let file = c.lab.files(editor).run().join("app/15/hba");
         std::fs::write(&file, "b\n").expect("the edit");

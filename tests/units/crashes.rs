@@ -251,6 +251,8 @@ fn a_server_that_was_started_outside_its_unit_is_stopped_with_its_group() {
     node.until_watched("/usr/lib/postgresql/");
     let start_manually = "hb_maintenance pause postgresql; cd /; systemctl stop postgresql 'postgresql@*'
          runuser -u postgres -- pg_ctlcluster $(ls /etc/postgresql | tail -n 1) ha start
+         runuser -u postgres -- psql -c 'select pg_sleep(999)' >/dev/null 2>&1 &
+         until pgrep -f '^postgres.*SELECT'; do sleep 0.1; done
          hb_maintenance resume postgresql";
     machine.run(start_manually);
     machine.until("systemctl show -P MainPID 'postgresql@*' | grep -v '^0$' && pg_isready");

@@ -41,6 +41,18 @@ fn hb_setup_refuses_a_replica_and_a_database_that_clients_cannot_reach() {
         "{PSQL} 'select status from pg_stat_wal_receiver' | grep streaming"
     ));
 
+    // The units of Red Hat and of the upstream RPMs name their directory.
+    let unit = "[Service] | Environment=PGDATA=/var/lib/postgresql/15/ha | ExecStart=/bin/sleep 999";
+    for node in &hosts.nodes {
+        node.install(&[("postgresql-15.service", unit)]);
+    }
+    expect_failure(
+        first,
+        &set_up("postgresql-15"),
+        1,
+        "n2: postgresql-15 has its own replication",
+    );
+
     second.run(&format!("{PSQL} 'select pg_promote()'"));
     expect_failure(first, &set_up("postgresql"), 4, "set listen_addresses = '*'");
     for node in &hosts.nodes {

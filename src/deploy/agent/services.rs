@@ -5,6 +5,7 @@ use super::{databases, run, store};
 use crate::mirror::facts::Order;
 use crate::protocol::{Listener, Service};
 use ha_base::paths;
+use ha_conf::service_files::Kind;
 use ha_heartbeat::check::resources::start_fault;
 use ha_heartbeat::check::unmirrored;
 use ha_scripts::descriptors;
@@ -12,9 +13,15 @@ use ha_scripts::job::Exit;
 use ha_scripts::status::shows_a_copy;
 use ha_scripts::unit::{self, footprint, preflight};
 use std::fs;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 const UNIT: &str = "systemd::";
+/// No process holds this socket.
+const KERNEL_NFS: descriptors::Listener = descriptors::Listener {
+    address: SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 2049),
+    is_tcp: true,
+};
 
 fn script(name: &str) -> Option<PathBuf> {
     let places = [paths::resource_d(), paths::init_d()].map(|directory| directory.join(name));
@@ -58,9 +65,13 @@ pub fn listeners(resources: &[String]) -> Vec<Listener> {
                 false => return Vec::new(),
             }
         };
-        let pids = footprint::processes(unit).into_iter();
-        let sockets = pids.flat_map(|pid| descriptors::listeners(pid, std::process::id()));
-        all.extend(sockets.map(|socket| Listener {
+        let pids = footprint::processes(unit);
+        let of_process = |pid: &u32| descriptors::listeners(*pid, std::process::id());
+        let sockets: Vec<_> = match Kind::of(unit.trim_end_matches(".service")) {
+            Kind::Nfs if !pids.is_empty() => vec![KERNEL_NFS],
+            _ => pids.iter().flat_map(of_process).collect(),
+        };
+        all.extend(sockets.iter().map(|socket| Listener {
             resource: resource.clone(),
             address: socket.address.to_string(),
             is_tcp: socket.is_tcp,

@@ -19,8 +19,14 @@ fn setting(service: &str) -> &'static str {
     }
 }
 
-/// One reachable service is enough, because the others may serve only that one.
-pub fn test(targets: &mut [Target], site: &Site) -> Result<(), String> {
+/// Where a node should be able to connect.
+pub struct Entrance {
+    client: usize,
+    addresses: Vec<String>,
+}
+
+/// Fails if no service listens on a virtual IP. One is enough, because the others may serve only that one.
+pub fn entrance(targets: &mut [Target], site: &Site) -> Result<Option<Entrance>, String> {
     let resources = site.resources();
     for owner in 0..targets.len() {
         let listeners: Vec<Listener> =
@@ -51,17 +57,17 @@ pub fn test(targets: &mut [Target], site: &Site) -> Result<(), String> {
         }
         // A service that uses UDP cannot be tested without its protocol.
         if reachable.iter().all(|(is_tcp, _)| *is_tcp) {
-            let client = (owner + 1) % targets.len();
-            connect(
-                &mut targets[client],
-                reachable.iter().map(|(_, address)| address.to_string()).collect(),
-            )?;
+            return Ok(Some(Entrance {
+                client: (owner + 1) % targets.len(),
+                addresses: reachable.iter().map(|(_, address)| address.to_string()).collect(),
+            }));
         }
     }
-    Ok(())
+    Ok(None)
 }
 
-fn connect(client: &mut Target, mut addresses: Vec<String>) -> Result<(), String> {
+pub fn connect(targets: &mut [Target], entrance: Entrance) -> Result<(), String> {
+    let (client, mut addresses) = (&mut targets[entrance.client], entrance.addresses);
     addresses.sort();
     addresses.dedup();
     addresses.truncate(MAX_PORTS);

@@ -102,7 +102,7 @@ pub fn run(mut wanted: Wanted, mode: Mode) -> Result<(), Failure> {
         other => other,
     })?;
     setup.perform(&steps.starts).map_err(unfinished)?;
-    let status = setup.await_service().map_err(unfinished)?;
+    let (status, entrance) = setup.await_service().map_err(unfinished)?;
     if wanted.tests_switchover
         || terminal::agrees(mode, "Move the service to another node and back, as a test?") == Some(true)
     {
@@ -114,6 +114,10 @@ pub fn run(mut wanted: Wanted, mode: Mode) -> Result<(), Failure> {
             }
             rollout::apply(&mut setup.targets)?;
         }
+    }
+    // This comes last, because a firewall may be meant to admit only the clients.
+    if let Some(entrance) = entrance {
+        clients::connect(&mut setup.targets, entrance).map_err(Failure::Incomplete)?;
     }
     Ok(())
 }
@@ -472,14 +476,15 @@ impl Setup {
     }
 
     /// Prints the status when the cluster has settled.
-    fn await_service(&mut self) -> Result<Status, String> {
+    fn await_service(&mut self) -> Result<(Status, Option<clients::Entrance>), String> {
         let settled = rollout::settle(&mut self.targets, &Guard::new()?, START_WITHIN);
         if let (Some(mirror), Outcome::Done | Outcome::Differing) = (&self.mirror, &settled) {
             mirror.await_synchronization(&mut self.targets[0])?;
         }
-        if matches!(settled, Outcome::Done | Outcome::Differing) {
-            clients::test(&mut self.targets, &self.site)?;
-        }
+        let entrance = match settled {
+            Outcome::Done | Outcome::Differing => clients::entrance(&mut self.targets, &self.site)?,
+            _ => None,
+        };
         let status = self.targets[0]
             .session
             .state()?
@@ -500,7 +505,7 @@ impl Setup {
         if status.count(Severity::Bad) > 0 || status.members().any(|node| !node.faults.is_empty()) {
             return Err("the cluster is not working properly; see the status above".to_owned());
         }
-        Ok(status)
+        Ok((status, entrance))
     }
 
     /// Returns the time that the owner took to stop its services.

@@ -2,6 +2,7 @@
 
 use super::tools::output_of;
 use ha_conf::service_files::Kind;
+use ha_scripts::unit::footprint;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -65,9 +66,23 @@ fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     all.map(|entry| entry.path())
 }
 
-/// The Debian clusters that the service starts, with their write-ahead logs and tablespaces.
+/// The data directories, with their write-ahead logs and tablespaces.
 fn postgresql(service: &str) -> Database {
-    let mut database = Database::default();
+    let data = match footprint::variable(service, "PGDATA") {
+        Some(directory) => vec![directory.into()],
+        None => debian_clusters(service),
+    };
+    let logs_of = |data: &PathBuf| entries(&data.join("pg_tblspc")).chain([data.join("pg_wal")]);
+    Database {
+        logs: data.iter().flat_map(logs_of).collect(),
+        data,
+        ..Database::default()
+    }
+}
+
+/// The data directories of those that the service starts.
+fn debian_clusters(service: &str) -> Vec<PathBuf> {
+    let mut all = Vec::new();
     for path in entries(Path::new("/etc/postgresql")).flat_map(|version| entries(&version)) {
         let names: Vec<&str> = path.iter().filter_map(|name| name.to_str()).collect();
         let [.., version, cluster] = names[..] else { continue };
@@ -80,13 +95,9 @@ fn postgresql(service: &str) -> Database {
         }
         let question = ["--short", version, cluster, "show", "data_directory"];
         let setting = output_of("/usr/bin/pg_conftool", &question).map(|text| PathBuf::from(text.trim()));
-        if let Some(data) = setting.filter(|data| data.is_absolute()) {
-            database.logs.push(data.join("pg_wal"));
-            database.logs.extend(entries(&data.join("pg_tblspc")));
-            database.data.push(data);
-        }
+        all.extend(setting.filter(|data| data.is_absolute()));
     }
-    database
+    all
 }
 
 fn starts_automatically(cluster: &Path) -> bool {

@@ -24,7 +24,13 @@ pub const TRANSIENT: [&str; 8] = [
     "/var/tmp",
 ];
 /// The state of these packages describes the node and its sessions.
-const OF_THE_NODE: [&str; 4] = ["/var/lib/nfs", "/var/lib/php", "/var/lib/samba", "/var/lib/sss"];
+const OF_THE_NODE: [&str; 5] = [
+    "/var/lib/nfs",
+    "/var/lib/php",
+    "/var/lib/postfix",
+    "/var/lib/samba",
+    "/var/lib/sss",
+];
 /// A lock or a pid file is no longer than this, in bytes.
 const LONGEST_MARKER: u64 = 64;
 

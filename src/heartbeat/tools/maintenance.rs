@@ -91,8 +91,8 @@ fn entries(status: &Status) -> Vec<String> {
 /// Returns the lines to print. The default `object` is this node.
 pub fn run(verb: Verb, object: Option<&str>, is_forced: bool) -> Outcome<Vec<String>> {
     let mut before = status()?;
-    if verb == Verb::Standby && before.replicas().next().is_some() {
-        // The daemon queries DRBD before it answers a dry run.
+    if verb == Verb::Standby && (before.crm.is_none() || before.replicas().next().is_some()) {
+        // The daemon queries DRBD and compares the services' files before it answers a dry run.
         ask(Message::new(by_name::MOVE).with(by_name::DRY, "1"))?;
         before = status()?;
     }

@@ -33,6 +33,12 @@ pub fn local_files(word: &str) -> Vec<PathBuf> {
     all
 }
 
+/// The value that the unit's `Environment=` gives to a variable.
+pub fn variable(word: &str, name: &str) -> Option<String> {
+    let value = |pair: &String| Some(pair.strip_prefix(name)?.strip_prefix('=')?.to_owned());
+    family(word)?.named().environment.iter().find_map(value)
+}
+
 /// The processes of the unit and its parts.
 pub fn processes(word: &str) -> Vec<u32> {
     let family = family(word);

@@ -302,13 +302,13 @@ fn queue_start(systemd: Systemd, family: &Family) -> Result<(), String> {
     systemd.tell(&QUEUE_START, &units)
 }
 
-/// Fails until they have exited. Each gets one SIGTERM.
+/// Fails until they have exited. Each gets one signal.
 fn stop_strays(systemd: Systemd, family: &Family, signalled: &mut Vec<(u32, String)>) -> Result<(), String> {
     for pid in strays::find(systemd, family) {
         if signalled.iter().all(|(known, _)| *known != pid) {
             let why = strays::describe(family, pid);
             warn(&format!("{why}; stopping it"));
-            let _ = ha_sys::process::signal(pid, false);
+            strays::ask_to_stop(pid);
             signalled.push((pid, why));
         }
     }

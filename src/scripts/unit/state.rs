@@ -2,7 +2,7 @@
 
 pub const PROPERTIES: &str = "Id,LoadState,ActiveState,Result,Job,Type,RemainAfterExit,MainPID,KillMode,ControlGroup,\
     ExecMainPID,ExecMainCode,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic,NRestarts,RefuseManualStop,\
-    Restart,EnvironmentFiles,StateChangeTimestampMonotonic,\
+    Restart,Environment,EnvironmentFiles,StateChangeTimestampMonotonic,\
     UnitFileState,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,Wants,Requires,BindsTo,Upholds,\
     ConsistsOf,BoundBy,RequiredBy,RequisiteOf,PropagatesStopTo,Triggers,TriggeredBy,Before,After,\
     WantedBy,UpheldBy,SourcePath";
@@ -50,6 +50,8 @@ pub struct Unit {
     pub is_enabled: bool,
     /// The file from which a generator has made it, or nothing.
     pub source: String,
+    /// Each is `NAME=VALUE`.
+    pub environment: Vec<String>,
     pub environment_files: Vec<String>,
     pub kind: Kind,
     pub main_process: Option<u32>,
@@ -172,6 +174,7 @@ fn unit(block: &str) -> Option<Unit> {
         result: text("Result").to_owned(),
         is_enabled: text("UnitFileState") == "enabled" || is_enabled_script,
         source: text("SourcePath").to_owned(),
+        environment: names(&["Environment"]),
         environment_files: block.lines().filter_map(environment_file).collect(),
         pulled_in_by,
         kind: match text("Type") {

@@ -3,10 +3,11 @@
 //! systemd does not know it. It is recognized by what it has in common with the unit's last main process: the program, and the
 //! working directory, which for a database is its data directory. It must also be waiting for clients.
 
-use super::family::Family;
+use super::family::{Family, HEARTBEAT};
 use super::systemctl::Systemd;
 use crate::descriptors;
 use ha_sys::files::{put_note, read_note};
+use ha_sys::process;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -51,7 +52,7 @@ fn has_its_own_unit(systemd: Systemd, pid: u32) -> bool {
         return false;
     };
     let main = systemd.show(&[id]).ok().and_then(|units| units[0].main_process);
-    main.is_some_and(|main| program(main) == program(pid))
+    id != HEARTBEAT && main.is_none_or(|main| program(main) == program(pid))
 }
 
 pub fn find(systemd: Systemd, family: &Family) -> Vec<u32> {
@@ -68,6 +69,15 @@ pub fn find(systemd: Systemd, family: &Family) -> Vec<u32> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     pids.filter(is_stray).collect()
+}
+
+/// After SIGTERM, PostgreSQL would wait for its clients to disconnect.
+pub fn ask_to_stop(pid: u32) {
+    let is_postgresql = program(pid).is_some_and(|path| path.ends_with("/postgres"));
+    let _ = match is_postgresql {
+        true => process::interrupt(pid),
+        false => process::signal(pid, false),
+    };
 }
 
 pub fn describe(family: &Family, pid: u32) -> String {

@@ -22,6 +22,10 @@ pub fn signal(pid: u32, reload: bool) -> io::Result<()> {
     Ok(kill(Pid::from_raw(pid as i32), signal)?)
 }
 
+pub fn interrupt(pid: u32) -> io::Result<()> {
+    Ok(kill(Pid::from_raw(pid as i32), Signal::SIGINT)?)
+}
+
 /// Returns a descriptor that becomes readable when the process exits.
 pub fn pidfd(pid: u32) -> io::Result<OwnedFd> {
     // SAFETY: the call takes only integers. It returns a negative value or a new descriptor with no other owner.
