@@ -146,7 +146,8 @@ def all_forms() -> list[Form]:
         "what_cannot_work_is_refused_with_its_cause",
         "every_node_shows_what_the_standby_lacks")]
     hosts += [f"notifications::{mode}_reports_faults_and_not_patching" for mode in ("haresources", "the_crm")]
-    hosts += ["crashes::a_paused_service_stays_down_and_a_crash_loop_moves_it",
+    hosts += ["data::hb_setup_refuses_a_replica_and_a_database_that_clients_cannot_reach",
+              "crashes::a_paused_service_stays_down_and_a_crash_loop_moves_it",
               "crashes::postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_hangs"]
     units = ["crashes::fifty_restarts_reloads_and_upgrades_cause_no_repair", "crashes::mariadb_is_checked_with_its_own_tool",
              "data::a_binary_log_that_a_failover_would_leave_behind_is_reported",

@@ -20,6 +20,7 @@ fn add_mirror(hosts: &Hosts, directory: &str) {
 }
 
 #[test]
+#[ignore = "long: it boots three containers"]
 fn hb_setup_refuses_a_replica_and_a_database_that_clients_cannot_reach() {
     let Some(hosts) = Hosts::boot() else { return };
     let [first, second] = &hosts.nodes;
