@@ -108,7 +108,8 @@ impl ResourceSpec {
     /// The warning for a file system on a shared disk, in a cluster that has neither fencing devices nor the quorum protocol.
     pub fn risk_without_fencing(&self) -> Option<String> {
         const DISKS: [&str; 7] = ["/dev/", "-L", "-U", "LABEL=", "UUID=", "PARTLABEL=", "PARTUUID="];
-        let (device, directory) = (self.device()?, self.directory()?);
+        let device = self.device()?;
+        let directory = self.directory()?;
         let is_shared = DISKS.iter().any(|start| device.starts_with(start)) && !device.starts_with("/dev/drbd");
         is_shared.then(|| {
             format!(

@@ -60,10 +60,10 @@ pub fn listeners(resources: &[String]) -> Vec<Listener> {
     let mut all = Vec::new();
     for resource in resources {
         let Some(unit) = resource.strip_prefix(UNIT) else {
-            match ha_conf::haresources::resource(resource).is_ok_and(|spec| spec.is_storage()) {
-                true => continue,
-                false => return Vec::new(),
+            if ha_conf::haresources::resource(resource).is_ok_and(|spec| spec.is_storage()) {
+                continue;
             }
+            return Vec::new();
         };
         let pids = footprint::processes(unit);
         let of_process = |pid: &u32| descriptors::listeners(*pid, std::process::id());

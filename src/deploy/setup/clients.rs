@@ -67,7 +67,8 @@ pub fn entrance(targets: &mut [Target], site: &Site) -> Result<Option<Entrance>,
 }
 
 pub fn connect(targets: &mut [Target], entrance: Entrance) -> Result<(), String> {
-    let (client, mut addresses) = (&mut targets[entrance.client], entrance.addresses);
+    let client = &mut targets[entrance.client];
+    let mut addresses = entrance.addresses;
     addresses.sort();
     addresses.dedup();
     addresses.truncate(MAX_PORTS);

@@ -93,7 +93,8 @@ impl FileWatch {
     }
 
     fn begin(&self, texts: Texts, has_crm: bool) -> Option<JoinHandle<Reading>> {
-        let (watch, number) = (self.watch.clone(), self.number);
+        let watch = self.watch.clone();
+        let number = self.number;
         let read = move || {
             process::normal_priority();
             let add = |directory: &Path| watch.iter().for_each(|watch| drop(watch.add(directory)));

@@ -148,9 +148,10 @@ impl Master {
                 if let Ok(process) = result {
                     let checkpoint = self.supervisor.checkpoint();
                     self.run_files.update(checkpoint);
-                    let env = match line.program.ends_with("hb_notify") {
-                        true => environment::hook_env(&self.cf, &checkpoint.me),
-                        false => environment::script_env(&self.cf, &checkpoint.me),
+                    let env = if line.program.ends_with("hb_notify") {
+                        environment::hook_env(&self.cf, &checkpoint.me)
+                    } else {
+                        environment::script_env(&self.cf, &checkpoint.me)
                     };
                     self.clients.launch(process, &line, env);
                 }
