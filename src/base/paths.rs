@@ -257,6 +257,11 @@ pub fn drbd_leads() -> PathBuf {
     state().join("hb_drbd")
 }
 
+/// When this node's disk was last being resynchronized.
+pub fn drbd_target(resource: &str) -> PathBuf {
+    run().join(format!("heartbeat.target.{resource}"))
+}
+
 /// The standbys, pauses and split brains of the cluster.
 pub fn marks() -> PathBuf {
     state().join("hb_marks")

@@ -337,16 +337,37 @@ fn an_owner_that_loses_the_clients_network_but_not_its_carrier_is_replaced() {
     expect_writes(&mut sim, 100, 1);
 }
 
-#[test]
-fn a_stopped_sync_source_does_not_keep_the_primary_frozen() {
+/// n1 has been stopped with the only current disk, and n2 is primary while it is being resynchronized.
+fn serve_on_the_sync_target() -> Sim {
     let mut sim = start(4, site(1));
     cut(&mut sim, 20);
     sim.fault(Fault::Stop(0));
     run(&mut sim, 10_000);
     drbd(&mut sim).is_cut = false;
-    expect_writes(&mut sim, 50, 1);
+    expect_writes(&mut sim, 20, 1);
+    sim
+}
+
+#[test]
+fn a_stopped_sync_source_does_not_keep_the_primary_frozen_once_the_connection_has_lasted() {
+    let mut sim = serve_on_the_sync_target();
+    run(&mut sim, 55_000);
     sim.fault(Fault::PowerOff(0));
     expect_writes(&mut sim, 10, 1);
+}
+
+#[test]
+fn a_sync_source_that_has_missed_the_end_is_not_left_behind() {
+    for is_restarted in [false, true] {
+        let mut sim = serve_on_the_sync_target();
+        drbd(&mut sim).cut_at_the_end_of_a_resynchronization();
+        Trouble::CoreKilled(1).set(&mut sim, is_restarted);
+        run(&mut sim, 100_000);
+        assert!(drbd(&mut sim).is_frozen(1), "{}", sim.report("n2 is writing alone"));
+        drbd(&mut sim).is_cut = false;
+        sim.fault(Fault::Start(0));
+        expect_recovery(&mut sim);
+    }
 }
 
 #[test]

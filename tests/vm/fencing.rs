@@ -431,3 +431,61 @@ fn the_standby_serves_after_the_disk_of_the_owner_has_failed() {
     site.lab.good(2, "heartbeat -k && heartbeat");
     site.expect_all_rows(2);
 }
+
+/// Drops each TCP segment that begins with DRBD's packet P_STATE, by which a sync target reports that it is up to date.
+const DROP_STATE: &str = "tc qdisc add dev eth1 root handle 1: prio bands 4 && tc qdisc add dev eth1 parent 1:4 netem loss 100% && \
+    tc filter add dev eth1 parent 1: protocol ip u32 match u32 0x8620ec20 0xffffffff at 52 match u16 0xb 0xffff at 58 flowid 1:4";
+
+/// node2 resynchronizes the primary, and misses the end. DRBD would then promote it without asking the handler.
+fn a_source_that_misses_the_end_loses_no_rows(before_the_end: fn(&mut Site), after_the_cut: fn(&mut Site)) {
+    let Some(mut site) = Site::new(Manager::Haresources, FENCING) else {
+        return;
+    };
+    site.lab.good(2, "tc qdisc add dev eth1 root netem rate 8mbit");
+    site.lab.good(1, "drbdadm invalidate r0 && drbdadm pause-sync r0");
+    let has_seen_both = "cl_status status --prometheus | grep -c 'drbd_in_sync.* 0' | grep -x 2";
+    site.lab.until(1, "the resynchronization is known", has_seen_both);
+    before_the_end(&mut site);
+    site.lab.good(1, "drbdadm resume-sync r0");
+    site.lab.until(2, "it has resumed", "grep cs:SyncSource /proc/drbd");
+    site.lab.good(1, DROP_STATE);
+    site.unmute(2);
+    site.lab.until(1, "it has ended", "grep ds:UpToDate/ /proc/drbd");
+    site.lab.cable(1, Cable::Crossover, false);
+    let is_promotable = "grep -E 'cs:WFConnection .* ds:UpToDate/(Inconsistent|Outdated)' /proc/drbd";
+    site.lab.until(2, "it has missed the end", is_promotable);
+    after_the_cut(&mut site);
+
+    let awaits_a_row = ": >/tmp/acknowledged; timeout 45 sh -c 'until [ -s /tmp/acknowledged ]; do sleep 1; done'";
+    site.lab.run(1, awaits_a_row);
+    site.lab.power_off(1);
+    site.boot(2);
+    site.lab.until(
+        2,
+        "it has decided",
+        &format!("{HAS_DATA} || meatclient -w -c node1 </dev/null"),
+    );
+    site.expect_all_rows(2);
+}
+
+#[test]
+#[ignore = "long: it emulates two machines"]
+fn a_source_that_has_shut_down_loses_no_rows_by_missing_the_end() {
+    a_source_that_misses_the_end_loses_no_rows(
+        |site| drop(site.lab.good(2, "heartbeat -k")),
+        |site| site.lab.power_off(2),
+    );
+}
+
+#[test]
+#[ignore = "long: it emulates two machines"]
+fn a_restart_on_the_target_loses_no_rows_after_the_source_has_missed_the_end() {
+    a_source_that_misses_the_end_loses_no_rows(
+        |_| (),
+        |site| {
+            site.lab.power_off(2);
+            let core = "$(ps -o pid,user | awk '/hacluste/ { print $1 }')";
+            site.lab.good(1, &format!("kill -9 {core}"));
+        },
+    );
+}

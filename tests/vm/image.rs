@@ -9,9 +9,9 @@ use std::sync::OnceLock;
 
 /// Loaded at boot, after their dependencies. In this kernel, the disk, network and console drivers are modules too.
 #[rustfmt::skip]
-const MODULES: [&str; 10] = [
+const MODULES: [&str; 12] = [
     "virtio_pci", "virtio_net", "virtio_blk", "virtio_console", "virtio_rng", "crc32c_generic", "ext4", "drbd", "softdog",
-    "sch_netem",
+    "sch_netem", "sch_prio", "cls_u32",
 ];
 /// Loaded at boot with the generic kernel.
 const GENERIC_MODULES: [&str; 4] = ["virtio_pci", "virtio_net", "virtio_console", "virtio_rng"];

@@ -30,6 +30,7 @@ bit  primary[2];
 bit  alone[2];		/* DRBD's metadata marks the peer as outdated, so it calls no handler */
 bit  answer[2];		/* the handler is about to exit with a grant */
 bit  lacks[2];		/* the disk lacks an acknowledged write */
+bit  target[2];		/* the file in which the surveys record a resynchronization, until the connection has outlasted it */
 bit  surveyed[2];	/* a survey has found the disks in sync, and its result is on its way */
 
 byte stance[2], seen[2];	/* the node's own stance, and the last one that it has received */
@@ -45,7 +46,7 @@ inline restart(i) {	/* a new daemon: the peer's quotes are worthless */
 	take(i, UNKNOWN); seen[i] = UNKNOWN; watch[i] = 0; quote[i] = 0; quote[1 - i] = 0; knows[i] = 0; answer[i] = 0; surveyed[i] = 0
 }
 inline reset(i) {
-	restart(i); primary[i] = 0; connected = 0;
+	restart(i); primary[i] = 0; connected = 0; target[i] = 0;
 	if :: disk[i] != WORSE -> disk[i] = (alone[i] -> UP_TO_DATE : CONSISTENT) :: else fi
 }
 inline promote(i) { primary[i] = 1; assert(!lacks[i] || (connected && !lacks[1 - i])) }
@@ -66,10 +67,12 @@ inline grant(i) {
 #else
 #define IS_MIRRORED(i) (seen[i] == MIRRORED)
 #endif
-#ifdef PRIMARY_UNCHECKED
+#if defined(PRIMARY_UNCHECKED)
 #define IS_UNOPPOSED(i) 1
-#else
+#elif defined(TARGET_FORGOTTEN)
 #define IS_UNOPPOSED(i) (seen[i] != ALONE)
+#else
+#define IS_UNOPPOSED(i) (seen[i] == MIRRORED || (seen[i] == UNKNOWN && !target[i]))
 #endif
 #ifdef NO_WAIT
 #define HAS_TOLD(i) 1
@@ -85,11 +88,6 @@ inline grant(i) {
 #define IS_THAWED(i) 1
 #else
 #define IS_THAWED(i) alone[i]
-#endif
-#ifdef TARGET_RESTARTS
-#define MAY_RESTART(i) 1
-#else			/* a limit: not while it is primary and its sync source has missed the end of the resynchronization */
-#define MAY_RESTART(i) !(primary[i] && !alone[i] && alone[1 - i])
 #endif
 #ifdef RESTART_IGNORED
 #define IS_KEPT(i) 1
@@ -116,10 +114,10 @@ active [2] proctype node() {
 		connected = 1; answer[i] = 0; answer[j] = 0; disk[i] = UP_TO_DATE; disk[j] = UP_TO_DATE }
 	:: d_step { REPAIRS && !connected && !lacks[i] && !primary[j] && (alone[i] || lacks[j]) ->
 		connected = 1; answer[i] = 0; answer[j] = 0; disk[i] = UP_TO_DATE; disk[j] = WORSE; alone[i] = 1; alone[j] = 0;
-		take(i, ALONE); surveyed[i] = 0;
+		take(i, ALONE); surveyed[i] = 0; target[j] = 1; target[i] = 0;
 		if :: seen[j] != UNKNOWN -> seen[j] = ALONE :: else fi }
 	/* The resynchronization ends. The second time, the source misses that. */
-	:: d_step { connected && disk[i] == WORSE -> disk[i] = UP_TO_DATE; lacks[i] = 0; alone[j] = 0 }
+	:: d_step { connected && disk[i] == WORSE -> disk[i] = UP_TO_DATE; lacks[i] = 0; alone[j] = 0; target[i] = 0 }
 	:: d_step { connected && disk[i] == WORSE -> disk[i] = UP_TO_DATE; lacks[i] = 0; connected = 0;
 #ifdef OWN_DISK_TRUSTED
 		seen[i] = MIRRORED
@@ -157,7 +155,7 @@ active [2] proctype node() {
 		grant(i) }
 
 	:: d_step { reset(i) }
-	:: d_step { MAY_RESTART(i) -> restart(i) }
+	:: d_step { restart(i) }
 	od
 #undef i
 #undef j

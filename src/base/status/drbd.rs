@@ -1,6 +1,10 @@
 //! A node's copy of a DRBD resource.
 
+use crate::time::Duration;
 use crate::{json_structs, words};
+
+/// DRBD notices a lost connection within this time. With its default timers, it takes 11 s.
+pub const NOTICED_WITHIN: Duration = Duration::from_secs(30);
 
 /// In place of a name, this stands for every resource in drbd.conf.
 pub const ALL: &str = "all";
@@ -118,6 +122,8 @@ json_structs! {
         pub alone: bool,
         /// Its disk has failed, and a primary is serving the data from the peer's disk. Only the node itself has this.
         pub superseded: bool,
+        /// It has been resynchronized so recently that the peer may not have learned of the end. Only the node itself has this.
+        pub was_target: bool,
         /// It is primary, and its writes are suspended until the handler returns.
         pub frozen: bool,
         pub barred: Option<Bar>,

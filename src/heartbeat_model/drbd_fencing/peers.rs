@@ -1,12 +1,11 @@
 //! The peers' stances on one resource, and what they permit.
 
 use super::stance::Stance;
-use crate::groups::NOTICED_WITHIN;
 use crate::messaging::quorum::Quorum;
 use crate::messaging::quorum::parting::Parting;
 use ha_base::ids::NodeName;
 use ha_base::sorted::Map;
-use ha_base::status::drbd::Bar;
+use ha_base::status::drbd::{Bar, NOTICED_WITHIN, Replica, State};
 use ha_base::time::Instant;
 
 /// A peer's last stance.
@@ -24,6 +23,8 @@ struct Heard {
 pub struct Peers {
     heard: Map<NodeName, Heard>,
     in_sync_since: Option<Instant>,
+    /// One of them has just resynchronized this node's disk, and may not know that it has finished.
+    has_source: bool,
 }
 
 impl Peers {
@@ -63,9 +64,13 @@ impl Peers {
         self.heard.values().any(|heard| heard.is_in_doubt)
     }
 
-    /// Drops the stances that have not been repeated during a lasting connection, which a survey has seen at `at`.
-    pub fn follow(&mut self, at: Instant, is_in_sync: bool) {
-        if !is_in_sync {
+    /// Drops the stances that a survey at `at` has outdated, and those that have not been repeated during a lasting connection.
+    pub fn follow(&mut self, at: Instant, replica: &Replica) {
+        self.has_source = replica.was_target;
+        if replica.state == State::Target && replica.primary {
+            self.heard.retain(|_, heard| heard.stance == Stance::Alone);
+        }
+        if replica.state != State::InSync {
             self.in_sync_since = None;
             return;
         }
@@ -102,8 +107,12 @@ impl Peers {
         partings.iter().any(is_serving)
     }
 
-    /// A sync source that has missed the end of the resynchronization could be promoted without the handler.
+    /// A sync source that has missed the end of the resynchronization could be promoted without the handler, even after a boot.
+    /// Only its own stance rules that out.
     pub fn allow_writes(&self, partings: &[(NodeName, Parting)]) -> bool {
+        if self.has_source {
+            return !self.heard.is_empty() && !self.is_any_alone();
+        }
         let opposes = |(node, parting): &(NodeName, Parting)| self.of(node) == Some(Stance::Alone) && !parting.is_off;
         !partings.iter().any(opposes)
     }
@@ -138,11 +147,12 @@ mod tests {
             (69, true, true),
             (70, true, false),
         ] {
-            peers.follow(second(at), is_in_sync);
+            let state = if is_in_sync { State::InSync } else { State::Connecting };
+            peers.follow(second(at), &Replica::new("r0", state));
             assert_eq!(peers.is_any_alone(), is_alone, "{at} s");
         }
         peers.hear(second(71), &node, Some(Stance::Alone));
-        peers.follow(second(100), true);
+        peers.follow(second(100), &Replica::new("r0", State::InSync));
         assert!(peers.is_any_alone());
         peers.hear(second(101), &node, Some(Stance::Standby));
         assert!(!peers.is_any_alone());

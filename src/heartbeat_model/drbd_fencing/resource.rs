@@ -63,7 +63,7 @@ impl Resource {
 
     /// Takes the result of a survey that began at `at`. It may be given repeatedly.
     pub fn follow(&mut self, at: Instant, replica: &Replica) {
-        self.peers.follow(at, replica.state == State::InSync);
+        self.peers.follow(at, replica);
         if !replica.state.is_up() {
             return;
         }

@@ -62,7 +62,6 @@ pub use ownership::repair;
 pub use ownership::strays;
 pub use protection::fencing;
 pub use protection::lease;
-pub(crate) use selection::replication::NOTICED_WITHIN;
 pub use state::cluster::GroupOrder;
 pub use state::common_settings;
 pub use state::contact;

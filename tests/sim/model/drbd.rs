@@ -2,7 +2,7 @@
 //! tests/vm/replication.rs and tests/vm/fencing.rs run the main cases on the real module.
 
 use super::machine::Machine;
-use ha_base::status::drbd::{Replica, State};
+use ha_base::status::drbd::{NOTICED_WITHIN, Replica, State};
 use ha_base::time::{Duration, Instant};
 
 pub const RESOURCE: &str = "drbddisk::r0";
@@ -25,6 +25,8 @@ pub struct Side {
     is_alone: bool,
     /// It has lost power, and has not been connected since.
     is_unverified: bool,
+    /// When it was last being resynchronized, unless the connection has outlasted that.
+    target_at: Option<Instant>,
 }
 
 #[derive(Debug, Default)]
@@ -126,6 +128,7 @@ impl Drbd {
             side.is_up &= machine.powered;
             side.is_primary &= machine.powered;
             side.is_unverified |= !machine.powered && !side.is_alone;
+            side.target_at = side.target_at.filter(|_| machine.powered);
         }
         let has_link = has_network && !self.is_cut && self.sides.iter().all(|side| side.is_up);
         if has_link && !self.is_split() {
@@ -157,6 +160,20 @@ impl Drbd {
             self.sides[1 - node].is_inconsistent = self.sides[node].has_more;
             self.sides[node].is_alone = self.sides[node].has_more;
             self.sides[node].is_unverified = false;
+        }
+        for side in &mut self.sides {
+            let recent = side.target_at.filter(|at| now < *at + NOTICED_WITHIN);
+            side.target_at = side.is_inconsistent.then_some(now).or(recent);
+        }
+    }
+
+    /// The target learns that its resynchronization has ended, but the source does not.
+    pub fn cut_at_the_end_of_a_resynchronization(&mut self) {
+        assert!(self.sides.iter().any(|side| side.is_inconsistent));
+        self.is_cut = true;
+        for side in &mut self.sides {
+            side.is_inconsistent = false;
+            side.has_more = false;
         }
     }
 
@@ -210,6 +227,7 @@ impl Drbd {
         }
         .to_owned();
         replica.fenced = self.has_fencing;
+        replica.was_target = side.target_at.is_some();
         replica.frozen = self.asks_as_primary(now, node);
         replica.alone = side.is_alone || side.has_more;
         if matches!(state, State::Source | State::Target) {

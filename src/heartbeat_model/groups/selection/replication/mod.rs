@@ -24,11 +24,7 @@ use crate::groups::state::group::Group;
 use crate::groups::state::obstacle::Obstacle;
 use crate::groups::state::peer::Peer;
 use ha_base::ids::NodeName;
-use ha_base::status::drbd::{Replica, State};
-use ha_base::time::Duration;
-
-/// DRBD notices a lost connection within this time. With its default timers, it takes 11 s.
-pub(crate) const NOTICED_WITHIN: Duration = Duration::from_secs(30);
+use ha_base::status::drbd::{NOTICED_WITHIN, Replica, State};
 
 /// The replicas of this node or of a peer.
 pub(crate) fn on<'a>(cluster: &'a Cluster, node: &NodeName) -> &'a [Replica] {
