@@ -570,13 +570,18 @@ fn compare(all: &Haresources, bad: &mut Complaints) {
                     format!("{name} appears twice on this line; remove the duplicate"),
                 );
             } else if let Some(line) = seen.get(name).filter(|_| i > 0 && !resource.is_cluster_file_system()) {
-                bad.warn(
-                    group.line,
-                    format!(
-                        "{name} also appears on line {line}, so it can run on two nodes at once; to prevent that, \
-                         join the two lines"
-                    ),
+                let text = format!(
+                    "{name} also appears on line {line}, so it can run on two nodes at once; to prevent that, join the two lines"
                 );
+                let is_in_two_families = all
+                    .groups
+                    .iter()
+                    .any(|other| other.line == *line && other.node != group.node);
+                if is_in_two_families && resource.risk_without_fencing().is_some() {
+                    bad.risk(group.line, text);
+                } else {
+                    bad.warn(group.line, text);
+                }
             }
         }
         for resource in &group.resources {

@@ -454,6 +454,18 @@ pub fn fault(device: &FenceDevice) -> Option<String> {
     }
 }
 
+/// Whether a node that the device has fenced boots again by itself.
+pub fn reboots(device: &FenceDevice) -> bool {
+    let switches_off = |pairs: Pairs| Parameters(&pairs).get("action") == Some("off");
+    match device.kind {
+        FenceKind::External(_) => true,
+        FenceKind::Agent(_) => !parameters(device)
+            .and_then(|text| agent_parameters(&text))
+            .is_ok_and(switches_off),
+        FenceKind::Meatware | FenceKind::Null => false,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -332,6 +332,28 @@ fn a_plugin_of_cluster_glue_works_unchanged() {
 }
 
 #[test]
+fn devices_that_would_reset_the_nodes_in_a_loop_are_reported() {
+    const LOOP: &str = "reset each other again after every boot";
+    let line = format!("stonith_host * fence_tester password={SECRET} hosts=hello,web");
+    let Some(c) = with_device("fence-loop", &line, &[("fence_tester", agent())]) else {
+        return;
+    };
+    let report = |words: [&str; 2]| {
+        let said = c.run("hello", &[&c.program(words[0]), words[1]]);
+        said.out + &said.err
+    };
+    assert!(report(["cl_status", "status"]).contains(LOOP));
+    for (addition, is_reported) in [("", true), (" action=off", false), ("\nucast lo 127.0.0.1", false)] {
+        let setup = Setup {
+            more: format!("{line}{addition}\n"),
+            ..Setup::default()
+        };
+        c.lab.write("hello", "ha.d/ha.cf", &setup.ha_cf()).expect("written");
+        assert_eq!(report(["heartbeat", "-t"]).contains(LOOP), is_reported, "{addition}");
+    }
+}
+
+#[test]
 fn an_invalid_device_keeps_heartbeat_from_starting() {
     let setup = Setup {
         more: "stonith_host * external/none x\nstonith_host * apcmaster 10.0.0.1 user secret\n\

@@ -209,3 +209,19 @@ fn groups_that_do_not_fit_into_a_packet_are_refused_at_the_first_of_them() {
 fn an_empty_argument_may_precede_an_address() {
     assert_eq!(resource("IPaddr::::10.0.0.1").unwrap().args, ["10.0.0.1"]);
 }
+
+#[test]
+fn a_disk_that_two_families_mount_is_a_problem_in_the_status() {
+    #[rustfmt::skip]
+    let table = [
+        ("n2", "/dev/sdb::/srv::ext4",  true),
+        ("n1", "/dev/sdb::/srv::ext4",  false),
+        ("n2", "/dev/sdb::/srv::ocfs2", false),
+        ("n2", "nas:/srv::/srv::nfs",   false),
+    ];
+    for (node, mount, is_risk) in table {
+        let text = format!("n1 a Filesystem::{mount}\n{node} b Filesystem::{mount}\n");
+        let complaints = parse(Path::new("haresources"), &text, &[]).complaints;
+        assert_eq!(complaints.iter().any(|complaint| complaint.is_risk), is_risk, "{text}");
+    }
+}

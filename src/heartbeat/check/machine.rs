@@ -1,6 +1,6 @@
 //! Checks that depend on the machine: interfaces, serial devices, scripts, users and services.
 
-use super::read::complain;
+use super::read::{complain, risk};
 use crate::media::routes;
 use crate::notify::Hook;
 use ha_base::paths;
@@ -49,6 +49,18 @@ pub(super) fn ha_cf(file: &Path, cf: &HaCf, all: &mut Vec<Complaint>) {
             complain(all, file, device.line, Severity::Error, message);
         }
     }
+    if let Some(device) = cf
+        .fencing
+        .iter()
+        .find(|device| is_split_by_one_fault(cf) && fence::reboots(device))
+    {
+        let message = format!(
+            "{}: if the only heartbeat link fails, the nodes reset each other again after every boot; add a second link or a \
+             witness, or give a fence agent action=off",
+            device.name()
+        );
+        risk(all, file, device.line, Severity::Warning, message);
+    }
     for log in [&cf.logfile, &cf.debugfile].into_iter().flatten() {
         if let Some(dir) = log.parent().filter(|d| !d.is_dir()) {
             let message = format!(
@@ -64,6 +76,12 @@ pub(super) fn ha_cf(file: &Path, cf: &HaCf, all: &mut Vec<Complaint>) {
             complain(all, file, line, Severity::Warning, message);
         }
     }
+}
+
+/// With haresources and without votes, a node that boots in a partition fences the nodes that it cannot reach.
+fn is_split_by_one_fault(cf: &HaCf) -> bool {
+    let links: Set<_> = cf.media.iter().filter(|m| !m.is_ping()).map(MediumSpec::link).collect();
+    !cf.crm && cf.quorum.is_none() && links.len() == 1
 }
 
 pub(super) fn missing_watchdog(cf: &HaCf) -> Option<String> {
