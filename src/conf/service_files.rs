@@ -36,6 +36,7 @@ impl Selection {
 pub enum Kind {
     PostgreSql,
     MariaDb,
+    Redis,
     Nfs,
     Other,
 }
@@ -53,6 +54,7 @@ impl Kind {
                 Self::PostgreSql
             }
             "mariadb" | "mysql" | "mysqld" => Self::MariaDb,
+            "redis" | "redis-server" | "valkey" | "valkey-server" => Self::Redis,
             "nfs-server" | "nfs-kernel-server" => Self::Nfs,
             _ => Self::Other,
         }
@@ -68,7 +70,7 @@ pub fn usual_paths(service: &str) -> Vec<PathBuf> {
         Kind::PostgreSql => &["postgresql"],
         Kind::MariaDb => &["mysql", "my.cnf", "my.cnf.d"],
         Kind::Nfs => &["exports", "exports.d", "nfs.conf", "nfs.conf.d"],
-        Kind::Other => &[name.trim_end_matches("-server"), &conf, &defaults],
+        Kind::Redis | Kind::Other => &[name.trim_end_matches("-server"), &conf, &defaults],
     };
     names.iter().map(|name| Path::new("/etc").join(name)).collect()
 }

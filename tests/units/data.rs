@@ -114,6 +114,29 @@ fn a_drop_in_that_moves_the_data_off_the_mirror_holds_back_a_move() {
 }
 
 #[test]
+#[ignore = "long: it needs Redis"]
+fn redis_is_reported_once_it_has_saved_data_outside_the_mirror() {
+    if !std::path::Path::new("/usr/bin/redis-server").exists() {
+        println!("SKIPPED: the test with Redis needs /usr/bin/redis-server");
+        return;
+    }
+    let Some(hosts) = Hosts::boot() else { return };
+    let first = &hosts.nodes[0];
+    for node in &hosts.nodes {
+        node.run("mkdir -p /srv/redis /srv/big");
+        let unit = "[Service] | ExecStart=/usr/bin/redis-server --dir /srv/big";
+        node.install(&[("valkey.service", unit)]);
+    }
+    first.run(&set_up("valkey"));
+    add_mirror(&hosts, "/srv/redis");
+    first.until("redis-cli set key 1 | grep OK");
+    first.run("heartbeat --inspect | grep '\"unmirrored\": *\\[\\]'");
+    first.run("redis-cli save");
+    first.until("cl_status check | grep 'valkey keeps data in /srv/big'");
+    expect_failure(first, "hb_standby", 1, "not on the mirror");
+}
+
+#[test]
 #[ignore = "long: it needs MariaDB"]
 fn a_binary_log_that_a_failover_would_leave_behind_is_reported() {
     if !std::path::Path::new("/usr/sbin/mariadbd").exists() {

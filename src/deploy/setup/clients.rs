@@ -15,7 +15,7 @@ fn setting(service: &str) -> &'static str {
     match Kind::of(service) {
         Kind::PostgreSql => "set listen_addresses = '*'",
         Kind::MariaDb => "set bind-address = *",
-        Kind::Nfs | Kind::Other => "make it listen on all addresses",
+        Kind::Redis | Kind::Nfs | Kind::Other => "make it listen on all addresses",
     }
 }
 

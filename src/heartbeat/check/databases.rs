@@ -26,6 +26,7 @@ impl Database {
         match Kind::of(service) {
             Kind::PostgreSql => postgresql(service),
             Kind::MariaDb => mariadb().unwrap_or_default(),
+            Kind::Redis => redis(service),
             Kind::Nfs | Kind::Other => Self::default(),
         }
     }
@@ -105,6 +106,17 @@ fn starts_automatically(cluster: &Path) -> bool {
     super::edits::statements(&text)
         .next()
         .is_none_or(|words| words[0] == "auto")
+}
+
+/// It only writes its files, which are in its working directory. That is empty if it is just a cache.
+fn redis(service: &str) -> Database {
+    let processes = footprint::processes(service).into_iter();
+    let directories = processes.filter_map(|pid| fs::read_link(format!("/proc/{pid}/cwd")).ok());
+    let is_used = |directory: &PathBuf| directory != Path::new("/") && entries(directory).next().is_some();
+    Database {
+        data: directories.filter(is_used).collect(),
+        ..Database::default()
+    }
 }
 
 fn mariadb() -> Option<Database> {
