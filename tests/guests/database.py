@@ -5,14 +5,16 @@ import sys
 from pathlib import Path
 from typing import Callable
 
+from bypasses import Bypasses
 from data_faults import Faults, schedule
 from guests import POWER_FAILURE, Failure, wait_for
 from mirrored import NODES, Cluster, LostRows, expect
-from mistakes import Mistakes, install_old_release
+from mistakes import install_old_release
 from page import GUESTS, parse
 from procedures import Procedures
 from repetition import Repetition
 from servers import DATA, MARIADB, NFS, POSTGRESQL
+from soak import Soak
 
 ORDINARY_FAULTS = ["owner_loses_power", "owner_is_isolated", "planned_move"]
 
@@ -44,7 +46,7 @@ def set_up(cluster: Cluster) -> None:
 
 def inject(cluster: Cluster, names: list[str], seed: int = 0) -> None:
     set_up(cluster)
-    faults = Mistakes(cluster, seed)
+    faults = Bypasses(cluster, seed)
     for name in names:
         faults.inject(name)
 
@@ -69,12 +71,17 @@ def inject_after_unusual_setup(cluster: Cluster, names: list[str]) -> None:
     cluster.start_clients()
     cluster.await_recovery()
     for name in names or ["owner_loses_power"]:
-        Mistakes(cluster, 0).inject(name)
+        Bypasses(cluster, 0).inject(name)
 
 
 def follow_procedures(cluster: Cluster, procedures: Procedures) -> None:
     set_up(cluster)
     procedures.run()
+
+
+def soak(cluster: Cluster, minutes: int) -> None:
+    set_up(cluster)
+    Soak(cluster).run(minutes)
 
 
 def lose_rows(cluster: Cluster) -> None:
@@ -106,17 +113,20 @@ def main() -> int:
         "procedures": lambda: follow_procedures(cluster, procedures),
         "from-0.4.0": lambda: inject(cluster, ["old_site_is_upgraded", *arguments]),
         "unprotected": lambda: lose_rows(cluster),
+        "soak": lambda: soak(cluster, int(arguments[0])),
         "mariadb": lambda: inject(cluster, arguments or ORDINARY_FAULTS),
         "nfs": lambda: inject(cluster, arguments or ORDINARY_FAULTS),
     }
     if scenario not in scenarios:
         sys.exit(f"unknown scenario {scenario}")
-    for name in arguments if scenario != "faults" else []:
-        if not hasattr(Procedures if scenario == "procedures" else Mistakes, name):
+    for name in arguments if scenario not in ("faults", "soak") else []:
+        if not hasattr(Procedures if scenario == "procedures" else Bypasses, name):
             sys.exit(f"unknown argument {name}")
     try:
         if scenario == "procedures":
             procedures.prepare_guests()
+        elif scenario == "soak":
+            Soak(cluster).prepare_guests()
         elif scenario == "from-0.4.0":
             install_old_release(cluster)
         cluster.install()

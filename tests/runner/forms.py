@@ -60,7 +60,7 @@ def family_sites(size: int) -> list[Test]:
 
 
 def database(*words: str, evidence: str = "no acknowledged row was lost") -> Job:
-    return Job("vm", " ".join(("database", *words)), ("tests/guests/database", *words), timeout=5400, evidence=evidence)
+    return Job("vm", " ".join(("database", *words)), ("tests/guests/database", *words), timeout=7200, evidence=evidence)
 
 
 def on_debian_13(job: Job) -> Job:
@@ -127,6 +127,8 @@ def all_forms() -> list[Form]:
         "a_standby_that_has_lost_the_replication_waits_for_the_owner", "a_standby_that_was_off_waits_for_the_owner",
         "an_old_disk_is_not_used_when_the_owner_is_diskless", "the_crm_does_not_use_an_old_disk_when_the_owner_is_diskless",
         "the_standby_serves_after_the_disk_of_the_owner_has_failed",
+        "a_source_that_has_shut_down_loses_no_rows_by_missing_the_end",
+        "a_restart_on_the_target_loses_no_rows_after_the_source_has_missed_the_end",
         "the_crm_waits_for_the_owner_after_a_cut_of_the_replication",
         "the_crm_fails_over_to_a_current_disk_and_to_an_old_one_only_on_command")]
     serial = "media::s4_06_a_serial_cable_holds_the_cluster_together_and_the_watchdog_ends_a_hung_node"
@@ -146,7 +148,8 @@ def all_forms() -> list[Form]:
         "what_cannot_work_is_refused_with_its_cause",
         "every_node_shows_what_the_standby_lacks")]
     hosts += [f"notifications::{mode}_reports_faults_and_not_patching" for mode in ("haresources", "the_crm")]
-    hosts += ["data::hb_setup_refuses_a_replica_and_a_database_that_clients_cannot_reach",
+    hosts += ["data::redis_is_reported_once_it_has_saved_data_outside_the_mirror",
+              "data::hb_setup_refuses_a_replica_and_a_database_that_clients_cannot_reach",
               "crashes::a_paused_service_stays_down_and_a_crash_loop_moves_it",
               "crashes::postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_hangs"]
     units = ["crashes::fifty_restarts_reloads_and_upgrades_cause_no_repair", "crashes::mariadb_is_checked_with_its_own_tool",
@@ -302,6 +305,12 @@ def all_forms() -> list[Form]:
         Form("drift", "differing PostgreSQL settings, a broken fencing handler and a late disk failure in virtual machines",
              [database("unusual", "access_rules_differ", "data_directory_differs", "data_directory_is_outside",
                        "disk_of_source_fails_after_resynchronization")], ("vm", "guests", "dist")),
+        Form("bypasses", "drop-ins, binary logs, stray servers and manual tools under databases in virtual machines",
+             [database("mariadb", "drop_in_moves_the_data", "binary_log_is_enabled"),
+              database("named", "group_is_taken_manually", "move_follows_an_edit_at_once", "server_is_started_outside_its_unit")],
+             ("vm", "guests", "dist")),
+        Form("soak", "an hour without an alarm for five stock services on mirrors in virtual machines",
+             [database("soak", "60")], ("vm", "guests", "dist")),
         Form("shared-storage", "hb_storage(7) in virtual machines",
              [Job("vm", f"shared-storage {kind}", ("tests/guests/shared-storage", f"--{kind}"), timeout=5400,
                   evidence="never ran twice") for kind in ("ocfs2", "gfs2")], ("vm", "guests", "dist")),
