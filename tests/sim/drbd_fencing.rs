@@ -357,6 +357,18 @@ fn a_stopped_sync_source_does_not_keep_the_primary_frozen_once_the_connection_ha
 }
 
 #[test]
+fn a_sync_source_can_be_switched_off_as_soon_as_it_has_shut_down() {
+    let mut sim = start(4, site(1));
+    cut(&mut sim, 20);
+    drbd(&mut sim).is_cut = false;
+    run(&mut sim, 35_000);
+    sim.fault(Fault::Stop(0));
+    expect_writes(&mut sim, 20, 1);
+    sim.fault(Fault::PowerOff(0));
+    expect_writes(&mut sim, 15, 1);
+}
+
+#[test]
 fn a_sync_source_that_has_missed_the_end_is_not_left_behind() {
     for is_restarted in [false, true] {
         let mut sim = serve_on_the_sync_target();

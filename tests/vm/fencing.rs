@@ -23,6 +23,7 @@ const NO_FENCING: &str = "global { usage-count no; }\n";
 
 /// A row is its node's name, its boot and a number.
 const CLIENT: &str = r#"#!/bin/sh
+echo $$ >/tmp/client
 n=0
 boot=$(cut -c 1-8 /proc/sys/kernel/random/boot_id)
 while sleep 0.3; do
@@ -434,7 +435,7 @@ fn the_standby_serves_after_the_disk_of_the_owner_has_failed() {
 
 /// Drops each TCP segment that begins with DRBD's packet P_STATE, by which a sync target reports that it is up to date.
 const DROP_STATE: &str = "tc qdisc add dev eth1 root handle 1: prio bands 4 && tc qdisc add dev eth1 parent 1:4 netem loss 100% && \
-    tc filter add dev eth1 parent 1: protocol ip u32 match u32 0x8620ec20 0xffffffff at 52 match u16 0xb 0xffff at 58 flowid 1:4";
+    tc filter add dev eth1 parent 1: protocol ip u32 match u32 0x8620ec20 0xffffffff at 52 match u16 0xe 0xffff at 58 flowid 1:4";
 
 /// node2 resynchronizes the primary, and misses the end. DRBD would then promote it without asking the handler.
 fn a_source_that_misses_the_end_loses_no_rows(before_the_end: fn(&mut Site), after_the_cut: fn(&mut Site)) {
@@ -446,6 +447,8 @@ fn a_source_that_misses_the_end_loses_no_rows(before_the_end: fn(&mut Site), aft
     let has_seen_both = "cl_status status --prometheus | grep -c 'drbd_in_sync.* 0' | grep -x 2";
     site.lab.until(1, "the resynchronization is known", has_seen_both);
     before_the_end(&mut site);
+    // A write could share its segment with the packet that has to be dropped.
+    site.lab.good(1, "kill -STOP $(cat /tmp/client); sleep 1");
     site.lab.good(1, "drbdadm resume-sync r0");
     site.lab.until(2, "it has resumed", "grep cs:SyncSource /proc/drbd");
     site.lab.good(1, DROP_STATE);
@@ -455,6 +458,7 @@ fn a_source_that_misses_the_end_loses_no_rows(before_the_end: fn(&mut Site), aft
     let is_promotable = "grep -E 'cs:WFConnection .* ds:UpToDate/(Inconsistent|Outdated)' /proc/drbd";
     site.lab.until(2, "it has missed the end", is_promotable);
     after_the_cut(&mut site);
+    site.lab.good(1, "kill -CONT $(cat /tmp/client)");
 
     let awaits_a_row = ": >/tmp/acknowledged; timeout 45 sh -c 'until [ -s /tmp/acknowledged ]; do sleep 1; done'";
     site.lab.run(1, awaits_a_row);
@@ -488,4 +492,23 @@ fn a_restart_on_the_target_loses_no_rows_after_the_source_has_missed_the_end() {
             site.lab.good(1, &format!("kill -9 {core}"));
         },
     );
+}
+
+#[test]
+#[ignore = "long: it emulates two machines"]
+fn a_source_can_be_switched_off_as_soon_as_it_has_handed_over() {
+    let Some(mut site) = Site::new(Manager::Haresources, FENCING) else {
+        return;
+    };
+    site.lab.good(2, "drbdadm invalidate r0");
+    site.lab
+        .until(2, "a survey has seen it", "test -e /run/heartbeat.target.r0");
+    site.lab.good(1, "heartbeat -k");
+    site.lab.until(
+        2,
+        "it is primary",
+        "grep 'ro:Primary/Secondary ds:UpToDate/UpToDate' /proc/drbd",
+    );
+    site.lab.power_off(1);
+    site.expect_all_rows(2);
 }

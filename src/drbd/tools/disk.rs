@@ -1,8 +1,8 @@
 //! The haresources script `drbddisk [RESOURCE] {start|stop|status}`. `start` promotes this node to primary, and `stop`
 //! demotes it to secondary. It never discards data.
 
-use super::inspect;
 use super::programs::{self, CHANGE, Fault};
+use super::{inspect, resync};
 use crate::dopd::DrbdName;
 use crate::promotion::{self, ATTEMPTS, STOP_ATTEMPTS, Verdict};
 use crate::{Connection, Role, Row, replica};
@@ -141,6 +141,7 @@ pub fn start(resource: &DrbdName, attempts: u32, out: &mut dyn Write) -> Result<
     let mut made = 0;
     loop {
         made += 1;
+        let follows_resync = resync::awaits_confirmation(resource);
         let ran = match programs::run("drbdadm", &["primary", resource.as_str()], CHANGE) {
             Ok(ran) => ran,
             Err(fault) => return error(out, &fault.to_string()),
@@ -152,6 +153,9 @@ pub fn start(resource: &DrbdName, attempts: u32, out: &mut dyn Write) -> Result<
         let worst = rows.iter().min_by_key(|r| r.disk);
         let why = match promotion::after_primary(ran.code, &ran.text, worst) {
             Verdict::Done => {
+                if follows_resync {
+                    resync::confirm(resource, &rows);
+                }
                 tell_of_peer(resource, &rows, out);
                 return Ok(());
             }

@@ -21,5 +21,6 @@ pub mod inspect;
 pub mod perform;
 pub mod programs;
 pub mod recover;
+mod resync;
 mod settings;
 pub mod survey;

@@ -1,15 +1,13 @@
 //! `drbdctl survey`, with which the daemon queries its resources and brings them up.
 
 use super::programs::{Fault, QUESTION};
-use super::{disk, inspect, settings};
+use super::{disk, inspect, resync, settings};
 use crate::dopd::DrbdName;
 use crate::replica;
 use ha_base::paths;
-use ha_base::status::drbd::{ALL, NOTICED_WITHIN, Replica, State};
-use ha_base::time::Instant;
+use ha_base::status::drbd::{ALL, Replica, State};
 use ha_sys::files;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 
 /// Both lists are arguments of drbddisk.
 pub fn run(names: &[String], to_bring_up: &[String], with_settings: bool) -> Result<Vec<Replica>, Fault> {
@@ -23,7 +21,7 @@ pub fn run(names: &[String], to_bring_up: &[String], with_settings: bool) -> Res
         let rows = inspect::select(&rows, &name);
         let mut replica = replica::summarize(name.as_str(), &rows);
         replica.alone &= !inspect::is_unproven(&rows);
-        replica.was_target = was_target(&name, replica.state);
+        replica.was_target = resync::follow(&name, replica.state);
         if replica.state == State::Down {
             match inspect::look_up(&name, QUESTION) {
                 Ok(true) => replica.error = errors.remove(&name),
@@ -37,22 +35,6 @@ pub fn run(names: &[String], to_bring_up: &[String], with_settings: bool) -> Res
         settings::add_to(&mut replicas);
     }
     Ok(replicas)
-}
-
-/// The source learns of the end of a resynchronization only if the connection outlasts it. The time of the last sighting is kept in
-/// a file, because the daemon may be restarted meanwhile.
-fn was_target(name: &DrbdName, state: State) -> bool {
-    let note = paths::drbd_target(name.as_str());
-    if state == State::Target {
-        // Without the file, the daemon still has the source's stance.
-        let _ = files::put_note(&note, ha_sys::now().as_millis().to_string().as_bytes(), 0o644);
-        return true;
-    }
-    let Some(seen_at) = files::read_note(&note).ok().and_then(|text| text.parse().ok()) else {
-        return false;
-    };
-    let has_lasted = state.is_connected() && ha_sys::now() >= Instant::from_millis(seen_at) + NOTICED_WITHIN;
-    !(has_lasted && fs::remove_file(note).is_ok())
 }
 
 /// For `heartbeat -t`. Nothing is said about resources that cannot be queried.

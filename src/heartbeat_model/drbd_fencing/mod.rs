@@ -9,8 +9,8 @@
 //! * A standby is promoted only if the peer's last stance was not "alone", and the peer has either confirmed that or has been
 //!   watched until it was fenced. Otherwise the disk is *barred*. So is one that has not been connected since it was attached.
 //! * A primary that has lost its clients together with its peer stays frozen and self-fences, so that the peer can take over.
-//! * A cut at the very end of a resynchronization leaves the source promotable. A primary that has just been the target therefore
-//!   continues alone only if the source has said that it is no longer alone.
+//! * A cut at the very end of a resynchronization leaves the source promotable. While the surveys cannot rule that out, the
+//!   target continues alone only if the source has said that it is no longer alone.
 
 mod peers;
 mod resource;

@@ -66,7 +66,11 @@ impl Peers {
 
     /// Drops the stances that a survey at `at` has outdated, and those that have not been repeated during a lasting connection.
     pub fn follow(&mut self, at: Instant, replica: &Replica) {
-        self.has_source = replica.was_target;
+        self.has_source = match replica.state {
+            State::Pending => true,
+            State::Unknown => self.has_source,
+            _ => replica.was_target,
+        };
         if replica.state == State::Target && replica.primary {
             self.heard.retain(|_, heard| heard.stance == Stance::Alone);
         }
@@ -132,6 +136,29 @@ impl Peers {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_successful_survey_shows_that_no_source_is_in_doubt() {
+        let mut peers = Peers::default();
+        #[rustfmt::skip]
+        let surveys = [
+            // state            was_target  allows writes
+            (State::Pending,    false,      false),
+            (State::Unknown,    false,      false),
+            (State::Connecting, true,       false),
+            (State::Unknown,    false,      false),
+            (State::InSync,     false,      true),
+            (State::Unknown,    false,      true),
+        ];
+        for (row, (state, was_target, expected)) in surveys.into_iter().enumerate() {
+            let replica = Replica {
+                was_target,
+                ..Replica::new("r0", state)
+            };
+            peers.follow(Instant::default(), &replica);
+            assert_eq!(peers.allow_writes(&[]), expected, "row {row}");
+        }
+    }
 
     #[test]
     fn a_peer_stays_alone_until_it_says_otherwise_or_a_connection_has_lasted() {

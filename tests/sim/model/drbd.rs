@@ -184,6 +184,9 @@ impl Drbd {
             let misses_rows = is_alone && self.last_primary != node && self.sides[1 - node].has_more;
             self.losses += u32::from(misses_rows);
             self.last_primary = node;
+            if self.is_in_sync() {
+                self.sides[node].target_at = None;
+            }
         }
         let may_write = is_alone && !self.needs_handler(node);
         let side = &mut self.sides[node];
