@@ -557,23 +557,32 @@ fn a_disk_that_nothing_protects_is_reported() {
     }
 }
 
-/// Like many old scripts, it has no `status`, and its stop always fails.
+/// Like many old scripts, it has no `status`, and its stop always has the same exit status.
 const OWN_MOUNT: &str = r#"#!/bin/sh
 case $1 in
 start) mountpoint -q /run/data || mount /run/disk /run/data ;;
-stop) umount /run/data; exit 1 ;;
+stop) umount /run/data; exit STATUS ;;
 *) echo "Usage: $0 start|stop"; exit 1 ;;
 esac
 "#;
 
 #[test]
-fn the_mount_table_decides_whether_a_mount_script_of_the_site_has_stopped() {
-    let Some(site) = Site::new("own-mount", "hello VIP mymount db\n") else {
+fn the_mount_table_decides_for_a_mount_script_whose_stop_always_fails() {
+    the_mount_table_decides("1");
+}
+
+#[test]
+fn the_mount_table_decides_for_a_mount_script_whose_stop_always_succeeds() {
+    the_mount_table_decides("0");
+}
+
+fn the_mount_table_decides(status: &str) {
+    let Some(site) = Site::new(&format!("own-mount-{status}"), "hello VIP mymount db\n") else {
         return;
     };
     for node in NODES {
         let lab = &site.cluster.lab;
-        lab.script(node, "ha.d/resource.d/mymount", OWN_MOUNT)
+        lab.script(node, "ha.d/resource.d/mymount", &OWN_MOUNT.replace("STATUS", status))
             .expect("a script");
     }
     site.attach();
