@@ -1,5 +1,7 @@
 """Settings and commands that bypass the cluster or its mirror. These are further faults of tests/guests/database."""
 
+import time
+
 from mirrored import NODES, expect
 from mistakes import TWO_MINUTES, Mistakes
 from servers import DATA, POSTGRESQL_VERSION
@@ -70,3 +72,17 @@ class Bypasses(Mistakes):
                 self.guests.check(self.owner, "ha_propagate /etc/postgresql")
                 self.expect_no_status(file)
         self.move()
+
+    def nothing_is_bypassed_for_an_hour(self) -> None:
+        """For NFS. A false alarm would last until the next inspection, which is 45 seconds later."""
+        backup = f"tar -cf /srv/backup.tar {self.cluster.server.directory} || [ $? = 1 ]"
+        end = time.monotonic() + 3600
+        with self.keeping_connections():
+            while time.monotonic() < end:
+                self.guests.check(self.owner, f"logrotate -f /etc/logrotate.conf && {{ {backup}; }}")
+                for _ in range(20):
+                    time.sleep(20)
+                    self.guests.check(self.standby, "cl_status check")
+                    self.guests.check(self.owner, "cl_status check")
+                self.cluster.report(f"  no alarm, and {self.cluster.check_rows()} rows")
+        self.planned_move()

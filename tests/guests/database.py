@@ -14,7 +14,6 @@ from page import GUESTS, parse
 from procedures import Procedures
 from repetition import Repetition
 from servers import DATA, MARIADB, NFS, POSTGRESQL
-from soak import Soak
 
 ORDINARY_FAULTS = ["owner_loses_power", "owner_is_isolated", "planned_move"]
 
@@ -79,11 +78,6 @@ def follow_procedures(cluster: Cluster, procedures: Procedures) -> None:
     procedures.run()
 
 
-def soak(cluster: Cluster, minutes: int) -> None:
-    set_up(cluster)
-    Soak(cluster).run(minutes)
-
-
 def lose_rows(cluster: Cluster) -> None:
     set_up(cluster)
     for node in NODES:
@@ -113,20 +107,17 @@ def main() -> int:
         "procedures": lambda: follow_procedures(cluster, procedures),
         "from-0.4.0": lambda: inject(cluster, ["old_site_is_upgraded", *arguments]),
         "unprotected": lambda: lose_rows(cluster),
-        "soak": lambda: soak(cluster, int(arguments[0])),
         "mariadb": lambda: inject(cluster, arguments or ORDINARY_FAULTS),
         "nfs": lambda: inject(cluster, arguments or ORDINARY_FAULTS),
     }
     if scenario not in scenarios:
         sys.exit(f"unknown scenario {scenario}")
-    for name in arguments if scenario not in ("faults", "soak") else []:
+    for name in arguments if scenario != "faults" else []:
         if not hasattr(Procedures if scenario == "procedures" else Bypasses, name):
             sys.exit(f"unknown argument {name}")
     try:
         if scenario == "procedures":
             procedures.prepare_guests()
-        elif scenario == "soak":
-            Soak(cluster).prepare_guests()
         elif scenario == "from-0.4.0":
             install_old_release(cluster)
         cluster.install()

@@ -60,7 +60,7 @@ def family_sites(size: int) -> list[Test]:
 
 
 def database(*words: str, evidence: str = "no acknowledged row was lost") -> Job:
-    return Job("vm", " ".join(("database", *words)), ("tests/guests/database", *words), timeout=7200, evidence=evidence)
+    return Job("vm", " ".join(("database", *words)), ("tests/guests/database", *words), timeout=5400, evidence=evidence)
 
 
 def on_debian_13(job: Job) -> Job:
@@ -127,6 +127,7 @@ def all_forms() -> list[Form]:
         "a_standby_that_has_lost_the_replication_waits_for_the_owner", "a_standby_that_was_off_waits_for_the_owner",
         "an_old_disk_is_not_used_when_the_owner_is_diskless", "the_crm_does_not_use_an_old_disk_when_the_owner_is_diskless",
         "the_standby_serves_after_the_disk_of_the_owner_has_failed",
+        "a_source_can_be_switched_off_as_soon_as_it_has_handed_over",
         "a_source_that_has_shut_down_loses_no_rows_by_missing_the_end",
         "a_restart_on_the_target_loses_no_rows_after_the_source_has_missed_the_end",
         "the_crm_waits_for_the_owner_after_a_cut_of_the_replication",
@@ -309,8 +310,9 @@ def all_forms() -> list[Form]:
              [database("mariadb", "drop_in_moves_the_data", "binary_log_is_enabled"),
               database("named", "group_is_taken_manually", "move_follows_an_edit_at_once", "server_is_started_outside_its_unit")],
              ("vm", "guests", "dist")),
-        Form("soak", "an hour without an alarm for five stock services on mirrors in virtual machines",
-             [database("soak", "60")], ("vm", "guests", "dist")),
+        Form("soak", "an hour without an alarm for five stock services on mirrors",
+             [Test("units", "data::stock_services_raise_no_alarm_for_an_hour"), database("nfs", "nothing_is_bypassed_for_an_hour")],
+             ("lab", "units", "databases", "samba", "vm", "guests", "dist")),
         Form("shared-storage", "hb_storage(7) in virtual machines",
              [Job("vm", f"shared-storage {kind}", ("tests/guests/shared-storage", f"--{kind}"), timeout=5400,
                   evidence="never ran twice") for kind in ("ocfs2", "gfs2")], ("vm", "guests", "dist")),
