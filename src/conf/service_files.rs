@@ -70,6 +70,7 @@ pub fn usual_paths(service: &str) -> Vec<PathBuf> {
         Kind::PostgreSql => &["postgresql"],
         Kind::MariaDb => &["mysql", "my.cnf", "my.cnf.d"],
         Kind::Nfs => &["exports", "exports.d", "nfs.conf", "nfs.conf.d"],
+        Kind::Other if ["smb", "smbd"].contains(&name) => &["samba"],
         Kind::Redis | Kind::Other => &[name.trim_end_matches("-server"), &conf, &defaults],
     };
     names.iter().map(|name| Path::new("/etc").join(name)).collect()

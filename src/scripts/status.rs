@@ -78,11 +78,14 @@ pub fn proves_running(exit: &Exit, output: &str) -> bool {
     has_word && says_running(exit, output)
 }
 
+/// What the script for units says of a server that systemd does not know.
+pub const OUTSIDE_ITS_UNIT: &str = "is running outside its unit";
+
 /// Whether `status` shows a server that must not run twice. Debian's init scripts for PostgreSQL and MariaDB use words that
 /// heartbeat 3.0.6 does not know.
 pub fn shows_a_copy(exit: &Exit, output: &str) -> bool {
     let is_database = output.contains("): online") || output.contains("Uptime:");
-    says_running(exit, output) || (*exit == Exit::Code(OK) && is_database)
+    says_running(exit, output) || (*exit == Exit::Code(OK) && is_database) || output.contains(OUTSIDE_ITS_UNIT)
 }
 
 /// Whether the exit status means that the service is neither known to be running nor known to be stopped.

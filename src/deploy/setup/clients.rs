@@ -13,9 +13,10 @@ const MAX_PORTS: usize = 4;
 
 fn setting(service: &str) -> &'static str {
     match Kind::of(service) {
-        Kind::PostgreSql => "set listen_addresses = '*'",
+        Kind::PostgreSql => "set listen_addresses = '*', admit the clients in pg_hba.conf",
         Kind::MariaDb => "set bind-address = *",
-        Kind::Redis | Kind::Nfs | Kind::Other => "make it listen on all addresses",
+        Kind::Redis => "set bind * and a password",
+        Kind::Nfs | Kind::Other => "make it listen on all addresses",
     }
 }
 

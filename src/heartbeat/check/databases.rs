@@ -6,8 +6,11 @@ use ha_scripts::unit::footprint;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Those of PostgreSQL 12 and later, of its earlier versions, and of MariaDB.
-const REPLICA_FILES: [&str; 3] = ["standby.signal", "recovery.conf", "master.info"];
+/// Those of PostgreSQL 12 and later, of its earlier versions, and of MariaDB, which may add the name of a connection.
+fn is_file_of_a_replica(name: &str) -> bool {
+    ["standby.signal", "recovery.conf", "master.info"].contains(&name)
+        || (name.starts_with("master-") && name.ends_with(".info"))
+}
 
 #[derive(Debug, Default)]
 pub struct Database {
@@ -17,7 +20,8 @@ pub struct Database {
     logs: Vec<PathBuf>,
     binary_log: Option<PathBuf>,
     has_unsynced_log: bool,
-    is_in_galera: bool,
+    /// The setting that makes it a replica.
+    replication: Option<&'static str>,
 }
 
 impl Database {
@@ -25,7 +29,7 @@ impl Database {
     pub fn of(service: &str) -> Self {
         match Kind::of(service) {
             Kind::PostgreSql => postgresql(service),
-            Kind::MariaDb => mariadb().unwrap_or_default(),
+            Kind::MariaDb => mariadb(service).unwrap_or_default(),
             Kind::Redis => redis(service),
             Kind::Nfs | Kind::Other => Self::default(),
         }
@@ -37,11 +41,17 @@ impl Database {
 
     /// Why the cluster must not stop it on its passive nodes. A replica on a disk that moves with it has its source elsewhere.
     pub fn own_replication(&self, moves: impl Fn(&Path) -> bool) -> Option<String> {
-        let local = self.data.iter().filter(|directory| !moves(directory));
-        let mut files = local.flat_map(|directory| REPLICA_FILES.map(|name| directory.join(name)));
-        let sign = match files.find(|file| file.exists()) {
+        let local: Vec<&PathBuf> = self.data.iter().filter(|directory| !moves(directory)).collect();
+        let mut files = local.iter().flat_map(|directory| entries(directory));
+        let sign = match files.find(|file| {
+            file.file_name()
+                .is_some_and(|name| is_file_of_a_replica(&name.to_string_lossy()))
+        }) {
             Some(file) => file.display().to_string(),
-            None => self.is_in_galera.then(|| "wsrep_on".to_owned())?,
+            None => self
+                .replication
+                .filter(|_| self.data.is_empty() || !local.is_empty())?
+                .to_owned(),
         };
         Some(format!(
             "has its own replication ({sign}), which the cluster would stop before it serves that old copy; end that replication, or do not make it a resource"
@@ -113,17 +123,32 @@ fn redis(service: &str) -> Database {
     let processes = footprint::processes(service).into_iter();
     let directories = processes.filter_map(|pid| fs::read_link(format!("/proc/{pid}/cwd")).ok());
     let is_used = |directory: &PathBuf| directory != Path::new("/") && entries(directory).next().is_some();
+    let name = service.trim_end_matches("-server");
+    let settings = fs::read_to_string(format!("/etc/{name}/{name}.conf")).unwrap_or_default();
+    let setting = |names: &[&str]| {
+        let lines = super::edits::statements(&settings).filter(|words| names.contains(&words[0]));
+        Some(lines.last()?.get(1)?.trim_matches('"'))
+    };
+    let has_source = setting(&["replicaof", "slaveof"]).is_some_and(|host| host != "no");
+    let of_a_replica = setting(&["dir"]).filter(|_| has_source).map(PathBuf::from);
     Database {
-        data: directories.filter(is_used).collect(),
+        data: directories.filter(is_used).chain(of_a_replica).collect(),
+        replication: has_source.then_some("replicaof"),
         ..Database::default()
     }
 }
 
-fn mariadb() -> Option<Database> {
-    let groups = ["mysqld", "server", "mariadb", "mariadbd", "galera"];
-    let options = output_of("/usr/bin/my_print_defaults", &groups)?;
-    // MySQL syncs its binary log by default, and MariaDB does not.
+fn mariadb(service: &str) -> Option<Database> {
+    // Only MariaDB's tool knows the server's groups, which include one with its version.
     let is_mariadb = Path::new("/usr/bin/mariadb-admin").exists();
+    let groups: &[&str] = if is_mariadb {
+        &["--mysqld"]
+    } else {
+        &["mysqld", "server"]
+    };
+    let mut options = output_of("/usr/bin/my_print_defaults", groups)?;
+    let arguments = footprint::variable(service, "MYSQLD_OPTS").unwrap_or_default();
+    options.extend(arguments.split_whitespace().map(|word| format!("\n{word}")));
     Some(with_options(&options, is_mariadb))
 }
 
@@ -141,15 +166,18 @@ fn with_options(options: &str, is_mariadb: bool) -> Database {
         "innodb_data_home_dir",
         "innodb_log_group_home_dir",
         "innodb_undo_directory",
+        "log_bin_index",
     ]
     .map(value);
     let binary_log = last(&["log_bin", "skip_log_bin", "disable_log_bin"]).filter(|(name, _)| name == "log_bin");
+    let is_in_galera = value("wsrep_on").is_some_and(|on| ["", "1", "on", "true"].contains(&&*on.to_ascii_lowercase()));
     Database {
         data: vec![data.to_owned()],
         logs: logs.into_iter().flatten().map(|path| data.join(path)).collect(),
         binary_log: binary_log.map(|(_, name)| data.join(name)),
+        // MySQL syncs its binary log by default, and MariaDB does not.
         has_unsynced_log: value("sync_binlog").map_or(is_mariadb, |every| every != "1"),
-        is_in_galera: value("wsrep_on").is_some_and(|on| ["", "1", "on", "true"].contains(&&*on.to_ascii_lowercase())),
+        replication: is_in_galera.then_some("wsrep_on"),
     }
 }
 

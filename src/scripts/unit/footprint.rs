@@ -5,6 +5,7 @@ use super::name;
 use super::state::Load;
 use super::systemctl::{self, Systemd};
 use ha_sys::patience::Patience;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 const LOCAL_UNITS: &str = "/etc/systemd/system";
@@ -33,10 +34,18 @@ pub fn local_files(word: &str) -> Vec<PathBuf> {
     all
 }
 
-/// The value that the unit's `Environment=` gives to a variable.
+/// The value that the unit gives to a variable. Its environment files take precedence over `Environment=`.
 pub fn variable(word: &str, name: &str) -> Option<String> {
-    let value = |pair: &String| Some(pair.strip_prefix(name)?.strip_prefix('=')?.to_owned());
-    family(word)?.named().environment.iter().find_map(value)
+    let family = family(word)?;
+    let unit = family.named();
+    let files: Vec<String> = unit.environment_files.iter().flat_map(fs::read_to_string).collect();
+    let pairs = unit
+        .environment
+        .iter()
+        .map(String::as_str)
+        .chain(files.iter().flat_map(|text| text.lines()));
+    let mut values = pairs.filter_map(|pair| pair.trim().strip_prefix(name)?.strip_prefix('='));
+    Some(values.next_back()?.trim_matches(['"', '\'']).to_owned())
 }
 
 /// The processes of the unit and its parts.

@@ -6,6 +6,7 @@
 use super::family::{Family, HEARTBEAT};
 use super::systemctl::Systemd;
 use crate::descriptors;
+use crate::status::OUTSIDE_ITS_UNIT;
 use ha_sys::files::{put_note, read_note};
 use ha_sys::process;
 use std::fs;
@@ -81,8 +82,5 @@ pub fn ask_to_stop(pid: u32) {
 }
 
 pub fn describe(family: &Family, pid: u32) -> String {
-    format!(
-        "the server of {} is running outside its unit (PID {pid})",
-        family.named().id
-    )
+    format!("the server of {} {OUTSIDE_ITS_UNIT} (PID {pid})", family.named().id)
 }
