@@ -257,7 +257,7 @@ pub fn drbd_leads() -> PathBuf {
     state().join("hb_drbd")
 }
 
-/// When this node's disk was last being resynchronized.
+/// Exists while the source of a resynchronization towards this node may have missed its end.
 pub fn drbd_target(resource: &str) -> PathBuf {
     run().join(format!("heartbeat.target.{resource}"))
 }

@@ -2,7 +2,7 @@
 
 use super::daemon::Daemon;
 use super::recover::pause;
-use super::{inspect, settings};
+use super::{inspect, resync, settings};
 use crate::dopd::{DrbdName, Outcome};
 use crate::{Disk, Role, Row, replica};
 use ha_base::status::drbd::{HANDLER_TEST, Verdict};
@@ -54,7 +54,9 @@ fn thaw(daemon: &mut Daemon, resource: &DrbdName) -> Result<Outcome, String> {
             if !is_primary(&rows) || !rows.iter().any(lacks_peer) {
                 return Err("it is no longer waiting for its peer".to_owned());
             }
-            if daemon.may_continue_alone(resource, Role::Primary) == Ok(Verdict::Granted) {
+            // A new daemon learns of a doubt from its first survey.
+            let is_informed = !resync::is_in_doubt(resource) || daemon.replica(resource).unwrap_or_default().was_target;
+            if is_informed && daemon.may_continue_alone(resource, Role::Primary) == Ok(Verdict::Granted) {
                 return Ok(GRANTED);
             }
         }

@@ -139,12 +139,12 @@ fn redis(service: &str) -> Database {
 }
 
 fn mariadb(service: &str) -> Option<Database> {
-    // Only MariaDB's tool knows the server's groups, which include one with its version.
+    // Only the tool of a recent MariaDB knows the server's groups, which include one with its version.
     let is_mariadb = Path::new("/usr/bin/mariadb-admin").exists();
     let groups: &[&str] = if is_mariadb {
         &["--mysqld"]
     } else {
-        &["mysqld", "server"]
+        &["mysqld", "server", "mariadb", "galera"]
     };
     let mut options = output_of("/usr/bin/my_print_defaults", groups)?;
     let arguments = footprint::variable(service, "MYSQLD_OPTS").unwrap_or_default();
@@ -166,7 +166,6 @@ fn with_options(options: &str, is_mariadb: bool) -> Database {
         "innodb_data_home_dir",
         "innodb_log_group_home_dir",
         "innodb_undo_directory",
-        "log_bin_index",
     ]
     .map(value);
     let binary_log = last(&["log_bin", "skip_log_bin", "disable_log_bin"]).filter(|(name, _)| name == "log_bin");

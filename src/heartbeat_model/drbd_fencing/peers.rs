@@ -66,11 +66,9 @@ impl Peers {
 
     /// Drops the stances that a survey at `at` has outdated, and those that have not been repeated during a lasting connection.
     pub fn follow(&mut self, at: Instant, replica: &Replica) {
-        self.has_source = match replica.state {
-            State::Pending => true,
-            State::Unknown => self.has_source,
-            _ => replica.was_target,
-        };
+        if replica.state != State::Unknown {
+            self.has_source = replica.was_target;
+        }
         if replica.state == State::Target && replica.primary {
             self.heard.retain(|_, heard| heard.stance == Stance::Alone);
         }
@@ -143,8 +141,6 @@ mod tests {
         #[rustfmt::skip]
         let surveys = [
             // state            was_target  allows writes
-            (State::Pending,    false,      false),
-            (State::Unknown,    false,      false),
             (State::Connecting, true,       false),
             (State::Unknown,    false,      false),
             (State::InSync,     false,      true),

@@ -1,7 +1,5 @@
 //! A site's own script may mount a disk, and have neither a `stop` nor a `status` that reports a failure to unmount it. A peer
 //! would then mount that disk too. The mount table therefore answers for such a script.
-//!
-//! A disk belongs to each script that was starting when it appeared, and counts against the last of them to stop.
 
 use ha_base::ids::JobId;
 use ha_base::sorted::{Map, Set};
@@ -17,7 +15,7 @@ use std::path::PathBuf;
 pub(super) struct OwnMounts {
     /// The running scripts, each with the disks that were mounted before it.
     jobs: Map<JobId, (Command, Vec<Disk>)>,
-    /// The resources whose last stop has left a disk mounted.
+    /// The resources whose last stop has failed.
     unstopped: Set<String>,
     /// The directories that other resources mount, perhaps at the same time.
     foreign: Set<PathBuf>,
@@ -51,21 +49,15 @@ impl OwnMounts {
                 self.unstopped.remove(&name);
                 self.note_new_disks(&resource, &before);
             }
-            Verb::Stop => {
-                let mounted = unshared(&resource).pop();
-                let is_own = paths::resource_d().join(&resource.script).exists();
-                if let Some(directory) = mounted.as_ref().filter(|_| is_own && outcome.exit == Exit::Code(0)) {
+            Verb::Stop if outcome.exit == Exit::Code(0) => match left_mounted(&resource) {
+                Some(directory) => {
                     outcome.exit = Exit::Code(1);
                     outcome.output += &format!("{directory} is still mounted\n");
-                }
-                if mounted.is_some() && outcome.exit != Exit::Code(0) {
                     self.unstopped.insert(name);
-                } else {
-                    self.unstopped.remove(&name);
-                    // Most scripts have no record.
-                    let _ = fs::remove_file(record(&resource));
                 }
-            }
+                None => drop(self.unstopped.remove(&name)),
+            },
+            Verb::Stop => drop(self.unstopped.insert(name)),
             Verb::Status if self.unstopped.contains(&name) => {
                 if let Some(directory) = still_mounted(&resource).first() {
                     outcome.exit = Exit::Code(BROKEN);
@@ -106,13 +98,20 @@ fn still_mounted(resource: &ResourceSpec) -> Vec<String> {
         .collect()
 }
 
-/// Those of its disks that belong to no other resource.
-fn unshared(resource: &ResourceSpec) -> Vec<String> {
-    let mut directories = still_mounted(resource);
-    let records = fs::read_dir(paths::own_mounts()).into_iter().flatten().flatten();
-    for other in records.filter(|entry| entry.path() != record(resource)) {
-        let theirs = fs::read_to_string(other.path()).unwrap_or_default();
-        directories.retain(|directory| theirs.lines().all(|line| line != directory));
-    }
-    directories
+/// Something else may have mounted a disk while the script was starting. A successful stop is therefore doubted only if the
+/// script uses umount, and it or its arguments name the directory.
+fn left_mounted(resource: &ResourceSpec) -> Option<String> {
+    still_mounted(resource).into_iter().find(|directory| {
+        let places = [paths::resource_d(), paths::init_d()];
+        let script = places
+            .iter()
+            .find_map(|place| fs::read(place.join(&resource.script)).ok());
+        let text = format!(
+            "{} {}",
+            resource.name,
+            String::from_utf8_lossy(&script.unwrap_or_default())
+        );
+        let mut words = text.split(|c: char| !c.is_alphanumeric() && !"/._-".contains(c));
+        text.contains("umount") && words.any(|word| word.trim_end_matches('/') == directory)
+    })
 }
