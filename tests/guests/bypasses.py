@@ -12,9 +12,9 @@ BINARY_LOG = "/etc/mysql/mariadb.conf.d/91-log.cnf"
 
 class Bypasses(Mistakes):
     def restart_after(self, commands: str) -> str:
-        """Returns a script that stops the database for these commands."""
+        """Returns a script that stops the database and its socket for these commands."""
         unit = self.cluster.server.unit
-        return f"hb_maintenance pause {unit} && systemctl stop {unit} && {commands} && hb_maintenance resume {unit}"
+        return f"hb_maintenance pause {unit} && systemctl stop '{unit}*' && {commands} && hb_maintenance resume {unit}"
 
     def drop_in_moves_the_data(self) -> None:
         """For MariaDB."""
@@ -60,8 +60,8 @@ class Bypasses(Mistakes):
 
     def group_is_taken_manually(self) -> None:
         with self.keeping_connections():
-            for command in ("ResourceManager takegroup 192.168.1.100", f"mach_down node{self.owner}"):
-                self.expect_refusal(self.standby, f"/usr/share/heartbeat/{command}", "--force")
+            self.expect_refusal(self.standby, "/usr/share/heartbeat/ResourceManager takegroup 192.168.1.100", "--force")
+            self.expect_refusal(self.standby, f"/usr/share/heartbeat/mach_down node{self.owner}", "meatclient")
 
     def move_follows_an_edit_at_once(self) -> None:
         """For PostgreSQL."""
