@@ -33,7 +33,8 @@ class Bypasses(Mistakes):
 
     def set_binary_log(self, options: str) -> None:
         for node in NODES:
-            self.guests.check(node, f"install -d -o mysql /var/log/mysql; printf '%s\\n' [mariadbd] {options} >{BINARY_LOG}; sync")
+            self.guests.check(node, f"printf '%s\\n' [mariadbd] {options} >{BINARY_LOG}; sync")
+            self.guests.check(node, "install -d -o mysql /var/log/mysql")
         self.guests.check(self.owner, self.restart_after("true"))
         self.expect_service_on(self.owner)
 

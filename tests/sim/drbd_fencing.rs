@@ -337,14 +337,16 @@ fn an_owner_that_loses_the_clients_network_but_not_its_carrier_is_replaced() {
     expect_writes(&mut sim, 100, 1);
 }
 
-/// n1 has been stopped with the only current disk, and n2 is primary while it is being resynchronized.
+/// n2 is primary while it is being resynchronized, and heartbeat has been stopped on n1.
 fn serve_on_the_sync_target() -> Sim {
     let mut sim = start(4, site(1));
-    cut(&mut sim, 20);
+    Trouble::Moved(0).set(&mut sim, true);
+    expect_writes(&mut sim, 30, 1);
+    let now = sim.now();
+    drbd(&mut sim).invalidate(now, 1);
+    run(&mut sim, 10_000);
     sim.fault(Fault::Stop(0));
     run(&mut sim, 10_000);
-    drbd(&mut sim).is_cut = false;
-    expect_writes(&mut sim, 20, 1);
     sim
 }
 

@@ -167,6 +167,12 @@ impl Drbd {
         }
     }
 
+    /// Like `drbdadm invalidate`.
+    pub fn invalidate(&mut self, now: Instant, node: usize) {
+        self.sides[1 - node].has_more = true;
+        self.connected_at = Some(now);
+    }
+
     /// The target learns that its resynchronization has ended, but the source does not.
     pub fn cut_at_the_end_of_a_resynchronization(&mut self) {
         assert!(self.sides.iter().any(|side| side.is_inconsistent));
