@@ -210,3 +210,23 @@ fn a_lasting_standby_survives_a_reboot_and_is_in_the_status() {
     pair.owner(0, ADDRESS);
     assert_eq!(pair.shell(0, "hb_maintenance; ls $HA_VARLIB | grep hb_vrrp"), "");
 }
+
+#[test]
+fn a_backup_that_lacks_a_weighted_process_is_not_well() {
+    let Some(pair) = Pair::up("processless", [Program::Ours; 2]) else {
+        return;
+    };
+    let _daemons = [0, 1].map(|node| {
+        pair.shell(node, "rm -f /etc/ha.d/ha.cf");
+        let tracked = weighted(node).replace("track_script", "track_process {\nproxy\n}\ntrack_script");
+        let daemon = pair.start(
+            node,
+            &format!("vrrp_track_process proxy {{\nprocess absent\nweight 30\n}}\n{tracked}"),
+        );
+        pair.owner(0, ADDRESS);
+        daemon
+    });
+    pair.wait("the warning", || {
+        (pair.shell(1, "cl_status check")).contains("not ready for a failover: its process proxy has too few")
+    });
+}

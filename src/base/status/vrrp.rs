@@ -40,6 +40,8 @@ json_structs! {
         pub refused: Option<String>,
         /// The failing scripts that only lower the priority.
         pub failing: Vec<String>,
+        /// The same for the tracked processes that have too few or too many instances.
+        pub missing: Vec<String>,
         pub became_master: u64,
         /// The times that its master fell silent, or that it gave way because of a fault.
         pub failovers: u64,

@@ -64,12 +64,15 @@ impl Machine {
             self.end_raises(n);
         }
         let running = &mut self.running[n];
-        self.changed |= running.faults != verdict.faults || running.failing != verdict.failing;
+        self.changed |= running.faults != verdict.faults
+            || running.failing != verdict.failing
+            || running.missing != verdict.missing;
         running.adjustment = verdict.adjustment;
         running.tracked_priority = tracking::priority(&self.config.instances[n], verdict.adjustment);
         running.loss = u8::try_from(verdict.loss).unwrap_or(u8::MAX);
         running.faults = verdict.faults;
         running.failing = verdict.failing;
+        running.missing = verdict.missing;
     }
 
     fn update_priority(&mut self, n: usize, out: &mut Vec<Action>) {

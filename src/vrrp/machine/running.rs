@@ -136,6 +136,7 @@ pub(super) struct Running {
     pub faults: Vec<String>,
     /// The failing scripts that only lower the priority.
     pub failing: Vec<String>,
+    pub missing: Vec<String>,
     pub counts: Counts,
     pub history: History,
     /// The cached adverts. Reset by anything that may change them.
@@ -164,6 +165,7 @@ impl Running {
             mismatches: Vec::new(),
             faults: Vec::new(),
             failing: Vec::new(),
+            missing: Vec::new(),
             counts: Counts::default(),
             history: History::default(),
             routine: None,

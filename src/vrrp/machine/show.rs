@@ -40,6 +40,7 @@ impl Machine {
                 fault: running.faults.first().cloned(),
                 refused: refused.map(|(why, ..)| why.to_string()),
                 failing: running.failing.clone(),
+                missing: running.missing.clone(),
                 became_master: running.counts.became_master,
                 failovers: running.counts.failovers,
             }

@@ -43,6 +43,8 @@ pub struct Verdict {
     pub faults: Vec<String>,
     /// The failing scripts that only lower the priority.
     pub failing: Vec<String>,
+    /// The same for the tracked processes.
+    pub missing: Vec<String>,
     /// How much higher the adjustment would be if nothing were failing.
     pub loss: i64,
     /// Whether a file, a process, or a script that could cause a fault has no result yet.
@@ -116,8 +118,10 @@ pub fn judge<'a>(tracked: impl Iterator<Item = &'a Tracked>, statuses: &Statuses
                     Status::Value(_) => loss_against(Status::Value(0)),
                     _ => loss_against(Status::Good).max(loss_against(Status::Bad)),
                 };
-                if let (Source::Script(name), 1..) = (source, loss_against(Status::Good)) {
-                    verdict.failing.push(name);
+                match (source, loss_against(Status::Good)) {
+                    (Source::Script(name), 1..) => verdict.failing.push(name),
+                    (Source::Process(name), 1..) => verdict.missing.push(name),
+                    _ => {}
                 }
             }
             Err(()) => verdict.faults.push(match source {

@@ -96,14 +96,19 @@ fn instance(i: &Instance, since: Option<u64>, all: &mut Vec<Problem>) {
         let problem = Problem::warning(Kind::VrrpSwitched, name, format!("VRRP instance {name} {state}"));
         all.push(problem.remedy(format!("undo with {command} failback")));
     }
-    match (i.failing.first(), i.state) {
-        (Some(script), State::Master) => {
-            let text = format!("VRRP instance {name} is master, but its script {script} is failing");
+    let script = i
+        .failing
+        .first()
+        .map(|script| format!("its script {script} is failing"));
+    let process = (i.missing.first()).map(|process| format!("its process {process} has too few or too many instances"));
+    match (script.or(process), i.state) {
+        (Some(cause), State::Master) => {
+            let text = format!("VRRP instance {name} is master, but {cause}");
             all.push(Problem::bad(Kind::ServiceFailing, name, text));
         }
         // It is only a warning, because such a script may fail on purpose until the host is master.
-        (Some(script), State::Backup) => {
-            let text = format!("VRRP instance {name} is not ready for a failover: its script {script} is failing");
+        (Some(cause), State::Backup) => {
+            let text = format!("VRRP instance {name} is not ready for a failover: {cause}");
             all.push(Problem::warning(Kind::NotReady, name, text));
         }
         _ => {}
