@@ -24,8 +24,8 @@ const POLL_EVERY: Duration = Duration::from_secs(2);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 const HOOK_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_AFTER: Duration = Duration::from_secs(30);
-/// A notification that the receiver rejects must not hold up the others forever.
-const MAX_ATTEMPTS: u32 = 20;
+/// The exit status with which a hook says that the receiver has rejected the notification. It is `EX_DATAERR` of sysexits.h.
+const REJECTED: Exit = Exit::Code(65);
 const MAX_QUEUED: usize = 64;
 const JOB: JobId = JobId(0);
 
@@ -136,8 +136,7 @@ struct Outbox {
     hook: Hook,
     jobs: Jobs,
     queue: VecDeque<Notification>,
-    /// These concern the first notification. `next_attempt` is never while the hook is running.
-    attempts: u32,
+    /// It is never while the hook is running.
     next_attempt: Instant,
 }
 
@@ -153,12 +152,11 @@ impl Outbox {
         let now = ha_sys::now();
         if let Some(ended) = self.jobs.tick(now).pop() {
             let result = self.hook.result(&ended.outcome);
-            self.attempts += 1;
             self.clear_failure(daemon);
             if let Err(why) = &result {
                 daemon.log(Level::Warn, &Condition::Notification.raise(&self.hook.name), why);
             }
-            if result.is_ok() || self.attempts == MAX_ATTEMPTS {
+            if result.is_ok() || ended.outcome.exit == REJECTED {
                 let verb = if result.is_ok() { "sent" } else { "dropped" };
                 let subject = self.queue.pop_front().unwrap_or_default().subject;
                 daemon.log(
@@ -166,7 +164,6 @@ impl Outbox {
                     "",
                     &format!("hb_notify: {}: {verb} \"{subject}\"", self.hook.name),
                 );
-                self.attempts = 0;
                 self.next_attempt = now;
             } else {
                 self.next_attempt = now + RETRY_AFTER;
@@ -209,7 +206,6 @@ pub fn run(hook: Hook) -> io::Result<()> {
         hook,
         jobs: Jobs::new(Vec::new(), Vec::new()),
         queue: VecDeque::new(),
-        attempts: 0,
         next_attempt: poll_at,
     };
     loop {

@@ -37,14 +37,10 @@ impl PlannedWork {
         let is_at_work = self.0.values().any(is_recent);
         let limit = match problem.kind {
             _ if problem.urgent => return false,
-            // A forgotten standby leaves the cluster without a failover.
-            Kind::Maintenance if is_standby(problem, status) => {
-                let sign = Sign::Standby(problem.node.clone().unwrap_or_default());
-                return self.0.get(&sign).is_some_and(is_recent);
-            }
-            Kind::Maintenance if problem.object == "vrrp" => LONGEST_WORK,
-            // The administrator has asked for these states.
-            Kind::Maintenance | Kind::VrrpSwitched => return true,
+            // The administrator has asked for it, but may have forgotten it. Its age survives a restart of hb_notify.
+            Kind::Maintenance if Duration::from_millis(problem.since_ms.unwrap_or(0)) >= LONGEST_WORK => return false,
+            Kind::Maintenance => LONGEST_WORK,
+            Kind::VrrpSwitched => return true,
             // It is only a warning if the node is in standby.
             Kind::NodeStopped if problem.severity == Severity::Warning => return true,
             Kind::ServiceInTransition => INTERRUPTION,
@@ -85,14 +81,6 @@ fn signs(status: &Status) -> Vec<Sign> {
         }
     }
     signs
-}
-
-fn is_standby(problem: &Problem, status: &Status) -> bool {
-    let is_its_node = |node: &Node| problem.node.as_ref() == Some(&node.name);
-    problem.object.is_empty()
-        && status
-            .members()
-            .any(|node| is_its_node(node) && status.is_in_standby(node))
 }
 
 fn is_lost_redundancy(kind: Kind) -> bool {

@@ -214,6 +214,8 @@ fn faults_and_failovers_are_announced_and_planned_work_is_not() {
         ("20 standby differing, 20 well",                          &[]),
         ("90000 standby, 20 standby cut",                          &["node b is in standby", "problem: DRBD r0 is NOT MIRRORED"]),
         ("90000 standby, 600 standby stopped cut, 60 standby",     &["node b is in standby"]),
+        ("80000 paused, 20 well",                                  &[]),
+        ("90000 paused, 20 well",                                  &["problem: ", "resolved: "]),
         ("2000 maintenance, 60 well, 2000 serviced, 60 well",      &[]),
         ("400 starting down",                                      &["db is down"]),
         ("20 dead, 60 down",                                       &["problem: node b is DEAD", "db is down"]),
