@@ -20,7 +20,8 @@ use std::path::PathBuf;
 
 /// The delay before retrying a program that could not start for lack of processes, memory or descriptors.
 pub const START_AGAIN: Duration = Duration::from_millis(200);
-/// The delay before repeating a `status` that could not tell the state.
+/// The first delay before repeating a `status` that could not tell the state. It then grows, because the script may be asking
+/// a server that limits the rate.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
 /// After this time, the master reports to its core that a script cannot be started. Another node may then take the
 /// group, and the status shows the problem. A stop is requested again.
@@ -462,8 +463,9 @@ impl Jobs {
             let _ = std::fs::remove_file(note);
         }
         let is_unknown = matches!(outcome.exit, Exit::Code(code) if says_unknown(code, &outcome.output));
-        let next_try = now + ASK_AGAIN;
-        let has_time = !job.limit.is_reached() && next_try + ASK_AGAIN < job.limit.deadline();
+        let spare = (job.limit.deadline() - now).saturating_sub(ASK_AGAIN * 2);
+        let next_try = now + (now - job.began).min(spare).max(ASK_AGAIN);
+        let has_time = !job.limit.is_reached() && !spare.is_zero();
         if job.program.repeats_unknown && is_unknown && job.wanted && has_time {
             self.pending.push(Pending {
                 job: job.job,

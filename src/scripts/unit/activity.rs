@@ -41,10 +41,24 @@ impl Family {
         self.affected().find(|unit| unit.is_in_crash_loop())
     }
 
+    /// The unit whose failure is why the family is not working.
+    pub fn failed(&self) -> Option<&Unit> {
+        // A part whose start has failed has never been active.
+        self.affected().chain(self.essential()).find(|unit| unit.has_failed())
+    }
+
     /// The unit that has failed because its main process was killed.
     pub fn crashed(&self) -> Option<&Unit> {
         let has_crashed = |unit: &&Unit| unit.active == Active::Failed && unit.was_killed && unit.has_ended_by_itself();
         self.affected().find(has_crashed)
+    }
+
+    /// Whether the service has exited cleanly, and the next client of its socket would start it again.
+    pub fn is_idle_behind_socket(&self) -> bool {
+        let named = self.named();
+        let is_listening =
+            |trigger: &Unit| trigger.id.ends_with(".socket") && trigger.active == Active::Up && !trigger.has_job;
+        named.active == Active::Inactive && named.is_down() && self.triggers().any(is_listening)
     }
 
     /// Whether the state is known to have been the same since this time.

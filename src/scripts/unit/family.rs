@@ -210,12 +210,23 @@ pub fn describe(unit: &Unit) -> String {
         _ if unit.has_survivors() => format!("{id} has processes left (PID {})", pids(unit)),
         Active::Up => format!("{id} is still active"),
         Active::Starting if unit.has_job => format!("{id} is still starting"),
+        Active::Starting if unit.has_failed() => describe_failure(unit, None),
         Active::Starting => format!("{id} has exited, and systemd is restarting it"),
         Active::Stopping => format!("{id} is still stopping"),
         _ if unit.has_job => format!("{id} is waiting for another unit; see systemctl list-jobs"),
         Active::Inactive => format!("{id} has exited"),
-        Active::Failed => format!("{id} has failed ({}); see journalctl -u {id}", unit.result),
+        Active::Failed => describe_failure(unit, None),
     }
+}
+
+pub fn describe_failure(unit: &Unit, last_words: Option<&str>) -> String {
+    let Unit { id, result, .. } = unit;
+    let status = match unit.main_status {
+        status @ 1.. if ["exit-code", "signal", "core-dump"].contains(&result.as_str()) => format!(" {status}"),
+        _ => String::new(),
+    };
+    let said = last_words.map_or(String::new(), |line| format!(": {line}"));
+    format!("{id} has failed ({result}{status}){said}; see journalctl -u {id}")
 }
 
 pub fn pids(unit: &Unit) -> String {

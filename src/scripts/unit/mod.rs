@@ -17,7 +17,7 @@ use crate::exits::has_exited;
 use crate::facts;
 use crate::ocf::INTERVAL;
 use crate::status::{BROKEN, FAILED, NOT_INSTALLED, NOT_RUNNING, OK, UNKNOWN};
-use family::{Family, Health, describe, load_fault};
+use family::{Family, Health, describe, describe_failure, load_fault};
 use ha_base::time::Duration;
 use ha_sys::patience::Patience;
 use state::{Active, Kind, Unit};
@@ -178,10 +178,15 @@ fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure
     let ago = |time| ha_sys::clock::monotonic().saturating_sub(time).as_micros() as u64;
     loop {
         let family = systemd.family(name).map_err(|why| (UNKNOWN, why))?;
+        if family.is_idle_behind_socket() {
+            warn(&family.fact().to_string());
+            return Ok(());
+        }
         if let Some(Unit { id, restarts, .. }) = family.crash_loop() {
+            let why = explain(systemd, &family).unwrap_or_else(|| format!("see journalctl -u {id}"));
             return Err((
                 BROKEN,
-                format!("{id} has exited again after {restarts} restarts by systemd; see journalctl -u {id}"),
+                format!("{id} has exited again after {restarts} restarts by systemd; {why}"),
             ));
         }
         let is_outdated = family.main_processes().any(has_exited);
@@ -192,14 +197,11 @@ fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure
         }
         let health = with_strays(systemd, &family, family.health());
         if !matches!(health, Health::Running | Health::Changing(_)) {
-            let Some(unit) = family.crashed() else {
-                return result_of(Ok(health));
-            };
-            warn(facts::CRASH);
-            return Err((
-                if health == Health::Stopped { NOT_RUNNING } else { BROKEN },
-                describe(unit),
-            ));
+            if family.crashed().is_some() {
+                warn(facts::CRASH);
+            }
+            let why = explain(systemd, &family);
+            return result_of(Ok(health)).map_err(|(code, plain)| (code, why.unwrap_or(plain)));
         }
         let mut fact = family.fact();
         if fact.is_changing && family.is_unchanged_since(ago(LONGEST_CHANGE)) {
@@ -220,6 +222,12 @@ fn check(systemd: Systemd, name: &str, interval: Duration) -> Result<(), Failure
         warn(&fact.to_string());
         return Ok(());
     }
+}
+
+/// systemd's result for the member that has failed, with its last line.
+fn explain(systemd: Systemd, family: &Family) -> Option<String> {
+    let unit = family.failed()?;
+    Some(describe_failure(unit, systemd.last_words(unit).as_deref()))
 }
 
 fn result_of(health: Result<Health, String>) -> Result<(), Failure> {
@@ -260,7 +268,7 @@ fn start(systemd: Systemd, name: &str) -> Result<(), Failure> {
     };
     let family = watch(systemd, name, finished).map_err(failed)?;
     if let Some(why) = family.start_failure() {
-        return Err(failed(why));
+        return Err(failed(explain(systemd, &family).unwrap_or(why)));
     }
     strays::remember(&family);
     let failed_parts = family
@@ -283,6 +291,7 @@ fn stays_active(systemd: Systemd, started: &Family) -> Result<(), String> {
     let now = &systemd.show(&[&before.id])?[0];
     match now.active == Active::Up && now.entered == before.entered {
         true => Ok(()),
+        false if now.has_failed() => Err(describe_failure(now, systemd.last_words(now).as_deref())),
         false => Err(format!(
             "{0} exited immediately after starting; see journalctl -u {0}, or use Type=oneshot if that is intended",
             now.id

@@ -5,7 +5,7 @@ pub const PROPERTIES: &str = "Id,LoadState,ActiveState,Result,Job,Type,RemainAft
     Restart,Environment,EnvironmentFiles,StateChangeTimestampMonotonic,\
     UnitFileState,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,Wants,Requires,BindsTo,Upholds,\
     ConsistsOf,BoundBy,RequiredBy,RequisiteOf,PropagatesStopTo,Triggers,TriggeredBy,Before,After,\
-    WantedBy,UpheldBy,SourcePath";
+    WantedBy,UpheldBy,SourcePath,ExecMainStatus,InvocationID";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Load {
@@ -46,6 +46,10 @@ pub struct Unit {
     pub has_job: bool,
     /// Why it has failed, such as `exit-code` or `timeout`.
     pub result: String,
+    /// The exit status or the signal of its most recent main process.
+    pub main_status: u64,
+    /// Identifies its most recent run in the journal.
+    pub invocation: String,
     /// It has links that `systemctl disable` would remove.
     pub is_enabled: bool,
     /// The file from which a generator has made it, or nothing.
@@ -106,6 +110,12 @@ impl Unit {
     /// Whether systemd has left processes running without knowing which is the daemon, as it does for init scripts.
     pub fn may_have_left_its_daemon(&self) -> bool {
         self.kind == Kind::Forking && self.last_main_process == 0 && self.spares_processes && !self.left_over.is_empty()
+    }
+
+    /// Whether its most recent run has failed. systemd may be about to restart it.
+    pub fn has_failed(&self) -> bool {
+        let is_restarting = self.active == Active::Starting && !self.has_job;
+        self.active == Active::Failed || (is_restarting && !matches!(&*self.result, "" | "success"))
     }
 
     pub fn is_down(&self) -> bool {
@@ -172,6 +182,8 @@ fn unit(block: &str) -> Option<Unit> {
         },
         has_job: number("Job") != 0,
         result: text("Result").to_owned(),
+        main_status: number("ExecMainStatus"),
+        invocation: text("InvocationID").to_owned(),
         is_enabled: text("UnitFileState") == "enabled" || is_enabled_script,
         source: text("SourcePath").to_owned(),
         environment: names(&["Environment"]),

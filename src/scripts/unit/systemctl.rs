@@ -13,6 +13,11 @@ use std::{env, fs, io};
 
 /// Enough for the properties of a thousand units.
 const LONGEST: usize = 4 << 20;
+/// The journal only explains a failure, so it must not delay the repair for long.
+const JOURNAL_WITHIN: Duration = Duration::from_secs(1);
+const ERROR_WORDS: [&str; 4] = ["alert", "emerg", "error", "fatal"];
+/// In characters.
+const LONGEST_LINE: usize = 120;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Systemd {
@@ -61,6 +66,29 @@ impl Systemd {
                 return Ok(family);
             }
         }
+    }
+
+    /// The last error that the unit's most recent run has logged, or else its last line. That of a process that was killed would
+    /// explain nothing.
+    pub fn last_words(self, unit: &Unit) -> Option<String> {
+        if unit.was_killed || unit.invocation.is_empty() {
+            return None;
+        }
+        let run = format!("_SYSTEMD_INVOCATION_ID={}", unit.invocation);
+        let outcome = run_program(Program {
+            path: program().with_file_name("journalctl"),
+            args: ["--quiet", "--output=cat", "--lines=20", &run]
+                .map(str::to_owned)
+                .into(),
+            limit: JOURNAL_WITHIN.min(self.patience.first_limit()),
+            quiet: true,
+            ..Program::default()
+        });
+        // The journal gives all lines of a unit's output the same priority.
+        let is_error = |line: &&str| ERROR_WORDS.iter().any(|word| line.to_ascii_lowercase().contains(word));
+        let line = outcome.output.lines().rfind(is_error).or(outcome.last_words());
+        let line = line.filter(|_| outcome.exit == Exit::Code(0))?;
+        Some(line.chars().take(LONGEST_LINE).collect())
     }
 
     /// The units that systemd starts after heartbeat, or would if heartbeat were enabled.
