@@ -311,7 +311,7 @@ install_site() {
 	put_conf 755 "$source_dir/ha.d/harc" "$etc/harc"
 	put_conf 755 "$source_dir/ha.d/shellfuncs" "$etc/shellfuncs"
 	put_conf 644 "$source_dir/ha.d/README" "$etc/README"
-	for file in "$source_dir"/ha.d/notify.d/* "$source_dir"/ha.d/rc.d/* "$source_dir"/ha.d/resource.d/*; do
+	for file in "$source_dir"/ha.d/*.d/*; do
 		if [ ! -f "$file" ]; then continue; fi
 		old_script "$etc/${file#"$source_dir"/ha.d/}"
 		mode=644

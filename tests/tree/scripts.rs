@@ -29,6 +29,7 @@ fn shellcheck_finds_nothing() {
     let mut all = Vec::new();
     for dir in [
         "ha.d",
+        "ha.d/check.d",
         "ha.d/notify.d",
         "ha.d/rc.d",
         "ha.d/resource.d",

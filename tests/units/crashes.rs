@@ -5,7 +5,7 @@ use crate::hosts::{Hosts, VIP};
 use crate::node::{Manager, Node, each_manager};
 
 const MASTER: &str = "nginx: master";
-const NEW_CLUSTER: &str =
+pub const NEW_CLUSTER: &str =
     "rm -rf /etc/postgresql/*/*; pg_createcluster $(ls /usr/lib/postgresql | tail -n 1) ha -- --no-sync";
 /// Logs the queries of `unit`, which finds this program first.
 const SYSTEMCTL: &str = "#!/bin/sh\necho \"$1\" >>/run/systemctl.log\nexec /usr/bin/systemctl \"$@\"\n";
@@ -191,7 +191,7 @@ fn postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_han
     }
     let output = owner.run(&format!("hb_setup n1 n2 --vip {VIP} --service postgresql --witness n3"));
     assert!(output.contains("ALL IS WELL"), "{output}");
-    owner.run("grep pg_isready /etc/ha.d/monitors");
+    owner.run("grep check.d/postgresql /etc/ha.d/monitors");
     hosts.until_all_is_well();
 
     owner.run("cd /var/lib/postgresql/*/ha; install -o postgres /dev/null recovery.signal; touch /run/slow");
@@ -203,7 +203,7 @@ fn postgresql_is_unavailable_during_its_recovery_and_is_restarted_only_if_it_han
     assert_eq!(owner.pids("/usr/lib/postgresql/"), recovering);
 
     owner.run(&format!("kill -STOP {recovering}"));
-    owner.until("journalctl -u heartbeat | grep 'pg_isready: no answer.*requesting a repair'");
+    owner.until("journalctl -u heartbeat | grep 'postgresql: no answer.*requesting a repair'");
 }
 
 #[test]
@@ -235,9 +235,8 @@ fn mariadb_is_checked_with_its_own_tool() {
          sleep 2; ! mariadb -e 'select 1' || exit; wait",
     );
     assert_eq!(owner.pids("/usr/sbin/mariadbd"), before, "{}", owner.logs());
-    // The unit stays active, but no local client can connect.
-    owner.run("rm /run/mysqld/mysqld.sock");
-    owner.until("mariadb-admin ping");
+    owner.run(&format!("kill -STOP {before}"));
+    owner.until("journalctl -u heartbeat | grep 'mysql: no answer.*requesting a repair'");
 }
 
 #[test]

@@ -1,6 +1,7 @@
-//! The checks with which the databases' own tools find out whether they answer.
+//! Chooses the script in check.d that finds out whether a database answers.
 
 use crate::protocol::Check;
+use ha_base::paths;
 use ha_base::time::Duration;
 use ha_scripts::environment::SAFE_PATH;
 use ha_scripts::job::Exit;
@@ -8,27 +9,26 @@ use ha_scripts::runner::{Program, run_program};
 use std::path::Path;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
-/// The exit status of pg_isready during a start, a crash recovery or a shutdown.
+/// The exit status of PostgreSQL's script during a start, a crash recovery or a shutdown.
 const REJECTING: u64 = 1;
 
-fn installed<const N: usize>(paths: [String; N]) -> Option<String> {
-    paths.into_iter().find(|path| Path::new(path).is_file())
+fn is_any_installed(tools: &[&str]) -> bool {
+    tools.iter().any(|tool| Path::new(tool).is_file())
+}
+
+fn script(name: &str) -> String {
+    paths::config().join("check.d").join(name).display().to_string()
 }
 
 /// `version` is the rest of the service's name, such as `@15-main` on Debian or `-15` with the upstream RPMs.
 fn of_postgresql(version: &str) -> Option<Check> {
-    let tool = installed([
-        format!("/usr/pgsql{version}/bin/pg_isready"),
-        "/usr/bin/pg_isready".to_owned(),
-    ])?;
-    // PostgreSQL would log every attempt by root, and runuser would log every session.
-    let setpriv = installed(["/usr/bin/setpriv".to_owned()])?;
-    let mut command = format!("{setpriv} --reuid postgres --regid postgres --init-groups {tool} --timeout 0");
+    if !is_any_installed(&[&format!("/usr/pgsql{version}/bin/pg_isready"), "/usr/bin/pg_isready"]) {
+        return None;
+    }
+    let mut command = script("postgresql");
     if let Some(instance) = version.strip_prefix('@') {
-        command += &format!(
-            " --cluster {}",
-            instance.split_once('-').map(|(a, b)| format!("{a}/{b}"))?
-        );
+        let (version, name) = instance.split_once('-')?;
+        command += &format!(" --cluster {version}/{name}");
     }
     Some(Check {
         command,
@@ -40,15 +40,8 @@ fn of_postgresql(version: &str) -> Option<Check> {
 }
 
 fn of_mariadb() -> Option<Check> {
-    let tool = installed(["mariadb-admin", "mysqladmin"].map(|name| format!("/usr/bin/{name}")))?;
-    // MariaDB's client would take "Too many connections" for a failed TLS handshake, rather than for an answer.
-    let options = if tool.ends_with("mariadb-admin") {
-        " --skip-ssl"
-    } else {
-        ""
-    };
-    Some(Check {
-        command: format!("{tool}{options} ping"),
+    is_any_installed(&["/usr/bin/mariadb-admin", "/usr/bin/mysqladmin"]).then(|| Check {
+        command: script("mysql"),
         recovers_in_start: true,
         ..Check::default()
     })

@@ -200,7 +200,7 @@ fn broken_scripts(targets: &[Target]) -> Vec<String> {
 /// Checks the new files on every node. Returns the errors, and the warnings that a node does not have already.
 fn examine(targets: &mut [Target]) -> Result<(Vec<String>, Vec<String>), String> {
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    for target in targets {
+    for (number, target) in targets.iter_mut().enumerate() {
         let (old, new) = (target.session.before.in_effect.clone(), target.files.clone());
         let findings = target.check(&new)?;
         let known = if !findings.is_empty() {
@@ -214,6 +214,8 @@ fn examine(targets: &mut [Target]) -> Result<(Vec<String>, Vec<String>), String>
                 _ if known.iter().any(|old| old.message == finding.message) => {}
                 // A new node has nothing to lose, and every key rotation passes through a file with an inactive key.
                 line if old.get("ha.cf").is_none() || finding.file.ends_with("authkeys") => terminal::complain(&line),
+                // A node gets the files of a service only once its list names them.
+                line if number > 0 && finding.file.ends_with(service_files::NAME) => terminal::complain(&line),
                 line => warnings.push(line),
             }
         }

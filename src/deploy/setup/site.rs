@@ -245,6 +245,16 @@ impl Site {
             }
             for (service, first) in facts.services.iter().zip(&self.nodes[0].facts.services) {
                 match &service.fault {
+                    Some(_)
+                        if first.fault.is_none()
+                            && !first.resource.starts_with("systemd::")
+                            && service.resource != first.resource =>
+                    {
+                        fault(format!(
+                            "{}: no such script in resource.d or init.d; copy it from the first node",
+                            first.resource
+                        ));
+                    }
                     Some(why) => fault(format!("{}: {why}", service.resource)),
                     None if service.resource == first.resource || first.fault.is_some() => {}
                     None => fault(format!(

@@ -14,6 +14,7 @@ macro_rules! checksums {
 
 /// The scripts that heartbeat installs, as they are in this version.
 const SUPPLIED: &[(&str, u64)] = checksums! {
+    "check.d/mysql" "check.d/postgresql"
     "harc" "shellfuncs" "notify.d/mail" "notify.d/webhook" "rc.d/drbdctl" "rc.d/hb_report" "rc.d/status"
     "resource.d/AudibleAlarm" "resource.d/Delay" "resource.d/Filesystem" "resource.d/ICP" "resource.d/IPsrcaddr"
     "resource.d/LVM" "resource.d/LinuxSCSI" "resource.d/MailTo" "resource.d/Raid1" "resource.d/SendArp"
@@ -77,7 +78,7 @@ mod tests {
     #[test]
     fn every_supplied_script_is_known_under_any_prefix() {
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ha.d");
-        for directory in ["notify.d", "rc.d", "resource.d"] {
+        for directory in ["check.d", "notify.d", "rc.d", "resource.d"] {
             for entry in fs::read_dir(source.join(directory)).unwrap().flatten() {
                 let name = format!("{directory}/{}", entry.file_name().display());
                 let text = fs::read_to_string(entry.path()).unwrap();

@@ -12,7 +12,8 @@ pub const MAX_SIZE: u64 = 1 << 20;
 const MAX_DEPTH: usize = 4;
 
 /// The script directories, each with the files that heartbeat installs there.
-const SUPPLIED: [(&str, &str); 3] = [
+const SUPPLIED: [(&str, &str); 4] = [
+    ("check.d", "mysql postgresql"),
     ("notify.d", "mail webhook"),
     ("rc.d", "README drbdctl hb_report status"),
     (
