@@ -91,6 +91,10 @@ impl Raised {
         let subject = Subject(condition, object.chars().take(LONGEST).collect());
         let text: String = text.chars().take(LONGEST).collect();
         match self.rows.iter_mut().find(|row| row.subject == subject) {
+            // Another text of an event's log statement describes another event.
+            Some(row) if condition == Condition::Events && row.text != text => {
+                (row.text, row.since, row.until) = (text, now, until);
+            }
             Some(row) => (row.text, row.until) = (text, until),
             None => self.rows.push(Row {
                 subject,
@@ -129,7 +133,8 @@ mod tests {
             (&[(1, Error, "ha", "a")],                                                 &[(1, "a")]),
             (&[(1, Warn, EVENT, "a")],                                                 &[(1, "a")]),
             (&[(1, Warn, "problem event 1", "a"), (2, Warn, "problem event 2", "a")],  &[(1, "a"), (2, "a")]),
-            (&[(1, Warn, "problem event 1", "a"), (9, Warn, "problem event 1", "b")],  &[(1, "b")]),
+            (&[(1, Warn, "problem event 1", "a"), (9, Warn, "problem event 1", "b")],  &[(9, "b")]),
+            (&[(1, Warn, "problem event 1", "a"), (9, Warn, "problem event 1", "a")],  &[(1, "a")]),
             (&[(1, Warn, RAISE, "x"), (2, Warn, RAISE, "y")],                          &[(1, "y")]),
             (&[(1, Error, "ha", "a"), LATER],                                          &[]),
             (&[(1, Warn, RAISE, "x"), LATER],                                          &[(1, "x")]),

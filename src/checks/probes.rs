@@ -112,10 +112,14 @@ impl Probes {
             }
             CheckKind::Script { program, args } => {
                 secret::learn(secret::values(&args.join(" ")));
+                // Loading the program may block on its disk, and the caller must not.
+                let name = program.display().to_string();
+                let shell = ["-c", "exec \"$@\"", "sh", &name].map(str::to_owned);
                 let program = Program {
                     title: format!("check {kind}"),
-                    path: program.clone(),
-                    args: args.clone(),
+                    path: "/bin/sh".into(),
+                    name: Some(name),
+                    args: [&shell[..], args].concat(),
                     env: self.env.clone(),
                     limit: timeout,
                     quiet: true,

@@ -22,6 +22,10 @@ pub(crate) struct Complaints {
 }
 
 impl Complaints {
+    pub(crate) fn has_error(&self) -> bool {
+        self.list.iter().any(|complaint| complaint.severity == Severity::Error)
+    }
+
     pub(crate) fn about(file: &Path) -> Self {
         Self {
             file: file.to_owned(),

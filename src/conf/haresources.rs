@@ -425,6 +425,12 @@ pub fn ipv6_advice(word: &str) -> Option<String> {
     Some(format!("\"{word}\" is an IPv6 address; use `IPv6addr::{whole}{rest}`"))
 }
 
+/// Such as `10.0.102` or `10.0.0,102`, which no script is called.
+fn is_mistyped_address(word: &str) -> bool {
+    let numbers: Vec<&str> = word.split('/').next().unwrap_or_default().split(['.', ',']).collect();
+    numbers.len() >= 3 && numbers.iter().all(|number| number.parse::<u32>().is_ok())
+}
+
 /// Whether a script's name leads into the directory in which it is looked up, as `db` and `site/db` do.
 pub fn is_below_directory(script: &str) -> bool {
     script.split('/').all(|part| !part.is_empty() && !part.starts_with('.'))
@@ -432,7 +438,7 @@ pub fn is_below_directory(script: &str) -> bool {
 
 pub fn resource(word: &str) -> Result<ResourceSpec, String> {
     let name: ResourceName = word.parse().map_err(|e: BadName| e.to_string())?;
-    let (script, rest) = if looks_like_address(word) {
+    let (script, rest) = if looks_like_address(word) || is_mistyped_address(word) {
         ("IPaddr", Some(word))
     } else {
         match word.split_once("::") {

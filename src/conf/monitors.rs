@@ -64,11 +64,7 @@ impl fmt::Display for CheckKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Status(resource) => write!(f, "status of {}", resource.name),
-            Self::Script { program, args } => match args.iter().find(|word| word.starts_with('/')) {
-                // That program only changes the user.
-                Some(tool) if program.ends_with("setpriv") && tool.contains("/bin/") => write!(f, "script {tool}"),
-                Some(_) | None => write!(f, "script {}", program.display()),
-            },
+            Self::Script { program, .. } => write!(f, "script {}", program.display()),
             Self::Network(NetworkCheck { address, protocol, .. }) => match protocol {
                 Protocol::Tcp => write!(f, "tcp {address}"),
                 Protocol::Http(page) if page.tls.is_some() => write!(f, "https://{address}{}", page.path),
@@ -153,8 +149,9 @@ pub fn parse(file: &Path, text: &str, haresources: Option<&Haresources>) -> Pars
             Err(faults) => faults.into_iter().for_each(|fault| bad.error(number, fault)),
         }
     }
+    let is_complete = !bad.has_error();
     let all = haresources.map(|groups| joined(&read, groups, &mut bad));
-    if read.iter().all(|l| matches!(l.what, What::Repair(_))) {
+    if is_complete && read.iter().all(|l| matches!(l.what, What::Repair(_))) {
         bad.warn(
             0,
             "no checks are configured, so hb_monitor has nothing to do; see monitors(5) for examples",

@@ -9,13 +9,14 @@
 mod check;
 pub mod disks;
 pub mod load;
+pub mod progress;
 mod protocol;
 pub mod trials;
 
-pub use protocol::{Action, Event, Failure};
+pub use protocol::{Action, Event, Failure, Presence};
 
 use crate::groups::health::Symptom;
-use check::{Check, Suspicion};
+use check::{Check, Inability, Suspicion};
 use disks::Disk;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::problem::EVENT;
@@ -39,9 +40,15 @@ struct Group {
     family: NodeName,
     rule: Repair,
     /// `None` until the daemon has reported it, and while the group is paused.
-    runs: Option<bool>,
+    presence: Option<Presence>,
     /// A repair was requested, and further requests are suppressed until this time.
     asked: Instant,
+}
+
+impl Group {
+    fn runs(&self) -> Option<bool> {
+        self.presence.map(|presence| presence == Presence::Running)
+    }
 }
 
 /// The checks of this node.
@@ -74,7 +81,7 @@ impl Checks {
             key: monitor.key.clone(),
             family: monitor.node.clone(),
             rule: monitor.repair.clone(),
-            runs: None,
+            presence: None,
             asked: Instant::default(),
         });
         Self {
@@ -113,14 +120,16 @@ impl Checks {
     }
 
     pub fn problems(&self) -> Vec<Reported> {
-        let runs = |group: &Group| group.runs == Some(true);
-        let mut all = Vec::new();
-        for disk in self.disks.iter().filter(|disk| runs(&self.groups[disk.group])) {
-            for problem in disk.problems() {
-                // Several lines may have the same file system.
-                if all.iter().all(|other: &Problem| other.key != problem.key) {
-                    all.push(problem.of_group(&self.groups[disk.group].key));
-                }
+        let runs = |group: &Group| group.runs() == Some(true);
+        let of_disks = self.disks.iter().filter(|disk| !disk.is_standby()).flat_map(|disk| {
+            let key = &self.groups[disk.group].key;
+            disk.problems().map(move |problem| problem.of_group(key))
+        });
+        let mut all: Vec<Problem> = Vec::new();
+        for problem in of_disks.chain(self.checks.iter().filter_map(Check::problem)) {
+            // Several lines may have the same file system, and a shortage affects all checks.
+            if all.iter().all(|other| other.key != problem.key) {
+                all.push(problem);
             }
         }
         if let Some(check) = self.checks.iter().find(|check| check.extended_timeout.is_some()) {
@@ -133,6 +142,12 @@ impl Checks {
         let is_checked_here = |key: &ResourceName| self.groups.iter().any(|group| group.key == *key && runs(group));
         all.extend(self.trials.problems(is_checked_here));
         all.into_iter().map(|problem| problem.reported(None)).collect()
+    }
+
+    /// The groups for which this node's readiness is checked.
+    pub fn standby_groups(&self) -> Vec<ResourceName> {
+        let checks = self.checks.iter().filter(|check| check.standby);
+        checks.map(|check| self.groups[check.group].key.clone()).collect()
     }
 
     fn status_runs(&self) -> usize {
@@ -153,18 +168,22 @@ impl Checks {
     pub fn handle(&mut self, now: Instant, event: Event) -> Vec<Action> {
         let mut out = Vec::new();
         match event {
-            Event::Group { key, runs } => self.group(now, &key, Some(runs), &mut out),
+            Event::Group { key, presence } => self.group(now, &key, Some(presence), &mut out),
             Event::Paused { key } => self.group(now, &key, None, &mut out),
-            Event::Found { check, run, .. } | Event::Ended { check, run, .. } | Event::Skipped { check, run }
+            Event::Found { check, run, .. }
+            | Event::Ended { check, run, .. }
+            | Event::Unable { check, run, .. }
+            | Event::Skipped { check, run }
                 if !self.checks.get(check).is_some_and(|check| check.is_in_run(run)) => {}
             Event::Found { check, fact, .. } => self.found(now, check, fact, &mut out),
             Event::Ended { check, result, .. } => match result {
                 Ok(()) => out.extend(self.passed(now, check)),
                 Err(failure) => self.suspect(now, check, failure),
             },
+            Event::Unable { check, why, .. } => out.extend(self.unable(now, check, why)),
             Event::Skipped { check, .. } => {
                 log::warn!("check {} could not be run; retrying", self.checks[check].spec.kind);
-                self.checks[check].repeat_soon(now);
+                self.checks[check].unable(now, Inability::Shortage);
             }
             Event::Exited { check } => self.checks[check].run_now(now),
             Event::Written { check, result } => {
@@ -180,19 +199,22 @@ impl Checks {
         out
     }
 
-    fn group(&mut self, now: Instant, key: &ResourceName, runs: Option<bool>, out: &mut Vec<Action>) {
-        let Some(at) = self.groups.iter().position(|g| g.key == *key && g.runs != runs) else {
+    fn group(&mut self, now: Instant, key: &ResourceName, presence: Option<Presence>, out: &mut Vec<Action>) {
+        let Some(at) = self.groups.iter().position(|g| g.key == *key && g.presence != presence) else {
             return;
         };
         let group = &mut self.groups[at];
-        group.runs = runs;
-        group.asked = Instant::default();
-        for (number, check) in self.checks.iter_mut().enumerate().filter(|(_, c)| c.group == at) {
-            let grace = (runs == Some(!check.standby)).then_some(group.rule.grace);
-            out.extend(check.reset(now, number, grace));
+        let ran = group.runs();
+        group.presence = presence;
+        if group.runs() != ran {
+            group.asked = Instant::default();
+            for (number, check) in self.checks.iter_mut().enumerate().filter(|(_, c)| c.group == at) {
+                let grace = (group.runs() == Some(!check.standby)).then_some(group.rule.grace);
+                out.extend(check.reset(now, number, grace));
+            }
         }
         for disk in self.disks.iter_mut().filter(|disk| disk.group == at) {
-            out.extend(disk.group_changed(now, runs));
+            out.extend(disk.group_changed(now, presence));
         }
     }
 
@@ -268,10 +290,25 @@ impl Checks {
         self.healthy(of).filter(|_| was_failing)
     }
 
+    fn unable(&mut self, now: Instant, number: usize, why: String) -> Option<Action> {
+        let check = &mut self.checks[number];
+        // Neither repairs anything, and a standby may lack the service along with the check's program.
+        if check.standby || self.trials.is_open(&check.id) {
+            let symptom = Symptom::Failure;
+            self.suspect(now, number, Failure { symptom, why });
+            return None;
+        }
+        check.unable(now, Inability::Broken(why));
+        // It is not going to confirm an earlier repair.
+        let was_failing = check.inability.is_some() && std::mem::take(&mut check.is_failing);
+        let of = check.group;
+        if was_failing { self.healthy(of) } else { None }
+    }
+
     /// The message for a group that is running here, unless something is still failing.
     fn healthy(&self, of: usize) -> Option<Action> {
         let is_failing = self.checks.iter().any(|check| check.group == of && check.is_failing)
-            || self.disks.iter().any(|disk| disk.group == of && disk.is_failing);
+            || self.disks.iter().any(|disk| disk.group == of && disk.is_failing());
         let key = self.groups[of].key.clone();
         (!is_failing).then_some(Action::Healthy { key })
     }
@@ -333,7 +370,9 @@ impl Checks {
         if units.any(|unit| !unit.is_resting() && unit.answered_at < began + took) {
             return None;
         }
-        let mut slowdown = self.load.since(began, now);
+        let is_its_unit =
+            |unit: usize| (self.checks.get(unit)).is_some_and(|unit| self.is_in_family(check, unit.group));
+        let mut slowdown = self.load.since(began, now, is_its_unit);
         for disk in self.disks.iter().filter(|disk| self.may_depend_on_disk(check, disk)) {
             slowdown = slowdown.max(disk.slowdown(began + took)?);
         }
@@ -394,7 +433,7 @@ impl Checks {
         event: impl FnOnce(&mut Disk) -> Option<Failure>,
     ) -> Option<Action> {
         let disk = self.disks.iter_mut().find(|disk| disk.check == number)?;
-        let (of, was_failing, was_unready) = (disk.group, disk.is_failing, disk.standby_fault().is_some());
+        let (of, was_failing, was_unready) = (disk.group, disk.is_failing(), disk.standby_fault().is_some());
         if let Some(failure) = event(disk) {
             if !was_failing {
                 log::warn!(target: EVENT, "group {}: {}; requesting a repair", self.groups[of].key, failure.why);
@@ -404,7 +443,7 @@ impl Checks {
         match disk.standby_fault() {
             Some(why) => Some(self.unready(number, why)),
             None if was_unready => self.ready(of),
-            None if was_failing && !disk.is_failing => self.healthy(of),
+            None if was_failing && !disk.is_failing() => self.healthy(of),
             None => None,
         }
     }

@@ -5,6 +5,7 @@
 //! * [`transitions`]: recent events; `drbd_fencing`: when DRBD may continue without its peer;
 //! * [`supervisor`]: a second state machine, which keeps the processes of the first running; [`texts`]: the files;
 //! * [`ipfail`], [`checks`], [`alarms`]: the decisions of the client programs ipfail, hb_monitor and hb_notify;
+//! * [`monitor_watch`]: whether hb_monitor is still working;
 //! * `news`: events for clients and the transition list; `notices`: events for the rc.d scripts.
 //!
 //! It does no I/O. Every input is an [`Event`], and every output is an [`Action`]. The same code runs in the daemon
@@ -20,6 +21,7 @@ mod event;
 pub mod groups;
 pub mod ipfail;
 pub mod messaging;
+pub mod monitor_watch;
 mod news;
 mod notices;
 mod repeats;
@@ -71,6 +73,8 @@ pub struct Daemon {
     changed: Set<NodeName>,
     transitions: Transitions,
     programs: Vec<ClientReport>,
+    monitor_watch: monitor_watch::MonitorWatch,
+    outages: report::outages::Outages,
     file_faults: Vec<String>,
     open_problems: report::open::OpenProblems,
     findings: Findings,
@@ -112,6 +116,8 @@ impl Daemon {
             changed: Set::new(),
             transitions: Transitions::default(),
             programs: Vec::new(),
+            monitor_watch: monitor_watch::MonitorWatch::default(),
+            outages: report::outages::Outages::default(),
             file_faults: Vec::new(),
             open_problems: report::open::OpenProblems::default(),
             findings: Findings::default(),
@@ -319,6 +325,7 @@ impl Daemon {
             let record = self.messaging.quorum().map(Quorum::record).unwrap_or_default();
             self.groups.heartbeat(now, &of_clients, &record);
             self.messaging.follow_heartbeats(self.groups.renews());
+            self.replace_stalled_monitor(now);
         }
         for round in 0.. {
             // The master replaces a core that ends, whereas an endless loop would use up the machine's memory.
@@ -381,6 +388,20 @@ impl Daemon {
         }
     }
 
+    fn replace_stalled_monitor(&mut self, now: Now) {
+        let keepalive = self.messaging.cf().keepalive;
+        let stalled = self.monitor_watch.heartbeat(now.mono, keepalive, &self.programs);
+        self.news += u64::from(self.monitor_watch.problem().is_some());
+        let Some(pid) = stalled else { return };
+        log::error!("hb_monitor is not responding, so the checks have stopped running; replacing it");
+        // A process that is stuck in the kernel would keep the name.
+        if let Some(client) = self.clients.named(monitor_watch::CLIENT) {
+            let left = self.clients.gone(client, "stalled");
+            self.answer(now, [Answer::Drop { client }].into_iter().chain(left));
+        }
+        self.out.push(Action::Do(Task::Replace { pid }));
+    }
+
     fn share_line_state(&mut self, now: Now) {
         let busy_until = self.messaging.line_busy_until(now.mono);
         if busy_until != self.line_busy_until {
@@ -433,6 +454,11 @@ impl Daemon {
     }
 
     fn request(&mut self, now: Now, client: ClientId, who: Identity, message: &Message) {
+        if self.clients.named(monitor_watch::CLIENT) == Some(client) {
+            self.monitor_watch.heard();
+        }
+        let is_report = message.get(field::REQTYPE) == Some(request::PROBLEM);
+        let problems = is_report.then(|| self.clients.reported());
         let room = self.messaging.room_for_clients(now);
         let seen = self.clients.publish_as(Class::Request, message);
         let context = Context {
@@ -443,6 +469,7 @@ impl Daemon {
             rscstatus: groups::report::hold_word(&self.groups),
         };
         let answers = self.clients.request(now, client, who, message, &context, room);
+        self.news += u64::from(problems.is_some_and(|before| before != self.clients.reported()));
         self.answer(now, seen);
         self.answer(now, answers);
         if message.get(field::CRM).is_some()
@@ -535,7 +562,7 @@ fn is_news(event: &Event) -> bool {
         Event::Received { .. } | Event::Load { .. } | Event::Timer | Event::CaughtUp => false,
         // A change of the standing is news in itself.
         Event::FromWitness { .. } | Event::Leave | Event::Marked | Event::Pong => false,
-        Event::Request { message, .. } => message.kind() == request::PROBLEM,
+        Event::Request { .. } => false,
         // A client that has reported problems is a `respawn` client, whose exit is a change in itself.
         Event::ClientGone { .. } => false,
         Event::Renewed { found, .. } => found.iter().any(|(_, found)| *found != Found::Renewed),

@@ -30,6 +30,11 @@ impl Device {
         Ok(aligned.to_vec())
     }
 
+    /// Waits until the device has emptied its write cache.
+    pub fn flush(&self) -> io::Result<()> {
+        self.0.sync_data()
+    }
+
     /// The device's directory in /sys.
     pub fn attributes(&self) -> io::Result<PathBuf> {
         let number = self.0.metadata()?.rdev();

@@ -238,6 +238,20 @@ class Faults:
             self.expect_service_on(self.standby)
         self.clear_failures()
 
+    def disk_hangs_and(self, incident: str) -> None:
+        with self.throttling(self.owner):
+            time.sleep(10)
+            self.guests.run(self.owner, f"({incident}) >/dev/null 2>&1 &")
+            self.expect_report_of_a_hang()
+            self.expect_service_on(self.standby)
+        self.clear_failures()
+
+    def disk_hangs_in_a_move(self) -> None:
+        self.disk_hangs_and("hb_standby all")
+
+    def disk_hangs_before_a_crash(self) -> None:
+        self.disk_hangs_and("kill -KILL $(systemctl show -P MainPID 'postgresql@*')")
+
     def disk_of_owner_stalls(self) -> None:
         with self.throttling(self.owner):
             time.sleep(30)

@@ -1,7 +1,7 @@
 //! The default check of a file system that is full, refuses writes, stalls or hangs. Both nodes can reach its loop device.
 
 use crate::cluster::{Cluster, Setup, skipped};
-use crate::scripts::disks::Disk;
+use crate::scripts::disks::{Controller, Disk};
 use std::time::Duration;
 
 const NODES: [&str; 2] = ["hello", "web"];
@@ -118,7 +118,13 @@ fn a_full_file_system_is_named_and_stays_mounted_until_there_is_room() {
         site.expect_no_move();
 
         // A node that takes over does not send it back.
-        site.c.shell("hello", "cat /dev/zero >/run/data/big; hb_standby");
+        let said = site.c.shell("hello", "cat /dev/zero >/run/data/big; hb_standby");
+        assert!(
+            said.code != Some(0) && said.err.contains("could not start"),
+            "{}{}",
+            said.out,
+            said.err
+        );
         site.wait_for_status("web", "/run/data is full, and stays mounted");
         assert!(site.holds("web", "rm /run/data/big"));
         site.wait_for_service("web");
@@ -133,52 +139,33 @@ fn a_lack_of_inodes_is_reported() {
     };
     let fill = "cd /run/data; n=0; while touch $n; do n=$((n + 1)); done";
     site.c.shell("hello", fill).good("touch");
-    site.wait_for_status("hello", "is full (0 % of its inodes are free)");
+    for node in NODES {
+        site.wait_for_status(node, "is full (0 % of its inodes are free)");
+        assert!(site.c.run(node, &["cl_status", "check"]).out.starts_with("CRITICAL"));
+    }
+    assert!(site.holds("hello", "rm /run/data/[0-9]*"));
+    site.c.wait("the problem has ended on the peer", || {
+        !site.c.run("web", &["cl_status", "status"]).out.contains("is full")
+    });
     site.expect_no_move();
 }
 
-/// A file system that holds the image of a disk. The disk hangs while it is frozen.
-struct Controller {
-    directory: String,
-    _disk: Disk,
-}
-
-impl Controller {
-    fn new(test: &str) -> Option<Self> {
-        let disk = Disk::with(64, &["mkfs.ext4", "-q", "-F"])?;
-        let directory = format!("{}/ha-{test}-{}", std::env::temp_dir().display(), std::process::id());
-        assert!(host(&format!("mkdir {directory} && mount {} {directory}", disk.device)));
-        Some(Self { directory, _disk: disk })
-    }
-
-    fn disk(&self) -> Option<Disk> {
-        Disk::in_directory(self.directory.as_ref(), 32, &["mkfs.ext4", "-q", "-F"])
-    }
-
-    /// The disk works again when the result is dropped.
-    fn stall(&self) -> Stall<'_> {
-        assert!(host(&format!("fsfreeze --freeze {}", self.directory)));
-        Stall(self)
-    }
-}
-
-impl Drop for Controller {
-    fn drop(&mut self) {
-        host(&format!("umount -l {0}; rmdir {0}", self.directory));
-    }
-}
-
-struct Stall<'a>(&'a Controller);
-
-impl Drop for Stall<'_> {
-    fn drop(&mut self) {
-        host(&format!("fsfreeze --unfreeze {}", self.0.directory));
-    }
-}
-
-fn host(script: &str) -> bool {
-    let status = std::process::Command::new("sh").args(["-c", script]).status();
-    status.is_ok_and(|status| status.success())
+#[test]
+fn a_frozen_file_system_is_a_problem_on_both_nodes_and_is_not_blamed_on_its_disk() {
+    let Some(site) = Site::new("frozen", Disk::ext4, ONE_LINE, "") else {
+        return;
+    };
+    site.c.shell("hello", "fsfreeze --freeze /run/data").good("fsfreeze");
+    let thaw = "(sleep 100; fsfreeze --unfreeze /run/data) >/dev/null 2>&1 &";
+    site.c.shell("hello", thaw).good("a safeguard");
+    site.wait_for_status(
+        "web",
+        "/run/data is not completing writes: the file system may be frozen",
+    );
+    site.c.shell("hello", "fsfreeze --unfreeze /run/data").good("fsfreeze");
+    site.wait_for_service("hello");
+    assert_eq!(site.starts(), 1);
+    site.expect_no_move();
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod address;
 mod availability;
 mod bad_disks;
 mod bad_input;
+mod blind_checks;
 mod by_hand;
 mod carrier;
 mod clients;
@@ -31,6 +32,7 @@ mod fencing;
 #[path = "../bench/flood.rs"]
 #[allow(dead_code, reason = "shared with the benchmarks")]
 mod flood;
+mod hung_disks;
 mod incidents;
 mod inheritance;
 mod installed;
@@ -66,6 +68,7 @@ mod rc_scripts;
 mod readiness;
 mod releases;
 mod reloading;
+mod remedies;
 mod replaying;
 mod report;
 mod resources;

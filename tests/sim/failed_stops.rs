@@ -319,6 +319,37 @@ fn a_move_of_storage_that_hangs_is_not_undone() {
 }
 
 #[test]
+fn a_hung_disk_fails_over_within_ninety_seconds_whatever_its_group_is_doing() {
+    let layouts = [
+        "line n1 10.0.0.1 Filesystem db",
+        "line n1 Filesystem\nline n1 10.0.0.1 db",
+    ];
+    for layout in layouts {
+        for incident in [
+            "",
+            "at 50s: Dies script=db",
+            "at 41s: Standby node=n1 set=all",
+            "at 53s: Standby node=n1 set=all",
+            "at 41s: Stop node=n1",
+        ] {
+            let schedule = format!(
+                "features SetupTimers DefaultTimeout Monitors Quorum
+                 {layout}
+                 at 40s and on: DataDisk node=n1 script=Filesystem fault=Hangs is_present=true
+                 {incident}"
+            );
+            let sim = run(130, &schedule);
+            assert_eq!(
+                (sim.serving("db"), sim.resets()),
+                (vec![1], 1),
+                "{schedule}\n{}",
+                sim.state()
+            );
+        }
+    }
+}
+
+#[test]
 fn a_working_service_may_stop_slowly_if_no_setting_limits_that() {
     let sim = run(
         280,

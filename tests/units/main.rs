@@ -4,6 +4,7 @@ mod actions;
 mod container;
 mod crashes;
 mod data;
+mod false_alarms;
 mod first_day;
 mod hosts;
 mod keepalived;

@@ -89,6 +89,27 @@ words! {
 
 record!(for enum ProgramState { Waiting, Running, Done, GivenUp, Stopped });
 
+words! {
+    /// What clients get from a group or from a resource of the crm.
+    pub enum ServiceState {
+        /// It may be running on a node that is unreachable.
+        Unknown = "unknown",
+        Running = "running",
+        Starting = "starting",
+        Stopping = "stopping",
+        Failing = "failing",
+        /// It cannot be stopped.
+        Blocked = "blocked",
+        Duplicated = "duplicated",
+        Down = "down",
+        /// The remaining states occur only with the crm. Some members of a group are down.
+        PartlyDown = "partly_down",
+        /// An administrator has stopped it, or some of its members.
+        Stopped = "stopped",
+        PartlyStopped = "partly_stopped",
+    }
+}
+
 json_structs! {
     pub struct Status {
         pub version: String,
@@ -114,6 +135,7 @@ json_structs! {
         pub counters: Counts,
         pub file_faults: Vec<String>,
         pub transitions: Vec<Transition>,
+        pub outages: Vec<Outage>,
         /// Present with `crm on`.
         pub crm: Option<crm::Crm>,
         /// Present with `witness` or `quorum on`.
@@ -165,6 +187,8 @@ json_structs! {
         pub hidden_files: Vec<String>,
         /// Why a failover to it would not work, according to its own checks.
         pub faults: Vec<String>,
+        /// The serious problems that a peer has observed on its own machine.
+        pub observed: Vec<Reported>,
         pub drbd: Vec<drbd::Replica>,
         /// It has yet to confirm the last command of hb_maintenance.
         pub marks_differ: bool,
@@ -207,6 +231,7 @@ json_structs! {
         /// The unplanned moves that this node has counted.
         pub failovers: u64,
         pub preferred: String,
+        pub state: ServiceState,
         pub here: GroupState,
         pub owners: Vec<String>,
         /// When the first owner claimed it, by that node's clock.
@@ -230,10 +255,25 @@ json_structs! {
         pub trouble: Option<Failure>,
         /// Why this node is not starting the group, unless another node has it.
         pub obstacle: Option<String>,
+        /// The next attempt to start what is down.
+        pub retry: Option<Retry>,
         /// This node is running a script that adds or removes a resource after a reload.
         pub changing: bool,
         /// Why a resource could not be added or removed.
         pub change_failure: Option<String>,
+    }
+
+    pub struct Retry {
+        pub node: String,
+        pub in_ms: u64,
+    }
+
+    /// A period in which a group did not serve its clients.
+    pub struct Outage {
+        pub group: String,
+        pub from: u64,
+        /// `None` while it lasts.
+        pub until: Option<u64>,
     }
 
     pub struct Failure {

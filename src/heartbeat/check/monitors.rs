@@ -17,7 +17,8 @@ const NO_CHECKS: &str = "nothing to check, although hb_monitor is in ha.cf; add 
 pub fn complaints(cf: Option<&HaCf>, groups: Option<&Haresources>) -> Vec<Complaint> {
     let (file, mut found) = (paths::monitors(), Vec::new());
     if file.exists() {
-        of(&file, groups, &mut found);
+        let monitors = parse(&file, groups, &mut found);
+        complain_of_programs(&file, &monitors.unwrap_or_default(), &mut found);
     }
     if cf.is_some_and(starts_hb_monitor) && found.is_empty() && !has_statements(&file) {
         read::complain(&mut found, &file, 0, Severity::Warning, NO_CHECKS.to_owned());
@@ -70,7 +71,10 @@ pub fn own_scripts() -> Vec<PathBuf> {
     let lines = super::edits::statements(&text).filter(|words| words.get(1) == Some(&"script"));
     let config = paths::config().canonicalize().unwrap_or_else(|_| paths::config());
     let programs = lines.filter_map(|words| words.into_iter().find(|word| word.starts_with('/')).map(PathBuf::from));
+    // Only these places may have a link to that directory. Others are not looked at, because their disk may be hung.
+    let places = [Path::new("/etc"), Path::new("/run"), &paths::config(), &config].map(Path::to_owned);
     programs
+        .filter(|program| places.iter().any(|place| program.starts_with(place)))
         .filter(|program| !program.is_symlink() && program.canonicalize().is_ok_and(|path| path.starts_with(&config)))
         .collect()
 }
@@ -90,7 +94,7 @@ fn has_statements(file: &Path) -> bool {
 }
 
 /// Loads the checks of the groups in `groups_file`. Returns `None` with the reasons if either file has an error. A missing
-/// `monitors` means no checks.
+/// `monitors` means no checks. The programs are not examined, because each check reports its own faults.
 pub fn load(groups_file: &Path) -> (Option<Monitors>, Vec<Complaint>) {
     let file = paths::monitors();
     let mut found = Vec::new();
@@ -103,7 +107,7 @@ pub fn load(groups_file: &Path) -> (Option<Monitors>, Vec<Complaint>) {
         found.extend(parsed.complaints);
         parsed.value
     });
-    let monitors = of(&file, groups.as_ref(), &mut found);
+    let monitors = parse(&file, groups.as_ref(), &mut found);
     (monitors.filter(|_| groups.is_some()), found)
 }
 
@@ -124,21 +128,22 @@ fn starts_hb_monitor(cf: &HaCf) -> bool {
     cf.clients.iter().any(is_it)
 }
 
-fn of(file: &Path, groups: Option<&Haresources>, found: &mut Vec<Complaint>) -> Option<Monitors> {
+fn parse(file: &Path, groups: Option<&Haresources>, found: &mut Vec<Complaint>) -> Option<Monitors> {
     let text = read::text(file, "monitors", found)?;
     let parsed = monitors::parse(file, &text, groups);
     found.extend(parsed.complaints);
-    let checks = parsed.value.iter().flat_map(|m| &m.groups).flat_map(|g| &g.checks);
+    parsed.value
+}
+
+fn complain_of_programs(file: &Path, monitors: &Monitors, found: &mut Vec<Complaint>) {
+    let checks = monitors.groups.iter().flat_map(|g| &g.checks);
     let mut told = Vec::new();
     for check in checks {
         if let Some(message) = program_fault(check)
             && !told.contains(&check.line)
         {
             told.push(check.line);
-            // The check fails until the program is installed.
             read::complain(found, file, check.line, Severity::Error, message);
         }
     }
-    let good = found.iter().all(|c| c.file != file || c.severity != Severity::Error);
-    parsed.value.filter(|_| good)
 }

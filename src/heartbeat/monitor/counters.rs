@@ -1,7 +1,8 @@
-//! Reads the kernel's counters of CPU and disk activity. None of these files waits for a disk.
+//! Reads the kernel's counters of CPU, memory and disk activity. None of these files waits for a disk.
 
-use crate::checks::disks::{Device, LocalDisk, Requests, View};
-use crate::checks::load::{DiskCounters, Sample};
+use crate::checks::disks::Device;
+use crate::checks::load::{DiskCounters, Pressure, Sample};
+use crate::checks::progress::{LocalDisk, Requests, View};
 use ha_base::sorted::Map;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,6 +11,7 @@ use std::path::{Path, PathBuf};
 const READS: usize = 0;
 const READ_MS: usize = 3;
 const WRITES: usize = 4;
+const SECTORS_WRITTEN: usize = 6;
 const WRITE_MS: usize = 7;
 const IN_FLIGHT: usize = 8;
 const BUSY_MS: usize = 9;
@@ -24,9 +26,40 @@ fn numbers<'a>(words: impl Iterator<Item = &'a str>) -> Vec<u64> {
     words.map_while(|word| word.parse().ok()).collect()
 }
 
-pub(super) fn load() -> Sample {
+/// `units` has the control groups of the units, by their checks.
+pub(super) fn load(units: &Map<usize, Vec<String>>) -> Sample {
     let cpus = std::thread::available_parallelism().map_or(1, |count| count.get() as u64);
-    parse_load(&read("/proc/stat"), &read("/proc/diskstats"), cpus)
+    let mut sample = parse_load(&read("/proc/stat"), &read("/proc/diskstats"), cpus);
+    sample
+        .pressures
+        .extend(pressure(None, "/proc/pressure/memory".to_owned()));
+    for (check, groups) in units.iter() {
+        let files = (groups.iter()).flat_map(|group| ["cpu", "memory"].map(|kind| format!("{group}/{kind}.pressure")));
+        sample
+            .pressures
+            .extend(files.filter_map(|file| pressure(Some(*check), file)));
+    }
+    sample
+}
+
+/// The directory of a process's control group.
+pub(super) fn control_group(pid: u32) -> Option<String> {
+    let text = read(format!("/proc/{pid}/cgroup"));
+    let path = text.lines().find_map(|line| line.strip_prefix("0::"))?;
+    Some(format!("/sys/fs/cgroup{path}"))
+}
+
+fn pressure(unit: Option<usize>, source: String) -> Option<Pressure> {
+    let text = read(&source);
+    let (_, total) = text
+        .lines()
+        .find(|line| line.starts_with("full "))?
+        .split_once("total=")?;
+    Some(Pressure {
+        unit,
+        source,
+        stalled_us: total.parse().ok()?,
+    })
 }
 
 fn parse_load(stat: &str, diskstats: &str, cpus: u64) -> Sample {
@@ -57,43 +90,72 @@ fn parse_load(stat: &str, diskstats: &str, cpus: u64) -> Sample {
         ticks: ticks.iter().take(STOLEN + 1).sum(),
         stolen_ticks: ticks.get(STOLEN).copied().unwrap_or(0),
         disks,
+        pressures: Vec::new(),
     }
 }
 
-pub(super) fn view(device: &Device) -> View {
+/// Also returns the device files of the disks that the view is about.
+pub(super) fn view(device: &Device) -> (View, Vec<String>) {
     let numbers = match device {
         Device::Mounted(number) => Some((number.major, number.minor)),
         Device::Path(path) => ha_sys::block::numbers(Path::new(path)),
     };
     let directory = numbers.and_then(|(major, minor)| fs::canonicalize(format!("/sys/dev/block/{major}:{minor}")).ok());
-    directory.map(|directory| view_of(&directory)).unwrap_or_default()
+    directory
+        .map(|directory| view_of(&directory, || read("/proc/drbd")))
+        .unwrap_or_default()
 }
 
 /// `device` is a directory in /sys, as are the other paths below.
-fn view_of(device: &Path) -> View {
+fn view_of(device: &Path, proc_drbd: impl Fn() -> String) -> (View, Vec<String>) {
     let mirrors = mirrors(device);
     let disks = match mirrors.is_empty() {
         true => vec![device.to_owned()],
         false => mirrors.iter().flat_map(|mirror| lower_devices(mirror)).collect(),
     };
-    let disks: Vec<LocalDisk> = disks.iter().filter_map(|disk| state(disk)).collect();
+    let disks: Vec<LocalDisk> = disks.iter().map(|disk| state(disk)).collect();
     let shown = disks.iter().find(|disk| disk.writes.are_pending).or(disks.first());
-    let total = |kind: fn(&LocalDisk) -> Requests| Requests {
-        completed: disks.iter().map(|disk| kind(disk).completed).sum(),
-        are_pending: disks.iter().any(|disk| kind(disk).are_pending),
-    };
-    View {
+    let of_mirrors = mirrors
+        .iter()
+        .filter_map(|mirror| local_requests(&proc_drbd(), &name(mirror)));
+    let view = View {
         disk: shown.map(|disk| LocalDisk {
             name: disk.name.clone(),
-            reads: total(|disk| disk.reads),
-            writes: total(|disk| disk.writes),
+            reads: total(disks.iter().map(|disk| disk.reads)),
+            writes: total(disks.iter().map(|disk| disk.writes)),
+            of_mirror: total(of_mirrors),
         }),
         is_mirrored: !mirrors.is_empty(),
-        is_mirror_busy: mirrors
-            .iter()
-            .filter_map(|mirror| state(mirror))
-            .any(|mirror| mirror.writes.are_pending),
-    }
+        is_mirror_busy: mirrors.iter().any(|mirror| state(mirror).writes.are_pending),
+        is_probe_pending: false,
+    };
+    let files = disks.iter().map(|disk| format!("/dev/{}", disk.name.replace('!', "/")));
+    (view, files.collect())
+}
+
+fn total(all: impl Iterator<Item = Requests>) -> Requests {
+    all.fold(Requests::default(), |sum, requests| Requests {
+        completed: sum.completed + requests.completed,
+        are_pending: sum.are_pending || requests.are_pending,
+    })
+}
+
+/// The requests of a DRBD device to its own disk. `lo` also counts those that are queued behind writes that the peer has yet
+/// to confirm, which `pe` counts.
+fn local_requests(proc_drbd: &str, device: &str) -> Option<Requests> {
+    let heading = format!("{}: cs:", device.strip_prefix("drbd")?);
+    let mut lines = proc_drbd
+        .lines()
+        .skip_while(|line| !line.trim_start().starts_with(&heading));
+    let statistics = lines.nth(1)?;
+    let count = |name: &str| {
+        let mut words = statistics.split_ascii_whitespace();
+        words.find_map(|word| word.strip_prefix(name)?.parse::<u64>().ok())
+    };
+    Some(Requests {
+        completed: count("dw:")? + count("dr:")?,
+        are_pending: count("lo:")? > 0 && count("pe:")? == 0,
+    })
 }
 
 fn name(device: &Path) -> String {
@@ -114,24 +176,25 @@ fn mirrors(device: &Path) -> Vec<PathBuf> {
     }
 }
 
-fn state(device: &Path) -> Option<LocalDisk> {
+fn state(device: &Path) -> LocalDisk {
     let counters = numbers(read(device.join("stat")).split_ascii_whitespace());
-    let [pending_reads, pending_writes] = numbers(read(device.join("inflight")).split_ascii_whitespace())[..] else {
-        return None;
-    };
+    let pending = numbers(read(device.join("inflight")).split_ascii_whitespace());
+    let count = |all: &[u64], at: usize| all.get(at).copied().unwrap_or(0);
     // The device mapper does not count the requests that it holds back.
     let is_suspended = read(device.join("dm/suspended")).trim() == "1";
-    Some(LocalDisk {
+    LocalDisk {
         name: name(device),
         reads: Requests {
-            completed: *counters.get(READS)?,
-            are_pending: pending_reads > 0,
+            completed: count(&counters, READS),
+            are_pending: count(&pending, 0) > 0,
         },
         writes: Requests {
-            completed: *counters.get(WRITES)?,
-            are_pending: pending_writes > 0 || is_suspended,
+            // The number of writes would include the flushes of the probe.
+            completed: count(&counters, SECTORS_WRITTEN),
+            are_pending: count(&pending, 1) > 0 || is_suspended,
         },
-    })
+        of_mirror: Requests::default(),
+    }
 }
 
 #[cfg(test)]
@@ -159,16 +222,45 @@ mod tests {
                         are_pending: inflight == "9 0",
                     },
                     writes: Requests {
-                        completed: 5,
+                        completed: 7,
                         are_pending,
                     },
+                    of_mirror: Requests::default(),
                 }),
                 is_mirrored: true,
                 is_mirror_busy: true,
+                is_probe_pending: false,
             };
-            assert_eq!(view_of(&top), expected, "{inflight}, {suspended}");
+            let files = vec!["/dev/dm-1".to_owned()];
+            assert_eq!(view_of(&top, String::new), (expected, files), "{inflight}, {suspended}");
         }
         fs::remove_dir_all(top).unwrap();
+    }
+
+    #[test]
+    fn drbd_blames_its_own_disk_only_if_the_peer_owes_nothing() {
+        let device = |minor, lo, pe| {
+            format!(
+                "{minor:2}: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n    \
+                 ns:8 nr:0 dw:8 dr:4 al:1 bm:0 lo:{lo} pe:{pe} ua:0 ap:1 ep:1 wo:f oos:0\n"
+            )
+        };
+        let text = [
+            "version: 8.4.11\n",
+            &device(0, 0, 0),
+            &device(1, 2, 0),
+            &device(11, 2, 1),
+        ]
+        .concat();
+        for (name, expected) in [
+            ("drbd0", Some(false)),
+            ("drbd1", Some(true)),
+            ("drbd11", Some(false)),
+            ("drbd2", None),
+        ] {
+            let found = local_requests(&text, name).map(|requests| (requests.completed, requests.are_pending));
+            assert_eq!(found, expected.map(|are_pending| (12, are_pending)), "{name}");
+        }
     }
 
     #[test]
@@ -187,8 +279,9 @@ mod tests {
             ticks: 36,
             stolen_ticks: 8,
             disks: [("vda".to_owned(), disk)].into_iter().collect(),
+            pressures: Vec::new(),
         };
         assert_eq!(sample, expected);
-        assert!(load().ticks > 0);
+        assert!(load(&Map::new()).ticks > 0);
     }
 }

@@ -2,7 +2,7 @@
 //! machine. `clear` is the command `hb_monitor --clear`.
 //!
 //! It runs the checks and requests repairs. The daemon counts the repairs, so hb_monitor may die at any time without
-//! losing state.
+//! losing state. This process reads no files of the site outside /etc, because their disk may be hung.
 
 mod clear;
 mod counters;
@@ -15,12 +15,13 @@ pub use writers::write_if_asked;
 
 use crate::built_in;
 use crate::check;
-use crate::checks::{Action, Checks, Event};
+use crate::checks::{Action, Checks, Event, Presence};
 use crate::groups::common_settings::{MONITORS, REVISION};
 use crate::groups::health::{HEALTHY, Symptom};
 use crate::groups::marks::MARKS;
 use crate::groups::messages::CLAIMS;
-use crate::groups::peer::{ClaimState, read_claims};
+use crate::groups::peer::read_claims;
+use crate::groups::readiness;
 use crate::groups::repair::POSTPONED;
 use crate::groups::strays::{CHECKED, checked_scripts};
 use crate::tools::host_status;
@@ -29,7 +30,6 @@ use ha_base::ids::ResourceName;
 use ha_base::msg::request;
 use ha_base::msg::{Message, fields};
 use ha_base::problem::Condition;
-use ha_base::status::GroupState;
 use ha_base::time::{Duration, Instant};
 use ha_base::{paths, secret};
 use ha_conf::{CheckKind, Monitors};
@@ -44,10 +44,10 @@ use trials::Published;
 use work::Work;
 
 /// Its client name.
-pub const NAME: &str = "hb_monitor";
+pub const NAME: &str = crate::monitor_watch::CLIENT;
 /// The daemon normally replies within a millisecond, but may take longer on a machine that is swapping.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// The interval at which the files are checked for changes.
+/// The interval at which the files are checked for changes, and the daemon is shown that this program is working.
 const CHECK_AGAIN: Duration = Duration::from_secs(5);
 /// The maximum number of daemon messages handled per turn, so that the checks are not starved.
 const NEWS_A_TURN: usize = 64;
@@ -58,8 +58,8 @@ struct Monitor {
     published: Published,
     work: Work,
     postponed: Postponed,
-    /// The groups that are running here according to the daemon's last report, and the text of that report.
-    runs: BTreeMap<ResourceName, bool>,
+    /// The groups on this node according to the daemon's last report, and the text of that report.
+    groups: BTreeMap<ResourceName, Presence>,
     claims: String,
     /// The keys of the paused groups as the status shows them, and the digest of the marks at that time.
     paused: Vec<String>,
@@ -80,7 +80,7 @@ pub fn run() -> Result<(), ClientError> {
         published: Published::read(),
         work: Work::default(),
         postponed: Postponed::default(),
-        runs: BTreeMap::new(),
+        groups: BTreeMap::new(),
         claims: String::new(),
         paused: Vec::new(),
         marks: String::new(),
@@ -134,6 +134,7 @@ impl Monitor {
             self.inspect = now + CHECK_AGAIN;
             self.read_changed_files(now)?;
             trials::ask_peers(&mut self.client, &self.checks)?;
+            self.published.repeat(&mut self.client)?;
         }
         self.published.update(&mut self.client, &self.checks)?;
         relay::flush(&mut self.client)
@@ -145,7 +146,7 @@ impl Monitor {
         for group in host_status::ask(&mut self.client)?.groups {
             self.paused.extend(group.paused.map(|_| group.key.clone()));
             if let Ok(key) = group.key.parse() {
-                self.runs.insert(key, group.here == GroupState::Running);
+                self.groups.insert(key, group.here.into());
             }
         }
         Ok(())
@@ -171,7 +172,9 @@ impl Monitor {
             log::warn!("{line}");
         }
         let Some(monitors) = monitors else {
-            log::error!(target: &Condition::InvalidChecks.raise(""), "keeping the previous checks; fix the errors that heartbeat -t reports");
+            if self.checks.trials.is_loaded() {
+                log::error!(target: &Condition::InvalidChecks.raise(""), "keeping the previous checks; fix the errors that heartbeat -t reports");
+            }
             return Ok(false);
         };
         let number: usize = monitors.groups.iter().map(|g| g.checks.len() + g.standby.len()).sum();
@@ -196,9 +199,15 @@ impl Monitor {
             .with(CHECKED, checked_scripts(&monitors));
         let monitors = trials::with_script_digests(without_watched_addresses(monitors));
         let trials = self.published.trials(&mut self.client, &monitors, digest)?;
+        let mut unchecked = self.checks.standby_groups();
         self.checks = Checks::new(&monitors, self.checks.runs(), trials);
-        for (key, runs) in self.runs.clone() {
-            self.group_changed(now, key, runs)?;
+        let checked = self.checks.standby_groups();
+        unchecked.retain(|key| !checked.contains(key));
+        for key in unchecked {
+            self.client.send_to_cluster(&readiness::message(&key, None))?;
+        }
+        for (key, presence) in self.groups.clone() {
+            self.group_changed(now, key, presence)?;
         }
         // When ha_propagate sees the digest, it expects the trials to be in the status.
         self.published.update(&mut self.client, &self.checks)?;
@@ -227,30 +236,25 @@ impl Monitor {
         }
         text.clone_into(&mut self.claims);
         let claims = read_claims(&self.claims).unwrap_or_default();
-        // A group that is no longer claimed is not running.
-        let mut runs: BTreeMap<ResourceName, bool> = self.runs.keys().map(|key| (key.clone(), false)).collect();
-        runs.extend(
-            claims
-                .into_iter()
-                .map(|(key, claim)| (key, claim.state == ClaimState::Running)),
-        );
+        let known = self.groups.keys().map(|key| (key.clone(), Presence::Absent));
+        let claimed = claims.iter().map(|(key, claim)| (key.clone(), claim.into()));
+        let mut groups: BTreeMap<ResourceName, Presence> = known.collect();
+        groups.extend(claimed);
         let now = ha_sys::now();
-        for (key, runs) in runs.clone() {
-            self.group_changed(now, key, runs)?;
+        for (key, presence) in groups.clone() {
+            self.group_changed(now, key, presence)?;
         }
-        // Keep only the groups that are claimed or are in haresources.
-        runs.retain(|key, runs| *runs || self.claims.contains(key.as_str()));
-        self.runs = runs;
+        self.groups = groups;
         Ok(())
     }
 
-    fn group_changed(&mut self, now: Instant, key: ResourceName, runs: bool) -> Result<(), ClientError> {
-        if !runs {
+    fn group_changed(&mut self, now: Instant, key: ResourceName, presence: Presence) -> Result<(), ClientError> {
+        if presence != Presence::Running {
             self.postponed.end(key.as_str());
         }
         match self.paused.iter().any(|paused| *paused == secret::hide(key.as_str())) {
             true => self.event(now, Event::Paused { key }),
-            false => self.event(now, Event::Group { key, runs }),
+            false => self.event(now, Event::Group { key, presence }),
         }
     }
 

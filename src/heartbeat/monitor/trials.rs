@@ -8,7 +8,7 @@ use crate::tools::host_status;
 use ha_base::json::{Json, Typed};
 use ha_base::msg::Message;
 use ha_base::msg::request::{self, field};
-use ha_base::status::Reported;
+use ha_base::status::{Problem, ProblemKind, Reported};
 use ha_base::{paths, secret};
 use ha_conf::{CheckKind, Monitors};
 use ha_ipc::client::{Client, ClientError};
@@ -57,8 +57,7 @@ impl Published {
 
     pub fn update(&mut self, client: &mut Client, checks: &Checks) -> Result<(), ClientError> {
         let record = checks.trials.record();
-        // The digest is empty until a valid file has been loaded.
-        if *record != self.record && !record.monitors.is_empty() {
+        if *record != self.record && checks.trials.is_loaded() {
             answer(client, checks, self.record.on_trial.iter().map(String::as_str))?;
             self.record = record.clone();
             if let Err(e) = files::put(&paths::checks(), record.to_json().to_string().as_bytes(), 0o600, true) {
@@ -68,12 +67,24 @@ impl Published {
                 );
             }
         }
-        let problems = checks.problems();
+        let mut problems = checks.problems();
+        if !checks.trials.is_loaded() {
+            let problem = Problem::bad(
+                ProblemKind::Program,
+                "monitors",
+                "no checks are running, because monitors has errors",
+            );
+            problems.push(problem.remedy("fix those that heartbeat -t reports").reported(None));
+        }
         if problems != self.problems {
-            client.tell(&request::of(request::PROBLEM).with(field::JSON, problems.to_json().to_string()))?;
             self.problems = problems;
+            self.repeat(client)?;
         }
         Ok(())
+    }
+
+    pub fn repeat(&self, client: &mut Client) -> Result<(), ClientError> {
+        client.tell(&request::of(request::PROBLEM).with(field::JSON, self.problems.to_json().to_string()))
     }
 }
 

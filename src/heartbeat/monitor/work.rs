@@ -4,6 +4,7 @@ use super::counters;
 use super::writers::Writers;
 use crate::checks::{self, Action, Checks, Event};
 use crate::groups::health::Symptom;
+use ha_base::sorted::Map;
 use ha_base::time::{Duration, Instant};
 use ha_checks::failure::Failure;
 use ha_checks::probes::Probes;
@@ -20,6 +21,8 @@ pub(super) struct Work {
     probes: Probes,
     writers: Writers,
     exits: Exits<usize>,
+    /// The control groups of the units, by their checks.
+    units: Map<usize, Vec<String>>,
     sample_at: Instant,
 }
 
@@ -29,6 +32,7 @@ impl Work {
         self.probes.drop_all();
         self.writers.cancel(|_| true);
         self.exits = Exits::default();
+        self.units.clear();
     }
 
     pub fn wants(&self) -> Vec<Want<'_>> {
@@ -60,8 +64,16 @@ impl Work {
             Action::Drop { check } => self.probes.cancel(now, check),
             Action::Write { check, ref directory } => self.writers.begin(check, directory.clone()),
             Action::CancelWrite { check } => self.writers.cancel(|other| other == check),
-            Action::Examine { check, ref device } => {
-                let view = counters::view(device);
+            Action::Examine {
+                check,
+                ref device,
+                is_probed,
+            } => {
+                let (mut view, disks) = counters::view(device);
+                view.is_probe_pending = disks.iter().any(|disk| self.writers.is_probe_late(now, disk));
+                if is_probed {
+                    disks.into_iter().for_each(|disk| self.writers.probe(now, disk));
+                }
                 return Some(Event::Examined { check, view });
             }
             Action::Repair { .. } | Action::Healthy { .. } | Action::Room { .. } | Action::Ready { .. } => {}
@@ -76,7 +88,7 @@ impl Work {
         let is_sample_due = now >= self.sample_at && (checks.is_checking() || now >= checks.deadline());
         if is_sample_due || results.iter().any(|(.., result)| result.is_err()) {
             self.sample_at = now + SAMPLE_EVERY;
-            events.push(Event::Load(counters::load()));
+            events.push(Event::Load(counters::load(&self.units)));
         }
         let mut changing = Vec::new();
         let mut crashed = Vec::new();
@@ -86,6 +98,8 @@ impl Work {
             if let Fact::Unit(unit) = &mut fact
                 && checks.spec(check).status_of("systemd").is_some()
             {
+                let groups = unit.processes.iter().filter_map(|pid| counters::control_group(*pid));
+                self.units.insert(check, groups.collect());
                 if !self.exits.watch(&check, &unit.processes) {
                     unit.processes.clear();
                 }
@@ -99,6 +113,11 @@ impl Work {
                     symptom: Symptom::Starting,
                     why: "systemd is still stopping or starting it; waiting".to_owned(),
                 }),
+                Err(failure) if is_fault_of_check(checks.spec(check), &failure) => {
+                    let why = failure.to_string();
+                    events.push(Event::Unable { check, run, why });
+                    continue;
+                }
                 Err(failure) if crashed.contains(&check) => Err(checks::Failure {
                     symptom: Symptom::Crash,
                     why: failure.to_string(),
@@ -112,6 +131,14 @@ impl Work {
             .extend((self.writers.take_results().into_iter()).map(|(check, result)| Event::Written { check, result }));
         events.extend(self.exits.take_ended().into_iter().map(|check| Event::Exited { check }));
         events
+    }
+}
+
+/// A shell exits with 126 or 127 if it cannot run a command.
+fn is_fault_of_check(spec: &CheckSpec, failure: &Failure) -> bool {
+    match failure {
+        Failure::Exit { code, .. } => matches!(code, 126 | 127) && spec.starting != Some(*code),
+        other => matches!(other, Failure::CannotRun(_)),
     }
 }
 

@@ -91,6 +91,7 @@ fn answer(link: &mut End, leases: &mut Leases) -> bool {
         | Task::LoadEdit { .. }
         | Task::Identify { .. }
         | Task::Compare { .. }
+        | Task::Replace { .. }
         | Task::Drop { .. }
         | Task::Ping
         | Task::Lookout { .. } => {

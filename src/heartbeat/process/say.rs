@@ -61,6 +61,7 @@ fn for_master(said: &ToMaster) -> Waits {
             | Task::LoadEdit { .. }
             | Task::Identify { .. }
             | Task::Compare { .. }
+            | Task::Replace { .. }
             | Task::Run { .. }
             | Task::Abort { .. }
             | Task::Reset

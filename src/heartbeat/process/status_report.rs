@@ -58,7 +58,7 @@ impl StatusReport {
         let search = status_causes::search(&status, daemon.cf());
         self.has_problems = !status.problems.is_empty();
         let json = to_json(&status);
-        status_causes::record(&daemon.note_problems(now, &status.problems));
+        status_causes::record(&daemon.note_status(now, &status));
         let state = lasting(&json);
         if self.sent.as_ref() == Some(&state) && now < self.again {
             return;

@@ -59,6 +59,7 @@ impl HostStatus {
         if status.vrrp_daemon.as_ref().is_some_and(|daemon| !daemon.running) {
             (status.vrrp, status.vrrp_daemon) = (None, Some(Default::default()));
         }
+        crate::report::states::fill(&mut status);
         status.protection = crate::report::protection::of(&status);
         let mut all = problems(&status);
         // The daemon knows when each of its problems began, and which secrets to remove.

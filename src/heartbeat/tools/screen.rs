@@ -376,7 +376,7 @@ mod tests {
         .collect();
         let row = text.iter().find(|l| l.starts_with("IPaddr::10.0.0.1")).unwrap();
         assert!(
-            row.contains("n2") && row.ends_with("failed on n1 at Nov 21 00:01:00: start of httpd failed with exit code 1; to clear, run hb_monitor --clear or hb_takeover on that node"),
+            row.contains("n2") && row.ends_with("failed on n1 at Nov 21 00:01:00: start of httpd failed with exit code 1; to clear, run hb_monitor --clear IPaddr::10.0.0.1 there"),
             "{row}"
         );
         assert!(text[0].starts_with("1 WARNING "), "{text:#?}");

@@ -297,6 +297,10 @@ impl Clients {
         )
     }
 
+    pub fn named(&self, name: &str) -> Option<ClientId> {
+        self.signed.iter().find(|(_, c)| c.name == name).map(|(id, _)| *id)
+    }
+
     /// Whether there is no client to publish to.
     pub fn is_empty(&self) -> bool {
         self.signed.is_empty()
@@ -391,7 +395,7 @@ impl Clients {
     }
 
     fn is_here(&self, name: &str) -> bool {
-        self.signed.values().any(|c| c.name == name)
+        self.named(name).is_some()
     }
 
     fn complain(&mut self, now: Now, cause: &'static str, line: &str) {

@@ -3,6 +3,7 @@
 use super::load::Slowdown;
 use super::{Action, Failure};
 use crate::groups::health::Symptom;
+use ha_base::status::{Problem, ProblemKind};
 use ha_base::time::{Duration, Instant};
 use ha_conf::CheckSpec;
 use ha_scripts::facts;
@@ -11,6 +12,10 @@ use ha_scripts::facts;
 pub(super) const SKIPPED_AGAIN: Duration = Duration::from_secs(1);
 /// The interval for a unit whose processes are watched, in case it fails in another way.
 const WHILE_WATCHED: Duration = Duration::from_secs(60);
+
+/// A check that cannot do its job is reported after this time. The pause before its next run grows up to the second.
+const UNABLE_FOR: Duration = Duration::from_secs(5);
+const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 
 /// A new check that keeps saying that the service is starting is doubted this long after the grace period.
 const WARM_UP: Duration = Duration::from_secs(90);
@@ -30,6 +35,14 @@ pub(super) struct Suspicion {
     pub failure: Failure,
     pub began: Instant,
     pub took: Duration,
+}
+
+/// Why a check has no results.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Inability {
+    /// The machine lacks processes, memory or file descriptors.
+    Shortage,
+    Broken(String),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -59,6 +72,9 @@ pub(super) struct Check {
     round: Option<Round>,
     /// When a run last had a result.
     pub answered_at: Instant,
+    /// The end of the first of its latest runs that have had none, and the cause once that has lasted.
+    blind_since: Option<Instant>,
+    pub inability: Option<Inability>,
     /// The service may fail until this time, because it has just been started and has not passed since.
     grace_until: Instant,
     /// The timeout of the next run, if an overload has made the last one time out.
@@ -87,6 +103,8 @@ impl Check {
             state: State::Resting,
             round: None,
             answered_at: Instant::default(),
+            blind_since: None,
+            inability: None,
             grace_until: Instant::default(),
             extended_timeout: None,
             unit: None,
@@ -136,6 +154,7 @@ impl Check {
         // A standby's readiness is unknown until its first check passes.
         (self.bad, self.good, self.told, self.has_yielded) = (0, 0, self.standby, false);
         (self.round, self.extended_timeout, self.unit) = (None, None, None);
+        (self.blind_since, self.inability) = (None, None);
         self.grace_until = now + grace.filter(|_| !self.standby).unwrap_or_default();
         // A unit is watched from its first run on, and a service that is not ready must not be shown as running.
         let begins_early = self.is_of_unit() || self.spec.starting.is_some();
@@ -168,7 +187,41 @@ impl Check {
     }
 
     /// A service is not repaired merely because it could not be checked.
-    pub fn repeat_soon(&mut self, now: Instant) {
+    pub fn unable(&mut self, now: Instant, inability: Inability) {
+        let age = now - *self.blind_since.get_or_insert(now);
+        let is_lasting = match inability {
+            // A script that has hung also keeps the next run from starting, for one more timeout.
+            Inability::Shortage => {
+                self.repeat_soon(now);
+                age >= self.timeout() + UNABLE_FOR
+            }
+            Inability::Broken(_) => {
+                let until = now + age.clamp(SKIPPED_AGAIN, LONGEST_PAUSE);
+                (self.round, self.extended_timeout, self.state) = (None, None, State::Waiting { until });
+                age >= UNABLE_FOR && now >= self.grace_until
+            }
+        };
+        if is_lasting {
+            self.inability = Some(inability);
+        }
+    }
+
+    pub fn problem(&self) -> Option<Problem> {
+        let kind = &self.spec.kind;
+        Some(match self.inability.as_ref()? {
+            Inability::Shortage => {
+                let text = "the checks have stopped running, because this node cannot start processes";
+                Problem::bad(ProblemKind::Program, "checks", text)
+                    .remedy("check its memory, and its limits on processes and open files")
+            }
+            Inability::Broken(why) => {
+                let text = format!("the check {kind} cannot do its job, and repairs nothing: {why}");
+                Problem::warning(ProblemKind::Program, format!("check {}", self.id), text)
+            }
+        })
+    }
+
+    fn repeat_soon(&mut self, now: Instant) {
         self.state = State::Waiting {
             until: now + SKIPPED_AGAIN,
         };
@@ -189,6 +242,7 @@ impl Check {
         self.good = self.good.saturating_add(1);
         self.has_passed |= !self.standby;
         (self.answered_at, self.grace_until) = (now, now);
+        (self.blind_since, self.inability) = (None, None);
         let has_risen = self.good >= self.spec.rise;
         let least = if is_watched && has_risen {
             WHILE_WATCHED
@@ -205,7 +259,7 @@ impl Check {
     pub fn suspect(&mut self, now: Instant, failure: Failure) {
         if let State::Running { began, .. } = self.state {
             let took = now - began;
-            self.answered_at = now;
+            (self.answered_at, self.blind_since, self.inability) = (now, None, None);
             self.state = State::Suspicious(Suspicion { failure, began, took });
         }
     }

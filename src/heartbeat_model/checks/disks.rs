@@ -1,9 +1,11 @@
 //! The part of a `Filesystem` resource's `status` check that writes to it, and finds out why a write does not complete.
 //!
-//! A write has no timeout. The disk is hung only if it has requests to work on, and completes none of them.
+//! A write has no timeout. Only the [progress](super::progress) of the disk decides whether it is hung, and that is
+//! followed for as long as the group is on this node.
 
 use super::load::Slowdown;
-use super::{Action, Failure};
+use super::progress::{Delay, Progress, View};
+use super::{Action, Failure, Presence};
 use crate::groups::health::Symptom;
 use ha_base::ids::ResourceName;
 use ha_base::status::{Problem, ProblemKind};
@@ -15,7 +17,7 @@ use ha_scripts::facts::{DeviceNumber, Mount, Room, Supply};
 pub const LONGEST_STALL: Duration = Duration::from_secs(32);
 /// A write that takes this long is shown in the status, and so is a standby's disk that stalls this long.
 const SLOW: Duration = Duration::from_secs(8);
-/// The interval at which the disk is examined during a write.
+/// The interval at which the disk is examined during a write, a start or a stop.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,91 +38,13 @@ pub enum Device {
     Path(String),
 }
 
-/// What the kernel shows about a device and those below it.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct View {
-    /// The device itself or, with DRBD, this node's own disk.
-    pub disk: Option<LocalDisk>,
-    pub is_mirrored: bool,
-    /// DRBD has writes that it has not completed.
-    pub is_mirror_busy: bool,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LocalDisk {
-    pub name: String,
-    pub reads: Requests,
-    pub writes: Requests,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Requests {
-    pub completed: u64,
-    pub are_pending: bool,
-}
-
-impl Requests {
-    fn are_stuck_since(self, old: Self) -> bool {
-        old == self && self.are_pending
-    }
-}
-
-/// Why a write has not completed yet.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-enum Delay {
-    /// The disk is working on requests.
-    #[default]
-    Disk,
-    Peer,
-    SuspendedMirror,
-    Unknown,
-}
-
-/// The observations of a disk.
-#[derive(Clone, Debug, Default)]
-struct Progress {
-    last: Option<(Instant, LocalDisk)>,
-    /// For how long it has had requests that do not complete.
-    stalled: Duration,
-    delay: Delay,
-}
-
-impl Progress {
-    /// A gap of more than twice the `interval` counts as that, because the whole machine may have been paused.
-    fn add(&mut self, now: Instant, view: View, interval: Duration) {
-        let before = self.last.take();
-        let both = before.as_ref().zip(view.disk.as_ref());
-        let has_progressed = both.is_some_and(|((_, old), new)| old.writes.completed != new.writes.completed);
-        // Reads that keep completing say nothing about a write that is held above the disk.
-        let stuck_since = both.and_then(|((at, old), new)| {
-            let is_stuck = new.writes.are_stuck_since(old.writes) || new.reads.are_stuck_since(old.reads);
-            (is_stuck && !has_progressed).then_some(*at)
-        });
-        self.stalled = stuck_since.map_or(Duration::ZERO, |at| self.stalled + (now - at).min(interval * 2));
-        let is_busy = stuck_since.is_some() || view.disk.as_ref().is_some_and(|disk| disk.writes.are_pending);
-        self.delay = match view {
-            _ if is_busy => Delay::Disk,
-            View {
-                is_mirror_busy: true, ..
-            } => Delay::Peer,
-            _ if has_progressed => Delay::Disk,
-            View { is_mirrored: true, .. } => Delay::SuspendedMirror,
-            View { .. } => Delay::Unknown,
-        };
-        self.last = view.disk.map(|disk| (now, disk));
-    }
-
-    /// Says that the disk has stalled, if it has for this long.
-    fn stall(&self, limit: Duration) -> Option<String> {
-        let (_, disk) = self.last.as_ref().filter(|_| self.stalled >= limit)?;
-        Some(format!("the disk {} has stopped completing writes", disk.name))
-    }
-}
-
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum State {
-    /// The group is paused, or `status` has yet to find the file system mounted.
     Resting,
+    /// The group is being started or stopped, and a write would keep the file system from being unmounted.
+    Changing,
+    /// The group is running, but `status` has yet to find the file system mounted and writable.
+    Unconfirmed,
     Waiting,
     Writing {
         began: Instant,
@@ -154,8 +78,8 @@ pub(super) struct Disk {
     refusals: u32,
     /// When a hang is reported again.
     remind_at: Instant,
-    /// It has led to a repair, and no write has succeeded since.
-    pub is_failing: bool,
+    /// Why a repair was requested, if no write has succeeded since.
+    fault: Option<Symptom>,
     /// What the daemon has been told about its room, since the group last changed.
     told_full: Option<bool>,
 }
@@ -185,7 +109,7 @@ impl Disk {
             has_no_space: false,
             refusals: 0,
             remind_at: Instant::default(),
-            is_failing: false,
+            fault: None,
             told_full: None,
         })
     }
@@ -202,14 +126,26 @@ impl Disk {
         self.state == State::Standby
     }
 
-    /// `runs` is `None` for a paused group.
-    pub fn group_changed(&mut self, now: Instant, runs: Option<bool>) -> Option<Action> {
+    pub fn is_failing(&self) -> bool {
+        self.fault.is_some()
+    }
+
+    /// `presence` is `None` for a paused group. A stall continues through starts and stops.
+    pub fn group_changed(&mut self, now: Instant, presence: Option<Presence>) -> Option<Action> {
         let cancel = self.is_writing().then_some(Action::CancelWrite { check: self.check });
-        (self.state, self.due) = match runs {
-            Some(false) if self.device.starts_with("/dev/") => (State::Standby, now),
-            Some(_) | None => (State::Resting, Instant::NEVER),
+        let was_here = !matches!(self.state, State::Resting | State::Standby);
+        (self.state, self.due) = match presence {
+            Some(Presence::Running) => (State::Unconfirmed, now + LOOK_AGAIN),
+            Some(Presence::Changing) => (State::Changing, now + LOOK_AGAIN),
+            Some(Presence::Absent) => (State::Standby, now),
+            None => (State::Resting, Instant::NEVER),
         };
-        self.progress = Progress::default();
+        if !was_here || matches!(self.state, State::Resting | State::Standby) {
+            (self.progress, self.mount) = Default::default();
+        }
+        if self.is_standby() {
+            self.fault = None;
+        }
         self.refusals = 0;
         self.told_full = None;
         cancel
@@ -218,7 +154,7 @@ impl Disk {
     /// `status` has found the file system mounted. Returns whether it is full, unless the daemon knows that.
     pub fn found(&mut self, now: Instant, mount: Mount) -> Option<bool> {
         self.mount = Some(mount);
-        if self.state == State::Resting {
+        if self.state == State::Unconfirmed {
             (self.state, self.due) = (State::Waiting, now);
         }
         let is_full = mount.is_full_disk();
@@ -239,7 +175,7 @@ impl Disk {
             _ if ended >= at => Some(Slowdown::of_write(took)),
             State::Writing { .. } if is_unexplained => Some(Slowdown::default()),
             State::Waiting | State::Writing { .. } => None,
-            State::Resting | State::Standby => Some(Slowdown::default()),
+            State::Resting | State::Changing | State::Unconfirmed | State::Standby => Some(Slowdown::default()),
         }
     }
 
@@ -248,35 +184,60 @@ impl Disk {
             return None;
         }
         let check = self.check;
-        let (device, interval) = match self.state {
-            State::Resting => return None,
+        let is_probed = match self.state {
             State::Waiting => {
                 (self.state, self.due) = (State::Writing { began: now }, now + LOOK_AGAIN / 10);
-                (self.progress, self.waited) = Default::default();
+                self.waited = Duration::ZERO;
                 let directory = self.directory.clone();
                 return Some(Action::Write { check, directory });
             }
-            State::Writing { .. } => (Device::Mounted(self.mount?.device), LOOK_AGAIN),
-            State::Standby => (Device::Path(self.device.clone()), self.every),
+            State::Writing { began } => now - began >= LOOK_AGAIN,
+            State::Changing => true,
+            State::Resting | State::Unconfirmed | State::Standby => false,
         };
-        self.due = now + interval;
-        Some(Action::Examine { check, device })
+        self.due = Instant::NEVER;
+        let device = match self.mount {
+            Some(mount) => Device::Mounted(mount.device),
+            None if self.device.starts_with("/dev/") => Device::Path(self.device.clone()),
+            None => return None,
+        };
+        self.due = now + self.interval();
+        Some(Action::Examine {
+            check,
+            device,
+            is_probed,
+        })
     }
 
-    /// Returns the failure if the owner's disk is hung.
+    /// The time between two examinations.
+    fn interval(&self) -> Duration {
+        match self.state {
+            State::Writing { .. } | State::Changing => LOOK_AGAIN,
+            State::Resting | State::Unconfirmed | State::Waiting | State::Standby => self.every,
+        }
+    }
+
+    /// Returns the failure if the owner's disk is hung, or has recovered during a start or a stop.
     pub fn examined(&mut self, now: Instant, view: View) -> Option<Failure> {
-        let State::Writing { began } = self.state else {
-            // A disk that is not mirrored may be the owner's too.
-            let view = if view.is_mirrored { view } else { View::default() };
-            self.progress.add(now, view, self.every);
+        // A disk that is not mirrored may be the owner's too.
+        let is_ours = view.is_mirrored || !self.is_standby();
+        (self.progress).add(now, if is_ours { view } else { View::default() }, self.interval());
+        match self.state {
+            State::Writing { began } => self.waited = now - began,
+            // No write is going to show that a read-only file system has recovered.
+            State::Unconfirmed if self.progress.stalled().is_zero() => {
+                self.fault.take_if(|fault| *fault != Symptom::RefusedWrite);
+            }
+            State::Changing if self.progress.stalled().is_zero() && self.fault == Some(Symptom::HungDisk) => {
+                return Some(self.failure(Symptom::Starting, "the disk is working again"));
+            }
+            State::Unconfirmed | State::Changing => {}
+            State::Resting | State::Waiting | State::Standby => return None,
+        }
+        if now < self.remind_at {
             return None;
-        };
-        self.waited = now - began;
-        self.progress.add(now, view, LOOK_AGAIN);
-        let stall = self
-            .progress
-            .stall(self.longest_stall)
-            .filter(|_| now >= self.remind_at)?;
+        }
+        let stall = self.progress.stall(self.longest_stall)?;
         self.remind_at = now + self.every;
         Some(self.failure(Symptom::HungDisk, &stall))
     }
@@ -292,6 +253,7 @@ impl Disk {
         };
         (self.state, self.due) = (State::Waiting, (began + self.every).max(now));
         self.last_write = (now, now - began);
+        self.progress = Progress::default();
         self.has_no_space = result == Written::NoSpace;
         // A file server may export a directory as read-only on purpose.
         let is_writable = self.has_written || self.mount.is_some_and(|mount| mount.device.is_block_device());
@@ -305,19 +267,19 @@ impl Disk {
             Written::Refused(_) | Written::NoSpace | Written::Unknown => {}
         }
         self.refusals = 0;
-        self.is_failing = false;
+        self.fault = None;
         None
     }
 
     fn failure(&mut self, symptom: Symptom, why: &str) -> Failure {
-        self.is_failing = true;
+        self.fault = Some(symptom);
         Failure {
             symptom,
             why: format!("{}: {why}", self.directory),
         }
     }
 
-    /// What is wrong with the file system of a running group, but needs no repair.
+    /// What is wrong with the file system of a group on this node, but needs no repair.
     pub fn problems(&self) -> impl Iterator<Item = Problem> {
         [self.slowness(), self.shortage()].into_iter().flatten()
     }
@@ -333,7 +295,8 @@ impl Disk {
     }
 
     fn slowness(&self) -> Option<Problem> {
-        if !self.is_writing() || self.waited < SLOW || self.is_failing {
+        let is_slow = self.progress.stalled() >= SLOW || (self.is_writing() && self.waited >= SLOW);
+        if !is_slow || self.is_failing() {
             return None;
         }
         let cause = match self.progress.delay {

@@ -1,7 +1,8 @@
 //! Tests of what keeps a failed run from causing a repair: restarts by others, disks and load.
 
-use super::disks::{LocalDisk, Requests, View, Written};
+use super::disks::Written;
 use super::load::Sample;
+use super::progress::{LocalDisk, Requests, View};
 use super::*;
 use ha_conf::{haresources, monitors};
 use ha_scripts::facts::{self, DeviceNumber, Mount};
@@ -17,6 +18,11 @@ struct Fault {
     /// The disk has pending reads, and completes this many a second.
     reads: Option<u64>,
     is_mirror_busy: bool,
+    /// Only DRBD counts the requests that its disk has yet to complete.
+    is_mirror_waiting_for_disk: bool,
+    is_flush_held: bool,
+    /// The group's stop or restart begins this many seconds after the fault.
+    changes_after: Option<u64>,
     runnable: u64,
     /// The service takes this many seconds to answer.
     delay: u64,
@@ -34,8 +40,12 @@ fn simulate(fault: Fault) -> (Option<(u64, Symptom)>, Vec<Reported>) {
     let lines = "* status Filesystem systemd\n* tcp every=1s timeout=5s 80\n";
     let monitors = monitors::parse(Path::new("monitors"), lines, groups.value.as_ref());
     let mut checks = Checks::new(&monitors.value.unwrap(), 0, Trials::default());
-    let key = "10.0.0.1".parse().unwrap();
-    let mut queue = vec![(0, Event::Group { key, runs: true })];
+    let group = |presence| Event::Group {
+        key: "10.0.0.1".parse().unwrap(),
+        presence,
+    };
+    let mut queue = vec![(0, group(Presence::Running))];
+    queue.extend((fault.changes_after).map(|delay| (BEGINS + delay, group(Presence::Changing))));
     let mut problems = Vec::new();
     for second in 0..600 {
         let fault = if second < BEGINS { Fault::default() } else { fault };
@@ -106,7 +116,7 @@ fn perform(checks: &Checks, fault: &Fault, second: u64, action: &Action) -> Vec<
             let result = Written::Done;
             vec![(unstalled, Event::Written { check, result })]
         }
-        Action::Examine { check, .. } => {
+        Action::Examine { check, is_probed, .. } => {
             let view = View {
                 disk: Some(LocalDisk {
                     name: "sda".to_owned(),
@@ -118,9 +128,14 @@ fn perform(checks: &Checks, fault: &Fault, second: u64, action: &Action) -> Vec<
                         completed: if fault.is_own_disk_progressing { second } else { 0 },
                         are_pending: fault.is_own_disk_busy,
                     },
+                    of_mirror: Requests {
+                        completed: 0,
+                        are_pending: fault.is_mirror_waiting_for_disk,
+                    },
                 }),
                 is_mirrored: fault.is_mirror_busy,
                 is_mirror_busy: fault.is_mirror_busy,
+                is_probe_pending: is_probed && fault.is_flush_held,
             };
             vec![(second, Event::Examined { check, view })]
         }
@@ -135,6 +150,17 @@ fn only_a_failure_without_an_explanation_is_repaired() {
         is_own_disk_busy: true,
         is_mirror_busy: true,
         ..well
+    };
+    let flush = Fault {
+        stall: 999,
+        is_flush_held: true,
+        is_mirror_busy: true,
+        ..well
+    };
+    let busy = Fault {
+        is_own_disk_busy: true,
+        is_own_disk_progressing: true,
+        ..flush
     };
     #[rustfmt::skip]
     let table = [
@@ -154,6 +180,12 @@ fn only_a_failure_without_an_explanation_is_repaired() {
         (Fault { stall: 999, reads: Some(9), is_mirror_busy: true, ..well },   None,                          "bad: /data is not completing writes: DRBD is waiting for the peer"),
         (Fault { stall: 999, reads: Some(0), is_mirror_busy: true, ..well },   Some((58, Symptom::HungDisk)), "warning: /data is slow"),
         (Fault { stall: 30, delay: 15, runnable: 4, ..own_disk },              None,                          "warning: /data is slow"),
+        (flush,                                                                Some((58, Symptom::HungDisk)), "warning: /data is slow"),
+        (Fault { is_own_disk_progressing: true, ..flush },                     Some((58, Symptom::HungDisk)), "warning: /data is slow"),
+        (Fault { is_flush_held: false, is_mirror_waiting_for_disk: true, ..flush }, Some((58, Symptom::HungDisk)), "warning: /data is slow"),
+        (Fault { stall: 999, changes_after: Some(15), ..own_disk },            Some((58, Symptom::HungDisk)), "warning: /data is slow"),
+        (Fault { changes_after: Some(1), ..flush },                            Some((54, Symptom::HungDisk)), "warning: /data is slow"),
+        (Fault { changes_after: Some(1), ..busy },                             None,                          ""),
         (Fault { stall: 30, ..well },                                          None,                          "warning: /data is not completing writes"),
         (Fault { stall: 999, ..well },                                         Some((57, Symptom::Timeout)),  "warning: /data is not completing writes"),
     ];

@@ -1,4 +1,5 @@
-//! How many times longer than usual a check may take, because this machine's CPUs or disks are overloaded.
+//! How many times longer than usual a check may take, because this machine's CPUs, memory or disks are overloaded,
+//! or because the service's unit is being throttled.
 
 use super::disks::LONGEST_STALL;
 use ha_base::sorted::Map;
@@ -25,6 +26,17 @@ pub struct Sample {
     pub ticks: u64,
     pub stolen_ticks: u64,
     pub disks: Map<String, DiskCounters>,
+    pub pressures: Vec<Pressure>,
+}
+
+/// The time for which all tasks of the machine or of a unit have waited for one resource.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Pressure {
+    /// The unit's `status` check.
+    pub unit: Option<usize>,
+    /// Names the resource, and the part of the unit.
+    pub source: String,
+    pub stalled_us: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -61,11 +73,20 @@ impl Slowdown {
     }
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Period {
     from: Instant,
     to: Instant,
     slowdown: f64,
+    /// The units that were slower than the machine.
+    units: Vec<(usize, f64)>,
+}
+
+impl Period {
+    fn slowdown(&self, is_relevant: impl Fn(usize) -> bool) -> f64 {
+        let units = self.units.iter().filter(|(unit, _)| is_relevant(*unit));
+        units.fold(self.slowdown, |worst, (_, slowdown)| worst.max(*slowdown))
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -93,6 +114,17 @@ impl Load {
                 }
             }
             self.stalls = stalls;
+            let mut units = Vec::new();
+            for new in &sample.pressures {
+                let Some(old) = old.pressures.iter().find(|old| old.source == new.source) else {
+                    continue;
+                };
+                let waiting = pressure_slowdown(new.stalled_us.saturating_sub(old.stalled_us), now - from);
+                match new.unit {
+                    None => slowdown = slowdown.max(waiting),
+                    Some(unit) => units.extend((waiting > slowdown).then_some((unit, waiting))),
+                }
+            }
             if self.periods.len() == MOST_PERIODS {
                 self.periods.pop_front();
             }
@@ -100,25 +132,32 @@ impl Load {
                 from,
                 to: now,
                 slowdown,
+                units,
             });
         }
         self.last = Some((now, sample));
     }
 
-    /// The average since then. A disk that has stalled for a long time is hung, which is not load.
-    pub fn since(&self, began: Instant, now: Instant) -> Slowdown {
+    /// The average since then, for a check of the units that are relevant. A disk that has stalled for a long time is
+    /// hung, which is not load.
+    pub fn since(&self, began: Instant, now: Instant, is_relevant: impl Fn(usize) -> bool) -> Slowdown {
         if self.stalls.values().any(|since| now - *since < LONGEST_STALL) {
             return Slowdown(STALLED);
         }
         let (mut sum, mut time) = (0.0, 0.0);
         for period in self.periods.iter().filter(|period| period.to > began) {
             let length = (period.to - period.from.max(began)).as_secs_f64();
-            sum += period.slowdown * length;
+            sum += period.slowdown(&is_relevant) * length;
             time += length;
         }
-        let latest = self.periods.back().map_or(1.0, |period| period.slowdown);
+        let latest = self.periods.back().map_or(1.0, |period| period.slowdown(&is_relevant));
         Slowdown(if time > 0.0 { sum / time } else { latest })
     }
+}
+
+fn pressure_slowdown(stalled_us: u64, period: Duration) -> f64 {
+    let share = stalled_us as f64 / period.as_micros().max(1) as f64;
+    1.0 / (1.0 - share).max(1.0 / STALLED)
 }
 
 fn cpu_slowdown(old: &Sample, new: &Sample) -> f64 {
@@ -162,11 +201,35 @@ mod tests {
                     ticks: 100 * second,
                     stolen_ticks: stolen * second,
                     disks: [("sda".to_owned(), disk)].into_iter().collect(),
+                    pressures: Vec::new(),
                 };
                 load.add(Instant::from_millis(second * 1000), sample);
             }
-            let slowdown = load.since(Instant::from_millis(2000), Instant::from_millis(seconds * 1000));
+            let slowdown = load.since(Instant::from_millis(2000), Instant::from_millis(seconds * 1000), |_| {
+                true
+            });
             assert_eq!(slowdown, Slowdown(expected), "row {row}");
+        }
+    }
+
+    #[test]
+    fn the_pressure_on_a_unit_concerns_only_its_own_checks() {
+        for (unit, relevant, expected) in [(None, 1, 4.0), (Some(1), 1, 4.0), (Some(2), 1, 1.0)] {
+            let mut load = Load::default();
+            for second in 0..=5 {
+                let pressure = Pressure {
+                    unit,
+                    source: "memory".to_owned(),
+                    stalled_us: 750_000 * second,
+                };
+                let sample = Sample {
+                    pressures: vec![pressure],
+                    ..Sample::default()
+                };
+                load.add(Instant::from_millis(second * 1000), sample);
+            }
+            let slowdown = load.since(Instant::default(), Instant::from_millis(5000), |unit| unit == relevant);
+            assert_eq!(slowdown, Slowdown(expected), "{unit:?}");
         }
     }
 }

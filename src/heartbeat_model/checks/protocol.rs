@@ -1,11 +1,14 @@
 //! The inputs and outputs of [`super::Checks`]. Checks are identified by their positions, and a disk by its `status` check.
 
-use super::disks::{Device, View, Written};
+use super::disks::{Device, Written};
 use super::load::Sample;
+use super::progress::View;
 use crate::groups::health::{HEALTHY, Symptom};
-use crate::groups::{full_disks, readiness, repair};
+use crate::groups::peer::Claim;
+use crate::groups::{full_disks, readiness, repair, report};
 use ha_base::ids::ResourceName;
 use ha_base::msg::Message;
+use ha_base::status::GroupState;
 use ha_base::time::Duration;
 use ha_conf::Repair;
 use ha_scripts::facts::Fact;
@@ -16,12 +19,37 @@ pub struct Failure {
     pub why: String,
 }
 
+/// How much of a group is on this node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Presence {
+    /// All of it, and nothing is being started or stopped.
+    Running,
+    /// It is being started, restarted or stopped, so its file systems may be mounted.
+    Changing,
+    Absent,
+}
+
+impl From<GroupState> for Presence {
+    fn from(state: GroupState) -> Self {
+        match state {
+            GroupState::Running => Self::Running,
+            GroupState::Starting | GroupState::Stopping | GroupState::Blocked => Self::Changing,
+            GroupState::Stopped | GroupState::Failed => Self::Absent,
+        }
+    }
+}
+
+impl From<&Claim> for Presence {
+    fn from(claim: &Claim) -> Self {
+        report::state(claim).into()
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
-    /// Whether the whole group is running here, with nothing being started or stopped.
     Group {
         key: ResourceName,
-        runs: bool,
+        presence: Presence,
     },
     /// No check of the group runs until the next [`Event::Group`].
     Paused {
@@ -37,6 +65,12 @@ pub enum Event {
         check: usize,
         run: u64,
         result: Result<(), Failure>,
+    },
+    /// The check itself is at fault, so the run says nothing about the service.
+    Unable {
+        check: usize,
+        run: u64,
+        why: String,
     },
     /// The run failed for lack of processes, memory or file descriptors.
     Skipped {
@@ -82,6 +116,8 @@ pub enum Action {
     Examine {
         check: usize,
         device: Device,
+        /// The disk is also asked to read a block and to flush its cache, unless it is still doing so.
+        is_probed: bool,
     },
     Repair {
         key: ResourceName,

@@ -32,7 +32,7 @@ fn failed(why: &str) -> Result<(), Failure> {
 fn group(runs: bool) -> Event {
     Event::Group {
         key: KEY.parse().unwrap(),
-        runs,
+        presence: if runs { Presence::Running } else { Presence::Absent },
     }
 }
 
@@ -268,7 +268,13 @@ fn a_unit_is_checked_at_once_but_fails_within_its_grace_only_after_it_has_passed
 fn a_check_is_judged_although_a_unit_of_its_family_is_always_being_checked() {
     let mut checks = checks("* status every=1s systemd\n10.0.0.2 tcp 80\n* repair grace=0\n");
     let key = "10.0.0.2".parse().unwrap();
-    checks.handle(at(0), Event::Group { key, runs: true });
+    checks.handle(
+        at(0),
+        Event::Group {
+            key,
+            presence: Presence::Running,
+        },
+    );
     checks.handle(at(0), group(true));
     checks.handle(at(0), Event::Timer);
     let fails = |check, run| Event::Ended {
@@ -293,4 +299,78 @@ fn a_new_check_that_says_starting_is_rejected_only_after_a_while() {
         assert_eq!(checks.handle(at(ms), Event::Ended { check: 0, run, result }), []);
         assert_eq!(checks.problems()[0].kind, kind);
     }
+}
+
+/// Answers each run with `result`, and returns the seconds at which they began.
+fn runs_until(checks: &mut Checks, seconds: u64, result: impl Fn(usize, u64) -> Event) -> Vec<u64> {
+    let mut began = Vec::new();
+    for second in 0..seconds {
+        for action in checks.handle(at(second * 1000), Event::Timer) {
+            let Action::Begin { check, run } = action else {
+                panic!("{action:?}")
+            };
+            began.push(second);
+            assert_eq!(checks.handle(at(second * 1000), result(check, run)), []);
+        }
+    }
+    began
+}
+
+#[test]
+fn a_broken_check_is_reported_and_repeated_with_a_growing_pause() {
+    let mut checks = checks("10.0.0.1 script every=1s /bin/check\n* repair grace=0\n");
+    checks.handle(at(0), group(true));
+    let why = "not found".to_owned();
+    let began = runs_until(&mut checks, 1000, |check, run| Event::Unable {
+        check,
+        run,
+        why: why.clone(),
+    });
+    assert_eq!(began, [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 812]);
+    let [problem] = &checks.problems()[..] else {
+        panic!("one problem")
+    };
+    assert!(!problem.bad && problem.text.ends_with("repairs nothing: not found"));
+    checks.handle(at(2_000_000), Event::Timer);
+    let (check, run, result) = (0, checks.runs(), Ok(()));
+    checks.handle(at(2_000_000), Event::Ended { check, run, result });
+    assert_eq!(checks.problems(), []);
+}
+
+#[test]
+fn checks_that_cannot_be_started_are_a_serious_problem_once_that_has_lasted() {
+    for (seconds, problems) in [(20, 0), (30, 1)] {
+        let mut checks = checks("10.0.0.1 script /bin/a\n10.0.0.1 script /bin/b\n* repair grace=0\n");
+        checks.handle(at(0), group(true));
+        runs_until(&mut checks, seconds, |check, run| Event::Skipped { check, run });
+        assert_eq!(checks.problems().iter().filter(|problem| problem.bad).count(), problems);
+    }
+}
+
+#[test]
+fn a_disk_that_recovers_during_a_start_is_no_longer_hung() {
+    let groups = haresources::parse(
+        Path::new("haresources"),
+        "a 10.0.0.1 Filesystem::/dev/sda::/data\n",
+        &[],
+    );
+    let monitors = monitors::parse(Path::new("monitors"), "* status Filesystem\n", groups.value.as_ref());
+    let mut checks = Checks::new(&monitors.value.unwrap(), 0, Trials::default());
+    let (key, presence) = (KEY.parse().unwrap(), Presence::Changing);
+    checks.handle(at(0), Event::Group { key, presence });
+    let mut symptoms = Vec::new();
+    for second in 1..60 {
+        let view = progress::View {
+            disk: Some(Default::default()),
+            is_probe_pending: second < 40,
+            ..Default::default()
+        };
+        for action in checks.handle(at(second * 1000), Event::Examined { check: 0, view }) {
+            let Action::Repair { failure, .. } = action else {
+                panic!("{action:?}")
+            };
+            symptoms.push((second, failure.symptom));
+        }
+    }
+    assert_eq!(symptoms, [(33, Symptom::HungDisk), (40, Symptom::Starting)]);
 }

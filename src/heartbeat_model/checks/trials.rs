@@ -83,6 +83,11 @@ impl Trials {
         &self.record
     }
 
+    /// Whether these are the trials of a file.
+    pub fn is_loaded(&self) -> bool {
+        !self.record.monitors.is_empty()
+    }
+
     pub fn is_open(&self, id: &str) -> bool {
         self.open.iter().any(|trial| trial.id == id)
     }

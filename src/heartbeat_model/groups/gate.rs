@@ -307,7 +307,10 @@ fn retry_pause(groups: &Groups, group: &Group) -> Option<Obstacle> {
     if group.place.needs_retry
         && let Some(name) = needs::disturbed_by_retry(cluster, group, group.resources())
     {
-        return Some(Obstacle::WouldInterrupt(name.clone()));
+        return Some(Obstacle::WouldInterrupt {
+            user: name.clone(),
+            group: group.key().clone(),
+        });
     }
     if !groups.moves.is_queued(group.key()) && group.failures.is_retry_due(&cluster.clock) {
         return None;

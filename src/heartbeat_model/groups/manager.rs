@@ -393,6 +393,13 @@ impl Groups {
         self.cluster.touch();
     }
 
+    pub fn set_problems_field(&mut self, field: &str) {
+        if *self.cluster.problems_field != *field {
+            self.cluster.problems_field = field.into();
+            self.cluster.touch();
+        }
+    }
+
     pub fn set_inspection(&mut self, inspection: Inspection) {
         self.cluster.inspection = inspection.into();
         self.files.list_devices(&mut self.cluster);

@@ -17,6 +17,7 @@ use super::state::marks;
 use super::state::obstacle::Obstacle;
 use super::state::peer::{Claim, ClaimState};
 use super::state::peer_file::has_other_shape;
+use super::state::place::Candidate;
 use ha_base::ids::NodeName;
 use ha_base::status::{self, Failure, GroupState, Problem, ProblemKind, millis};
 use ha_base::time::{Instant, Now};
@@ -176,6 +177,8 @@ fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
             .map(|pause| pause.time),
         failovers: group.place.failovers,
         preferred: group.spec.node.to_string(),
+        state: status::ServiceState::default(),
+        retry: retry(cluster, group, owners.first().map(|(node, _)| *node), now),
         here: here.as_ref().map_or(GroupState::Stopped, state),
         owners: owners.iter().map(|(node, _)| node.to_string()).collect(),
         // A peer whose clock is ahead must not put the time in the future.
@@ -199,6 +202,24 @@ fn group(groups: &Groups, group: &Group, now: Now) -> status::Group {
         obstacle: failed_stops::outlook(cluster, &groups.quorum.resets, &groups.fencing, group, now.mono)
             .or_else(|| Some(obstacle(groups, group)?.to_string())),
     }
+}
+
+/// The next attempt is that of the owner, or else of the node whose turn it is.
+fn retry(cluster: &Cluster, group: &Group, owner: Option<&NodeName>, now: Now) -> Option<status::Retry> {
+    let node = match (owner, &group.place.candidate) {
+        (Some(node), _) | (None, Candidate::Node(node)) => node,
+        (None, Candidate::None | Candidate::Undecided) => return None,
+    };
+    let in_ms = match cluster.peers.get(node) {
+        Some(peer) => peer
+            .reason(group)?
+            .retry_at?
+            .saturating_sub(now.wall.0)
+            .saturating_mul(1000),
+        None => millis(repair::next_attempt(cluster, group)? - now.mono),
+    };
+    let node = node.to_string();
+    Some(status::Retry { node, in_ms })
 }
 
 fn older_disks(cluster: &Cluster, group: &Group, owner: &NodeName) -> Vec<String> {
@@ -225,7 +246,7 @@ fn obstacle(groups: &Groups, group: &Group) -> Option<Obstacle> {
     Some(groups.inquiries.shown(group.key(), obstacle))
 }
 
-pub(super) fn state(claim: &Claim) -> GroupState {
+pub(crate) fn state(claim: &Claim) -> GroupState {
     match claim.state {
         ClaimState::Starting => GroupState::Starting,
         ClaimState::Running => GroupState::Running,

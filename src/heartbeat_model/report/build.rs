@@ -28,6 +28,7 @@ impl Daemon {
         let noticed = [
             links_without_carrier(messaging, groups, now.mono),
             messaging.evidence(now.mono),
+            self.monitor_watch.problem().into_iter().collect(),
             report::notices(groups, now.mono),
             messaging.retiring().map(retiring).collect(),
         ];
@@ -58,21 +59,25 @@ impl Daemon {
             counters: Counts(counted::all(counters.map(|(name, n)| (name.to_owned(), n)))),
             file_faults: self.file_faults.clone(),
             transitions: self.transitions.list().into_iter().map(transition).collect(),
+            outages: self.outages.list.clone(),
             crm: (cf.crm).then(|| self.clients.crm(now.mono).as_deref().cloned().unwrap_or_default()),
             quorum: messaging.quorum_status(now.mono),
             ..Status::default()
         };
         status.unreachable = unreachable(&status);
         self.findings.add_to(&mut status, now);
+        super::states::fill(&mut status);
         status.protection = super::protection::of(&status);
         status.problems = problems(&status);
         self.open_problems.add_start_times(now.mono, &mut status.problems);
         status
     }
 
-    /// Takes the problems of the current status, and returns those that have begun or ended since the last call.
-    pub fn note_problems(&mut self, now: Instant, problems: &[Problem]) -> Changes {
-        self.open_problems.follow(now, problems)
+    /// Takes the current status, and returns the problems that have begun or ended since the last call.
+    pub fn note_status(&mut self, now: Instant, status: &Status) -> Changes {
+        self.groups.set_problems_field(&super::shared::field(status));
+        self.outages.follow(status);
+        self.open_problems.follow(now, &status.problems)
     }
 }
 

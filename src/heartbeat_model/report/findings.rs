@@ -1,6 +1,7 @@
-//! Problems that the daemon only displays and does not act on: log entries, and nodes with a different resource
-//! manager.
+//! Problems that the daemon only displays and does not act on: log entries, nodes with a different resource manager,
+//! and what the peers have observed.
 
+use super::shared;
 use crate::messaging::ClusterEvent;
 use ha_base::problem::Condition;
 use ha_base::raised::{Row, Subject};
@@ -18,6 +19,7 @@ pub struct Findings {
     pub edited: Vec<String>,
     /// Whether each node uses haresources, according to its last message.
     has_groups: Map<String, bool>,
+    observed: Map<String, Vec<Reported>>,
 }
 
 impl Findings {
@@ -28,10 +30,25 @@ impl Findings {
         {
             self.has_groups.insert(from.to_string(), !lines.trim().is_empty());
         }
+        match event {
+            ClusterEvent::Message { from, message, .. } => {
+                let problems = shared::read(from.as_str(), message);
+                self.observed.extend(problems.map(|all| (from.to_string(), all)));
+            }
+            ClusterEvent::Restarted { node } | ClusterEvent::Left { node } => {
+                drop(self.observed.remove(&node.to_string()))
+            }
+            _ => {}
+        }
     }
 
     pub fn add_to(&self, status: &mut Status, now: Now) {
         self.other_managers(status);
+        for node in &mut status.nodes {
+            if node.is_running() && node.name != status.node {
+                node.observed = self.observed.get(&node.name).cloned().unwrap_or_default();
+            }
+        }
         let is_waiting = status.nodes.iter().any(|node| node.lacks_edit);
         for file in self
             .edited

@@ -38,6 +38,14 @@ impl Found {
         known.remedy = problem.remedy.or(known.remedy.take());
     }
 
+    /// Whether a peer's problem is known already. Each node may report a fact of the whole cluster as its own.
+    fn has(&self, theirs: &Reported) -> bool {
+        self.problems.iter().any(|ours| {
+            let is_same = ours.node == theirs.node || ours.text.starts_with(&theirs.text);
+            ours.kind == theirs.kind && ours.object == theirs.object && is_same
+        })
+    }
+
     fn reported<'a>(&mut self, status: &Status, all: impl IntoIterator<Item = &'a Reported>) {
         for r in all {
             let object = object_or_digest(&r.object, &r.text);
@@ -96,6 +104,18 @@ pub fn problems(status: &Status) -> Vec<Problem> {
     found.reported(status, status.reported.iter().filter(applies));
     other_modes::crm(status, patience, &mut found);
     other_modes::vrrp(status, &mut found);
+    for observed in status.members().flat_map(|node| &node.observed) {
+        if !found.has(observed) {
+            let text = observed.text.replace("this node", "that node");
+            found.reported(
+                status,
+                [&Reported {
+                    text,
+                    ..observed.clone()
+                }],
+            );
+        }
+    }
     sorted::sort_by_key(&mut found.problems, |p| p.severity);
     found.problems
 }

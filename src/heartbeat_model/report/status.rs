@@ -35,7 +35,8 @@ fn without_secrets(json: Json, name: &str) -> Json {
 }
 
 /// The members that hold only durations, counts or times. States that differ only in these are considered equal.
-const PASSING: [&str; 13] = [
+const PASSING: [&str; 14] = [
+    "in_ms",
     "fenced_in_ms",
     "time",
     "since_ms",

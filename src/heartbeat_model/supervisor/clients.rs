@@ -266,6 +266,16 @@ impl Clients {
         reboots.then(|| ClientOrder::Reboot(client.line.clone()))
     }
 
+    /// The client is restarted as after any other exit.
+    pub(super) fn kill(&self, pid: u32) -> Option<ClientOrder> {
+        let client = (self.list.iter()).find(|client| client.process().is_some_and(|process| process.pid == pid))?;
+        let line = ClientLine {
+            patience: Duration::ZERO,
+            ..client.line.clone()
+        };
+        Some(ClientOrder::Stop(client.process()?, line))
+    }
+
     /// Returns the next start or stop that is due.
     pub(super) fn take_due(&mut self, now: Instant) -> Option<ClientOrder> {
         if self.phase == Phase::Stopping && self.leaving.is_empty() {

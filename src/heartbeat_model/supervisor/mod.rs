@@ -70,6 +70,8 @@ pub enum FromCore {
     /// A peer has already seen this generation.
     NeedGeneration(Generation),
     Active,
+    /// The client with this pid has stalled.
+    Replace(u32),
     /// A clean shutdown has released all groups.
     Released,
     /// The core is about to exit after [`Order::EndCore`].
@@ -296,6 +298,7 @@ impl Supervisor {
                     self.next_generation(now);
                 }
             }
+            FromCore::Replace(pid) => self.orders.extend(self.checkpoint.clients.kill(pid).map(Order::Client)),
             FromCore::Active if self.checkpoint.stopping.is_some() => {}
             FromCore::Active => self.change_clients().begin(),
             FromCore::Released => {

@@ -53,6 +53,63 @@ impl Disk {
     }
 }
 
+/// A file system that holds the image of a disk. The disk hangs while it is frozen.
+pub struct Controller {
+    directory: String,
+    _disk: Disk,
+}
+
+impl Controller {
+    pub fn new(test: &str) -> Option<Self> {
+        Disk::with(96, &["mkfs.ext4", "-q", "-F"]).map(|disk| Self::on(disk, test))
+    }
+
+    /// One that keeps completing writes into its page cache while this one stalls, so that only its flushes hang.
+    pub fn cache(&self, test: &str) -> Option<Self> {
+        let disk = Disk::in_directory(
+            self.directory.as_ref(),
+            64,
+            &["mkfs.ext4", "-q", "-F", "-O", "^has_journal"],
+        )?;
+        Some(Self::on(disk, test))
+    }
+
+    fn on(disk: Disk, test: &str) -> Self {
+        let directory = format!("{}/ha-{test}-{}", std::env::temp_dir().display(), std::process::id());
+        assert!(host(&format!("mkdir {directory} && mount {} {directory}", disk.device)));
+        Self { directory, _disk: disk }
+    }
+
+    pub fn disk(&self) -> Option<Disk> {
+        Disk::in_directory(self.directory.as_ref(), 32, &["mkfs.ext4", "-q", "-F"])
+    }
+
+    /// The disk works again when the result is dropped.
+    pub fn stall(&self) -> Stall<'_> {
+        assert!(host(&format!("fsfreeze --freeze {}", self.directory)));
+        Stall(self)
+    }
+}
+
+impl Drop for Controller {
+    fn drop(&mut self) {
+        host(&format!("umount -l {0}; rmdir {0}", self.directory));
+    }
+}
+
+pub struct Stall<'a>(&'a Controller);
+
+impl Drop for Stall<'_> {
+    fn drop(&mut self) {
+        host(&format!("fsfreeze --unfreeze {}", self.0.directory));
+    }
+}
+
+fn host(script: &str) -> bool {
+    let status = Command::new("sh").args(["-c", script]).status();
+    status.is_ok_and(|status| status.success())
+}
+
 impl Drop for Disk {
     fn drop(&mut self) {
         let _ = Command::new("losetup").args(["-d", &self.device]).output();

@@ -611,6 +611,7 @@ impl Sim {
             Task::Identify { devices } => return vec![master::identify(devices)],
             Task::Renew { number, at, addresses } => return vec![self.renew(node, number, at, addresses)],
             Task::Ping => return vec![Event::Pong],
+            Task::Replace { .. } => unreachable!("the clients of the simulator have no processes"),
             Task::Compare { .. } => unreachable!("the services of the simulator have no files"),
             Task::Keep { .. } => unreachable!("no client of the simulator has addresses"),
             Task::Drop { addresses } => self.drop_now(node, &addresses),

@@ -190,6 +190,7 @@ fn line_of_task(task: &Task) -> Option<Line> {
         }
         Task::LoadEdit { .. } => Line::Note("asks for the edited haresources".to_owned()),
         Task::Identify { devices } => Line::Note(format!("asks for the UUIDs of [{}]", list(devices))),
+        Task::Replace { pid } => Line::Note(format!("replaces process {pid}")),
         Task::Compare { number } => Line::Note(format!("asks for comparison {number}")),
         Task::Renew { at, addresses, .. } => {
             Line::Routine(format!("renews [{}] from {} ms", list(addresses), at.as_millis()))

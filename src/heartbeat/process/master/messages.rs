@@ -133,6 +133,7 @@ impl Master {
             Task::LoadEdit { digest } => self.load_edit(&digest),
             Task::Identify { devices } => self.inspector.identify(devices),
             Task::Compare { number } => self.service_files.compare(number),
+            Task::Replace { pid } => self.feed(Input::Core(FromCore::Replace(pid))),
             Task::Abort { job } => {
                 self.orders.abort(job);
                 self.fences.abort(ha_sys::now(), job);

@@ -120,7 +120,6 @@ fn groups(status: &Status, face: &Face) -> Section {
 
 /// If the group has an owner, its failures are of more interest than the last move.
 fn last_event(group: &Group, face: &Face) -> String {
-    const TO_CLEAR: &str = "to clear, run hb_monitor --clear or hb_takeover on that node";
     if group.failed.is_empty() || group.owners.is_empty() {
         let lease = match (group.lease_s, group.gate_ms) {
             (_, Some(ms)) => format!("; lease {ms} ms by nf_tables"),
@@ -135,7 +134,10 @@ fn last_event(group: &Group, face: &Face) -> String {
         let (node, at) = (&f.node, (face.clock)(f.time));
         match f.unready {
             true => format!("on {node} since {at}{why}"),
-            false => format!("failed on {node} at {at}{why}; {TO_CLEAR}"),
+            false => format!(
+                "failed on {node} at {at}{why}; to clear, run hb_monitor --clear {} there",
+                group.key
+            ),
         }
     });
     each.collect::<Vec<_>>().join("; ")

@@ -2,11 +2,12 @@
 //!
 //! While a serial line is still sending the previous message, changes of the claims are collected for the next one.
 
-use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, PINGING, RESETTING, UNHEARD, UNREADY};
+use super::messages::{AWAITS, CLAIMS, HEARS, LEASED, PINGING, PROBLEMS, RESETTING, UNHEARD, UNREADY};
 use super::{changes, holdings};
 use crate::groups::configuration::files::{Files, LINES, MAX_MESSAGE};
 use crate::groups::ownership::by_name::GROUPS;
 use crate::groups::ownership::moves::{Moves, WAIVES_STORAGE};
+use crate::groups::ownership::repair;
 use crate::groups::ownership::strays::Strays;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::state::cluster::{Cluster, Phase, TELL_EVERY};
@@ -56,6 +57,7 @@ struct Summary {
     comparisons: (u64, u64),
     inspection: Arc<Inspection>,
     service_files: Arc<str>,
+    problems: Arc<str>,
     disks: String,
     marks: String,
     fitness: String,
@@ -181,6 +183,7 @@ impl Announcer<'_> {
             comparisons: self.files.comparisons.numbers(),
             inspection: Arc::clone(&self.cluster.inspection),
             service_files: Arc::clone(&self.cluster.service_files_field),
+            problems: Arc::clone(&self.cluster.problems_field),
             disks: disks::field(&self.cluster.disks.replicas),
             marks: self.cluster.marks.digests().to_owned(),
             fitness: fitness::write(self.cluster),
@@ -300,13 +303,15 @@ impl Announcer<'_> {
         }
         let used = size(&message, &[CLAIMS, LINES, HEARS, UNREADY, FITNESS]);
         self.files.add_to(cluster, &mut message, used);
-        if let Some(summary) = self.announced.summary.as_ref().filter(|s| !s.reasons.is_empty()) {
-            let reasons = summary.reasons.to_json().to_string();
-            if text_size(&message) + reasons.len() <= MAX_MESSAGE {
-                message.set(REASONS, reasons);
-            }
+        if let Some(reasons) = reasons_field(cluster)
+            && text_size(&message) + reasons.len() <= MAX_MESSAGE
+        {
+            message.set(REASONS, reasons);
         }
         let mut optional = cluster.inspection.fields();
+        if !cluster.problems_field.is_empty() {
+            optional.insert(0, (PROBLEMS, cluster.problems_field.to_string()));
+        }
         if !cluster.service_files_field.is_empty() {
             optional.push((service_files::FIELD, cluster.service_files_field.to_string()));
         }
@@ -317,6 +322,17 @@ impl Announcer<'_> {
         }
         message
     }
+}
+
+/// The times of the retries are not a part of the summary, because they may differ by a second from one call to the next.
+fn reasons_field(cluster: &Cluster) -> Option<String> {
+    let mut reasons = health::reasons(cluster);
+    for reason in &mut reasons {
+        let group = cluster.group_index(Some(&reason.key)).map(|i| &cluster.groups[i]);
+        let at = group.and_then(|group| repair::next_attempt(cluster, group));
+        reason.retry_at = at.map(|at| cluster.clock.wall().0 + (at - cluster.clock.now()).as_secs());
+    }
+    (!reasons.is_empty()).then(|| reasons.to_json().to_string())
 }
 
 fn text_size(message: &Message) -> usize {

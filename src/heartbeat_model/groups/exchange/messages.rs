@@ -43,6 +43,8 @@ pub const OF_NODES: [&str; 7] = [
 pub(crate) const HEARS: &str = "hb_hears";
 /// Extension field: the sender's MAC addresses, if all its virtual IPs have a lease.
 pub(crate) const LEASED: &str = "hb_leased";
+/// Extension field: see [`crate::report::shared`].
+pub(crate) const PROBLEMS: &str = "hb_problems";
 /// Extension field: the sender is about to reset itself.
 pub(crate) const RESETTING: &str = "hb_resetting";
 /// Extension field: the groups that the sender is not ready for. Its claims list them as failed.

@@ -335,16 +335,17 @@ pub(crate) fn notices(cluster: &Cluster, now: Instant) -> impl Iterator<Item = P
 fn notice_here(cluster: &Cluster, group: &Group, now: Instant) -> Option<Problem> {
     let undone = group.undone.as_ref().filter(|_| group.is_wanted_here())?;
     let pause = seconds_until(now, undone.spared_until);
+    let key = group.key();
     let next = if undone.was_optional && group.stop_times.has_hung {
         "fix the cause, or raise stop_within and resource_timeout if it is only slow, then move it again".to_owned()
     } else if undone.was_optional {
-        "fix the cause, then move it again or run hb_monitor --clear".to_owned()
+        format!("fix the cause, then move it again or run hb_monitor --clear {key}")
     } else if cluster.phase == Phase::Stopping {
         format!("the shutdown continues in {pause} s")
     } else if pause > 0 {
-        format!("it can fail over again in {pause} s, or after hb_monitor --clear")
+        format!("it can fail over again in {pause} s, or after hb_monitor --clear {key}")
     } else {
-        "fix the cause, then run hb_monitor --clear".to_owned()
+        format!("fix the cause, then run hb_monitor --clear {key}")
     };
     let text = format!("group {} stays on this node: {}", group.key(), undone.why);
     Some(failed_stop(group, text).remedy(next).since(millis(now - undone.at)))

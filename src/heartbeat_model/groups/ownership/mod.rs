@@ -21,6 +21,7 @@ pub mod failed_stops;
 pub mod failover;
 pub mod full_disks;
 pub mod handover;
+mod hung_disks;
 pub mod inheritance;
 pub mod legacy;
 pub mod maintenance;

@@ -249,7 +249,7 @@ pub(crate) fn unapplied_lines(cluster: &Cluster, files: &Files) -> Vec<Problem> 
             Problem::bad(ProblemKind::Other, format!("{} line", group.key()), text)
         };
         if let Some((_, why)) = &group.change_failure {
-            return Some(problem(why).remedy("fix the cause, then run hb_monitor --clear"));
+            return Some(problem(why).remedy(format!("fix the cause, then run hb_monitor --clear {}", group.key())));
         }
         if !group.is_wanted_here() || !group.change().is_pending() {
             return None;

@@ -10,7 +10,7 @@
 //! other arguments.
 
 use super::moves::Moves;
-use super::{failover, full_disks};
+use super::{failover, full_disks, hung_disks};
 use crate::groups::addresses::losses::Losses;
 use crate::groups::protection::fencing::Fencing;
 use crate::groups::protection::resets::Resets;
@@ -27,7 +27,7 @@ use crate::transitions::Kind;
 use ha_base::ids::{NodeName, ResourceName};
 use ha_base::msg::{Message, fields};
 use ha_base::problem::{Condition, IN_STATE};
-use ha_base::time::Duration;
+use ha_base::time::{Duration, Instant};
 use ha_conf::Repair;
 use ha_conf::ResourceSpec;
 
@@ -221,7 +221,23 @@ pub(crate) fn retry_obstacle(cluster: &Cluster, group: &Group) -> Option<Obstacl
     }
     let failed = group.failed_resources().chain(group.failed_addition());
     let name = needs::disturbed_by_retry(cluster, group, failed)?;
-    Some(Obstacle::WouldInterrupt(name.clone()))
+    Some(Obstacle::WouldInterrupt {
+        user: name.clone(),
+        group: group.key().clone(),
+    })
+}
+
+/// When this node tries again to start a group that is down, or the part of it that is.
+pub(crate) fn next_attempt(cluster: &Cluster, group: &Group) -> Option<Instant> {
+    let (failures, is_down) = (&group.failures, group.trouble.is_some() && group.is_running());
+    let at = match group.is_stopped() {
+        _ if group.is_paused => return None,
+        true if group.has_failed() && group.place.unserved.is_some() => failures.retry_at(),
+        false if is_down && !group.has_failed_start() => failures.restart_at()?,
+        false if is_down && retry_obstacle(cluster, group).is_none() => failures.retry_in_place_at(),
+        true | false => return None,
+    };
+    (at > cluster.clock.now()).then_some(at)
 }
 
 /// Handles `hb_repair` from a local client.
@@ -251,6 +267,12 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
             log::info!("repair of {key}: a group that depends on it is paused or blocked; request ignored");
             report_trouble(cluster, i, message);
         }
+        Subject::From(_) if symptom(message) == Symptom::HungDisk && !group.is_stopped() => {
+            let has_target = wants_other_disk(cluster, fencing, group, message);
+            let why = report_trouble(cluster, i, message);
+            cluster.groups[i].failures.expire_after(rule(message).forget);
+            hung_disks::leave(cluster, moves, i, has_target, why);
+        }
         _ if !siblings::is_staying(cluster, group) || !group.can_be_repaired() || moves.takes_away(key) => {
             log::debug!("repair of {key}: the group is already being moved or started");
         }
@@ -273,11 +295,6 @@ pub(crate) fn repair(cluster: &mut Cluster, fencing: &Fencing, moves: &mut Moves
             let why = report_trouble(cluster, i, message);
             cluster.groups[i].failures.expire_after(rule(message).forget);
             fail_over(cluster, moves, i, why);
-        }
-        // A restart would hang, and end the reads that may still work.
-        Subject::From(_) if symptom(message) == Symptom::HungDisk => {
-            report_trouble(cluster, i, message);
-            failover::seek_target(cluster, i);
         }
         Subject::From(from) => restart_or_fail_over(cluster, fencing, moves, (i, from), message),
         Subject::Addition => log::debug!("repair of {key}: the resource has yet to be added"),
@@ -324,7 +341,12 @@ fn report_trouble(cluster: &mut Cluster, i: usize, message: &Message) -> String 
     if group.trouble.is_none() {
         group.failures.forget_retries_if_quiet(cluster.clock.now());
     }
-    if group.is_running() {
+    // Only the disk is watched during a start or a stop.
+    let symptoms = [
+        Some(symptom(message)),
+        group.trouble.as_ref().map(|trouble| trouble.symptom),
+    ];
+    if group.is_running() || (symptoms.contains(&Some(Symptom::HungDisk)) && !group.is_stopped()) {
         let is_failed_storage =
             |resource: &ResourceSpec| resource.is_storage() && message.get(FROM) == Some(resource.name.as_str());
         let is_in_storage = group.resources().any(is_failed_storage);

@@ -434,6 +434,7 @@ mod tests {
                             | Task::LoadEdit { .. }
                             | Task::Identify { .. }
                             | Task::Compare { .. }
+                            | Task::Replace { .. }
                             | Task::Abort { .. }
                             | Task::Ping
                             | Task::Reset,

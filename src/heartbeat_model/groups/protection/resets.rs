@@ -280,7 +280,7 @@ impl Resets {
                 "this node was reset because {key} could not be stopped, and is not reset for it again until it has worked here"
             );
             Problem::warning(ProblemKind::RecordedFailure, format!("{key} reset"), text)
-                .remedy("fix the cause, then run hb_monitor --clear")
+                .remedy(format!("fix the cause, then run hb_monitor --clear {key}"))
         })
     }
 }

@@ -89,6 +89,8 @@ pub(crate) struct Cluster {
     pub split_brains: u64,
     pub settings: CommonSettings,
     pub inspection: Arc<Inspection>,
+    /// See [`crate::report::shared`].
+    pub problems_field: Arc<str>,
     pub service_files: service_files::Tree,
     /// The part of them that is sent with the claims.
     pub service_files_field: Arc<str>,
@@ -145,6 +147,7 @@ impl Cluster {
             split_brains: 0,
             settings: CommonSettings::default(),
             inspection: Arc::default(),
+            problems_field: Arc::default(),
             service_files: Default::default(),
             service_files_field: Arc::default(),
             disks: Disks::default(),

@@ -78,6 +78,8 @@ pub struct Failures {
     pending: Option<String>,
     /// The times of restarts in place, oldest first.
     restarts: Vec<Instant>,
+    /// When the rule allows the next one, if it has refused the last.
+    restart_at: Option<Instant>,
     /// The reason for the last repair request that was not carried out.
     unrepaired: Option<String>,
 }
@@ -160,6 +162,18 @@ impl Failures {
     /// A reload could not stop a resource. The pause does not grow, because a peer may be waiting for that stop.
     pub fn record_failed_removal(&mut self, now: Instant) {
         self.due_in_place = now + FIRST_PAUSE;
+    }
+
+    pub fn retry_at(&self) -> Instant {
+        self.due
+    }
+
+    pub fn retry_in_place_at(&self) -> Instant {
+        self.due_in_place
+    }
+
+    pub fn restart_at(&self) -> Option<Instant> {
+        self.restart_at
     }
 
     pub fn is_retry_in_place_due(&self, clock: &Clock) -> bool {
@@ -277,8 +291,10 @@ impl Failures {
         let is_recent = |at: &Instant| now - *at < rule.within;
         let recent = self.restarts.iter().filter(|at| is_recent(at)).count();
         if recent >= rule.restarts as usize {
+            self.restart_at = self.restarts.iter().copied().find(is_recent).map(|at| at + rule.within);
             return Err(recent);
         }
+        self.restart_at = None;
         self.restarts.retain(is_recent);
         self.restarts.push(now);
         (self.unrepaired, self.pending, self.expires_after) = (None, None, rule.forget);
@@ -288,6 +304,7 @@ impl Failures {
     /// The cause of the restarts has been removed.
     pub fn forget_restarts(&mut self, now: Instant) {
         self.restarts.clear();
+        self.restart_at = None;
         self.end_pause(now);
     }
 

@@ -34,6 +34,8 @@ json_structs! {
         pub is_starting: Option<bool>,
         /// The group is working, but a stop has failed and was undone.
         pub was_kept: Option<bool>,
+        /// When the sender tries again to start what is down.
+        pub retry_at: Option<u64>,
     }
 }
 
@@ -106,6 +108,7 @@ impl Reason {
             failing,
             is_starting: group.trouble.as_ref().is_some_and(Trouble::is_starting).then_some(true),
             was_kept: (failing.is_none() && group.undone.is_some()).then_some(true),
+            retry_at: None,
         })
     }
 }

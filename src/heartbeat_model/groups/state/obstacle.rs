@@ -65,7 +65,10 @@ pub enum Obstacle {
     OtherCandidate(NodeName),
     NoCandidate,
     RetryPause,
-    WouldInterrupt(ResourceName),
+    WouldInterrupt {
+        user: ResourceName,
+        group: ResourceName,
+    },
     SiblingsMoving,
     Probe(Probe),
 }
@@ -144,9 +147,9 @@ impl fmt::Display for Obstacle {
             Self::RetryPause => {
                 f.write_str("the group will be retried on this node, which has the other groups of its preferred node")
             }
-            Self::WouldInterrupt(name) => write!(
+            Self::WouldInterrupt { user, group } => write!(
                 f,
-                "a retry would stop {name}, which depends on it; fix the cause, then run hb_monitor --clear"
+                "a retry would stop {user}, which depends on it; fix the cause, then run hb_monitor --clear {group}"
             ),
             Self::SiblingsMoving => f.write_str("the other groups of its preferred node are moving"),
             Self::Probe(probe) => probe.fmt(f),

@@ -42,6 +42,8 @@ record! {
         Lookout { ask: AddressRequest },
         /// The reply is a [`crate::Event::Pong`], from the thread that runs the scripts.
         Ping,
+        /// Kill this process of a `respawn` line, so that its program is started again.
+        Replace { pid: u32 },
     }
 }
 

@@ -176,6 +176,7 @@ impl Node {
                         | Task::LoadEdit { .. }
                         | Task::Identify { .. }
                         | Task::Compare { .. }
+                        | Task::Replace { .. }
                         | Task::Abort { .. }
                         | Task::Reset,
                     )

@@ -1,7 +1,7 @@
 //! The problems of haresources groups.
 
 use crate::report::problems::{Found, because};
-use ha_base::status::{Failure, Group, GroupState, Problem, ProblemKind as Kind, Status};
+use ha_base::status::{Failure, Group, GroupState, Problem, ProblemKind as Kind, Retry, Status};
 
 pub(super) fn group(status: &Status, group: &Group, found: &mut Found) {
     let key = &group.key;
@@ -17,7 +17,8 @@ pub(super) fn group(status: &Status, group: &Group, found: &mut Found) {
         [] => {
             let why = because(group.obstacle.as_deref());
             let text = format!("resource {key} is NOT RUNNING on any node{why}");
-            found.add(Problem::bad(Kind::ServiceDown, key, text).since(since));
+            let problem = Problem::bad(Kind::ServiceDown, key, text).since(since);
+            found.add(retry(group).into_iter().fold(problem, Problem::remedy));
         }
         [owner] => owned(status, group, owner).into_iter().for_each(|p| found.add(p)),
         several => {
@@ -36,6 +37,15 @@ pub(super) fn group(status: &Status, group: &Group, found: &mut Found) {
     }
 }
 
+fn retry(group: &Group) -> Option<String> {
+    let Retry { node, in_ms } = group.retry.as_ref()?;
+    Some(format!(
+        "the next attempt is in {} s, or run hb_monitor --clear {} on {node} to try now",
+        in_ms.div_ceil(1000),
+        group.key
+    ))
+}
+
 fn state_on(owner: &str, status: &Status, group: &Group) -> GroupState {
     if owner == status.node {
         group.here
@@ -52,7 +62,7 @@ fn owned(status: &Status, group: &Group, owner: &str) -> Option<Problem> {
     let since = group.trouble.as_ref().map(|t| status.ago(t.time)).or(group.unserved_ms);
     let failing = |kind, words| {
         let problem = Problem::bad(kind, key, format!("resource {key} is {words} on {owner}{why}")).since(since);
-        group.obstacle.iter().fold(problem, Problem::remedy)
+        (group.obstacle.iter().cloned().chain(retry(group))).fold(problem, Problem::remedy)
     };
     Some(match (state, &group.trouble) {
         (GroupState::Blocked, _) => failing(Kind::ServiceBlocked, "stuck"),
@@ -91,10 +101,17 @@ fn failed_on(status: &Status, group: &Group, failure: &Failure) -> Problem {
             format!("{key} {served}could not run on {node}: {why}"),
         );
     }
+    // A takeover would part the group from the others that prefer its node.
+    let is_sibling = |other: &Group| other.key != *key && other.preferred == group.preferred;
+    let remedy = if !status.independent_groups && status.groups.iter().any(is_sibling) {
+        format!("fix the cause, then run hb_monitor --clear {key} on {node}")
+    } else {
+        format!("run hb_takeover {key} on {node} to retry")
+    };
     Problem::warning(
         Kind::RecordedFailure,
         key,
         format!("{key} {served}failed on {node}: {why}"),
     )
-    .remedy(format!("run hb_takeover on {node} to retry"))
+    .remedy(remedy)
 }

@@ -104,7 +104,7 @@ fn a_failure_of_one_node_is_no_outage_and_the_owner_is_named_first() {
     assert_eq!(
         got,
         [
-            "warning: IPaddr::10.0.0.1 is running on n1, but failed on n2: see the log of n2; run hb_takeover on n2 to \
+            "warning: IPaddr::10.0.0.1 is running on n1, but failed on n2: see the log of n2; run hb_takeover IPaddr::10.0.0.1 on n2 to \
              retry"
         ]
     );

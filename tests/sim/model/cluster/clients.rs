@@ -6,14 +6,14 @@ use crate::model::violation::Invariant;
 use ha_base::ids::ClientId;
 use ha_base::msg::request::{self, Identity};
 use ha_base::msg::{Message, fields};
-use ha_base::status::GroupState;
 use ha_base::time::{Duration, Instant};
 use ha_conf::{CheckKind, monitors};
 use ha_heartbeat_model::Event;
-use ha_heartbeat_model::checks::{self, Checks};
+use ha_heartbeat_model::checks::progress::{LocalDisk, View};
+use ha_heartbeat_model::checks::{self, Checks, Presence};
 use ha_heartbeat_model::groups::health::{HEALTHY, Symptom};
 use ha_heartbeat_model::groups::messages::CLAIMS;
-use ha_heartbeat_model::groups::peer::{ClaimState, read_claims};
+use ha_heartbeat_model::groups::peer::read_claims;
 use ha_heartbeat_model::groups::strays::{CHECKED, checked_scripts};
 use ha_heartbeat_model::ipfail::{self, Dialogue, Nodes};
 use std::path::Path;
@@ -149,7 +149,15 @@ impl Sim {
         let groups = daemon.status(self.clock(node)).groups;
         let haresources = self.loaded_groups(node);
         let monitors = monitors::parse(Path::new("monitors"), self.config.monitors, Some(haresources)).value;
-        let monitors = monitors.expect("the checks of the simulator are valid");
+        let mut monitors = monitors.expect("the checks of the simulator are valid");
+        // The file systems of the schedules name no disk.
+        for check in monitors.groups.iter_mut().flat_map(|group| &mut group.checks) {
+            if let CheckKind::Status(resource) = &mut check.kind
+                && resource.script == "Filesystem"
+            {
+                resource.args = vec!["/dev/disk".to_owned(), resource.name.to_string()];
+            }
+        }
         self.machines[node].clients.checks = Some(Checks::new(&monitors, 0, Default::default()));
         self.request(
             node,
@@ -158,8 +166,8 @@ impl Sim {
         );
         for group in groups {
             let key = group.key.parse().expect("a resource of ours");
-            let runs = group.here == GroupState::Running;
-            self.tell_checks(node, checks::Event::Group { key, runs });
+            let presence = group.here.into();
+            self.tell_checks(node, checks::Event::Group { key, presence });
         }
     }
 
@@ -170,8 +178,8 @@ impl Sim {
         };
         let groups = self.loaded_groups(node).groups.iter();
         for key in groups.map(|g| g.key().clone()).collect::<Vec<_>>() {
-            let runs = claims.get(&key).is_some_and(|c| c.state == ClaimState::Running);
-            self.tell_checks(node, checks::Event::Group { key, runs });
+            let presence = claims.get(&key).map_or(Presence::Absent, Presence::from);
+            self.tell_checks(node, checks::Event::Group { key, presence });
         }
     }
 
@@ -182,6 +190,18 @@ impl Sim {
             let m = &self.machines[node];
             if let Some(message) = action.message() {
                 self.request(node, MONITOR, message);
+            } else if let (checks::Action::Examine { check, .. }, Some(checks)) = (&action, &m.clients.checks) {
+                let filesystem = checks
+                    .spec(*check)
+                    .status_of("Filesystem")
+                    .expect("only a file system has a disk");
+                let mut disk = LocalDisk::default();
+                disk.writes.are_pending = m.hangs(&filesystem.name);
+                let view = View {
+                    disk: Some(disk),
+                    ..View::default()
+                };
+                self.tell_checks(node, checks::Event::Examined { check: *check, view });
             } else if let (checks::Action::Begin { check, run }, Some(checks)) = (action, &m.clients.checks) {
                 let CheckKind::Status(resource) = &checks.spec(check).kind else {
                     unreachable!("the simulator has only status checks");

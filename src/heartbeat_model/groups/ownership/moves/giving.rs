@@ -351,7 +351,8 @@ impl Giving {
             let reason = peer
                 .zip(cluster.group(key))
                 .and_then(|(peer, group)| peer.reason(group));
-            state(key) == Some(&ClaimState::Running) && reason.is_some_and(|reason| reason.failing.is_some())
+            let has_failed = reason.is_some_and(|reason| reason.failing.is_some() && reason.is_starting.is_none());
+            state(key) == Some(&ClaimState::Running) && has_failed
         };
         if let Some(key) = keys.iter().find(is_failing) {
             return Some(Err(format!("node {to} could not start {key}; see its log")));
