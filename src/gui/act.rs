@@ -14,6 +14,7 @@ use ha_base::paths;
 use ha_base::status::Status;
 use ha_crm::tools::client::Access;
 use ha_crm_model::cib::Cib;
+use ha_heartbeat::check;
 use ha_sys::process;
 use std::sync::Arc;
 
@@ -132,12 +133,23 @@ fn cib() -> Result<Cib, Answer> {
 
 fn carry_out(board: &Board, user: &str, job: &Job) {
     watcher::log(user, &job.logged());
-    let run = || {
-        if let Some((path, content)) = &job.file {
-            stored::replace(path, content).map_err(|e| format!("cannot write {}: {e}", path.display()))?;
-        }
+    let follow = || {
         let ended = Running::start(job, None).and_then(|r| r.follow(|said| board.commands(|all| all.say(said))));
         ended.map_err(|e| format!("cannot run the command: {e}"))
+    };
+    let run = || {
+        let Some((path, content)) = &job.file else {
+            return follow();
+        };
+        let unwritable = |e| format!("cannot write {}: {e}", path.display());
+        let old = stored::replace(path, content).map_err(unwritable)?;
+        let ended = follow();
+        // A command may also fail after the file has come into force, because a new service does not start.
+        if ended != Ok(true) && check::edits::haresources_is_edited() {
+            stored::overwrite(path, &old).map_err(unwritable)?;
+            board.commands(|all| all.say(&format!("{} has been restored\n", path.display())));
+        }
+        ended
     };
     let ended = run();
     // Refresh first, so that pages receive the command's completion together with its effects.
@@ -151,20 +163,26 @@ fn carry_out(board: &Board, user: &str, job: &Job) {
 /// Computes the plan from the current state, not from the state last displayed.
 fn plan_of(action: &Action, status: &Json) -> Result<Plan, Answer> {
     let job = Job::of(&action.command());
-    let mut tried = job.clone();
+    let status = Status::from_json(status);
+    let group = status.groups.iter().find(|group| group.key == action.resource);
+    let service = group
+        .and_then(|group| group.services.last())
+        .unwrap_or(&action.resource);
     let step = match action.kind.name {
-        "repair" => Some(format!("the last resource of {} is restarted", action.resource)),
-        "clear" => Some(format!("{} clears the failures of {}", action.node, action.resource)),
-        "evacuate" => return Ok(plan::of_standby(job, &Status::from_json(status), &action.node)),
+        "repair" => (group.and_then(|group| group.resources.last())).map(|last| format!("{last} is restarted")),
+        "clear" => Some(format!("{} clears the failures of {service}", action.node)),
+        "evacuate" => {
+            return Ok(Plan {
+                restarts: restarts_of_evacuation(&status, &action.node),
+                ..plan::of_standby(job, &status, &action.node)
+            });
+        }
         "readmit" => Some(format!(
             "{} may run services again, and gets its own back if auto_failback is on",
             action.node
         )),
-        "pause" => Some(format!("{} is no longer checked or repaired", action.resource)),
-        "resume" => Some(format!(
-            "{} is checked again, and its stopped services are started",
-            action.resource
-        )),
+        "pause" => Some(format!("{service} is no longer checked or repaired")),
+        "resume" => Some(format!("{service} is checked again, and is started if it has stopped")),
         ACKNOWLEDGE => Some("the split brain is removed from the problems of all nodes".to_owned()),
         _ => None,
     };
@@ -177,22 +195,43 @@ fn plan_of(action: &Action, status: &Json) -> Result<Plan, Answer> {
         });
     }
     if !action.kind.crm {
-        tried.words.extend(["--dry-run", "--json"].map(str::to_owned));
-        return Ok(match programs::said(&tried, None).map(|said| Json::parse(&said)) {
-            Ok(Ok(plan)) => plan::of_groups(job, &plan),
-            Ok(Err(e)) => Plan::refused(job, &format!("cannot read the plan: {e}")),
+        return Ok(match dry_run(&job) {
+            Ok(moves) => plan::of_groups(job, &moves),
             Err(why) => Plan::refused(job, &why),
         });
     }
+    let mut tried = job.clone();
     let before = cib()?;
     // A restart does not change the configuration, so simulate the stop and then undo it.
     let restart = action.kind.name == "restart";
     if restart {
         "stop".clone_into(&mut tried.words[2]);
     }
-    Ok(match programs::try_on(&before, &tried) {
+    let mut plan = match programs::try_on(&before, &tried) {
         Ok((after, _)) if restart => plan::of_restart(job, &before, &after, ha_sys::wall()),
         Ok((after, _)) => plan::of_crm(job, &before, &after, ha_sys::wall()),
         Err(why) => Plan::refused(job, &why),
-    })
+    };
+    if (restart || action.kind.name == "stop") && plan.steps.is_empty() {
+        plan.refused.get_or_insert(format!(
+            "nothing would stop, because {service} is unmanaged or is not running"
+        ));
+    }
+    Ok(plan)
+}
+
+fn dry_run(job: &Job) -> Result<Json, String> {
+    let mut tried = job.clone();
+    tried.words.extend(["--dry-run", "--json"].map(str::to_owned));
+    Json::parse(&programs::said(&tried, None)?).map_err(|e| format!("cannot read the plan: {e}"))
+}
+
+/// Only a move from or to this node has a dry run.
+fn restarts_of_evacuation(status: &Status, node: &str) -> Vec<String> {
+    let command = match status.members().count() {
+        _ if node == status.node => "hb_standby",
+        2 => "hb_takeover",
+        _ => return Vec::new(),
+    };
+    dry_run(&Job::of(&[command, "all"])).map_or(Vec::new(), |moves| plan::restarts(&moves))
 }

@@ -7,8 +7,9 @@ use ha_base::time::{Duration, Instant};
 use ha_heartbeat::report::status::lasting;
 use ha_sys::mailbox::Mailbox;
 
-/// The long-poll timeout, after which the unchanged state is returned. Proxies typically time out after 60 s.
-pub const PATIENCE: Duration = Duration::from_secs(25);
+/// The long-poll timeout, after which the unchanged state is returned. A page that gets nothing for twice as long says that
+/// it is stale.
+pub const PATIENCE: Duration = Duration::from_secs(4);
 /// How long to wait for the crm before showing heartbeat's state alone.
 const PATIENCE_WITH_CRM: Duration = Duration::from_secs(2);
 /// How long to keep polling the daemons after the last page has disconnected, in case it reconnects.

@@ -11,6 +11,7 @@ use ha_crm_model::policy::plan::{Plan as Transition, Task, What, plan};
 use ha_crm_model::policy::{apply, input::Input};
 use ha_crm_model::status::view::View;
 use ha_crm_model::status::why;
+use ha_crm_model::transition::history::clear_counts;
 use ha_heartbeat_model::report::evacuation::{self, Progress};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
@@ -22,6 +23,8 @@ const TRANSITIONS: usize = 6;
 pub struct Plan {
     pub job: Job,
     pub moves: Vec<Move>,
+    /// The services that do not move, but are restarted.
+    pub restarts: Vec<String>,
     /// The steps in order, such as `vip stops on node1`.
     pub steps: Vec<String>,
     /// The error reported by the command, if any. A refused plan cannot be run.
@@ -65,6 +68,7 @@ impl Plan {
                     ])
                 }),
             ),
+            ("restarts", names(&self.restarts)),
             ("steps", names(&self.steps)),
             ("refused", self.refused.as_deref().into()),
             ("changes", self.changes.as_str().into()),
@@ -132,7 +136,16 @@ fn settled(mut cib: Cib, now: Wall, steps: &mut Vec<String>) -> Cib {
     for _ in 0..TRANSITIONS {
         let view = View::new(&cib, now);
         let transition = plan(&view.input, &view.state);
-        let next = apply::apply(&cib, &view.input, &transition);
+        let mut next = apply::apply(&cib, &view.input, &transition);
+        // An edit may clear the failures that keep a resource down.
+        for action in &transition.actions {
+            if let What::ClearFailCount { rsc, node } = action.what {
+                let (node, id) = (&view.input.nodes[node], &view.input.resources[rsc].plain);
+                let edits = clear_counts(node.id.as_str(), &node.transient, id);
+                let cleared = next.apply(&edits, &Default::default());
+                cleared.expect("these edits of the status are never refused");
+            }
+        }
         if next == cib {
             break;
         }
@@ -245,7 +258,8 @@ pub fn of_standby(job: Job, status: &Status, node: &str) -> Plan {
     }
 }
 
-/// Builds a plan from a dry run of `hb_standby` or `hb_takeover`, which is a list of `group`, `from`, `to` and `why`.
+/// Builds a plan from a dry run of `hb_standby` or `hb_takeover`, which is a list of `group`, `from`, `to`, `why` and
+/// `restarts`.
 pub fn of_groups(job: Job, dry_run: &Json) -> Plan {
     let all = dry_run.items();
     let names = |node: &Json| match node.text() {
@@ -263,8 +277,20 @@ pub fn of_groups(job: Job, dry_run: &Json) -> Plan {
         job,
         refused: stays.map(|m| format!("{} would stay: {}", m.get("group").text(), m.get("why").text())),
         moves,
+        restarts: restarts(dry_run),
         ..Plan::default()
     }
+}
+
+pub fn restarts(dry_run: &Json) -> Vec<String> {
+    let mut all = Vec::new();
+    for service in dry_run.items().iter().flat_map(|m| m.get("restarts").items()) {
+        let name = service.text().to_owned();
+        if !all.contains(&name) {
+            all.push(name);
+        }
+    }
+    all
 }
 
 #[cfg(test)]

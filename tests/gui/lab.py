@@ -147,11 +147,11 @@ class Lab:
 class Gui:
     """Starts hb_gui on a node, as a user would from a terminal."""
 
-    def __init__(self, lab, *options, node="node1", user=None, port=5560):
+    def __init__(self, lab, *options, node="node1", user=None, port=5560, env=()):
         words = [PROGRAMS / "hb_gui", "--port", str(port), *options]
         if user:
             words = ["setpriv", f"--reuid={user}", "--regid=haclient", "--clear-groups", self.reachable(lab), *words[1:]]
-        self.process = lab.spawn(node, *words, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.process = lab.spawn(node, "env", *env, *words, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.link = self.process.stdout.readline() if "--token-file" in options else self.next_link()
 
     def reachable(self, lab):

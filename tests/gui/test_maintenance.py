@@ -51,7 +51,7 @@ class Maintenance(Story):
         self.visit("History")
         lanes = "return [...document.querySelectorAll('.lane')].map((lane) => lane.ariaLabel)"
         for lane, owner in zip(self.browser.js(lanes), self.lab.nodes, strict=True):
-            self.assertRegex(lane, rf"{owner} from [\d:]+ to now, node1 and node2 from")
+            self.assertRegex(lane, rf"{owner} from [\d:]+ to now, .*node1 and node2 from")
         self.look("split-brain-history")
         self.visit()
         self.assertEqual(self.act("Acknowledge", "The data"), "hb_maintenance acknowledge")

@@ -2,7 +2,7 @@
 
 use super::summary::{distinct, lrm_resources};
 use super::view::View;
-use super::{why, words};
+use super::{states, why, words};
 use crate::cib::Cib;
 use crate::policy::history::{Entry, Failure, PENDING};
 use crate::policy::input::{Node, NodeIndex, ResourceIndex, Shape, Target};
@@ -61,6 +61,14 @@ fn resource(view: &View<'_>, r: ResourceIndex) -> Json {
     object([
         ("id", rsc.id.as_str().into()),
         ("kind", kind.into()),
+        (
+            "state",
+            view.input
+                .tops
+                .contains(&r)
+                .then(|| states::of(view, r).as_str())
+                .into(),
+        ),
         ("agent", agent.as_deref().into()),
         ("managed", rsc.managed.into()),
         ("maintenance", rsc.maintenance.into()),
@@ -187,6 +195,7 @@ mod tests {
         let place = &vip.get("on").items()[0];
         assert_eq!((place.get("node").text(), place.get("since").number()), ("n1", 100));
         assert_eq!(web.get("ordered").items()[0].get("node").text(), "n1");
+        assert_eq!([web, db].map(|top| top.get("state").text()), ["running", "down"]);
         assert!(db.get("on").items().is_empty());
         let not_on: Vec<&str> = db.get("not_on").items().iter().map(|n| n.get("node").text()).collect();
         assert_eq!(not_on, ["n1", "n2"], "{db}");

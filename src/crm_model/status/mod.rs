@@ -8,7 +8,7 @@
 //! * [`problems`]: the problems shown in heartbeat's status;
 //! * [`needed_agents`]: what a node must have installed for a failover;
 //! * [`split_brain`]: what two partitions have both started;
-//! * [`why`]: why a resource is not running;
+//! * [`why`]: why a resource is not running; [`states`]: its state in one word;
 //! * [`json`]: the complete status as JSON; [`status_xml`]: as Pacemaker's XML;
 //! * [`words`]: the names of exit statuses and roles.
 //!
@@ -24,6 +24,7 @@ pub mod problems;
 pub mod records;
 pub mod report;
 pub mod split_brain;
+pub mod states;
 pub mod status_xml;
 pub mod summary;
 pub mod view;

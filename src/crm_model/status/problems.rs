@@ -18,10 +18,7 @@ use ha_base::text;
 
 /// Returns the problems, with the worst first. `unreachable` names the nodes that the quorum protocol has yet to fence.
 pub fn problems(view: &View<'_>, unreachable: &[String]) -> Vec<Reported> {
-    let is_unknown = |node: &&Node| {
-        (node.unclean && !node.online) || unreachable.iter().any(|name| name.eq_ignore_ascii_case(&node.uname))
-    };
-    let unknown: Vec<&str> = view.input.nodes.iter().filter(is_unknown).map(|n| &*n.uname).collect();
+    let unknown = unknown_nodes(view, unreachable);
     let mut found = Vec::new();
     if view.dc().is_some() && !view.quorate() {
         found.push(Problem::bad(Kind::NoQuorum, "crm", no_quorum(view)).reported(None));
@@ -73,6 +70,14 @@ pub fn problems(view: &View<'_>, unreachable: &[String]) -> Vec<Reported> {
     found.extend(unheeded.map(|text| Problem::of_setting(text).reported(None)));
     found.sort_by_key(|p| !p.bad);
     found
+}
+
+/// The nodes that may be running resources, but cannot say so.
+pub(super) fn unknown_nodes<'a>(view: &'a View<'_>, unreachable: &[String]) -> Vec<&'a str> {
+    let is_unknown = |node: &&Node| {
+        (node.unclean && !node.online) || unreachable.iter().any(|name| name.eq_ignore_ascii_case(&node.uname))
+    };
+    view.input.nodes.iter().filter(is_unknown).map(|n| &*n.uname).collect()
 }
 
 /// Only an earlier version can have accepted such a configuration.
@@ -207,7 +212,7 @@ fn misspelt(cib: &Cib) -> impl Iterator<Item = String> {
 }
 
 /// A group is reported through its members. The first one that is down gives the cause.
-fn parts(view: &View<'_>, top: ResourceIndex) -> Vec<ResourceIndex> {
+pub(super) fn parts(view: &View<'_>, top: ResourceIndex) -> Vec<ResourceIndex> {
     match &view.input.resources[top].shape {
         Shape::Group(members) => members.clone(),
         Shape::Primitive(_) | Shape::Clone(_) => vec![top],
@@ -215,7 +220,11 @@ fn parts(view: &View<'_>, top: ResourceIndex) -> Vec<ResourceIndex> {
 }
 
 /// Reports a resource that should be running but is down or has no master, with the failure that explains it.
-fn down<'a>(view: &'a View<'_>, r: ResourceIndex, unknown: &[&str]) -> Option<(Reported, Option<&'a Failure>)> {
+pub(super) fn down<'a>(
+    view: &'a View<'_>,
+    r: ResourceIndex,
+    unknown: &[&str],
+) -> Option<(Reported, Option<&'a Failure>)> {
     let (input, rsc) = (&view.input, &view.input.resources[r]);
     let primitives = input.primitives(r);
     let places = |p: &ResourceIndex| {

@@ -12,6 +12,7 @@ use ha_crm_model::language::draft::Draft;
 use ha_crm_model::language::{complete, print, values};
 use ha_heartbeat::check::{self, Files};
 use ha_sys::files;
+use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::{fs, io};
@@ -90,10 +91,24 @@ impl Stored {
 
 fn of_crm(before: &Draft, job: Job) -> Result<Plan, String> {
     let (after, said) = programs::try_on(before.base(), &job)?;
+    let known = mistyped_addresses(before.base());
+    if let Some(ip) = mistyped_addresses(&after).iter().find(|ip| !known.contains(ip)) {
+        return Err(format!("\"{ip}\" is not an IP address"));
+    }
     let mut plan = plan::of_crm(job, before.base(), &after, ha_sys::wall());
     plan.changes = before.difference(&Draft::new(after), &print::masked);
     plan.notes.extend(secret::hide(&said).lines().map(str::to_owned));
     Ok(plan)
+}
+
+/// The agents would report these only when they are started. A host name begins with a letter.
+fn mistyped_addresses(cib: &Cib) -> Vec<&str> {
+    let elements = cib.configuration().walk();
+    let addresses = elements.filter(|e| e.name == "primitive" && matches!(e.get("type"), Some("IPaddr" | "IPaddr2")));
+    let parameters = addresses.flat_map(|primitive| primitive.walk());
+    let values = parameters.filter_map(|pair| pair.get("value").filter(|_| pair.get("name") == Some("ip")));
+    let is_mistyped = |ip: &&str| ip.starts_with(|c: char| c.is_ascii_digit()) && ip.parse::<IpAddr>().is_err();
+    values.filter(is_mistyped).collect()
 }
 
 fn of_haresources(old: &[u8], status: &Json, text: &str) -> Result<Plan, String> {
@@ -159,15 +174,24 @@ fn checked(new: &[u8], status: &Json) -> Result<Plan, String> {
     Ok(plan)
 }
 
-/// Replaces a file and keeps a backup next to it. Both writes are atomic, and a symbolic link is preserved.
-pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
-    let was = fs::metadata(path)?;
-    let put = |path: &Path, content: &[u8]| {
-        files::put(path, content, was.mode() & 0o777, true)?;
-        std::os::unix::fs::lchown(path, Some(was.uid()), Some(was.gid()))
-    };
-    let mut temporary = path.as_os_str().to_owned();
-    temporary.push(OLD);
-    put(temporary.as_ref(), &fs::read(path)?)?;
-    put(&fs::canonicalize(path)?, content)
+/// Replaces a file and keeps a backup next to it. Returns the old contents.
+pub fn replace(path: &Path, content: &[u8]) -> io::Result<Vec<u8>> {
+    let old = fs::read(path)?;
+    let mut backup = path.as_os_str().to_owned();
+    backup.push(OLD);
+    put_like(path, backup.as_ref(), &old)?;
+    overwrite(path, content)?;
+    Ok(old)
+}
+
+/// The write is atomic, and a symbolic link is preserved.
+pub fn overwrite(path: &Path, content: &[u8]) -> io::Result<()> {
+    put_like(path, &fs::canonicalize(path)?, content)
+}
+
+/// Writes a file with the owner and the mode of `model`.
+fn put_like(model: &Path, path: &Path, content: &[u8]) -> io::Result<()> {
+    let was = fs::metadata(model)?;
+    files::put(path, content, was.mode() & 0o777, true)?;
+    std::os::unix::fs::lchown(path, Some(was.uid()), Some(was.gid()))
 }

@@ -11,7 +11,9 @@ async function readConfiguration() {
   Object.assign(editor, { all: value || editor.all, trouble, reading: false });
   for (const [name, draft] of editor.drafts) {
     const text = editor.all.objects.find((o) => o.key === draft.key)?.text ?? "";
-    const applied = value && view.state.commands.some((c) => c.number === draft.command && c.ok) && editor.number === view.state.number;
+    // A command that fails leaves the edit in place only if that has come into force.
+    const hasApplied = (c) => c.number === draft.command && (c.ok || (c.ok === false && text !== draft.was));
+    const applied = value && view.state.commands.some(hasApplied) && editor.number === view.state.number;
     if (applied || (!touched(draft) && text !== draft.was)) editor.drafts.delete(name);
     if (applied && editor.chosen === name) editor.chosen = draft.form?.attributes?.id || name;
   }

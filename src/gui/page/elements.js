@@ -93,7 +93,7 @@ function keepingFocus(redraw) {
 
 const list = (words) => (words.length < 2 ? words.join("") : `${words.slice(0, -1).join(", ")} and ${words.at(-1)}`);
 // The name of a file or a program keeps its case.
-const sentence = (text) => (text ? `${text.replace(/^[a-z](?!\S*:)/, (c) => c.toUpperCase()).replace(/\.$/, "")}.` : "");
+const sentence = (text) => (text ? `${text.replace(/^[a-z](?!\S*:)/, (c) => c.toUpperCase())}${/[.?]$/.test(text) ? "" : "."}` : "");
 const unique = (items) => [...new Set(items)];
 const some = (count, one, many) => (count === 1 ? one : many);
 

@@ -72,64 +72,49 @@ const reportButton = (m) => allowed(m) && m.state.about.root && el("p", { "data-
 // Returns the periods that a service spent on each node. The crm status records only the last start, so earlier periods
 // are unknown.
 function stays(m, s) {
-  const all = [], heartbeat = m.state.heartbeat;
-  const end = (node, time) => all.filter((x) => !x.to && (!node || x.node === node)).forEach((x) => (x.to = time));
   if (m.crm) return s.places.map((p) => ({ node: p.node, from: p.since, to: null }));
-  for (const e of heartbeat.transitions) {
-    if (e.kind === "node" && ["is dead", "was stopped"].includes(e.text)) end(e.subject, e.time);
-    if (e.kind !== "group" || e.subject !== s.key) continue;
-    if (e.owner) {
-      if (all.some((x) => !x.to && x.node === e.owner)) continue;
-      end(null, e.time);
-      all.push({ node: e.owner, from: e.time, to: null });
-    } else if (/^(failed|released|stopped)/.test(e.text)) end(m.here, e.time);
-  }
-  return all;
+  const owners = (m.state.heartbeat.transitions || []).filter((e) => e.owner && e.subject === s.key);
+  const changes = owners.filter((e, i) => e.owner !== owners[i - 1]?.owner);
+  return changes.map((e, i) => ({ node: e.owner, from: e.time, to: changes[i + 1]?.time ?? null }));
+}
+
+// These cover the stays. The crm records only an outage that is still going on.
+function outages(m, s, start) {
+  const all = m.crm ? (isOutage(s) ? [{ from: s.since || start, until: null }] : [])
+    : (m.state.heartbeat.outages || []).filter((x) => x.group === s.key && (x.until ?? Infinity) > Math.max(x.from, start));
+  return all.map((x) => ({ node: "no node", from: x.from, to: x.until }));
 }
 
 function lanes(m) {
-  const times = events(m).map((e) => e.time), start = Math.min(...times, m.now - 10), wide = m.now - start;
+  // Nothing is known about the time since the last answer.
+  const end = m.seen ?? m.now;
+  const times = events(m).map((e) => e.time), start = Math.min(...times, end - 10), wide = end - start;
   const color = (node) => `var(--lane${m.nodes.findIndex((n) => n.name === node) % 4})`;
   const place = (time) => `${(Math.max(time - start, 0) / wide) * 100}%`;
   const lane = (s) => {
-    const all = stays(m, s);
-    // The times are whole seconds, so even an immediate move may leave a gap of one.
-    if (!m.crm) all.push(...gaps(all, m.now, Math.max(wide / 100, 1)));
-    // An owner whose service is not working counts as an outage.
-    if (s.state === "failing" && s.since) all.push({ node: "no node", from: s.since, to: null });
-    if (!all.length && s.state === "down") all.push({ node: "no node", from: s.since || start, to: null });
+    const all = [...stays(m, s), ...outages(m, s, start)];
     for (const x of m.splitBrains) if (x.groups.includes(s.key) && x.until >= start)
       all.push({ node: list(x.nodes), from: x.since, to: x.until, overlap: true });
-    const label = all.map((x) => `${x.node} from ${m.clock(x.from)} to ${x.to ? m.clock(x.to) : "now"}`).join(", ");
+    const label = all.map((x) => `${x.node} from ${m.clock(x.from)} to ${x.to || m.silent ? m.clock(x.to || end) : "now"}`).join(", ");
     return [el("div", {}, s.name), el("div", { class: "lane", role: "img", "aria-label": label || "no data" }, all.map((x) => {
-      const bar = el("span", { title: x.node, class: x.overlap && "overlap" }, (x.to || m.now) - x.from > wide / 12 && x.node);
-      bar.style.cssText = `left: ${place(x.from)}; width: ${(((x.to || m.now) - Math.max(x.from, start)) / wide) * 100}%; ` +
+      const bar = el("span", { title: x.node, class: x.overlap && "overlap" }, (x.to || end) - x.from > wide / 12 && x.node);
+      bar.style.cssText = `left: ${place(x.from)}; width: ${(((x.to || end) - Math.max(x.from, start)) / wide) * 100}%; ` +
         `background: ${x.node === "no node" || x.overlap ? "var(--bad-cell)" : color(x.node)}`;
       return bar;
     }))];
   };
   const axis = [0, 1, 2, 3, 4].map((i) => {
-    const mark = el("span", {}, i === 4 ? "now" : m.clock(start + (wide * i) / 4, wide < 900));
+    const mark = el("span", {}, i === 4 && !m.silent ? "now" : m.clock(start + (wide * i) / 4, wide < 900));
     mark.style.left = `${i * 25}%`;
     return mark;
   });
   return el("div", { class: "lanes" }, m.services.filter((s) => !s.copies).map(lane), el("div"), el("div", { class: "axis", "aria-hidden": "true" }, axis));
 }
 
-// Returns the outages, ignoring the brief gaps of planned moves.
-function gaps(stays, now, least) {
-  const found = [];
-  let end = stays[0]?.from;
-  for (const { from, to } of [...stays, { from: now }]) {
-    if (from - end > least) found.push({ node: "no node", from: end, to: from });
-    end = Math.max(end, to || now);
-  }
-  return found;
-}
-
 const historyPage = (m) => ({
   title: `History ${m.here}`,
-  body: el("section", { class: "wide" }, el("h1", {}, "Service timeline"), lanes(m),
+  body: el("section", { class: "wide" }, el("h1", {}, "Service timeline"),
+    m.silent && !view.lost && el("p", { class: "note bad" }, `${verdict(m).text}${m.seen ? ` The history ends at ${m.clock(m.seen, true)}.` : ""}`), lanes(m),
     m.crm && el("p", { class: "soft" }, "Grey periods are unknown, because the cluster records only the last start and stop."),
     el("h2", {}, "Events"), eventList(m, events(m))),
 });

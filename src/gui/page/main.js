@@ -1,7 +1,7 @@
 // Communication with hb_gui, and rendering.
 
 const KEY = "hb_gui token";
-const WAIT = 30; // seconds: hb_gui answers within 25
+const WAIT = 30, STALE = 8; // seconds: hb_gui sends its state within 4
 const view = { state: null, at: 0, lost: null, closed: null, sheet: null, read: null };
 
 // Exchanges the one-time code in the URL fragment for a token, which this tab stores.
@@ -32,7 +32,7 @@ const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 async function listen() {
   for (let tries = 0; ; ) {
     try {
-      const answer = await ask(`api/state?after=${view.state && !tries ? view.state.number : 0}`);
+      const answer = await ask(`api/state?after=${view.state && !tries ? view.state.number : 0}`, undefined, STALE);
       if (answer.status === 401) {
         sessionStorage.removeItem(KEY);
         view.closed = view.closed || (await answer.text());
@@ -96,6 +96,7 @@ function draw() {
 }
 
 addEventListener("hashchange", () => (/^#[0-9a-f]{32}$/.test(location.hash) ? location.reload() : ((editor.number = null), draw(), scrollTo(0, 0))));
+addEventListener("beforeunload", (event) => navigator.userActivation.hasBeenActive && [...editor.drafts.values()].some(touched) && event.preventDefault());
 phone.addEventListener("change", draw);
 setInterval(() => document.visibilityState === "visible" && view.state && draw(), 1000);
 open().catch(() => {}).finally(listen);

@@ -23,8 +23,14 @@ function build(state) {
   return model;
 }
 
-const ORDER = ["double", "down", "failing", "partly", "starting", "ok", "off"];
-const rank = (service) => ORDER.indexOf(service.state);
+// The daemons' word for the state of a service, and how it is shown. The worst comes first.
+const STATES = {
+  duplicated: "running on two nodes", unknown: "in an unknown state", down: "down", blocked: "stuck", failing: "not working",
+  partly_down: "only partly running", stopping: "stopping", starting: "starting",
+  partly_stopped: "partly stopped", running: "running", stopped: "stopped",
+};
+const rank = (service) => Object.keys(STATES).indexOf(service.state);
+const isOutage = (service) => rank(service) <= rank({ state: "partly_down" });
 
 function node(node, heartbeat, crm) {
   const mode = crm?.nodes.find((n) => n.name === node.name)?.state || (node.standby ? "standby" : "online");
@@ -34,7 +40,7 @@ function node(node, heartbeat, crm) {
   return {
     name: node.name, state, quiet, links: node.links,
     dead: node.status === "dead" && !node.stopped, stopped: !!node.stopped, standby: mode.startsWith("standby"),
-    since: node.stopped ?? heartbeat.time - node.since_ms / 1000,
+    since: node.stopped ?? (node.status === "active" && state !== "up" ? node.standby : heartbeat.time - node.since_ms / 1000),
   };
 }
 
@@ -42,15 +48,12 @@ function node(node, heartbeat, crm) {
 function groups(heartbeat) {
   return (heartbeat.groups || []).map((group) => {
     const key = group.key, name = group.services.at(-1) ?? group.resources.at(-1);
-    const starting = group.here === "starting" || !heartbeat.active;
-    const isLate = group.unserved_ms != null && (group.unserved_ms >= heartbeat.deadtime_ms || group.owner_state === "blocked");
     return {
       key, name, kind: "group", maintenance: !!group.paused, olderDisks: group.older_disks,
       detail: (group.resources.at(-1).includes(name) ? group.resources.slice(0, -1) : group.resources).join(" → "),
       members: group.resources, preferred: group.preferred, last: group.last, failed: [...group.failed, ...(group.trouble ? [group.trouble] : [])],
       places: group.owners.map((node) => ({ node, since: group.owner_since })),
-      state: group.owners.length > 1 ? "double" : group.owners.length ? (group.trouble || isLate ? "failing" : "ok")
-        : starting ? "starting" : "down",
+      state: group.state,
       since: group.trouble?.time ?? (group.unserved_ms == null ? null : heartbeat.time - group.unserved_ms / 1000),
     };
   });
@@ -61,26 +64,18 @@ function crmServices(crm) {
     const all = parts(resource), plain = (id) => id.split(":")[0];
     const ids = all.map((p) => plain(p.id));
     const copies = resource.kind === "clone" || resource.kind === "master";
-    const running = all.filter((p) => p.on.length);
-    // A group's location is that of its last member.
-    const shown = resource.kind === "group" ? all.slice(-1) : all;
+    // A group's location is that of the last member that has one.
+    const shown = resource.kind === "group" ? all.filter((p) => p.on.length).slice(-1) : all;
     const places = shown.flatMap((p) => p.on.map((o) => ({ ...o, master: o.role === "Master" })));
     const failed = crm.failures.filter((f) => ids.includes(plain(f.resource))).map((f) => ({
       node: f.node, time: f.time,
       why: `${f.operation} of ${f.resource} failed: ${f.reason || f.result}${f.status === "complete" ? "" : `, ${f.status.toLowerCase()}`}`,
     }));
-    const pending = all.some((p) => p.on.some((o) => o.pending));
-    const isFailed = (p) => p.on.every((o) => o.failed || o.blocked);
     return {
       key: resource.id, name: resource.id, kind: resource.kind, members: unique(ids), places, failed,
       detail: detail(resource, ids), copies, ordered: resource.ordered,
       maintenance: crm.maintenance || resource.maintenance || !resource.managed,
-      state: !copies && unique(places.map((p) => p.node)).length > 1 && !pending ? "double"
-        : running.length && (copies ? running.every(isFailed) : running.some(isFailed)) ? "failing"
-        : running.length === all.length || (copies && running.length) ? "ok"
-        : pending ? "starting"
-        : all.some((p) => p.stopped) ? "off"
-        : running.length ? "partly" : "down",
+      state: resource.state,
       since: failed.length ? Math.min(...failed.map((f) => f.time)) : null,
     };
   });

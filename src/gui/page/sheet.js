@@ -78,9 +78,9 @@ function crmActions(m, s) {
     add("migrate", `Move to ${n.name}`, `Move ${s.name} to ${n.name}`,
       { node: n.name, moves: true, later: `The service stays on ${n.name} until you run: crm resource unmigrate ${resource}` });
   if (s.ordered.length) add("unmigrate", "Let the cluster choose its node again", `Release ${s.name}`);
-  if (s.failed.length) add("cleanup", s.state === "ok" ? "Clear failures" : "Try again", s.state === "ok" ? `Clear failures of ${s.name}` : `Try ${s.name} again`);
-  if (s.state === "off") add("start", "Start");
-  else if (on.length) add("restart", "Restart"), add("stop", "Stop", null, { stops: true });
+  if (s.failed.length) add("cleanup", s.state === "running" ? "Clear failures" : "Try again", s.state === "running" ? `Clear failures of ${s.name}` : `Try ${s.name} again`);
+  if (s.state === "stopped") add("start", "Start");
+  else if (on.length && !s.maintenance) add("restart", "Restart"), add("stop", "Stop", null, { stops: true });
   if (!m.maintenance) {
     if (s.maintenance) add("manage", "Resume management", `Resume managing ${s.name}`);
     else add("leave", "Stop managing (maintenance)", `Stop managing ${s.name}`, { later: "The service keeps running, unmanaged." });
@@ -165,7 +165,7 @@ function sheetBody(m) {
       s && row("Start order", s.members.length > 1 && !s.copies && s.members.join(", then ")),
       row("Preferred node", s?.preferred), row("Reason", s?.last),
       failed && row("Failed", `on ${failed.node} at ${m.clock(failed.time)}${failed.why ? `: ${failed.why}` : ""}`),
-      n && row("State", `${n.state}, for ${span(m.now - n.since)}`),
+      n && row("State", n.since ? `${n.state}, for ${span(m.now - n.since)}` : n.state),
       n && row("Links", n.links.map((l) => `${l.name} ${l.status}${l.packets_missed ? `, lost ${l.packets_missed} of ${l.packets_expected}` : ""}`).join("; "))),
     all.length > 0 && !sheet.draft && el("fieldset", { "data-key": "actions" }, el("legend", {}, "Action"), all.map((a) => el("label", { class: "pick", "data-key": key(a) },
       el("input", { type: "radio", name: "action", checked: a === chosen, onchange: () => ((sheet.chosen = key(a)), draw()) }), a.label))),
@@ -190,6 +190,7 @@ function planBody(m, plan, name, { lost, idle, s, chosen }) {
   return [
     el("ul", { class: "moves" }, plan.moves.map((x) => el("li", {}, el("b", {}, name(x.service)), " ", el("span", { class: "soft" }, nodes(x.from)),
       el("span", { role: "img", "aria-label": "to" }, " → "), el("span", { class: lost.includes(x) ? "bad" : "" }, nodes(x.to))))),
+    plan.restarts.length > 0 && el("p", { class: "note" }, `${list(plan.restarts)} would restart.`),
     plan.steps.length > 0 && el("ol", {}, plan.steps.map((step) => el("li", {}, step))),
     plan.refused && el("p", { class: "note bad" }, plan.refused),
     idle && !plan.refused && el("p", { class: "note" }, blocked ? `Nothing would move: ${s.name} has failed too often on ${blocked.node}. Clear its failures first.` : "Nothing would move."),

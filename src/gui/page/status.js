@@ -11,8 +11,8 @@ function verdict(m) {
     return { tone: "bad", text, lines: [sentence(m.silent.text), ...seen] };
   }
   const { services } = m, of = (state) => services.filter((s) => s.state === state);
-  const [double, down, failing, partly, off] = ["double", "down", "failing", "partly", "off"].map(of), vrrp = vrrpVerdict(m);
-  const up = [...of("ok"), ...m.instances.filter((i) => i.runs && !m.state.vrrp_trouble)];
+  const [double, unknown, down, off] = ["duplicated", "unknown", "down", "stopped"].map(of), vrrp = vrrpVerdict(m);
+  const up = [...of("running"), ...m.instances.filter((i) => i.runs && !m.state.vrrp_trouble)];
   const wanted = services.length + m.instances.length - off.length;
   const names = (all) => (all.length > 6 ? `${all.length} services` : list(all.map((s) => s.name)));
   const are = (all, what) => `${names(all)} ${some(all.length, "is", "are")} ${what}.`;
@@ -24,25 +24,29 @@ function verdict(m) {
   const paused = services.filter((s) => s.maintenance && !m.maintenance), splits = m.splitBrains.filter((x) => !x.acknowledged);
   const affected = (all) => names(unique(all.flatMap((x) => x.groups)).map((key) => services.find((s) => s.key === key) || { name: key }));
   if (paused.length) text = are(paused, "paused");
+  if (of("partly_stopped").length) [tone, text] = ["warn", are(of("partly_stopped"), STATES.partly_stopped)];
   if (!wanted && !off.length) text = "No services are configured.";
   if (dead.length) text = `${text.slice(0, -1)}, but ${are(dead, "dead")}`;
   else if (stopped.length) text = `${text.slice(0, -1)}, but ${are(stopped, "stopped")}`;
   else if (m.problems.some((p) => p.kind === "replication" && p.severity === "bad")) text = `${text.slice(0, -1)}, but the data is not mirrored.`;
   else if (isBad) text = `${text.slice(0, -1)}, but there is a problem.`;
-  if (of("starting").length) [tone, text] = ["warn", are(of("starting"), "starting")];
+  for (const state of ["starting", "stopping"]) if (of(state).length) [tone, text] = ["warn", are(of(state), STATES[state])];
   if (vrrp.text) ({ tone, text } = vrrp);
   if (splits.length) [tone, text] = ["bad", `${affected(splits)} ran on two nodes at once.`];
-  if (partly.length) [tone, text] = ["bad", are(partly, "only partly running")];
-  if (failing.length) [tone, text] = ["bad", are(failing, "not working")];
+  for (const state of ["partly_down", "failing", "blocked"]) if (of(state).length) [tone, text] = ["bad", are(of(state), STATES[state])];
   if (down.length > 2) [tone, text] = ["bad", `${down.length} of ${wanted} services are down.`];
   else if (down.length) [tone, text] = ["bad", are(down, "down")];
-  if (down.length && m.unreachable.length) text = `${names(down)} may be running on ${list(m.unreachable)}, which cannot be reached.`;
-  if (double.length) [tone, text] = ["bad", are(double, "running on two nodes")];
+  if (unknown.length) {
+    const lost = m.unreachable.length ? m.unreachable : m.nodes.filter((n) => n.state === "unclean" || n.dead).map((n) => n.name);
+    [tone, text] = m.state.heartbeat.active ? ["bad", `${names(unknown)} may be running on ${list(lost) || "a node"}, which cannot be reached.`]
+      : ["warn", `Heartbeat is starting on ${m.here}.`];
+  }
+  if (double.length) [tone, text] = ["bad", are(double, STATES.duplicated)];
   if (!m.quorum) [tone, text] = ["bad", `${m.here} is cut off from the majority.`];
   if (m.selfFencing) [tone, text] = ["bad", `${m.here} is fencing itself, and may reset.`];
   const lines = [...problemLines(m), ...vrrp.lines];
   if (!m.quorum) lines.push("Without quorum, this node starts no services. The state of the services on the other nodes is unknown.");
-  if (tone === "bad" && up.length && m.quorum) lines.push(are(up, "running"));
+  if (tone === "bad" && up.length && m.quorum && !m.selfFencing) lines.push(are(up, "running"));
   const isReduced = dead.length + stopped.length + resting.length > 0;
   if (isReduced && alive.length === 1) lines.push(`No other node can take over from ${alive[0].name}.`);
   if (off.length) lines.push(`${names(off)} ${some(off.length, "was", "were")} stopped manually.`);
@@ -66,7 +70,7 @@ function problemLines(m) {
       service && el("b", {}, `${service.name}: `), p.severity === "bad" ? el("strong", {}, sentence(p.text)) : sentence(p.text),
       p.since_ms != null && ` Since ${m.clock(m.state.heartbeat.time - p.since_ms / 1000)}.`, " ",
       p.kind === "split_brain" && acknowledgeButton(m),
-      service && isFirst && !["ok", "starting", "off"].includes(service.state) && remedy(m, service),
+      service && isFirst && isOutage(service) && remedy(m, service),
     ];
   };
   const rest = m.problems.slice(UNFOLDED);
@@ -99,8 +103,8 @@ function matrix(m) {
     el("caption", { class: "hidden" }, "Services by node"),
     el("thead", {}, el("tr", {}, el("th", { scope: "col" }, el("span", { class: "hidden" }, "Service")),
       m.nodes.map((n) => nodeHead(m, n)), el("td", {}))),
-    el("tbody", {}, m.services.map((s) => el("tr", { "data-key": s.key },
-      rowHead(s.name, [s.detail, ...pins(s)].filter(Boolean).join("; ")), m.nodes.map((n) => cell(m, s, n)), el("td", { class: "do" }, serviceButton(m, s))))));
+    el("tbody", {}, m.services.map((s) => el("tr", { "data-key": s.key, "data-state": s.state },
+      rowHead(s.name, [!s.places.length && !m.silent && STATES[s.state], s.detail, ...pins(s)].filter(Boolean).join("; ")), m.nodes.map((n) => cell(m, s, n)), el("td", { class: "do" }, serviceButton(m, s))))));
 }
 
 function nodeHead(m, n) {
@@ -121,13 +125,16 @@ const box = (kind, node, word, more) => el("td", { class: kind }, el("div", { cl
 function cell(m, s, n) {
   const place = s.places.find((p) => p.node === n.name), failed = s.failed.filter((f) => f.node === n.name).at(-1);
   const draw = (kind, word, time) => box(kind + (n.dead || n.stopped ? " gone" : ""), n.name, word, time);
-  if (place && s.state === "failing" && !m.silent) return draw("failed", "failing", s.since && `for ${span(m.now - s.since)}`);
+  if (place && !m.silent && !["running", "duplicated"].includes(s.state)) {
+    const word = s.state === "failing" ? "failing" : s.state === "unknown" ? "unknown" : STATES[s.state];
+    return draw(isOutage(s) ? "failed" : "once", word, s.since && (isOutage(s) || !m.crm) && `for ${span(m.now - s.since)}`);
+  }
   if (place && s.maintenance && !m.crm && !m.silent) return draw("once", "paused", "not checked");
   if (place) {
     const word = m.silent ? "was running" : place.master ? "master" : "running";
     return draw("runs", word, place.since && !m.silent && `for ${span(m.now - place.since)}`);
   }
-  if (failed) return draw(s.state === "ok" ? "once" : "failed", "failed", `${span(m.now - failed.time)} ago`);
+  if (failed) return draw(s.state === "running" ? "once" : "failed", "failed", `${span(m.now - failed.time)} ago`);
   if (s.olderDisks?.includes(n.name) && !m.silent) return draw("once", "older data");
   return draw("idle", null, s.preferred === n.name && "preferred");
 }
