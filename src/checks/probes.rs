@@ -94,11 +94,22 @@ impl Probes {
             env.push((ocf::INTERVAL.to_owned(), spec.every.as_millis().to_string()));
             self.jobs.set_env(env);
         }
-        self.start(now, check, run, &spec.kind, spec.timeout);
+        self.launch(now, (check, run), &spec.kind, spec.timeout, through_shell);
     }
 
     /// Like `begin`, for a check that is not from monitors(5).
     pub fn start(&mut self, now: Instant, check: usize, run: u64, kind: &CheckKind, timeout: Duration) {
+        self.launch(now, (check, run), kind, timeout, |program| program);
+    }
+
+    fn launch(
+        &mut self,
+        now: Instant,
+        (check, run): (usize, u64),
+        kind: &CheckKind,
+        timeout: Duration,
+        wrap: fn(Program) -> Program,
+    ) {
         let has_time = self.unanswered.get(&check).is_some_and(|until| now < *until);
         let is_ending = self.cancelled.get(&check).is_some_and(|until| now < *until);
         let progress = match kind {
@@ -112,20 +123,16 @@ impl Probes {
             }
             CheckKind::Script { program, args } => {
                 secret::learn(secret::values(&args.join(" ")));
-                // Loading the program may block on its disk, and the caller must not.
-                let name = program.display().to_string();
-                let shell = ["-c", "exec \"$@\"", "sh", &name].map(str::to_owned);
                 let program = Program {
                     title: format!("check {kind}"),
-                    path: "/bin/sh".into(),
-                    name: Some(name),
-                    args: [&shell[..], args].concat(),
+                    path: program.clone(),
+                    args: args.clone(),
                     env: self.env.clone(),
                     limit: timeout,
                     quiet: true,
                     ..Program::default()
                 };
-                self.jobs.start_program(now, JobId(run), program);
+                self.jobs.start_program(now, JobId(run), wrap(program));
                 Ok(Progress::Script { by_words: false })
             }
             CheckKind::Network(network) => {
@@ -288,6 +295,18 @@ impl Probes {
             }
         }
         seen
+    }
+}
+
+/// Loading the program may block on its disk, and its parent would wait for that.
+fn through_shell(program: Program) -> Program {
+    let name = program.path.display().to_string();
+    let shell = ["-c", "exec \"$@\"", "sh", &name].map(str::to_owned);
+    Program {
+        path: "/bin/sh".into(),
+        name: Some(name),
+        args: [&shell[..], &program.args].concat(),
+        ..program
     }
 }
 
