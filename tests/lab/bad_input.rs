@@ -166,8 +166,11 @@ fn a_missing_interface_is_named_and_used_when_it_appears() {
     c.wait("web is heard on eth7", || {
         c.run("hello", &["cl_status", "hblinkstatus", "web", "eth7"]).out.trim() == "up"
     });
-    let screen = c.run("hello", &["cl_status", "status"]).good("cl_status");
-    assert!(!screen.contains("BROKEN"), "{screen}");
+    c.wait("neither node's medium is broken", || {
+        !c.run("hello", &["cl_status", "status"])
+            .good("cl_status")
+            .contains("BROKEN")
+    });
 }
 
 #[test]

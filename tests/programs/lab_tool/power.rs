@@ -26,6 +26,8 @@ fn frames_pass_and_watchdogs_fire_while_a_node_is_being_removed() {
     wait::until("it sleeps", BOUND, || lab.log("node2").contains("sleeping"));
     // A node is not gone until all its processes have been reaped, and this one's parent is outside the node.
     shell(&format!("kill -STOP {}", sleeper.child.id()));
+    let state = || fs::read_to_string(format!("/proc/{}/status", sleeper.child.id())).unwrap();
+    wait::until("its parent has stopped", BOUND, || state().contains("T (stopped)"));
     thread::scope(|scope| {
         let removal = scope.spawn(|| lab.power_off("node2"));
         let frames_pass = watcher.wait_for_owner("node1", Watcher::now(), BOUND);
