@@ -140,7 +140,8 @@ fn settled(mut cib: Cib, now: Wall, steps: &mut Vec<String>) -> Cib {
         // An edit may clear the failures that keep a resource down.
         for action in &transition.actions {
             if let What::ClearFailCount { rsc, node } = action.what {
-                let (node, id) = (&view.input.nodes[node], &view.input.resources[rsc].plain);
+                let node = &view.input.nodes[node];
+                let id = &view.input.resources[rsc].plain;
                 let edits = clear_counts(node.id.as_str(), &node.transient, id);
                 let cleared = next.apply(&edits, &Default::default());
                 cleared.expect("these edits of the status are never refused");

@@ -69,11 +69,11 @@ mod tests {
             last: String::new(),
         }];
         let mut watch = MonitorWatch::default();
-        let mut beat =
+        let mut heartbeat_at =
             |second: u64| watch.heartbeat(Instant::from_millis(second * 1000), Duration::from_secs(1), &programs);
         let replaced: Vec<u64> = (1..10)
             .chain(1000..1060)
-            .filter(|second| beat(*second) == Some(7))
+            .filter(|second| heartbeat_at(*second) == Some(7))
             .collect();
         assert_eq!(replaced, [1020, 1050]);
         assert!(watch.problem().is_some());

@@ -7,7 +7,8 @@ use ha_base::status::{ProblemKind as Kind, ServiceState};
 
 /// `top` is not a member of another resource.
 pub fn of(view: &View<'_>, top: ResourceIndex) -> ServiceState {
-    let (parts, unknown) = (parts(view, top), unknown_nodes(view, &[]));
+    let parts = parts(view, top);
+    let unknown = unknown_nodes(view, &[]);
     let problems = parts.iter().filter_map(|part| down(view, *part, &unknown));
     let kinds: Vec<Kind> = problems.map(|(problem, _)| problem.kind).collect();
     let is_stopping = view.input.primitives(top).into_iter().any(|r| {

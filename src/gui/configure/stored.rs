@@ -106,7 +106,9 @@ fn mistyped_addresses(cib: &Cib) -> Vec<&str> {
     let elements = cib.configuration().walk();
     let addresses = elements.filter(|e| e.name == "primitive" && matches!(e.get("type"), Some("IPaddr" | "IPaddr2")));
     let parameters = addresses.flat_map(|primitive| primitive.walk());
-    let values = parameters.filter_map(|pair| pair.get("value").filter(|_| pair.get("name") == Some("ip")));
+    let values = parameters
+        .filter(|pair| pair.get("name") == Some("ip"))
+        .filter_map(|pair| pair.get("value"));
     let is_mistyped = |ip: &&str| ip.starts_with(|c: char| c.is_ascii_digit()) && ip.parse::<IpAddr>().is_err();
     values.filter(is_mistyped).collect()
 }

@@ -229,7 +229,8 @@ pub(crate) fn retry_obstacle(cluster: &Cluster, group: &Group) -> Option<Obstacl
 
 /// When this node tries again to start a group that is down, or the part of it that is.
 pub(crate) fn next_attempt(cluster: &Cluster, group: &Group) -> Option<Instant> {
-    let (failures, is_down) = (&group.failures, group.trouble.is_some() && group.is_running());
+    let failures = &group.failures;
+    let is_down = group.trouble.is_some() && group.is_running();
     let at = match group.is_stopped() {
         _ if group.is_paused => return None,
         true if group.has_failed() && group.place.unserved.is_some() => failures.retry_at(),
