@@ -99,7 +99,7 @@ impl Progress {
 
     /// Says that the disk has stalled, if it has for this long.
     pub fn stall(&self, limit: Duration) -> Option<String> {
-        let (_, disk) = self.last.as_ref().filter(|_| self.stalled() >= limit)?;
-        Some(format!("the disk {} has stopped completing writes", disk.name))
+        let (_, disk) = self.last.as_ref()?;
+        (self.stalled() >= limit).then(|| format!("the disk {} has stopped completing writes", disk.name))
     }
 }

@@ -84,10 +84,12 @@ impl Systemd {
             quiet: true,
             ..Program::default()
         });
+        if outcome.exit != Exit::Code(0) {
+            return None;
+        }
         // The journal gives all lines of a unit's output the same priority.
         let is_error = |line: &&str| ERROR_WORDS.iter().any(|word| line.to_ascii_lowercase().contains(word));
-        let line = outcome.output.lines().rfind(is_error).or(outcome.last_words());
-        let line = line.filter(|_| outcome.exit == Exit::Code(0))?;
+        let line = outcome.output.lines().rfind(is_error).or(outcome.last_words())?;
         Some(line.chars().take(LONGEST_LINE).collect())
     }
 
